@@ -1,6 +1,6 @@
 /**
- * Creates the components of a store node and wires them together. Some depend on each other, so a component that is created later
- * is accessed through a function. Request handling is in store-node.ts.
+ * Creates the components of a store node and wires them together. Some components depend on each other. In that case, the one
+ * created first accesses the other through a function. Request handling is in store-node.ts.
  */
 import { Observable } from 'rxjs';
 import { TriptychError } from '@app/contracts';
@@ -92,7 +92,7 @@ export interface StoreNodeStats {
   readonly stalledMs: FailureDetectorStats['stalledMs'];
 }
 
-/** At most one read in twenty is hedged. The burst covers the reads that a slow replica delays before it is avoided. */
+/** At most one read in twenty is hedged. The burst covers the reads that go to a slow replica before the snitch demotes it. */
 const HEDGE_BUDGET: TokenBucketPolicy = { perRequest: 0.05, burst: 20 };
 /** Timeout of the quorum read that brings a watched row up to date. */
 const OWN_READ_TIMEOUT_MS = 1_000;
@@ -225,12 +225,12 @@ export class NodeParts {
         engine,
         askSlots: send,
         isDown,
-        // If no table is periodic now, assume that any of them may have been in the previous run.
+        // If no table is periodic now, assume that any table may have been periodic in the previous run.
         wasPeriodic: (table) => !hasPeriodic || tables.get(table)?.durability === 'periodic',
         renewActor: () => minter.renewActor(),
         isDirectoryKnown: () => this.witness.isKnown,
         isTreeReady: () => this.#tree.isReady,
-        // The tree excludes damaged rows, so its hash is usable only when there are none.
+        // The tree excludes damaged rows, so its hash is usable only when no row is damaged.
         hashOver: (slots) => (this.#tree.isReady && this.rebuild.waitingCount === 0 ? this.#tree.over(slots).hash(0, 0) : null),
       },
       options.slotSync,

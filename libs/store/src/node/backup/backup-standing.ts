@@ -1,4 +1,7 @@
-/** Reports the node state from which a backup decides whether a mark is a complete restore point (judge-mark.ts). */
+/**
+ * Reports this node's state to a backup. The backup uses that state to decide whether a mark, a record that it writes to each
+ * node's log, is a complete restore point (judge-mark.ts).
+ */
 import type { BackupStanding, MarkAnswer } from '../../core/backup/backup-messages.js';
 import type { Mark } from '../../core/backup/mark.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -30,7 +33,8 @@ export function backupStanding(node: MarkedNode['node']): BackupStanding {
  * @param settled called once the mark is durable in a closed segment
  */
 export function markNode({ node, engine }: MarkedNode, mark: Mark, settled: (answer: MarkAnswer | Error) => void): void {
-  // Also check the state before the write, because rows fetched from now on may follow the mark in the log.
+  // Also check the state before the write. Rows that are fetched from now on may be logged after the mark, and would then be
+  // missing from the backup.
   const before = backupStanding(node);
   placeMark(engine, mark, (error, segment) => {
     if (error !== null) return settled(error);

@@ -27,15 +27,19 @@ export interface CopiedLog {
   readonly throughLsn: number;
   /** LSN of the first batch in the group that contains the mark. */
   readonly markLsn: number;
-  /** LSN of the last batch that the checkpoint may include. A replay cannot stop earlier. Null if no checkpoint was copied. */
+  /**
+   * LSN of the last batch that the checkpoint may include, so a replay must reach at least this LSN. Null if no checkpoint was
+   * copied.
+   */
   readonly checkpointLsn: number | null;
 }
 
 /**
- * Copies and verifies files. Yields each file's size once it is verified, and 0 after each piece so that the caller can stop.
+ * Copies and verifies files. Yields each file's size once the file is verified. Also yields 0 after each piece, so that the
+ * caller can stop in the middle of a file.
  * @param names file names, in replay order
  * @param mark the id of a mark in the last segment
- * @param after the last LSN of the chain being extended; null for a new chain
+ * @param after the last LSN of the chain of backup files that is being extended; null for a new chain
  * @throws TriptychError STORE_RECORD_CORRUPT if a source file or its copy is damaged, STORE_FAILED if the log has a gap; I/O
  *   errors
  */

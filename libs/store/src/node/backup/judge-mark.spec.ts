@@ -24,7 +24,7 @@ it('[B8] in a joint epoch, a majority of the old replicas makes a restore point,
 });
 
 it('[B8] a mark is rejected if the change may have ended, and the new replicas alone may have acknowledged a write', () => {
-  // a1 and b1 have decided the end; a1 and c2 know of it, and acknowledge a write.
+  // a1 and b1 have voted to end the change. a1 and c2 know that it has ended, and acknowledge a write.
   expect(judged({ b1: voted, c1: joint })).toEqual({ kind: 'between-epochs' });
   expect(judged({ a1: voted, b1: voted })).toMatchObject({ kind: 'complete' });
   expect(judged({ b1: ofEarlierRelease, c1: ofEarlierRelease })).toEqual({ kind: 'between-epochs' });

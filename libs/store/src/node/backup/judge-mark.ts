@@ -1,14 +1,15 @@
 /**
- * Decides whether the nodes that recorded a mark hold every write acknowledged before it, even during a membership change.
+ * Decides whether the nodes that recorded a backup's mark hold every write that was acknowledged before the mark, even during a
+ * membership change.
  *
- * The members are taken from the latest epoch that these nodes report. In a joint epoch the old members are used, because every
- * write needs a quorum of them (row model, F18) and they drop no rows until the change ends. A majority of each row's old
- * replicas is therefore enough, and the joining node is not needed.
+ * The members are taken from the latest epoch that these nodes report. In a joint epoch (one with a membership change in
+ * progress), the old members are used. Every write needs a quorum of them (row model, F18), and they drop no rows until the
+ * change ends. A majority of each row's old replicas is therefore enough, and the joining node is not needed.
  *
  * However, the change may have ended without these nodes knowing. A write in the next epoch needs only the new replicas, so all
- * the old replicas that recorded the mark could have missed it. A mark in a joint epoch therefore also needs proof that no such
- * write exists. A stable epoch needs no proof: a new replica must first sync from a majority of the old replicas, which tells
- * them about the change.
+ * the old replicas that recorded the mark could have missed that write. A mark in a joint epoch therefore also needs proof that
+ * no such write exists. A stable epoch needs no such proof. Before a change can end, a new replica must sync from a majority of
+ * the old replicas, and they learn of the change from that sync.
  */
 import type { NodeId, RingMember } from '@app/contracts';
 import type { BackupStanding } from '../../core/backup/backup-messages.js';
@@ -23,7 +24,9 @@ export type MarkVerdict =
       readonly epoch: number;
       /** The members; during a membership change, the old members. */
       readonly members: readonly RingMember[];
-      /** The nodes that still hold every write they acknowledged for the rows that `members` assigns to them. */
+      /**
+       * The nodes that still hold every write they acknowledged. Only the rows that `members` assigns to a node are considered.
+       */
       readonly complete: ReadonlySet<string>;
     }
   /** Too many replicas of some row are down or not up to date. */

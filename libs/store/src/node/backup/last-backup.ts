@@ -1,5 +1,5 @@
 /**
- * Stores the time of the last complete backup, which each backup reports to the nodes when it finishes. The backup process may
+ * Stores the time of the last complete backup. When a backup finishes, it reports this time to the nodes. The backup process may
  * crash or never start, so only the nodes can tell monitoring that backups have stopped.
  */
 import { ByteReader } from '../../core/codec/byte-reader.js';
@@ -22,7 +22,8 @@ export function recordLastBackup(engine: Pick<StorageEngine, 'write'>, atMs: num
 }
 
 /**
- * Called by the scrubber. A damaged record would make every checkpoint fail, and there is no in-memory copy to rewrite it from.
+ * Deletes the record if it is damaged, because it would make every checkpoint fail and there is no in-memory copy to rewrite it
+ * from. Called by the scrubber.
  */
 export function dropLastBackupIfDamaged(engine: Pick<StorageEngine, 'get' | 'write'>): void {
   if (lastBackupMs(engine) === null) engine.write([{ key: RECORD_KEY, value: null }], () => {});

@@ -86,7 +86,10 @@ export function* mergeRows(table: OrderedTable, replicasOf: (key: RowKey) => rea
   return counts;
 }
 
-/** Reads a row and its context. For a damaged row, returns the intact versions and a context limited to them (row model, F8). */
+/**
+ * Reads a row and its context. For a damaged row, returns the intact versions and a context that covers only what those versions
+ * prove (row model, F8).
+ */
 function wholeRow(records: RowRecords, key: RowKey): { snapshot: RowSnapshot; isDamaged: boolean } {
   try {
     const header = records.header(key);

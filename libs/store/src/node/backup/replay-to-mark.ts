@@ -11,7 +11,7 @@ import { readCheckpoint, type CheckpointFiles } from '../storage/checkpoint-file
 import { readThroughSegment } from '../storage/file-check.js';
 import { isCheckpoint } from './copy-files.js';
 
-/** Mutations per transaction: groups may be tiny, and transactions are expensive. */
+/** Number of mutations per transaction. Groups are combined because they may be tiny, and transactions are expensive. */
 const CHUNK = 4096;
 
 /**

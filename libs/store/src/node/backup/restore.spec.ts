@@ -139,7 +139,10 @@ describe('restored from any moment', () => {
   const USERS = ['ann', 'bob', 'cay'];
   const FILMS = ['alien', 'brazil', 'contact', 'dune', 'eraserhead', 'fargo'];
 
-  /** Seeds differ in layout, faults, and in what is written when; each tells what must be in the restored lists. */
+  /**
+   * Each seed gives a different layout, different faults and a different schedule of writes. The acknowledged writes determine
+   * what the restored lists must hold.
+   */
   it.each(Array.from({ length: 8 }, (_, i) => i + 1))('[B2] lists are as they were acknowledged (seed %i)', (seed) => {
     const random = new SeededRandom(seed);
     const cluster = testCluster({ seed, nodesPerZone: 1 + random.below(2), engine: random.below(2) === 0 ? SMALL_FILES : {} });
@@ -169,7 +172,7 @@ describe('restored from any moment', () => {
     writeSome(10);
     if (random.below(2) === 0) cluster.start(away);
     const expected = new Map(acknowledged);
-    // These are under way while the mark is, so they may be in or out.
+    // These writes are concurrent with the mark, so the backup may or may not include them.
     const concurrent = FILMS.slice(0, 2).map((film) => {
       const [user] = USERS as [string];
       expected.set(`${user} ${film}`, null);
@@ -185,7 +188,7 @@ describe('restored from any moment', () => {
     writeSome(20);
     backup.copy(mark);
     writeSome(5);
-    placedEverywhere(cluster, backup); // a later moment of the same chains
+    placedEverywhere(cluster, backup); // a later restore point in the same chains
 
     const restored = testCluster({
       seed: seed + 1_000,

@@ -12,10 +12,14 @@ const USERS = 12;
 const FILMS = 3;
 const userNamed = (i: number): string => `user-${i}`;
 
-/** Devices that add, remove and read one after another through any replica that is up, and what the lists must therefore hold. */
+/**
+ * Simulates devices that add, remove and read sequentially through any live replica. Tracks what the lists must hold as a result.
+ */
 class Devices {
   readonly #random: SeededRandom;
-  /** True: the add was acknowledged. False: the remove was. Null: unknown. */
+  /**
+   * True if the last write was an acknowledged add, false if it was an acknowledged remove, and null if its outcome is unknown.
+   */
   readonly #films = new Map<string, boolean | null>();
   reads = 0;
   writes = 0;
@@ -28,7 +32,7 @@ class Devices {
     this.#random = new SeededRandom(seed);
   }
 
-  /** One operation, with up to two retries through other replicas, as a client makes them. */
+  /** Runs one operation. Like a client, it retries up to twice through other replicas. */
   step(): void {
     const user = userNamed(this.#random.below(USERS));
     const draw = this.#random.fraction();
@@ -58,7 +62,7 @@ class Devices {
     return known === undefined ? false : known;
   }
 
-  /** What a reader misses, or sees and should not see. */
+  /** Reads the user's list, and checks it for missing and unexpected films. */
   #read(user: string): void {
     let films: string[] = [];
     this.reads++;
@@ -102,7 +106,7 @@ function settle(cluster: TestCluster, withinMs = 120_000): void {
   expect(cluster.clock.runUntil(() => cluster.isSettled, withinMs)).toBe(true);
 }
 
-/** All nodes that are up have the same value for each epoch that any of them is in. */
+/** Checks that any two live nodes in the same epoch have the same membership. */
 function expectNoFork(cluster: TestCluster): void {
   const byEpoch = new Map<number, string>();
   for (const name of cluster.nodes.filter((node) => cluster.isUp(node))) {
@@ -129,7 +133,7 @@ describe('[M15] a membership change while devices read and write', () => {
     const { syncedSlots } = cluster.node('b3').stats().slotSync;
     expect(syncedSlots).toBeGreaterThan(0.9 * (SLOT_COUNT / 3));
     expect(syncedSlots).toBeLessThanOrEqual((3 * SLOT_COUNT) / 7 + 0.05 * 3 * SLOT_COUNT);
-    // Nodes that gained nothing fetched nothing, and what moved came from b1 and b2 alone.
+    // Nodes that gained no slots fetched no rows, and all moved slots came from b1 and b2.
     for (const other of ['a1', 'a2', 'b1', 'b2', 'c1', 'c2']) expect(cluster.node(other).stats().slotSync.rowsPulled).toBe(0);
     for (let slot = 0n; slot < 4096n; slot += 7n) {
       const token = (slot << 52n) as Parameters<typeof before.replicas>[0];
@@ -207,7 +211,7 @@ describe('[M15] a membership change while devices read and write', () => {
 });
 
 describe('[M16] during a membership change, a quorum is one of the old set and one of the new set', () => {
-  /** a1 b1 c1 becomes a1 b1 c2, and stays joint because c2 cannot list anything. */
+  /** Starts a change from a1 b1 c1 to a1 b1 c2. The epoch stays joint, because c2 cannot list the rows that it must fetch. */
   function joint(seed = 5): TestCluster {
     const cluster = testCluster({ seed });
     cluster.add('ann', 'heat', { via: 'a1' });
@@ -223,7 +227,10 @@ describe('[M16] during a membership change, a quorum is one of the old set and o
     expect(cluster.membership.next).not.toBe(null);
     return cluster;
   }
-  /** c1 was replaced by c2, which has since acknowledged a write with b1; one remaining node knows nothing of that. */
+  /**
+   * c2 has replaced c1, and has since acknowledged a write together with b1. The node `unaware` knows of neither the change nor
+   * the write.
+   */
   function changedBehindTheBackOf(unaware: string, seed: number): TestCluster {
     const cluster = testCluster({ seed });
     cluster.add('ann', 'heat', { via: 'a1' });
@@ -247,13 +254,13 @@ describe('[M16] during a membership change, a quorum is one of the old set and o
   it('a write needs both', () => {
     const cluster = joint();
     cluster.add('ann', 'ran', { via: 'b1' });
-    // Any two of the four would be there, but only one of the new set.
+    // Two of the four nodes are reachable, but only one of them is in the new set.
     cut(cluster, 'a1');
     cut(cluster, 'c2');
     expect(codeOf(() => cluster.add('ann', 'ikiru', { via: 'b1', timeoutMs: 500 }))).not.toBe('none');
     cluster.heal();
     cut(cluster, 'a1');
-    cut(cluster, 'c1'); // and only one of the old set
+    cut(cluster, 'c1'); // now only one node of the old set is reachable
     expect(codeOf(() => cluster.add('ann', 'ikiru', { via: 'b1', timeoutMs: 500 }))).not.toBe('none');
     cluster.heal();
     cut(cluster, 'a1');
@@ -265,7 +272,7 @@ describe('[M16] during a membership change, a quorum is one of the old set and o
     const cluster = joint();
     expect(cluster.list('ann', { via: 'b1' })).toEqual(['heat']);
     cut(cluster, 'a1');
-    // {b1, c1} is a quorum of the old set. Of the new set only b1 answers, since c2 does not count yet.
+    // {b1, c1} is a quorum of the old set. In the new set only b1 counts, because c2 has no vote yet.
     expect(codeOf(() => cluster.list('ann', { via: 'b1', timeoutMs: 500 }))).not.toBe('none');
     cluster.heal();
     cluster.advance(20_000);
@@ -280,7 +287,7 @@ describe('[M16] during a membership change, a quorum is one of the old set and o
 
   it('a reader that does not know of the change cannot miss what was written after it (F18)', () => {
     const cluster = changedBehindTheBackOf('a1', 6);
-    // {a1, b1} and {a1, c1} are quorums of epoch 1, but b1 and c1 have left it.
+    // {a1, b1} and {a1, c1} are quorums in epoch 1, but b1 and c1 have left that epoch.
     const code = codeOf(() => cluster.list('ann', { via: 'a1', timeoutMs: 800 }));
     expect(code).not.toBe('none');
     cluster.network.release();
@@ -291,7 +298,7 @@ describe('[M16] during a membership change, a quorum is one of the old set and o
 
   it('a read that meets the change starts again, instead of continuing with the old replicas', () => {
     const cluster = changedBehindTheBackOf('a1', 8);
-    // It asks b1, which refuses, and learns the epoch from it. It must not ask c1 in that epoch, which lacks the write.
+    // b1 rejects the request, and a1 learns the new epoch from b1. a1 must then not ask c1, which lacks the write.
     cluster.network.hold = null;
     expect(cluster.list('ann', { via: 'a1' })).toEqual(['heat', 'ran']);
   });
@@ -310,7 +317,7 @@ describe('[M16] during a membership change, a quorum is one of the old set and o
     );
     const outcomes: string[] = [];
     const { node } = cluster.memberOf('b1');
-    // The record of the new epoch is on its way to disk, and the write right behind it.
+    // The record of the new epoch is being written to disk, and the write is queued right behind it.
     const membership = cluster.node(node).members.membership!;
     cluster.node(node).members.answer({ kind: 'learn', membership: encodeMembership({ ...membership, epoch: 2 }) }, () => {});
     cluster
@@ -348,7 +355,7 @@ describe('[M17] an epoch never forks, and no proposer can block it', () => {
       if (epoch === 1) {
         const answer = cluster.beginChange(change, { via: 'c1', timeoutMs: 5_000 });
         cluster.clock.runUntil(() => answer() !== null, 10_000);
-        // The value of the dead proposer may turn up now, and is then the first of the two.
+        // The dead proposer's value may surface now, in which case it is decided before the new proposal.
         expect(reasonOf(answer())).toMatch(/^ok$|another change came first: b2 joins|is already a member/);
       }
       cluster.start('a1');
@@ -511,7 +518,7 @@ describe('[M18] one change at a time', () => {
     cluster.changeMembers({ kind: 'weigh', node: nodeId('a2'), weight: 2 }, { via: 'a1' });
     const next: MemberChange = { kind: 'weigh', node: nodeId('b2'), weight: 2 };
     expect(() => cluster.changeMembers(next, { via: 'a1' })).toThrow('c1 is not known to have left the epoch before 3');
-    // It does not wait for a node that the change removes.
+    // A change does not wait for the node that it removes.
     cluster.changeMembers(leaveOf('c1'), { via: 'a1' });
     cluster.discard('c1');
     cluster.changeMembers(next, { via: 'a1' });
@@ -544,7 +551,7 @@ describe('[M18] one change at a time', () => {
       expect(() => replace('c2', 'x9')).toThrow('x9 is not a member');
       replace('c2', 'c3');
       expect(cluster.membership.history.at(-1)!.what).toMatch(/^c\d replaces c2, and c3 will not come back$/);
-      // One returns, with a disk from two changes ago: it syncs all its rows before it has a vote.
+      // c3 returns with a disk from two changes ago. It syncs all its rows before it has a vote.
       cluster.start('c3');
       cluster.clock.runUntil(() => cluster.node('c3').stats().slotSync.waitingSlots > 0, 10_000);
       for (let i = 0; i < 20; i++) devices.step();

@@ -1,10 +1,11 @@
 /**
  * Combines a node's membership components: its epoch and vote (epoch-keeper.ts), consensus on the next epoch
- * (epoch-agreement.ts), gossip (gossip.ts) and membership changes (member-changes.ts).
+ * (epoch-agreement.ts), gossip (gossip.ts) and membership changes (member-changes.ts). An epoch is a numbered version of the
+ * membership.
  *
- * It also implements the **epoch fence**: a row request is served only if both nodes are in the same epoch. If they are not, the
- * node that is behind first adopts the later epoch durably. A request is therefore never acknowledged in a later epoch than it
- * was sent in, and two successive epochs can safely coexist (row model, F18).
+ * This class also implements the **epoch fence**: a row request is served only if the sender and the receiver are in the same
+ * epoch. If they are not, the node that is behind first adopts the later epoch durably. A request that was sent in one epoch is
+ * therefore never acknowledged in a later one, and two successive epochs can safely coexist (row model, F18).
  */
 import { TriptychError, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
@@ -222,9 +223,9 @@ export class ClusterMembers {
   }
 
   /**
-   * Resolves an epoch mismatch after a peer has rejected a request. If the peer is behind, sends it this node's epoch. If this
-   * node is behind, it adopts the peer's epoch before the request fails, so that the caller can restart the operation.
-   * @param mayTeach false if this node has just sent its epoch to the peer
+   * Resolves an epoch mismatch after a peer has rejected a request. If the peer is behind, this node sends its epoch to the peer.
+   * If this node is behind, it adopts the peer's epoch before the request fails, so that the caller can restart the operation.
+   * @param mayTeach whether to send this node's epoch to the peer; false if it has just been sent
    * @param done receives true if the peer has adopted this node's epoch, so the request can be retried
    */
   reconcile(peer: NodeId, theirEpoch: number, mayTeach: boolean, done: (isTaught: boolean) => void): void {

@@ -104,7 +104,7 @@ describe('[M27] the slots that a node must sync', () => {
     expect(gained.length).toBeGreaterThan(500);
     expect(slotsGained(B1, heavier, done)).toEqual([]);
     expect(slotsGained(B1, SIX, done)).toEqual(gained);
-    // What it would have to gain to go back.
+    // To reverse the change, b2 would have to gain the same slots.
     expect(slotsGained(nodeId('b2'), done, SIX)).toEqual(gained);
     expect(slotsGained(nodeId('b2'), SIX, done)).toEqual([]);
   });

@@ -165,7 +165,8 @@ export class ClusterView {
 
   describe(): RingReply {
     const { members = [] } = this.#membership ?? {};
-    // In a joint epoch, clients are given the old members: these all still serve requests, and the new ones are not ready.
+    // During a membership change, clients are given the old members, because all of them still serve requests and the new members
+    // are not ready.
     return {
       clusterId: this.clusterId,
       epoch: this.epoch,
@@ -211,19 +212,24 @@ export class ClusterView {
 }
 
 /**
- * Returns the slots that a node must sync when it moves from epoch `from` to epoch `to`: those it holds in `to` but has not held
- * continuously. A node that missed an entire change may have lost and regained any slot, so it syncs all its slots.
+ * Returns the slots that a node must sync when it moves from epoch `from` to epoch `to`. These are the slots that it holds in
+ * `to` but has not held the whole time. A node that missed an entire change may have lost and regained any slot, so it syncs all
+ * its slots.
  */
 export function slotsGained(node: NodeId, from: Membership | null, to: Membership): number[] {
   const hasMissed = from === null || stableEpoch(to) - stableEpoch(from) > 2;
   const before = hasMissed ? [] : ringsOf(from);
   const after = ringsOf(to);
   const [held, wasHeld, isKept] = [slotsHeld(after, node), slotsHeld(before, node), slotsHeld(after.slice(0, 1), node)];
-  // An intervening change may have been cancelled, so the node must also have held the slot in the epoch just before `to`.
+  // A change between the two epochs may have been cancelled. A slot therefore needs no sync only if the node also held it in the
+  // epoch just before `to`.
   return slotsWhere((slot) => held[slot] === 1 && !(wasHeld[slot] === 1 && isKept[slot] === 1));
 }
 
-/** Returns the members whose share of the ring is forced by the zone rule to deviate from their weight by over 5% (P9). */
+/**
+ * Returns the members whose share of the ring differs by over 5% from what their weight calls for. The rule that spreads replicas
+ * across zones can force such a difference (P9).
+ */
 export function imbalancesOf(membership: Membership | null): { node: NodeId; share: number; deviation: number }[] {
   if (membership === null) return [];
   return ringOf(membership.members, membership.replicationFactor)

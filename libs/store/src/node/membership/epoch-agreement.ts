@@ -1,9 +1,9 @@
 /**
  * Decides the next epoch by single-decree Paxos among the members of the current epoch (epoch-vote.ts). The proposer adopts the
- * decision and sends it to all members. Gossip reaches any that miss it.
+ * decision and sends it to all members. A member that misses this message learns of the decision through gossip.
  *
- * A proposer that gives up leaves nothing locked, because the next proposer completes its decision. A member that has accepted a
- * value and hears of no decision becomes the next proposer itself.
+ * A proposer that gives up leaves nothing locked, because the next proposer completes the unfinished decision. If a member has
+ * accepted a value but hears of no decision, it becomes the next proposer itself.
  */
 import type { Subscription } from 'rxjs';
 import type { NodeId } from '@app/contracts';

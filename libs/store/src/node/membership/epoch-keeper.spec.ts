@@ -75,7 +75,7 @@ describe('[M24] a vote', () => {
     const machine = new Machine();
     machine.clock.advance(100);
     const promised = machine.promise(5);
-    expect(promised).toEqual([]); // until it is durable
+    expect(promised).toEqual([]); // no response until the promise is durable
     machine.clock.advance(100);
     expect(promised).toEqual(['granted']);
     machine.powerLoss();
@@ -145,7 +145,7 @@ describe('[M25] an epoch', () => {
     expect(machine.keeper.epoch).toBe(2);
     machine.powerLoss();
     expect(machine.keeper.epoch).toBe(2);
-    // What founded the cluster no longer matters.
+    // The initial membership no longer matters.
     expect(machine.keeper.known?.membership).toEqual(epochNumbered(2));
   });
 

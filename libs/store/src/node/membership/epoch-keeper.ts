@@ -3,10 +3,12 @@
  * a lower epoch or breaks a Paxos promise, even across restarts.
  *
  * A node with a lost or old disk (detected by witness.ts) may have forgotten a vote. It is then **in doubt**, and abstains until
- * every other member has confirmed that it is in the same epoch and has accepted no value. A proposer accepts its own value
- * first, so this proves that no decision involving the forgotten vote is in progress. Promises are ignored in this check, because
- * the promise from a failed attempt lasts for the whole epoch. The node asks only after all attempts from before its restart have
- * timed out (gossip.ts). It also abstains until its disk has been checked.
+ * every other member has confirmed two things: that the member is in the same epoch, and that it has accepted no value. A
+ * proposer always accepts its own value first, so these confirmations prove that no decision in progress relies on the forgotten
+ * vote. The check ignores Paxos promises, because a promise made in a failed attempt lasts for the whole epoch.
+ *
+ * The node asks for the confirmations only after all attempts from before its restart have timed out (gossip.ts). Every node also
+ * abstains until its disk has been checked.
  */
 import { TriptychError, type NodeId } from '@app/contracts';
 import {
@@ -198,7 +200,8 @@ export class EpochKeeper {
       for (const { settle } of this.#waiting.splice(0)) settle(error);
     };
     try {
-      // Raise the format before any feature is used, so that an older release cannot mistake the new records for corruption.
+      // Raise the data directory's format before any feature is used, so that an older release cannot mistake the new records for
+      // corruption.
       if (to.features !== undefined) this.ports.engine.raiseFormat();
     } catch (error) {
       return fail(error as Error);

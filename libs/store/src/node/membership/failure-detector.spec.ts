@@ -1,4 +1,6 @@
-/** How a node judges its peers: the detector alone, with a clock and scripted peers, and in clusters. */
+/**
+ * Tests how a node judges its peers: first the detector alone, with a simulated clock and scripted peers, and then in clusters.
+ */
 import { Subscription } from 'rxjs';
 import { nodeId, type NodeId } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
@@ -9,17 +11,17 @@ import { FailureDetector, FAILURE_DETECTOR_SETTINGS } from './failure-detector.j
 
 const [B1, C1] = [nodeId('b1'), nodeId('c1')];
 const SETTINGS = FAILURE_DETECTOR_SETTINGS;
-/** A silent peer is found at the second beat after its time at the latest. */
+/** A silent peer is detected no later than the second beat after its timeout. */
 const FOUND_WITHIN_MS = SETTINGS.heartbeatMs + SETTINGS.downAfterMs + 2 * SETTINGS.beatMs;
 
-/** Peers that answer pings after a millisecond, refuse them, or say nothing; and a process that can stand still. */
+/** Scripted peers that respond to pings after a millisecond, reject them, or stay silent. The local process can be stalled. */
 class Scene {
   readonly clock = new SimClock();
   readonly behaviour = new Map<NodeId, 'answers' | 'refuses' | 'silent'>();
   readonly unconnected = new Set<NodeId>();
   readonly pings: { node: NodeId; atMs: number }[] = [];
   readonly stalls: number[] = [];
-  /** Until when this process stands still. Then everything overdue runs, timers before messages. */
+  /** When the current stall ends. Everything overdue then runs, timers before messages. */
   #stalledUntilMs = -Infinity;
   readonly detector: FailureDetector;
 
@@ -40,7 +42,7 @@ class Scene {
     });
   }
 
-  /** The process stands still for this long, from now on. */
+  /** Stalls the process for the given time, starting now. */
   stall(durationMs: number): void {
     this.#stalledUntilMs = this.clock.monotonicMs() + durationMs;
   }
@@ -51,7 +53,7 @@ class Scene {
       .join(', ');
   }
 
-  /** Runs until the peers have these states. Returns how long that took, ms; null if it never happened. */
+  /** Runs until the peers have these states. Returns the elapsed time in milliseconds, or null on timeout. */
   until(states: string, withinMs: number): number | null {
     const fromMs = this.clock.monotonicMs();
     for (; this.clock.monotonicMs() - fromMs <= withinMs; this.clock.advance(1))
@@ -223,7 +225,7 @@ describe('[D8] a node that stood still doubts itself', () => {
       scene.detector.requestSent(B1); // in flight when it happens
       scene.stall(durationMs);
       scene.clock.advance(durationMs);
-      scene.detector.connectionFailed(B1); // its peers had given it up and closed the connection
+      scene.detector.connectionFailed(B1); // during the stall, the peer gave up on this node and closed the connection
       const fromMs = scene.clock.monotonicMs();
       while (scene.clock.monotonicMs() - fromMs < 5_000) {
         expect(scene.detector.isDown(B1) || scene.detector.isDown(C1)).toBe(false);
@@ -260,13 +262,13 @@ describe('[D8] a node that stood still doubts itself', () => {
   });
 });
 
-/** The state of one node as another one sees it. */
+/** Returns the state of node `of`, as node `name` sees it. */
 const opinion = (cluster: TestCluster, name: string, of: string): string => {
   const { state, reason } = cluster.node(name).stats().peers[nodeId(of)]!;
   return reason ?? state;
 };
 
-/** How long it takes to answer, ms. */
+/** Returns how long `act` takes, in milliseconds. */
 function took(cluster: TestCluster, act: () => unknown): number {
   const fromMs = cluster.clock.monotonicMs();
   act();
@@ -343,7 +345,7 @@ describe('[D6] in a cluster', () => {
 });
 
 describe('[D6] a quiet peer is silent long before it is down', () => {
-  /** Like a waiting request: asks for a probe, and looks every 20 ms. */
+  /** Behaves like a waiting request: asks for a probe, and checks the peer every 20 ms. */
   function silentAfterMs(scene: Scene, node: NodeId, withinMs: number): number | null {
     const fromMs = scene.clock.monotonicMs();
     for (; scene.clock.monotonicMs() - fromMs <= withinMs; scene.clock.advance(20)) {
@@ -393,7 +395,7 @@ describe('[D6] a quiet peer is silent long before it is down', () => {
     scene.detector.probeIfQuiet(B1);
     scene.stall(180);
     scene.clock.advance(180);
-    // Its timer is late, and runs before the answer is read.
+    // The timer is late, and runs before the response is read.
     expect(scene.detector.isSilent(B1, [B1, C1])).toBe(true);
     scene.detector.processStalled(180);
     expect(scene.detector.isSilent(B1, [B1, C1])).toBe(false);
@@ -423,7 +425,7 @@ describe('[D9] an opinion is not an answer', () => {
       expect(took(cluster, () => expect(act).toThrow(refusal))).toBe(0);
     }
     expect(cluster.list('ann', { via: 'a1', level: 'ONE' })).toEqual(['x']);
-    // This has lasted for long, and is still known.
+    // Ten minutes later, the node still knows that its peers are down.
     cluster.advance(600_000);
     expect(took(cluster, () => expect(codeOf(() => cluster.list('ann', { via: 'a1' }))).toBe('STORE_QUORUM_UNAVAILABLE'))).toBe(
       0,

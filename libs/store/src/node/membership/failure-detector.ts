@@ -1,28 +1,30 @@
 /**
  * Decides which peers are up, using only this node's own traffic with them. It ignores reports from other nodes, so each node's
- * view stays accurate during a one-way or pairwise partition.
+ * view stays accurate during a one-way or pairwise partition. The detector checks its peers on a timer; each tick is called a
+ * beat.
  *
  * - Any response, even an error, shows that a peer is alive. An idle peer gets one heartbeat per second. If more than six peers
  *   are idle, they take turns at six heartbeats per second, so the cost does not grow with the cluster. A peer with an
  *   outstanding request gets a heartbeat on every beat.
  * - A peer is **suspect** once a request has been outstanding for 750 ms with no response of any kind. It is **down** after 1,500
- *   ms, or immediately if there is no connection. This is only advisory: a down peer is asked last, and quorums count actual
- *   responses.
- * - A peer is **silent** much sooner, once it has been quiet for longer than usual (core/snitch/silence.ts). This does not change
- *   its state; it only lets requests stop waiting for it.
+ *   ms, or immediately if there is no connection. These states are only advisory: a down peer is asked last, and quorums count
+ *   actual responses.
+ * - A peer is **silent** much sooner, once it has been quiet for longer than usual (core/snitch/silence.ts). Silence does not
+ *   change the peer's state; it only lets requests stop waiting for the peer.
  * - A down peer is probed with a backoff of up to one second. If more than six peers are down, they share six probes per second.
- *   A peer is also probed immediately when it sends a request or when a request needs it. Its first response marks it up. A
- *   request from it does not, because the peer may still be unable to hear this node.
+ *   A down peer is also probed immediately when it sends a request or when a request needs it. The peer is marked up on its first
+ *   response. A request from the peer is not enough, because the peer may still be unable to hear this node.
  * - **Self-doubt**: a late beat means that this process stalled. All waits then restart, and lost connections are ignored until
- *   the next beat. This is rate-limited, because a process that keeps stalling would otherwise never detect a failure.
+ *   the next beat. Self-doubt is rate-limited, because a process that keeps stalling would otherwise never detect a failure.
  *
  * With 72 nodes, an idle peer that dies without closing its connections can go undetected for 12 s. When a partitioned zone
- * returns, its peers are used immediately for reads and within 4 s for writes, which store hints until then.
+ * returns, its peers are used immediately for reads, and within 4 s for writes. Until then, writes for those peers are stored as
+ * hints.
  *
- * Phi accrual (Hayashibara et al., 2004; Cassandra) is not used. It infers failure from the timing of one-way heartbeats, whereas
- * here silence means an unanswered request, the snitch handles slow peers, and a wrong verdict only reroutes a request. Indirect
- * probes (SWIM) are not used either, because a path that only other nodes have is of no use to this coordinator. Self-doubt comes
- * from Lifeguard (Dadgar et al., 2018).
+ * Phi accrual (Hayashibara et al., 2004; Cassandra) infers failure from the timing of one-way heartbeats. It is not needed here:
+ * silence means that a request got no response, the snitch handles slow peers, and a wrong verdict only reroutes a request.
+ * Indirect probes (SWIM) are not used either, because it does not help this coordinator that other nodes can reach a peer.
+ * Self-doubt comes from Lifeguard (Dadgar et al., 2018).
  */
 import type { Subscription } from 'rxjs';
 import type { CallContext, NodeId } from '@app/contracts';
@@ -33,7 +35,7 @@ import { backgroundCall } from '../ask-peer.js';
 export interface FailureDetectorSettings {
   readonly beatMs: number;
   readonly heartbeatMs: number;
-  /** Total rate for all idle peers. Down peers share about the same rate of probes. */
+  /** Total heartbeat rate across all idle peers. Probes of down peers are limited to about the same total rate. */
   readonly heartbeatsPerSecond: number;
   /** How long a request may go without any response before its peer is marked suspect, and before it is marked down. */
   readonly suspectAfterMs: number;
@@ -92,9 +94,12 @@ interface Peer {
 const STALL_MS = 200;
 const PROBE_GAP_MS = 100;
 const PING_TIMEOUT_MS = 1_000;
-/** Initial estimate of a peer's usual silence. It is generous because one side has just started and is busy. */
+/**
+ * Initial estimate of how long a peer usually stays silent. It is generous because either this node or the peer has just started
+ * and is busy.
+ */
 const INITIAL_USUAL_SILENCE_MS = 500;
-/** A down peer may cause a request to be rejected only if a probe of that peer failed within this time. */
+/** A request may be rejected because of a down peer only if a probe of that peer failed within this time. */
 const RECENT_PROBE_MS = 2_000;
 
 export class FailureDetector {
@@ -170,9 +175,10 @@ export class FailureDetector {
   }
 
   /**
-   * Returns whether the peer has been quiet for longer than usual and has not responded to a probe. If earlier failures have left
-   * the row's other replicas unable to form a quorum without this node, the caller has no alternative coordinator. In that case
-   * the peer counts as silent only if it is down.
+   * Returns whether the peer has been quiet for longer than usual and has not responded to a probe.
+   *
+   * There is one exception. After earlier failures, the row's other replicas may be unable to form a quorum without this node.
+   * The caller then has no alternative coordinator, so the peer counts as silent only if it is down.
    * @param others the row's replicas, excluding this node
    */
   isSilent(node: NodeId, others: readonly NodeId[]): boolean {

@@ -6,7 +6,10 @@ import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 const NOTES: TableSchema = { name: 'notes', siblings: 'latest', maxItemsPerRow: 100 };
 const FAVORITES: TableSchema = { name: 'favorites', siblings: 'earliest', maxItemsPerRow: 100, addedLater: true };
 
-/** A cluster whose nodes run a release without the table `favorites`, except those named. `upgrade` and `goBack` restart one. */
+/**
+ * A cluster in which only the nodes in `upgraded` run a release with the table `favorites`. `upgrade` and `goBack` restart a node
+ * on the newer or older release.
+ */
 function mixedCluster(upgraded: readonly string[], nodesPerZone = 1) {
   const newer = new Set(upgraded);
   const cluster = testCluster({ nodesPerZone, tablesOf: (node) => (newer.has(node) ? [NOTES, FAVORITES] : [NOTES]) });

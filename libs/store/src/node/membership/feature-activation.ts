@@ -2,9 +2,9 @@
  * Activates a feature (features.ts) once every member supports it, by deciding an epoch that lists the feature. Row requests
  * never cross epochs, so a node that uses a feature never exchanges rows with one that does not.
  *
- * Normally the first live member proposes the epoch, right after every other member has confirmed its support directly. A member
- * that is rolled back at that exact moment cannot enter the new epoch. It reports this in its status, and serves nothing until it
- * is upgraded again.
+ * Normally the first live member proposes the epoch. It first asks every other member directly, and proposes as soon as all have
+ * confirmed their support. A member that is rolled back to an older release at that exact moment cannot enter the new epoch. That
+ * member reports the problem in its status, and serves nothing until it is upgraded again.
  */
 import type { NodeId } from '@app/contracts';
 import { repeat, type Cancel } from '@app/time';
@@ -25,17 +25,23 @@ export interface FeatureActivationPorts extends Omit<EpochAgreementPorts, 'onAdo
 export interface FeatureStatus {
   /** Features in use. A release that lacks any of them cannot join the cluster or open its data. */
   readonly active: readonly string[];
-  /** Supported but inactive features, each with the members that lack it, are down, or have not responded yet. */
+  /**
+   * Features that this node supports but that are not active yet. Each lists the members that it is waiting for: those that lack
+   * the feature, are down, or have not responded yet.
+   */
   readonly waiting: readonly { readonly feature: string; readonly for: readonly NodeId[] }[];
-  /** Features that this release lacks and that keep this node from entering a later epoch. */
+  /** Features that keep this node from entering a later epoch, because this release lacks them. */
   readonly unknown: readonly string[];
 }
 
 const CHECK_EVERY_MS = 500;
-/** All members are asked again if they have not all responded within this time. */
+/** If any member has not responded within this time, all members are asked again. */
 const ANSWERS_WITHIN_MS = 2_000;
 const PROPOSE_TIMEOUT_MS = 5_000;
-/** Probability per check that a member proposes out of turn (about every 25 s), in case the first live member is unable to. */
+/**
+ * Probability per check that a member proposes out of turn (about once every 25 s). This is a fallback in case the first live
+ * member cannot propose.
+ */
 const OUT_OF_TURN_PROBABILITY = 0.02;
 
 export class FeatureActivation {
@@ -95,7 +101,7 @@ export class FeatureActivation {
     const others = allMembers(known.membership).flatMap(({ node }) => (node === self ? [] : [node]));
     const hasRefused = (feature: string): boolean =>
       others.some((node) => gossip.reportOf(node)?.features.includes(feature) === false);
-    // Do not poll for a feature that a member is known to lack. Gossip will report the upgrade.
+    // Do not poll for a feature that a member is known to lack. Gossip will report when that member is upgraded.
     const possible = waiting.filter((feature) => !hasRefused(feature));
     if (possible.length === 0) return;
     const { epoch } = known.membership;

@@ -76,7 +76,7 @@ class Crowd {
     this.known.set(node, knownFrom(encodeMembership(membership)));
   }
 
-  /** Rounds until all nodes are in an epoch and know it of all others. */
+  /** Returns the number of gossip rounds until the condition holds. */
   roundsUntil(holds: () => boolean): number {
     for (let rounds = 0; rounds < 100; rounds++) {
       if (holds()) return rounds;
@@ -150,7 +150,7 @@ describe('gossip', () => {
         crowd.clock.advance(5 * GOSSIP_EVERY_MS);
         crowd.tell(names[0]!, epochOf(2, names));
         rounds.push(crowd.roundsUntil(() => crowd.epochsOf().every((epoch) => epoch === 2)));
-        // The members in the new epoch become known just as fast, so the next change may begin.
+        // Nodes learn just as quickly that all members have adopted the new epoch, so the next change may begin.
         expect(crowd.roundsUntil(() => names.every((name) => crowd.adoptedBy(name) === count))).toBeLessThanOrEqual(roundsMax);
         crowd.stop();
       }
@@ -184,7 +184,8 @@ describe('gossip', () => {
 
   it('[M13] lets A and B, joined through different members, find each other through shared seeds, and never without', () => {
     const [seed, a, b] = ['seed', 'a', 'b'].map(nodeId) as [NodeId, NodeId, NodeId];
-    // The seed was down while A joined through x and B through y. Both x and y are gone: A and B know only themselves and the dead.
+    // The seed was down while A joined through x and B joined through y. Now x and y are gone, so neither A nor B knows another
+    // live member.
     const apart = (seeds: readonly NodeId[]): Crowd => {
       const crowd = new Crowd(7, [seed, a, b, nodeId('x'), nodeId('y')], () => seeds);
       crowd.down.add(nodeId('x'));

@@ -35,7 +35,9 @@ export interface NodeReport {
 export interface GossipStats {
   readonly rounds: number;
   readonly failedRounds: number;
-  /** Nodes with a different membership for the same epoch: they were bootstrapped separately under the same cluster name. */
+  /**
+   * Nodes that report a different membership for the same epoch. They were bootstrapped as a separate cluster with the same name.
+   */
   readonly strangers: readonly NodeId[];
 }
 

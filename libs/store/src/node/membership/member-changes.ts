@@ -1,8 +1,8 @@
 /**
- * Carries out membership changes. An administrator's request creates a joint epoch, provided that a majority of the members
- * agrees and no other change is in progress. The rest is automatic: once every node that gains rows has synced them, a member
- * proposes an epoch with only the new members. Normally the first live member does this, but others try occasionally in case it
- * is unable to.
+ * Carries out membership changes. An administrator's request creates a joint epoch, which has both the old and the new members.
+ * This requires that a majority of the members agrees and that no other change is in progress. The rest is automatic: once every
+ * node that gains rows has synced them, a member proposes an epoch with only the new members. Normally the first live member
+ * makes this proposal. The other members try occasionally too, in case the first one cannot.
  *
  * A change cannot start until every member is known to have left the previous epoch; witnesses.ts relies on this. Nodes that the
  * change removes are exempt, as are nodes that the administrator declares permanently gone. Without the exemption, a cluster that
@@ -42,7 +42,7 @@ const FINISH_TIMEOUT_MS = 5_000;
 const STALE_VOTE_MS = 3_000;
 /** Probability per check that a member proposes out of turn (about every 25 s). */
 const OUT_OF_TURN_PROBABILITY = 0.02;
-/** Every member polls the progress once per this many checks, to keep its own status current. */
+/** Every member polls the progress of a change on every Nth check, to keep its own status current. */
 const CHECKS_PER_STATUS = 4;
 
 export class MemberChanges {
@@ -115,7 +115,10 @@ export class MemberChanges {
     this.ports.agreement.decide(known, encodeMembership(next), timeoutMs, (decision) => settle(answerOf(decision, next)));
   }
 
-  /** Returns whether the next epoch only activated features. That is not a competing change, so the request is retried. */
+  /**
+   * Returns whether the epoch that was decided instead only activated features. Such an epoch is not a competing change, so the
+   * caller retries the request.
+   */
   #isOvertakenByFeatures({ membership }: KnownEpoch): boolean {
     const now = this.ports.keeper.known?.membership;
     return now?.epoch === membership.epoch + 1 && now.next === null && now.features?.length !== membership.features?.length;
@@ -191,7 +194,10 @@ export class MemberChanges {
     });
   }
 
-  /** Returns an error text if peers are configured with another address, as when a new node reuses an initial member's name. */
+  /**
+   * Returns an error message if peers are configured to reach the member at a different address. This happens when a new node
+   * reuses the name of an initial member.
+   */
   #misplacement(member: RingMember): string | null {
     const { host, port } = this.ports.addressOf(member);
     if (host === member.host && port === member.port) return null;
@@ -228,7 +234,7 @@ function answerOf(decision: Decision, wanted: Membership): ChangeAnswer {
   if (decision.kind === 'nothing') return refused('nothing was proposed');
   if (decision.kind === 'failed') return refused(decision.reason);
   const { membership } = decision.known;
-  // The change may already be complete, and others may have followed: look for it in the history.
+  // The requested change may already be complete, and other changes may have followed it, so look for it in the history.
   const entry = wanted.history.at(-1)!;
   const isOurs = membership.history.some(
     ({ epoch, by, what, beganAtMs }) =>

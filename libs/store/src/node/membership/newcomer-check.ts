@@ -1,7 +1,8 @@
 /**
- * Checks a node before it joins. A joint epoch also needs a quorum of the new members, and ends only when the new node has synced
- * its rows. A new node that is unreachable or cannot enter the epoch would therefore leave the cluster without fault tolerance
- * until the change is cancelled. A node that joins the wrong zone would put two replicas in one zone.
+ * Checks a node before it joins. During the change, operations also need a quorum of the new members, and the change ends only
+ * when the new node has synced its rows. If the new node were unreachable or could not enter the epoch, the cluster would
+ * therefore have no fault tolerance until the change was cancelled. The zone is checked too, because a node that joins the wrong
+ * zone would put two replicas in one zone.
  */
 import { type ErrorDetails, type RingMember, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';

@@ -4,7 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { initialMembership } from '../../core/membership/membership.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 
-/** A cluster on empty disks, not started yet, whose nodes have different addresses and `survive` in their configuration. */
+/**
+ * Creates a cluster on empty disks without starting it. Its nodes are configured with different addresses and `survive` values.
+ */
 function foundedApart(
   seed: number,
   random: SeededRandom,
@@ -26,7 +28,7 @@ function foundedApart(
     cluster.loseDisk(node);
     tell(node);
   }
-  cluster.advance(1_000); // no message from before arrives
+  cluster.advance(1_000); // so that no earlier message arrives later
   return { cluster, tell };
 }
 
@@ -102,7 +104,7 @@ describe('nodes founded with different addresses, or another `survive`', () => {
             { via: node, timeoutMs: 5_000 },
           );
         else if (isWhole(cluster)) {
-          // One disk at a time: the cluster promises nothing once a majority has forgotten its votes.
+          // Lose one disk at a time, because the cluster guarantees nothing once a majority has forgotten its votes.
           if (draw < 0.85) cluster.loseDisk(node);
           else cluster.restoreDisk(node, disks.get(node)!);
           tell(node);

@@ -1,11 +1,12 @@
 /**
  * Picks one bootstrap epoch when the nodes of a cluster were bootstrapped with different addresses or `survive` values. This
  * happens when a setting is missing on one machine, or when settings change between starts and only some nodes already have data.
- * Nodes in different epochs reject each other's requests, so all nodes converge on the epoch with the strictest `survive`, and
- * then the lowest hash.
+ * Nodes in different epochs reject each other's requests, so they must agree on one. All nodes switch to the epoch with the
+ * strictest `survive` value, and the lowest hash breaks a tie.
  *
- * The candidates have the same members and ring positions, so no row changes replicas. A node also keeps its vote on the next
- * epoch when it switches. All candidates thus share one vote, and cannot decide two successors (row model, F18).
+ * The candidate epochs have the same members and ring positions, so no row changes replicas. When a node switches, it keeps its
+ * vote on the next epoch. Each node therefore has a single vote across all candidates, so the cluster cannot decide two different
+ * next epochs (row model, F18).
  */
 import type { EpochDigest } from '../../core/membership/epoch-digest.js';
 import type { Membership } from '../../core/membership/membership.js';

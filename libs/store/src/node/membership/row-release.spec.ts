@@ -39,7 +39,7 @@ describe('[M23] rows in slots that now belong to another node', () => {
     expect(cluster.node('b1').stats().release).toEqual({ releasedRows: gone.length, handedOverRows: 0 });
     for (const user of gone) expect(cluster.node('b1').rows.header(favorites(user)).context.isEmpty).toBe(true);
     for (const user of users) expect(cluster.list(user)).toEqual(users.indexOf(user) < 6 ? ['heat'] : ['heat', 'ran']);
-    // Correct trees are equal where rows are, so no exchange finds anything to repair.
+    // If the trees are correct, equal rows give equal trees, so no exchange finds anything to repair.
     const repaired = cluster.node('b1').stats().antiEntropy.rowsRepaired;
     cluster.advance(120_000);
     expect(cluster.node('b1').stats().antiEntropy.rowsRepaired).toBe(repaired);
@@ -58,7 +58,7 @@ describe('[M23] rows in slots that now belong to another node', () => {
       slots += Number((end - (start as bigint)) >> 52n);
       rowsByToken(start, end, visit);
     });
-    // The scrubber's pass is over after the first half.
+    // Measure only the second half of the interval, after the scrubber's pass has finished.
     cluster.advance(300_000);
     scansByMoment.clear();
     slots = 0;
@@ -81,14 +81,14 @@ describe('[M23] rows in slots that now belong to another node', () => {
   });
 
   it('are first handed over if their owners lack something that only this node has', () => {
-    // Hints and anti-entropy are off, so nothing else brings it.
+    // Hints and anti-entropy are off, so nothing else delivers the write.
     const cluster = withLists(3, {
       hints: { ...HINT_SETTINGS, maxBytes: 0 },
       antiEntropy: { ...ANTI_ENTROPY_SETTINGS, lookEveryMs: 1e9 },
     });
     const user = heldBy(cluster, 'b1')[0]!;
     cluster.isolate('b1');
-    // Acknowledged at ONE: no promise, but nothing is lost while the only copy lives.
+    // A write acknowledged at ONE has no durability guarantee, but it is not lost as long as its only copy survives.
     const { delta } = cluster.run(
       cluster
         .node('b1')
@@ -143,7 +143,7 @@ describe('[M23] rows in slots that now belong to another node', () => {
         savePositionEveryMs: 1_000,
       },
       inlineRowBytes: 0,
-    }); // a small row's header rots with it, and tells
+    }); // split the rows: in a single-record row, the corrupt header would reveal the damage
     const user = heldBy(cluster, 'b1')[0]!;
     cluster.setWeight('b1', 0);
     cluster.isolate('b1');

@@ -1,6 +1,6 @@
 /**
- * Deletes rows for which this node is no longer a replica, either after a membership change or because a late message created
- * them. Such a row may hold the only copy of a write (one acknowledged at ONE, or a hint in flight), so its owners are first sent
+ * Deletes rows for which this node is no longer a replica. Such rows are left behind by a membership change, or created by a late
+ * message. A row may hold the only copy of a write (one acknowledged at ONE, or a hint in flight), so its owners are first sent
  * whatever they lack. The row is dropped once a quorum of its owners holds all of it. Otherwise it is kept for a later attempt.
  *
  * Leftover rows are harmless: they are never read, and a slot that this node regains is always synced again.
@@ -39,7 +39,10 @@ interface ForeignRows {
 const AFTER_CHANGE_MS = 5_000;
 const EVERY_MS = 600_000;
 const ROWS_AT_ONCE = 64;
-/** With two nodes per zone, foreign slots form about 1,000 ranges. Scanning all at once would block for tens of milliseconds. */
+/**
+ * With two nodes per zone, the slots that this node does not hold form about 1,000 ranges. Scanning all of them at once would
+ * block the event loop for tens of milliseconds.
+ */
 const RANGES_AT_ONCE = 32;
 const PAUSE_MS = 10;
 const ANSWER_TIMEOUT_MS = 2_000;
@@ -117,7 +120,10 @@ export class RowRelease {
     this.#release(key, () => this.#schedule(0, () => this.#releaseEach(keys, done)));
   }
 
-  /** Checked for each row, because a change may return a slot mid-page, and the slot's sync relies on the rows still here. */
+  /**
+   * Checked for each row, because a membership change may give a slot back to this node in the middle of a page. The sync of that
+   * slot relies on the remaining rows staying here.
+   */
   #isForeign({ table, row }: RowKey): boolean {
     const { view, isEnteringEpoch } = this.ports;
     return view.membership?.next === null && !isEnteringEpoch() && view.ownSlots[slotOf(tokenOf(table, row))] === 0;

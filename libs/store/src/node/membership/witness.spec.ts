@@ -1,4 +1,4 @@
-/** Honest, lost and old disks, told apart in whole clusters in virtual time. */
+/** Tests that intact, lost and old disks are told apart, using whole clusters in virtual time. */
 import { SeededRandom } from '@app/time';
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '@app/contracts';
@@ -279,7 +279,7 @@ describe('[W11] in a cluster with more nodes than witnesses', () => {
     expect(witnesses(cluster)).toEqual(['b2', 'a2', 'c3']);
     return cluster;
   };
-  /** Writes to the log of b1, and lets its witnesses hear of it. */
+  /** Writes to b1's log, and waits for its witnesses to learn the new position. */
   const goOn = (cluster: TestCluster): void => {
     cluster.engine('b1').write([{ key: nodeKey('n\0test'), value: Buffer.from('x') }], () => {});
     cluster.advance(TOLD_MS);
@@ -393,7 +393,7 @@ describe('[W11] in a cluster with more nodes than witnesses', () => {
     live(random.below(2));
     const old = cluster.snapshotDisk('b1');
     const told = new Set<string>();
-    // What the old disk lacks may begin with a membership change.
+    // The first event that the old disk misses may be a membership change.
     for (let act = random.below(5), isFirst = random.fraction() < 0.5; act >= 0; act--, isFirst = false) {
       if (isFirst || act === 0) goOn(cluster);
       else live(1);

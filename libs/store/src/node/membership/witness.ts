@@ -1,8 +1,9 @@
 /**
  * Detects a lost or old (rolled-back) disk. A node can see that its data directory is empty or is not the one it last opened, but
- * it cannot see a rollback: a copy of a running directory looks like a crash, and a copy of a stopped one looks like a clean
- * stop. Peers therefore durably record each node's directory id and log position. A starting node queries them, and has no vote
- * until it knows its standing (row model, F11).
+ * it cannot see a rollback. A snapshot of a running node's directory looks like a crash, and a snapshot of a stopped node's
+ * directory looks like a clean stop. Peers therefore durably record each node's directory id and log position. A starting node
+ * queries its peers, and has no vote until it knows which of these cases applies. The result is its **standing** (row model,
+ * F11).
  *
  *     no peer knows another directory for this node       new member: votes immediately
  *     the directory is new, and a peer knows another one  lost disk
@@ -10,23 +11,24 @@
  *     the directory is not the one last opened            old disk: a copy may be of any age
  *     otherwise                                           healthy: an unclean stop on an intact disk loses nothing
  *
- * **Required responses.** A *new* directory acknowledges no writes until a majority of the peers has durably recorded it and
- * knows of no other directory. Any two majorities overlap, so a lost disk is always detected. An *existing* directory needs
- * responses from half of the cluster size, rounded down: one peer in a cluster of three. As a result, an old disk goes undetected
- * if the only peer that saw the node's latest writes is down. The node loses its vote when that peer returns.
+ * **Required responses.** A node with a *new* directory acknowledges no writes until a majority of its peers has durably recorded
+ * the directory and knows of no other. Any two majorities overlap, so a lost disk is always detected. A node with an *existing*
+ * directory needs responses from half as many peers as the cluster has nodes, rounded down: one peer in a cluster of three. As a
+ * result, an old disk goes undetected if the only peer that saw the node's latest writes is down. The node loses its vote when
+ * that peer returns.
  *
  * **Witnesses.** Every peer is told about each directory and each start. The log position is reported to only six **witnesses**,
  * because each report costs the receiver a write. For an existing directory, half of the witnesses must respond as well.
  * core/membership/witnesses.ts proves that this is sufficient.
  *
  * **Reliability of the records.** Only durable positions are reported, and a peer confirms only what it has made durable. A peer
- * that has lost its own disk says so. Its response counts only if all peers have responded, and it is sent everything again.
- * Until a start is confirmed, the node keeps the position at which it opened the directory, so that new writes cannot make an old
- * disk look current.
+ * that has lost its own disk says so in its response. That response counts only if all peers have responded, and the peer is sent
+ * all information again. Until its peers confirm a start, the node keeps using the position at which it opened the directory, so
+ * that new writes cannot make an old disk look current.
  *
  * **Limitation.** Positions are reported once per second if they have changed, so a rollback of less than a second can go
  * undetected. Adding the position to every acknowledgement would enlarge every message and barely narrow that window. A boot id
- * would not help, because a virtual machine keeps it when rolled back.
+ * would not help, because a virtual machine keeps its boot id when it is rolled back.
  */
 import type { Subscription } from 'rxjs';
 import type { NodeId } from '@app/contracts';
@@ -56,7 +58,10 @@ export interface WitnessPorts {
   readonly peers: () => readonly NodeId[];
   readonly witnesses: () => readonly NodeId[];
   readonly ask: SendToPeer<WitnessRequestBody>;
-  /** Whether this node is still syncing after a data loss. If so, having no record of a peer's directory proves nothing. */
+  /**
+   * Whether this node is still syncing after a data loss. If so, it may have lost its records of its peers' directories, so a
+   * missing record proves nothing.
+   */
   readonly isAmnesic: () => boolean;
   readonly forgetAll: (reason: 'lost-disk' | 'old-disk', record: Mutation, settled: (error?: Error) => void) => void;
 }
@@ -66,7 +71,10 @@ export interface WitnessStats {
   readonly directory: { readonly id: string; readonly generation: number };
   /** Number of batches written only to record peers' reports. */
   readonly batches: number;
-  /** Number of peers that know this directory and this start. A witness must also know the latest position. */
+  /**
+   * Number of peers that know about this directory and this start. A witness counts only if it also knows the latest log
+   * position.
+   */
   readonly toldPeers: number;
 }
 
@@ -85,8 +93,8 @@ export class Witness {
   readonly #toldPositions = new Map<NodeId, number>();
   readonly #witnessed: WitnessedDirectories;
   /**
-   * The highest LSN that may have been reported to each peer in this run. If a peer knows an LSN above both this and the LSN at
-   * startup, the disk is old.
+   * The highest LSN that may have been reported to each peer in this run. The disk is old if a peer has recorded an LSN that is
+   * higher than both this value and the LSN at startup.
    */
   readonly #toldLsns = new Map<NodeId, number>();
   #highestGeneration = 0;
@@ -120,7 +128,10 @@ export class Witness {
     return this.#standing !== 'unknown';
   }
 
-  /** Whether writes may be acknowledged. False until peers know this directory, because its loss would go undetected. */
+  /**
+   * Whether writes may be acknowledged. False until peers have recorded this directory, because until then nobody could detect
+   * its loss.
+   */
   get mayAcknowledge(): boolean {
     return this.#record.state !== 'unborn';
   }
@@ -141,7 +152,8 @@ export class Witness {
       // The peer has restarted, possibly on another disk, and may have lost this node's position.
       if (isAsking) this.#toldPositions.delete(from);
       const reply: PeerReplyBody = { kind: 'witnessed', claim: last, isAmnesic: this.ports.isAmnesic() };
-      // A query never overwrites a record, because the peer does not know yet whether its directory is the right one.
+      // A query never overwrites a record, because the peer that sends it does not know yet whether its own directory is the
+      // right one.
       const isNews = last === null || (!isAsking && supersedes(claim, last));
       if (isNews) this.#witnessed.record(from, claim, (error) => (error === undefined ? settle(reply) : settle(null, error)));
       else settle(reply);
@@ -189,11 +201,13 @@ export class Witness {
     const { generation, id } = this.#record;
     const lsn = isAsking ? this.#record.lsn : engine.durableLsn;
     const position = this.#position();
-    // Count the LSN as reported now: the message may be delivered twice, with only the second response arriving.
+    // Count the LSN as reported before sending it. If the message is delivered twice and only the second response arrives, that
+    // response already contains this LSN.
     const highestToldLsn = Math.max(this.#toldLsns.get(peer) ?? 0, this.#record.lsn, lsn);
     if (!isAsking) {
       this.#toldLsns.set(peer, highestToldLsn);
-      // Set this before the response arrives, so that a restart of the peer in between can clear it.
+      // Set this now rather than when the response arrives. If the peer restarts in between, the entry is cleared and must stay
+      // cleared.
       this.#toldPositions.set(peer, position);
     }
     const claim = { generation, id, lsn };
@@ -230,7 +244,7 @@ export class Witness {
     this.#write({ ...this.#record, state: 'confirmed' }, () => this.#settleStanding(isNew ? 'new' : 'healthy'));
   }
 
-  /** Continues under a new directory id after detecting a lost or old disk, which may be missing any data. */
+  /** Switches to a new directory id after a lost or old disk is detected. Any of the node's data may be missing. */
   #replaceDirectory(): void {
     this.#isDeciding = true;
     const reason = this.#record.state === 'unborn' || this.#standing === 'new' ? 'lost-disk' : 'old-disk';
@@ -272,7 +286,10 @@ export class Witness {
     });
   }
 
-  /** Returns the log position without the batches that record peers' reports, which would trigger new reports forever. */
+  /**
+   * Returns the log position, excluding the batches that only record peers' reports. If those counted, each report would trigger
+   * another one, forever.
+   */
   #position(): number {
     return this.ports.engine.durableLsn - this.#witnessed.batches;
   }

@@ -37,8 +37,8 @@ export class WitnessedDirectories {
   }
 
   /**
-   * Returns mutations that rewrite the records from memory. A damaged record with no in-memory copy is deleted, because it would
-   * make every checkpoint fail and its peer may never report again.
+   * Returns mutations that rewrite the records from memory. A damaged record with no in-memory copy is deleted. It would
+   * otherwise make every checkpoint fail, and its peer may never send a report that replaces it.
    */
   records(): Mutation[] {
     const damaged: NodeId[] = [];

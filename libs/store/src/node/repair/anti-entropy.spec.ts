@@ -1,6 +1,6 @@
 /**
- * Clusters in which nobody reads: replicas still get what they missed. There is no room for hints, so all of it is the work of
- * anti-entropy.
+ * Tests that replicas catch up on missed writes in clusters where nobody reads. The hint budget is zero, so anti-entropy does all
+ * the work.
  */
 import { describe, expect, it } from 'vitest';
 import { actorIdFrom } from '../../core/causality/dot.js';
@@ -23,7 +23,7 @@ function clusterWithoutHints({ roundEveryMs, lookEveryMs, bytesPerSecond, ...opt
   return testCluster({ ...options, settings: { antiEntropy, hints: { ...HINT_SETTINGS, maxBytes: 0 } } });
 }
 
-/** Messages that members exchange whatever rows they hold: heartbeats, gossip, and which data directories they use. */
+/** Messages that members exchange regardless of their rows: heartbeats, gossip, and reports about their data directories. */
 const MEMBERS_TALK: ReadonlySet<string> = new Set(['ping', 'pong', 'gossip', 'witness', 'witnessed']);
 
 const statsOf = (cluster: TestCluster, name: string): AntiEntropyStats => cluster.node(name).stats().antiEntropy;
@@ -33,7 +33,7 @@ const sum = (cluster: TestCluster, count: (stats: AntiEntropyStats) => number): 
 const areEqual = (cluster: TestCluster, users: readonly string[]): boolean =>
   users.every((user) => new Set(cluster.replicasOf(user).map((name) => cluster.digestAt(name, user))).size === 1);
 
-/** Runs until all replicas of these users' rows are equal. Returns how long that took, ms. */
+/** Runs until all replicas of these users' rows are equal. Returns the elapsed time in milliseconds. */
 function convergence(cluster: TestCluster, users: readonly string[], withinMs = 60_000): number {
   for (let passedMs = 0; passedMs < withinMs; passedMs += 100) {
     if (areEqual(cluster, users)) return passedMs;
@@ -169,7 +169,7 @@ describe('[A1] replicas become equal without any read', () => {
       if (byLeaf.has(leaf)) pair = [byLeaf.get(leaf)!, user];
       byLeaf.set(leaf, user);
     }
-    // Neither has items left, so their digests cover the same context and no version: they are equal.
+    // Neither replica has any items left. Both digests cover the same context and no versions, so they are equal.
     const row = rowOf(1);
     const deltas = [row.add('x'), row.remove('x')];
     for (const user of pair) for (const name of ['a1', 'b1']) applyAt(cluster, name, user, deltas);
@@ -234,7 +234,7 @@ describe('[A5] what it costs', () => {
     expect(hundred.bytes / ten.bytes).toBeGreaterThan(5);
     expect(hundred.bytes / ten.bytes).toBeLessThan(12);
     expect(ten.bytes / one.bytes).toBeLessThan(12);
-    // Both nodes may find and list them before either has repaired them.
+    // Both nodes may find and list the differing rows before either node has repaired them.
     expect(hundred.compared).toBeLessThanOrEqual(220);
     expect(hundred.messages).toBeLessThan(300);
   });
@@ -245,7 +245,8 @@ describe('[A5] what it costs', () => {
     users.forEach((user, number) => applyAt(cluster, 'a1', user, [rowOf(number).add('x'.repeat(200))]));
     cluster.advance(1);
     const tookMs = convergence(cluster, users, 120_000);
-    // 40 rows of over 400 bytes (a name and a place of 200 each) at 2 kB a second, by two nodes at most.
+    // At most two nodes transfer 40 rows at 2 kB per second each. A row has over 400 bytes: 200 for the name and 200 for the
+    // place.
     expect(tookMs).toBeGreaterThan(4_000);
     expect(tookMs).toBeLessThan(60_000);
   });
@@ -318,7 +319,7 @@ describe('[A6] what it leaves alone', () => {
     expect({ rowsCompared, failedRounds }).toEqual({ rowsCompared: 0, failedRounds: 0 });
     cluster.advance(6_000);
     expect(statsOf(cluster, 'b1')).toMatchObject({ isReady: true, rowsCompared: 0, failedRounds: 0 });
-    // Half a tree would differ, and its rows would be listed.
+    // An incomplete tree would differ from the peer's, and its rows would then be listed.
     expect(cluster.node('a1').stats().asked.leaves).toBe(asked.leaves);
     expect(statsOf(cluster, 'b1').equalRounds).toBeGreaterThan(0);
     expect(statsOf(cluster, 'a1').agreedAgoMs['b1' as never]).toBeLessThan(1_000);

@@ -36,9 +36,11 @@ export interface AntiEntropyPorts extends TreeExchangePorts {
   readonly random: Random;
   readonly view: Pick<ClusterView, 'self' | 'sharedSlots'>;
   readonly isDown: (node: NodeId) => boolean;
-  /** Whether hints are being replayed to the peer. If so, the writes it lacks are probably on their way. */
+  /** Whether hints are being replayed to the peer. If so, the writes that the peer lacks are probably on their way. */
   readonly isReceivingHints: (node: NodeId) => boolean;
-  /** A node without a vote neither serves as a repair source nor starts comparisons. */
+  /**
+   * Whether this node has a vote in all the slots. Without a vote, it neither serves as a repair source nor starts comparisons.
+   */
   readonly hasVoteForAll: (slots: Uint8Array) => boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Records that acknowledged writes may have been lost. If a write quorum of a slot's replicas lose their data, a sync can recover
- * only what the remaining replicas hold. The cluster serves that state rather than nothing, but acknowledged adds may be missing
- * and removed items may reappear. The report is durable, and remains until an administrator dismisses it.
+ * Records that acknowledged writes may have been lost. If enough of a slot's replicas lose their data to make up a write quorum,
+ * a sync can recover only what the remaining replicas hold. The cluster serves that state rather than nothing, but acknowledged
+ * adds may be missing and removed items may reappear. The report is durable, and remains until an administrator dismisses it.
  */
 import { nodeId, type NodeId } from '@app/contracts';
 import type { Clock } from '@app/time';

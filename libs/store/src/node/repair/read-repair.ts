@@ -1,12 +1,13 @@
 /**
- * Repairs a row's replicas before a read responds, which makes quorum reads monotonic: whatever a read returns is on a quorum,
- * where the next read will find it. If repair ran after the response, a write seen on one replica could disappear again
- * (SPEC.md, R2).
+ * Repairs a row's replicas before a read responds. This makes quorum reads monotonic: whatever a read returns is on a quorum,
+ * where the next read will find it. If repair ran after the response, a write seen on one replica could disappear again (SPEC.md,
+ * R2).
  *
- * This replica pulls what it lacks, reads the result from its own durable state, and pushes to each voter whatever that voter
- * lacks. Contexts are repaired along with the items; otherwise a removal applied on one replica would remain unknown to the
- * others (F3). Recent adds and removals are sent as individual deltas. Older ones need a row snapshot, which is relative to the
- * state that the receiver reported. A receiver that has since lost part of that state rejects the snapshot.
+ * This replica first pulls what it lacks, and reads the result from its own durable state. It then pushes any missing data to the
+ * voters (the other replicas that took part in the read). Contexts are repaired along with the items; otherwise a removal applied
+ * on one replica would remain unknown to the others (F3). Recent adds and removals are sent as individual deltas. Older ones need
+ * a row snapshot, which omits what the receiver has reported that it holds. If the receiver has lost some of that data since, it
+ * rejects the snapshot.
  */
 import type { Subscription } from 'rxjs';
 import { TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
@@ -17,7 +18,9 @@ import type { AskPeer } from '../ask-peer.js';
 import type { RowStore } from '../rows/row-store.js';
 import { asStoreError, failureOf } from '../store-error.js';
 
-/** A replica to repair. If it voted for a different digest, `knowledge` is null until it has been pulled. */
+/**
+ * A replica to repair. If its digest differs from the local one, `knowledge` is null until this node has pulled from the replica.
+ */
 export interface RepairPeer {
   readonly node: NodeId;
   knowledge: RowKnowledge | null;

@@ -5,8 +5,9 @@
  * A row of 10,000 items would block the event loop, so rows are read in pieces. Every change to a row rewrites its header, so the
  * pieces are consistent as long as the header's bytes stay the same.
  *
- * To avoid holding the row in memory, the order index is checked by comparing the XOR of keyed hashes of the expected entries
- * with that of the entries found. CRCs would not work here: they are linear, so two wrong entries could cancel out.
+ * The order index is checked without holding the row in memory. The check computes two XORs of keyed hashes, one over the
+ * expected entries and one over the entries found, and compares them. CRCs would not work here: they are linear, so two wrong
+ * entries could cancel out.
  */
 import type { RowKey } from '@app/contracts';
 import { showItem, type ShownItem, type SiblingRule } from '../../core/row/causal-map.js';
@@ -77,7 +78,7 @@ export class RowCheck {
       this.#visit(recordKey, bytes);
       return true;
     });
-    if (!this.#found.hasRecords) return { kind: 'intact', isMarked: false }; // dropped after moving to another node
+    if (!this.#found.hasRecords) return { kind: 'intact', isMarked: false }; // the row moved to another node and was dropped
     const isLost = this.#found.isDamaged || this.#found.header === null; // the header comes first
     return hasMore && !isLost ? null : this.#finding();
   }

@@ -1,12 +1,15 @@
 /**
  * Rebuilds damaged rows from other replicas and restores their vote. A damaged copy may have lost acknowledged writes, so it
  * needs a full, durable sync from N - W + 1 other replicas that have a vote. A single source could lack an acknowledged add (row
- * model, F9b). A sync from all other replicas is also sufficient if those without a vote lack only the last writes to a periodic
- * table before an unclean stop. Without this exception, such a replica and the damaged row would wait for each other forever.
+ * model, F9b).
  *
- * The sync starts only after every write that was in flight at the time of the damage has ended. Such a write may have counted
- * the lost copy towards its quorum and not yet reached the other replicas (F9c). If the other replicas are permanently gone, an
- * administrator can accept what remains (docs/operate/recovery.md).
+ * There is one exception. After an unclean stop, a replica may have no vote only because it could lack the last writes to a
+ * periodic table. Such a replica is accepted as a source, provided that the row is synced from all other replicas. Otherwise that
+ * replica and the damaged row would wait for each other forever.
+ *
+ * The sync waits for all writes that were in flight when the damage occurred. Such a write may have counted the lost copy towards
+ * its quorum and not yet reached the other replicas (F9c). If the other replicas are permanently gone, an administrator can
+ * accept what remains (docs/operate/recovery.md).
  */
 import type { NodeId, RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
@@ -51,7 +54,9 @@ export class RowRebuild {
     if (!this.#waiting.has(rowId(key))) this.damaged(key);
   }
 
-  /** Restores a damaged row's vote after syncing from the reachable replicas. Writes held only by other replicas are lost. */
+  /**
+   * Restores a damaged row's vote after syncing from the reachable replicas. Writes held only by unreachable replicas are lost.
+   */
   accept(key: RowKey, settle: (error?: Error) => void): void {
     const others = [...(this.ports.view.placementOf(key)?.others ?? [])];
     const next = (): void => {
@@ -119,8 +124,8 @@ export class RowRebuild {
 
   /**
    * Syncs the whole row from one source at a time, until enough sources have been durably merged.
-   * @param needed `votes` is the number of voting sources still required. `all` is true while no source has failed, in which case
-   *   syncing from every source is also sufficient.
+   * @param needed `votes` is the number of voting sources still required. `all` is true as long as no source has failed. While it
+   *   is true, the sync also succeeds once every source has been merged.
    */
   #pullFrom(
     key: RowKey,

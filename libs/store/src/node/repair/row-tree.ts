@@ -4,9 +4,11 @@
  * or were never written are excluded.
  *
  * The tree is kept in memory. After startup it is rebuilt from the records, leaf by leaf, as a throttled background task. The
- * node takes no part in anti-entropy until the tree is complete. When a row is found damaged, its old hash may be lost with its
- * header, so its leaf is recomputed from the records. This also waits for the next read of the tree and never runs inside an
- * engine callback, so that the records match the changes reported so far.
+ * node takes no part in anti-entropy until the tree is complete.
+ *
+ * When a row is found damaged, its old hash may have been lost along with its header, so the row's leaf is recomputed from the
+ * records. The recomputation is also deferred until the tree is next read. It never runs inside an engine callback, where the
+ * records can be ahead of the changes reported so far.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -22,7 +24,7 @@ import { isEmpty, type RowStore } from '../rows/row-store.js';
 /** Rows per build step (about 3 ms of work), and the pause between steps. A million rows take two minutes. */
 const BUILD_ROWS = 256;
 const BUILD_PAUSE_MS = 25;
-/** The pause used when reads are blocked until the tree is complete. */
+/** A shorter pause, used while reads are waiting for the tree to be complete. */
 const SHORT_PAUSE_MS = 1;
 const BUILD_RETRY_MS = 1_000;
 /** Maximum number of changed rows waiting to be hashed. */

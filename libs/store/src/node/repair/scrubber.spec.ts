@@ -1,6 +1,6 @@
 /**
- * Rot in every kind of record is found even if nobody reads it: in a single store, and in clusters that heal it. Time is virtual and the
- * scrubber fast.
+ * Tests that corruption in every kind of record is found even if nobody reads the record: first in a single store, and then in
+ * clusters that repair it. Time is virtual, and the scrubber is set to run fast.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -568,7 +568,7 @@ describe('[V4] in a cluster that nobody reads', () => {
     expect(cluster.list('ann', { via: 'b1', level: 'ONE' })).toEqual(order);
   });
 
-  /** Long before the scrubber's first pass. */
+  /** Runs a checkpoint over a damaged record, long before the scrubber's first pass. */
   function checkpointOver(cluster: TestCluster, key: Uint8Array): void {
     const engine = cluster.engine('b1');
     cluster.table('b1').rot(key, 11);

@@ -2,15 +2,15 @@
  * Detects corruption in data that is never read. The scrubber repeatedly checks records and rows (row-check.ts), the Merkle tree,
  * and the files needed for recovery, all in the background.
  *
- * Derived data (the order index, the token index and tree leaves) is repaired immediately. Lost data can come only from other
- * replicas, so the row is marked damaged, loses its vote and is rebuilt (F8, row-rebuild.ts). An intact token index entry whose
- * row is missing counts as lost data.
+ * Derived data (the order index, the token index and tree leaves) is repaired immediately. Lost data can be restored only from
+ * other replicas, so the affected row is marked damaged, loses its vote and is rebuilt (F8, row-rebuild.ts). If a token index
+ * entry is intact but its row is missing, the row counts as lost.
  *
  * Records are scanned in key order, because a scan in token order would skip any row that is missing from the token index. The
- * tree is checked after the records, because that check uses the repaired index.
+ * tree is checked after the records, because the tree check uses the repaired index.
  *
- * Damaged records found by a checkpoint are repaired immediately. No checkpoint can succeed until they are, and a pass takes
- * days.
+ * When a checkpoint finds damaged records, they are repaired immediately. No checkpoint can succeed until then, and the regular
+ * pass could take days to reach them.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -62,7 +62,10 @@ export interface ScrubberPorts extends RowCheckPorts {
   readonly clock: Clock;
   readonly isReplica: (key: RowKey) => boolean;
   readonly indexesRewritten: (key: RowKey) => void;
-  /** Rewrites the node's own records from memory. Called when one is unreadable, which blocks all checkpoints. */
+  /**
+   * Rewrites the node's own records from memory. Called when one of them is unreadable, because such a record blocks all
+   * checkpoints.
+   */
   readonly rewriteNodeRecords: () => void;
   readonly dropHint: (recordKey: Uint8Array) => void;
 }
@@ -201,7 +204,8 @@ export class Scrubber {
       if (found === null) strays.push(new Uint8Array(recordKey));
       return found === null;
     });
-    // No release writes such keys, so they are corrupt. The missing original is detected when its own row is checked.
+    // No release writes such keys, so these keys are corrupt. The records that they belonged to are found missing when their rows
+    // are checked.
     this.#counts.failingRecords += strays.length;
     this.#drop(strays);
     return found === null ? null : new RowCheck(this.ports, found, this.#counts);
@@ -230,7 +234,8 @@ export class Scrubber {
   #repairRow(key: RowKey, { kind, isMarked }: RowFinding): void {
     const { rows, indexesRewritten } = this.ports;
     if (kind === 'damaged') {
-      // Mark the row even if it has moved to another node: if it were assigned back, it would otherwise look intact.
+      // Mark the row even if it has moved to another node. Otherwise the row would look intact if it were later assigned back to
+      // this node.
       this.#counts.damagedRows++;
       rows.markDamaged(key);
     } else if (kind === 'indexes') {

@@ -30,7 +30,7 @@ export interface SlotPullPorts extends RowPeerPorts {
 export interface SlotBatch {
   readonly slots: readonly number[];
   readonly sources: readonly NodeId[];
-  /** Number of voting sources required. Syncing from every source is also sufficient, even if they have no vote. */
+  /** Number of voting sources required. A sync from all sources is also sufficient, even if some or all of them have no vote. */
   readonly needed: number;
   readonly question: Uint8Array;
 }
@@ -108,7 +108,7 @@ export class SlotPull {
           const last = rows.at(-1)?.key ?? null;
           this.counts.rowsCompared += rows.length;
           for (const { key, digest } of rows) {
-            // A table that this node lacks is not active yet, so the slot is complete without it.
+            // If this node lacks a table, that table cannot be active yet, so the slot is complete without it.
             if (!this.ports.hasTable(key.table)) continue;
             // The row is damaged at the source, so the source does not count until it has rebuilt the row.
             if (digest === null) this.#hasFailed = this.#hasMetDamage = true;

@@ -1,4 +1,7 @@
-/** What a node does without its rows, and how it gets them back: whole clusters in virtual time, with scripted schedules. */
+/**
+ * Tests how a node behaves after losing its rows, and how it gets them back. Uses whole clusters in virtual time, with scripted
+ * schedules.
+ */
 import { describe, expect, it } from 'vitest';
 import { slotOf } from '../../core/ring/token-allocator.js';
 import { tokenOf } from '../../core/ring/token.js';
@@ -107,7 +110,7 @@ describe('[W4] a replica that may lack what it acknowledged', () => {
       expect(cluster.locally(name, 'ann')).toHaveLength(20);
       expect(cluster.list('ann', { via: name })).toHaveLength(20);
     }
-    expect(cluster.node('b1').stats().asked.pull).toBe(0); // nor is it compared with
+    expect(cluster.node('b1').stats().asked.pull).toBe(0); // anti-entropy does not pull from a1 either
   });
 });
 
@@ -179,7 +182,7 @@ describe('[W5] a lost disk is rebuilt from the others', () => {
     cluster.advance(6_000);
     cluster.disk('b1').resume();
     cluster.advance(1_000);
-    expect(write.state).toBe('done'); // with the copy that a1 has lost, and its own
+    expect(write.state).toBe('done'); // b1 counted its own copy and the one that a1 has lost
     cluster.advance(LONGEST_WRITE_MS + SYNC_MS);
     expect(waiting(cluster, 'a1')).toBe(0);
     cluster.isolate('b1');
@@ -317,7 +320,7 @@ describe('[W6] a sync that is interrupted', () => {
     healAllButBC(cluster);
     cluster.start('a1');
     cluster.clock.runUntil(() => cluster.node('a1').standing !== 'unknown', 2_000);
-    cluster.powerLoss('a1'); // just when it has found out
+    cluster.powerLoss('a1'); // just after it has detected the loss
     cluster.start('a1');
     cluster.advance(2_000);
     expect(waiting(cluster, 'a1')).toBe(4096);
@@ -333,10 +336,10 @@ describe('[W6] a sync that is interrupted', () => {
     cluster.start('a1');
     cluster.advance(LONGEST_WRITE_MS + SYNC_MS);
     const left = waiting(cluster, 'a1');
-    expect(left).toBeGreaterThan(0); // b1 waits for a1 and a1 for b1: two copies of three are gone, so the nodes do not guess
+    expect(left).toBeGreaterThan(0); // a1 and b1 wait for each other: two of three copies are gone, and the nodes do not guess
     expect(left).toBeLessThanOrEqual(4);
     expect(codeOf(() => cluster.list('ann', { via: 'a1' }))).toBe('STORE_NOT_SYNCED');
-    // An administrator may: what c1 and b1 have left is accepted as the whole row.
+    // An administrator can resolve this by accepting what c1 and b1 still hold as the whole row.
     let outcome: Error | 'accepted' | null = null;
     cluster.node('b1').acceptRow({ table: 'favorites', row: 'ann' }, (error) => (outcome = error ?? 'accepted'));
     cluster.advance(10_000);

@@ -1,23 +1,24 @@
 /**
- * Syncs whole ring slots to this node, and withholds the node's vote for them until they are complete. Slots are synced after a
- * lost or old disk, after an unclean stop (periodic tables only), and when a membership change assigns them to this node.
+ * Syncs whole ring slots to this node, and withholds the node's vote for them until they are complete. Slots are synced after the
+ * node detects a lost or old disk, after an unclean stop (periodic tables only), and when a membership change assigns them to
+ * this node.
  *
  * Rows in an unsynced slot may lack writes that this node acknowledged. The node therefore does not vote in reads of the slot,
  * and is not a source for repair, anti-entropy or another node's sync. It still accepts and acknowledges writes.
  *
  * A slot is synced once its rows have been durably merged from N - W + 1 other replicas that have a vote, because every
- * acknowledged write is on at least one of them (row model, F9b). Merging from all other replicas is also sufficient, even if
- * they have no vote, because this node then holds everything that still exists. Without this exception, nodes that all lost power
- * under `periodic` would wait for each other forever. If W replicas lost their data, acknowledged writes may be gone, and the
- * node reports this (possible-loss.ts).
+ * acknowledged write is on at least one of those replicas (row model, F9b). Merging from all other replicas is also sufficient,
+ * even if they have no vote, because this node then holds everything that still exists. Without this exception, replicas of a
+ * `periodic` table that all lost power would wait for each other forever. If W replicas lost their data, acknowledged writes may
+ * be gone, and the node reports this (possible-loss.ts).
  *
  * After a loss, the sync starts only when every write that was in flight has ended. Such a write may have counted the lost copy
- * towards its quorum and not yet reached the other replicas (F9c). A new owner does not wait: it has acknowledged nothing, and
- * the new epoch fences off earlier writes.
+ * towards its quorum and not yet reached the other replicas (F9c). A slot's new owner does not wait: it has acknowledged nothing,
+ * and the new epoch fences off earlier writes.
  *
- * Slots are compared by hash and then by row digest, and only differing rows are pulled, so an old disk transfers only what it
- * lacks. Its existing rows are merged rather than discarded, because an old replica state is still valid. Its dots must not be
- * reused, so the node switches to a fresh actor (F10).
+ * Slots are compared by hash and then by row digest, and only differing rows are pulled, so a node with an old disk fetches only
+ * what it lacks. Its existing rows are merged rather than discarded, because an old replica state is still valid. The node must
+ * not reuse dots that it has forgotten, so it switches to a fresh actor (F10).
  */
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
@@ -78,14 +79,17 @@ export interface SlotSyncStats {
 
 const RECORD_KEY = nodeKey('n\0unsynced');
 /**
- * Slots per batch. Each step blocked by a damaged row divides the batch size by four, which soon isolates that row's slot. The
- * size is reset once all slots are synced.
+ * Slots per batch. Whenever a damaged row blocks a step, the batch size is divided by four, so that the row's slot is soon
+ * isolated. The size is reset once all slots are synced.
  */
 const SLOTS_AT_ONCE = 256;
 const SLOTS_PER_ANSWER = 256;
 const ROWS_PER_ANSWER = 256;
 const RETRY_MS = 1_000;
-/** The tree is built while in-flight writes drain. Waiting for it is much faster than listing all rows. */
+/**
+ * The Merkle tree is built while the sync waits for in-flight writes to end. Waiting for the tree as well is much faster than
+ * listing all rows.
+ */
 const TREE_LOOK_MS = 100;
 const TREE_PATIENCE_MS = 60_000;
 
@@ -96,8 +100,8 @@ export class SlotSync {
   #reason: UnsyncedReason;
   #notBeforeMs = 0;
   /**
-   * Where the search for the next batch starts. It advances after a failure, so that unreachable sources do not block other
-   * slots.
+   * Where the search for the next batch starts. It advances after a failure, so that a batch with unreachable sources does not
+   * block the other slots.
    */
   #nextSlot = 0;
   #slotsAtOnce = SLOTS_AT_ONCE;
@@ -158,8 +162,8 @@ export class SlotSync {
   }
 
   /**
-   * Marks slots whose rows may lack acknowledged writes. The node loses its vote for them immediately. A node that gains or
-   * regains a slot calls this before serving it; any old rows that it still has are merged.
+   * Marks slots whose rows may lack acknowledged writes. The node loses its vote for these slots immediately. A node that gains
+   * or regains a slot calls this method before serving the slot. Any old rows that the node still has are merged.
    * @param scope PERIODIC_UNSYNCED to affect only periodic tables
    * @param beside mutations to write in the same batch
    * @param settled called once the change is durable
@@ -206,8 +210,8 @@ export class SlotSync {
   }
 
   /**
-   * Lists rows for a peer that is syncing. A node cannot be a source until its data directory is confirmed, because it may have
-   * lost data or may hold rows that its peers reject, such as rows from another restore point.
+   * Lists rows for a peer that is syncing. A node cannot be a source until its peers have confirmed its data directory. Before
+   * then, it may have lost data, or may hold rows that its peers reject, such as rows from another restore point.
    * @throws TriptychError STORE_NOT_SYNCED if the directory is not confirmed yet
    */
   answer(request: SlotsRequestBody): PeerReplyBody {
@@ -328,7 +332,7 @@ export class SlotSync {
     for (const slot of slots) this.#slots[slot] = SYNCED;
     this.#unsyncedCount -= slots.length;
     this.#counts.syncedSlots += slots.length;
-    // The node votes without waiting for this write, because losing it would only repeat the sync.
+    // The node votes without waiting for this write. If the write is lost, the sync is merely repeated.
     this.ports.engine.write([this.#record(), ...(mayLackWrites ? [this.possibleLoss.record()] : [])], () => {
       if (this.waitingSlots > 0) return this.#schedule(0);
       this.#reason = 'joining';

@@ -2,8 +2,8 @@
  * One anti-entropy comparison with one peer. It descends both Merkle trees to the differing leaves, lists their rows, and repairs
  * each differing row on both sides. The trees only locate differences; they never decide which side is right.
  *
- * A pause before rows are compared lets in-flight writes reach the peer. There is one pause per tree response, which covers up to
- * 1,000 leaves. A pause per page of rows would add half an hour when most leaves differ.
+ * The exchange pauses before it compares rows, so that in-flight writes can reach the peer. It pauses once per tree response, and
+ * a response covers up to 1,000 leaves. Pausing once per page of rows would add half an hour when most leaves differ.
  *
  * Rows are repaired with read repair: pull what this node lacks, make it durable, and push what the peer lacks. Removals
  * replicate like adds, so the side that missed a removal does not send the item back. Rows that are damaged on either side are
@@ -65,7 +65,10 @@ export class TreeExchange {
   #hasDiffered = false;
   #isUnwritable = false;
 
-  /** @param isBrief stop at the first rejected disk write, because the previous exchange already transferred all it could */
+  /**
+   * @param isBrief whether to stop at the first rejected disk write. Set if a disk rejected writes in the previous exchange,
+   *   because that exchange already transferred all it could.
+   */
   constructor(
     private readonly ports: TreeExchangePorts,
     private readonly peer: NodeId,

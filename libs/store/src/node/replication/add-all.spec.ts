@@ -49,7 +49,7 @@ describe('many adds at once', () => {
     commit(cluster, prepare(cluster, itemsOf(FILMS)));
     expect(cluster.node('a1').stats().hints.waitingCount).toBe(FILMS.length);
     cluster.restart('c1');
-    // By hints: trees are compared later.
+    // Hints deliver the items, because the trees are not compared until later.
     expect(cluster.clock.runUntil(() => cluster.node('a1').stats().hints.replayed === FILMS.length, 20_000)).toBe(true);
     expect(cluster.locally('c1', 'ann')).toEqual(FILMS);
   });
@@ -83,7 +83,7 @@ describe('many adds at once', () => {
 
   it('are refused only when the list has no room for the new ones', () => {
     const cluster = testCluster({ settings: { tables: TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 })) } });
-    // Each was prepared while the list had room, as its replica knew it.
+    // Each add was prepared on a replica whose copy of the list still had room.
     const nodes = { x: 'a1', y: 'b1', z: 'c1' };
     for (const { result } of Object.entries(nodes)
       .map(([film, via]) => cluster.prepare('ann', film, addOf(), { via }))

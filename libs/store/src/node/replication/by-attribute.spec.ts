@@ -1,4 +1,7 @@
-/** Lists filtered by attribute must equal the whole list, read and then filtered. In clusters of production nodes. */
+/**
+ * A list filtered by attribute must equal the result of reading the whole list and then filtering it. The tests use clusters of
+ * production nodes.
+ */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ConsistencyLevel, ListReply } from '@app/contracts';
@@ -32,7 +35,7 @@ function ask(
 
 const names = ({ items }: ListReply): string[] => items.map(({ item }) => item);
 
-/** All items, and how many each page had. */
+/** Reads all pages. Returns the items found and the size of each page. */
 function pages(cluster: TestCluster, user: string, where: Where, limit: number): { found: string[]; sizes: number[] } {
   const found: string[] = [];
   const sizes: number[] = [];

@@ -7,7 +7,10 @@ export class ClientCall<T> {
   #isCancelled = false;
   #stop: (() => void) | null = null;
 
-  /** @param mayBeApplied an earlier attempt at this write may have taken effect, so every error must report an unknown outcome */
+  /**
+   * @param mayBeApplied whether an earlier attempt at this write may have taken effect. If so, every error must report an unknown
+   *   outcome.
+   */
   constructor(
     private readonly subscriber: Subscriber<T>,
     private readonly mayBeApplied: boolean,
@@ -34,7 +37,10 @@ export class ClientCall<T> {
     }
   }
 
-  /** Sets the function that stops the current step, replacing the previous one. Runs it immediately if already cancelled. */
+  /**
+   * Sets the function that stops the current step, and discards the previous function. If the call is already cancelled, `stop`
+   * runs immediately.
+   */
   onCancel(stop: () => void): void {
     if (this.#isCancelled) stop();
     else this.#stop = stop;

@@ -1,6 +1,6 @@
 /**
- * Coordinators over a simulated cluster: what the levels promise, and the schedules that break a store without one of its rules. Replicas
- * a1, b1, c1; W = R = 2.
+ * Tests coordinators in a simulated cluster: what each level guarantees, and the schedules that would break the store if one of
+ * its rules were missing. Replicas a1, b1, c1; W = R = 2.
  */
 import { describe, expect, it } from 'vitest';
 import type { PrepareReply } from '@app/contracts';
@@ -46,7 +46,7 @@ function keepAway(cluster: TestCluster, name: string): void {
   cluster.network.hold = ({ from, to }) => from === name || to === name;
 }
 
-/** Only b and c have the add, and only b its removal: a and b show the same list, but know different things. */
+/** Only b and c have the add, and only b has the removal. a and b therefore show the same list, but have different contexts. */
 function addedAtTwoRemovedAtOne(cluster: TestCluster): void {
   const add = prepared(cluster, 'ann', 'x', 'b1');
   commitOnlyAt(cluster, 'ann', add.delta, 'b1', ['c1']);
@@ -57,7 +57,7 @@ function addedAtTwoRemovedAtOne(cluster: TestCluster): void {
   expect([cluster.locally('a1', 'ann'), cluster.locally('b1', 'ann')]).toEqual([[], []]);
 }
 
-/** How long it takes in virtual time, ms. */
+/** Returns how long `act` takes, in milliseconds of virtual time. */
 function took(cluster: TestCluster, act: () => void): number {
   const startMs = cluster.clock.monotonicMs();
   act();
@@ -158,7 +158,7 @@ describe('[L2] a quorum is judged by who answered', () => {
       applied: 'unknown',
       details: { required: 2, acknowledged: 1 },
     });
-    // From now on the first check notices it, and a write is refused before it has any effect.
+    // From now on, the first check detects the partition, so a write is rejected before it has any effect.
     expect(
       took(writing, () => expect(codeOf(() => writing.add('ann', 'y', { via: 'a1' }))).toBe('STORE_QUORUM_UNAVAILABLE')),
     ).toBeLessThanOrEqual(43);
@@ -175,7 +175,7 @@ describe('[L2] a quorum is judged by who answered', () => {
     keepAway(cluster, 'b1');
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.network.hold = null;
-    // The nearest replica has voted for another state, and is gone before it can be sent what it lacks.
+    // The nearest replica votes for a different state, and becomes unreachable before it can be repaired.
     cluster.network.onDelivery = ({ kind, from }) => {
       if (kind === 'digest' && from === 'b1') cluster.isolate('b1');
     };
@@ -357,7 +357,7 @@ describe('[C4] removals', () => {
     cluster.network.release();
     cluster.advance(100);
     for (const via of cluster.nodes) expect(cluster.list('ann', { via })).toEqual(['y']);
-    ended(cluster, cluster.commit('ann', move.result.delta!, { via: 'c1' })); // its Retry-Token, a day later
+    ended(cluster, cluster.commit('ann', move.result.delta!, { via: 'c1' })); // the move is retried with its Retry-Token a day later
     for (const via of cluster.nodes) expect(cluster.list('ann', { via })).toEqual(['y']);
   });
 
@@ -413,7 +413,8 @@ describe('[C5] one operation, many attempts', () => {
   it('the film stays removed when the first attempt of a retried add surfaces later', () => {
     const cluster = testCluster();
     const { delta } = prepared(cluster, 'ann', 'x', 'a1');
-    // It is durable at a, whose messages never leave. The same delta is committed at b, the film is removed, and a comes back.
+    // The add is durable at a, whose outgoing messages are held. The same delta is committed at b, the film is removed, and then
+    // a comes back.
     cluster.network.hold = ({ from }) => from === 'a1';
     cluster.commit('ann', delta, { via: 'a1' });
     cluster.advance(10);
@@ -633,7 +634,7 @@ describe('[R3] a damaged row', () => {
     cluster.network.hold = null;
     cluster.rot('b1', 'ann', 'x');
     expect(codeOf(() => cluster.get('ann', 'x', { via: 'b1', level: 'ONE' }))).toBe('STORE_ROW_DAMAGED');
-    // What is left at b1 equals what a1 has: nothing. Only c1 could tell, and c1 is away.
+    // What is left at b1 equals what a1 has: nothing. Only c1 could reveal the loss, and c1 is unreachable.
     expect(cluster.digestAt('b1', 'ann')).toBe(cluster.digestAt('a1', 'ann'));
     keepAway(cluster, 'c1');
     expect(codeOf(() => cluster.list('ann', { via: 'a1', timeoutMs: 300 }))).toBe('STORE_READ_TIMEOUT');
@@ -697,7 +698,7 @@ describe('[T3] limits', () => {
   it('refuses names of rows that its keys cannot hold, and could mistake for others', () => {
     const cluster = testCluster();
     cluster.add('ann', 'x');
-    // The low byte of the first letter is that of an a.
+    // The low byte of the letter `š` is the same as that of `a`.
     for (const row of ['šnn', 'ann\0i', '']) {
       expect([
         codeOf(() => cluster.list(row)),
@@ -713,7 +714,7 @@ describe('[T3] limits', () => {
     const tables = [{ name: 'favorites', siblings: 'earliest' as const, maxItemsPerRow: 3 }];
     const cluster = testCluster({ settings: { tables } });
     const early = prepared(cluster, 'ann', 'prepared-early', 'a1');
-    cluster.advance(2_000); // until then it counts
+    cluster.advance(2_000); // until then, the prepared add counts towards the limit
     for (const film of ['x', 'y', 'z']) cluster.add('ann', film, { via: 'a1' });
     expect(codeOf(() => cluster.add('ann', 'w', { via: 'a1' }))).toBe('LIST_FULL');
     expect(codeOf(() => cluster.add('ann', 'x', { via: 'a1' }))).toBe('none');

@@ -1,12 +1,13 @@
 /**
  * Coordinates client requests for the rows that this node replicates. Reads use a quorum, and writes take two calls.
  *
- * PREPARE has no effect: it returns the operation's complete delta. COMMIT applies exactly those bytes, and may be sent to any
- * replica, any number of times, however late. An operation that is tried on two coordinators therefore remains one operation. If
- * each attempt minted its own dot, an abandoned attempt could surface hours later and undo newer writes (row model, "One
- * operation, many attempts").
+ * PREPARE changes no row: it only returns the operation's complete delta. COMMIT applies exactly those bytes, and may be sent to
+ * any replica, any number of times, however late. An operation that is tried on two coordinators therefore remains one operation.
+ * If each attempt minted its own dot (the unique id of an operation), an abandoned attempt could surface hours later and undo
+ * newer writes (row model, "One operation, many attempts").
  *
- * Only a row's replicas can coordinate it, because only they mint dots. Any other node responds with STORE_NOT_REPLICA.
+ * Only a row's replicas can coordinate requests for it, because only they mint dots. Any other node responds with
+ * STORE_NOT_REPLICA.
  *
  * Each method responds through its `call` argument. A method can also fail the call by throwing.
  */
@@ -151,10 +152,11 @@ export class Coordinator {
   /**
    * Responds with the operation's complete delta, or with the final result if there is nothing to write. Safe to retry and hedge.
    *
-   * An add is skipped only if a quorum holds the item. An item found only on this replica may come from a failed add, or its
-   * removal may not have arrived yet, so relying on it would lose acknowledged adds. A skipped add leaves the item's timestamp
-   * and position unchanged. An earlier remove whose outcome is unknown, or that was acknowledged at ONE, may still remove the
-   * item afterwards.
+   * An add is skipped only if a quorum holds the item. An item found only on this replica may come from a failed add, or may have
+   * been removed elsewhere already. Skipping the add in those cases would lose an acknowledged write.
+   *
+   * A skipped add leaves the item's timestamp and position unchanged. The item can still be removed afterwards by an earlier
+   * remove, if that remove had an unknown outcome or was acknowledged at ONE.
    */
   prepare(request: PrepareRequest, context: CallContext, call: ClientCall<PrepareReply>): void {
     const terms = writeTermsOf(request, this.ports);
@@ -169,9 +171,9 @@ export class Coordinator {
       const after = delta === null ? before : seenAfterPrepare(before, delta);
       call.answer({ achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item });
     };
-    // A new item that is not placed relative to another depends on no existing state, so it is prepared without a read. There are
-    // two exceptions: a write that must be ordered after all earlier writes, and a write for which too few replicas appear to be
-    // up. The latter is best rejected now, while it has had no effect.
+    // Adding a new item depends on no existing state, unless it is placed relative to another item, so the add is prepared
+    // without a read. There are two exceptions. A write that must be ordered after all earlier writes needs the read. The read
+    // also runs if too few replicas appear to be up, so that the write is rejected now, before it has had any effect.
     const latest =
       operation.kind === 'add' && !isRelative(operation.placement)
         ? this.ports.rows.latestVersions(namesOf(request), request.item)
@@ -313,16 +315,19 @@ export class Coordinator {
     }
   }
 
-  /** Stops counting the local copy for in-flight writes to a damaged row, and switches to a fresh actor. */
+  /**
+   * Stops counting the local copy towards the quorum of any in-flight write to the damaged row. Also switches to a fresh actor.
+   */
   rowDamaged(key: RowKey): void {
     this.ports.minter.renewActor();
     for (const write of [...(this.#writes.get(rowId(key)) ?? [])]) write.ownCopyDamaged();
   }
 
   /**
-   * Upgrades a SESSION read to QUORUM while this node has a write to the row that is in flight or failed to reach a quorum. This
-   * replica may hold the only copy of that write. If a session saw it and this zone were then cut off, every other zone would
-   * respond with STORE_SESSION_AHEAD. This does not cover writes at ONE or ANY, or writes from before a restart.
+   * Upgrades a SESSION read to QUORUM if this node has a write to the row that is still in flight or that failed to reach a
+   * quorum. This replica may hold the only copy of that write. If a session saw the write and this zone were then cut off, every
+   * other zone would respond with STORE_SESSION_AHEAD. The upgrade does not cover writes at ONE or ANY, or writes from before a
+   * restart.
    */
   #readLevel(key: RowKey, { level }: Terms): ConsistencyLevel {
     return level === 'SESSION' && (this.#writes.has(rowId(key)) || this.#unacknowledged.has(key)) ? 'QUORUM' : level;

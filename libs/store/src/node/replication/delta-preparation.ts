@@ -62,8 +62,8 @@ export class DeltaPreparation {
   }
 
   /**
-   * @param atQuorum the item as read at a quorum, or null if there was no read. An add trusts only this, because state held by
-   *   this replica alone may still be lost.
+   * @param atQuorum the item as read at a quorum, or null if there was no read. An add relies only on this result, because state
+   *   that only this replica holds may still be lost.
    * @param latest the item's latest local versions, if the caller has just read them
    */
   prepare(
@@ -102,8 +102,9 @@ export class DeltaPreparation {
     if (operation.kind === 'remove') dots = supersededByRemove(known, removed);
     else {
       const position = this.#place(request, operation.placement, shown, reading, dot);
-      // An item that a quorum holds keeps its value and timestamp. A move writes only a place, which stays valid as long as its
-      // base cell is live. If a pending removal may still delete the cell, an add rewrites the cell, but a move never does (F13).
+      // An item that a quorum holds keeps its cell (the version with its value and timestamp). A move writes only a place, which
+      // remains valid as long as the cell that it is based on is live. If a pending removal may still delete the cell, an add
+      // rewrites the cell, but a move never does (F13).
       if (shown !== null && (operation.kind === 'move' || (found !== null && !isPending))) {
         version = { facet: 'place', position, bases: basesOfPlace(known) };
         dots = supersededByPlace(known);
@@ -116,8 +117,8 @@ export class DeltaPreparation {
     const named = operation.kind === 'add' && request.writtenAtMs !== undefined ? readingAt(request.writtenAtMs) : reading;
     // A supplied timestamp may come from a machine whose clock is ahead.
     const asked = hlc.observe(named, clock.wallMs()) ? named : reading;
-    // A write must also be later than the pending writes that it supersedes. Otherwise, a value that lost to one of them would
-    // win again when this write arrives.
+    // A write's timestamp must also be later than those of the pending writes that it supersedes. Otherwise, a value that had
+    // lost to a pending write would win again when this write arrives.
     const superseded = [...versions.map((held) => held.hlc), ...(isPending ? [terms.seen.hlc, pending.delta?.hlc ?? 0] : [])];
     const date = readsItemFirst(terms)
       ? Math.max(asked, ...superseded.map((earlier) => Math.min(earlier + 1, Number.MAX_SAFE_INTEGER)))

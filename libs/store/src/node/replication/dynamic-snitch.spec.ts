@@ -1,6 +1,6 @@
 /**
- * Coordinators whose replicas become slow, hang and recover, under a steady load in virtual time. The same seed gives the same figures;
- * comments give the measured ones.
+ * Tests coordinators whose replicas become slow, hang and recover, under a steady load in virtual time. The same seed gives the
+ * same measurements. The comments next to the assertions show the measured values.
  */
 import { describe, expect, it } from 'vitest';
 import { favorites } from '../../testing/operations.js';
@@ -10,7 +10,7 @@ const USERS = Array.from({ length: 40 }, (_, i) => `user-${i}`);
 const HEDGES_PER_READ = 0.05;
 const HEDGE_BURST = 20;
 
-/** Adds to the latency of all links of these nodes, both ways; it is 0.2 to 1 ms otherwise. */
+/** Multiplies the latency of all links of these nodes by `factor`, in both directions. The normal latency is 0.2 to 1 ms. */
 function slowDown(cluster: TestCluster, names: readonly string[], factor: number): void {
   const quality = { latencyMs: [0.2 * factor, factor], loss: 0, duplication: 0 } as const;
   for (const name of names) {
@@ -27,11 +27,11 @@ interface Seen {
   readonly hedged: number;
   readonly p99Ms: number;
   readonly maxMs: number;
-  /** Share of b1 in the digest requests that a1 sends to b1 and c1. */
+  /** Of the digest requests that a1 sends to b1 and c1, the fraction that goes to b1. */
   readonly shareOfB1: number;
 }
 
-/** Reads the lists of all users in turn, one every 5 ms, through those of their replicas that `via` names. */
+/** Reads the users' lists in turn, one every 5 ms. Each read goes through a replica that is listed in `via`. */
 function read(cluster: TestCluster, durationMs: number, via: readonly string[] = ['a1']): Seen {
   const { clock } = cluster;
   const latenciesMs: number[] = [];
@@ -150,7 +150,7 @@ describe('[D5] hedges', () => {
     expect(seen.failed).toBe(0);
     expect(seen.hedged).toBeGreaterThan(0);
     expect(seen.hedged).toBeLessThanOrEqual(HEDGE_BURST + HEDGES_PER_READ * seen.reads);
-    // Slow soon becomes the normal latency.
+    // The higher latency soon counts as normal.
     expect(read(cluster, 5_000).hedged).toBeLessThan(0.02 * 1_000);
   });
 

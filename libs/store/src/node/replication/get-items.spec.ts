@@ -1,6 +1,6 @@
 /**
- * Reading many items by name, over a simulated cluster: one read of the row, whatever their number, and no work left for a caller who has
- * gone. Replicas a1, b1, c1; W = R = 2.
+ * Tests reading many items by name in a simulated cluster. The row is read once regardless of the number of items, and no work
+ * continues after the caller has gone. Replicas a1, b1, c1; W = R = 2.
  */
 import { describe, expect, it } from 'vitest';
 import type { GetReply } from '@app/contracts';

@@ -26,7 +26,7 @@ const COUNTED_AT_ONCE = 512;
 
 export class HintQueue {
   readonly #sizes = new Map<NodeId, TargetSize>();
-  /** Records that are being written, each with the other callers waiting for the same record. */
+  /** Records that are being written. Each entry lists any other callers that are waiting for the same record. */
   readonly #pending = new Map<string, { readonly hint: Hint; readonly others: ((outcome: 'duplicate' | 'dropped') => void)[] }>();
   /** The key up to which hints from earlier runs have been counted. Null once all have been counted. */
   #countedTo: Uint8Array | null = new Uint8Array(0);
@@ -63,7 +63,9 @@ export class HintQueue {
     return hlc;
   }
 
-  /** Counts the next page of hints left by earlier runs. Returns true once all are counted; remove no hint before then. */
+  /**
+   * Counts the next page of hints left by earlier runs. Returns true once all are counted. No hint may be removed before then.
+   */
   countSome(): boolean {
     if (this.#countedTo === null) return true;
     const range = hintRange(null, this.#countedTo.length === 0 ? null : this.#countedTo);
@@ -78,10 +80,10 @@ export class HintQueue {
   }
 
   /**
-   * Stores a hint unless it is already stored. If the budget is exceeded, the new hint is dropped: a stored hint always remains
-   * until its owner has received it.
-   * @param isReaddressed the hint replaces one for a node that has left. It may exceed the total budget by its own size, because
-   *   hints for departed nodes could otherwise fill the budget forever.
+   * Stores a hint unless it is already stored. If the budget is exceeded, the new hint is dropped rather than an old one, because
+   * a stored hint must remain until its owner has received it.
+   * @param isReaddressed whether the hint replaces one that was addressed to a node that has left. Such a hint may exceed the
+   *   total budget by its own size. Otherwise, hints for departed nodes could fill the budget and never be replaced.
    * @param settle called once the hint is durable, or immediately if nothing is written
    */
   put(
@@ -116,7 +118,7 @@ export class HintQueue {
         for (const other of others) other('dropped');
         return;
       }
-      // Count the hint now, unless the startup count has yet to reach its key.
+      // Count the hint now, unless the startup scan has not reached its key yet and will count it later.
       if (this.#countedTo === null || Buffer.compare(recordKey, this.#countedTo) <= 0) this.#count(target, 1, byteCount);
       settle('stored');
       for (const other of others) other('duplicate');
@@ -172,8 +174,8 @@ export class HintQueue {
 }
 
 /**
- * After a message from a clock that is ahead, one actor's operations on two rows can get the same timestamp, and so the same hint
- * key. The second hint is then dropped.
+ * After hearing from a node whose clock is ahead, an actor can give operations on two rows the same timestamp. Their hint keys
+ * then collide, and the second hint is dropped.
  */
 const isForSameRow = ({ key }: Hint, kept: Hint | null): boolean => kept === null || rowId(kept.key) === rowId(key);
 

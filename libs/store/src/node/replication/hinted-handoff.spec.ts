@@ -23,7 +23,7 @@ function delivered(cluster: TestCluster, holder = 'a1', withinMs = 30_000): void
   expect(cluster.clock.runUntil(() => hints(cluster, holder).waitingCount === 0, withinMs)).toBe(true);
 }
 
-/** Prevents every other repair, so that only a hint can have brought what is found. */
+/** Blocks all other kinds of repair, so that any data that arrives must have come from a hint. */
 function withoutRepair(cluster: TestCluster): void {
   const passing = new Set(['hints', 'taken', 'refusal', 'ping', 'pong']);
   cluster.network.hold = ({ kind }) => !passing.has(kind) && !kind.startsWith('store.');
@@ -410,8 +410,8 @@ describe('[H5] hints are bounded in bytes', () => {
     holder.disk.crash();
     holder.open();
     for (let i = 0; i < 40; i++) {
-      holder.storeHint(deltaOf(3_000 + i, 1 + i)); // before those already there, and
-      holder.storeHint(deltaOf(4_000 + i, 2_000_000 + i)); // after them
+      holder.storeHint(deltaOf(3_000 + i, 1 + i)); // sorts before the existing hints
+      holder.storeHint(deltaOf(4_000 + i, 2_000_000 + i)); // sorts after them
       holder.clock.step();
     }
     holder.clock.advance(200);
@@ -506,7 +506,7 @@ describe('[H6] replay runs in the background', () => {
       expect(gap).toBeLessThanOrEqual(11_100);
     }
     expect(holder.handoff.stats()).toMatchObject({ waitingCount: 1, replayed: 0, dropped: 0 });
-    // Once it was seen down and up again, it gets its hints within a second.
+    // Once the owner has been seen to go down and come back, it gets its hints within a second.
     holder.isDown = true;
     holder.clock.advance(1_100);
     holder.isDown = false;

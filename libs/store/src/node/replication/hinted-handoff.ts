@@ -1,15 +1,15 @@
 /**
  * Hinted handoff: a write that a replica did not acknowledge is stored as a hint, and replayed when the replica returns.
  *
- * A hint is the delta exactly as it was sent. It is stored as soon as the replica fails, without waiting for the write to finish,
- * because this node could crash in between. Replay sends hints in timestamp order, up to 128 per message, throttled and at
- * background priority. Deltas are commutative and idempotent, so hints never expire and a stale hint undoes nothing (row model,
- * F2). Expiry (3 hours in Cassandra) would make the outcome depend on a clock.
+ * A hint is the delta exactly as it was sent. It is stored as soon as the replica fails, because this node could crash before the
+ * write finishes. Replay sends hints in timestamp order, up to 128 per message, throttled and at background priority. Deltas are
+ * commutative and idempotent, so a stale hint undoes nothing and hints never need to expire (row model, F2). Expiry (3 hours in
+ * Cassandra) would make the outcome depend on a clock.
  *
  * Hints only speed up what read repair and anti-entropy would do anyway, and do not count towards a consistency level (F17).
- * Their total size is therefore limited: a hint over the budget is dropped and counted, and its row is left to repair. The
- * exception is a hint stored by a stand-in for a sloppy quorum. That hint does count, so it is rejected if there is no room, and
- * never dropped later.
+ * Their total size is therefore limited: a hint over the budget is dropped and counted, and its row is left for repair to fix.
+ * The exception is a hint stored by a stand-in for a sloppy quorum. Such a hint does count towards the level. It is rejected if
+ * there is no room, but once stored it is never dropped.
  *
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.6.
  */
@@ -45,7 +45,7 @@ export interface HintedHandoffPorts {
   readonly view: Pick<ClusterView, 'self' | 'isMember' | 'replicasOf'>;
   readonly applyLocally: (key: RowKey, delta: Delta, settled: (error?: Error) => void) => void;
   readonly isDown: (node: NodeId) => boolean;
-  /** Called when a hint is dropped, which leaves its row to repair. `key` is null if the row is unknown. */
+  /** Called when a hint is dropped, so that repair can fix the row instead. `key` is null if the row is unknown. */
   readonly onDropped: (target: NodeId, key: RowKey | null) => void;
 }
 
@@ -68,11 +68,16 @@ interface TargetState {
   stored: number;
   replayed: number;
   dropped: number;
-  /** The next replay starts after this record, so that a hint that its owner rejects does not block the others. */
+  /**
+   * The next replay starts after this record. This way, a hint that the target keeps rejecting does not block the other hints.
+   */
   after: Uint8Array | null;
   replay: HintReplay | null;
   isReaddressing: boolean;
-  /** For each hint being readdressed, the new owners already covered. If space runs out, the next round resumes with the rest. */
+  /**
+   * For each hint being readdressed, the new owners for which it has already been stored. If space runs out, the next round
+   * resumes with the remaining owners.
+   */
   readonly readdressedTo: Map<string, Set<NodeId>>;
   failures: number;
   notBeforeMs: number;
@@ -111,8 +116,8 @@ export class HintedHandoff {
   }
 
   /**
-   * Stores a write as a stand-in for `owner`. The hint counts towards the level, so it is rejected if over budget and never
-   * dropped.
+   * Stores a write as a stand-in for `owner`. The hint counts towards the consistency level. It is rejected if it exceeds the
+   * budget, but once stored it is never dropped.
    */
   storeAsStandIn(owner: NodeId, key: RowKey, delta: Delta, bytes: Uint8Array, settle: (isKept: boolean) => void): void {
     if (this.#isStopped) return settle(false);
@@ -217,7 +222,7 @@ export class HintedHandoff {
         readdressed.push(queued);
       }
       if (--left > 0 || this.#isStopped) return;
-      // A hint that did not fit stays under its old target, because a write may have counted it.
+      // A hint that did not fit stays under its old target, because a write may have counted the hint towards its quorum.
       if (readdressed.length === 0) target.isReaddressing = false;
       else {
         this.#queue.remove(target.node, readdressed, () => {
@@ -302,7 +307,7 @@ const nameOf = ({ recordKey }: QueuedHint): string => Buffer.from(recordKey).toS
 interface ReplayEvents {
   readonly delivered: (count: number) => void;
   readonly damaged: () => void;
-  /** @param after null if the whole queue was sent; otherwise the last record tried, and replay must back off */
+  /** @param after null if the whole queue was sent. Otherwise it is the last record tried, and the replay must back off. */
   readonly ended: (after: Uint8Array | null) => void;
 }
 

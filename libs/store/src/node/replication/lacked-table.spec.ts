@@ -83,7 +83,7 @@ it('the others serve the table without it, its other tables suffer nothing, and 
   const cluster = upgrading();
   write(cluster, note('ann'));
   expect(cluster.run(cluster.node('b1').list({ ...note('ann'), limit: 10 }, cluster.context())).items).toHaveLength(1);
-  // A hint for a table that it has is not held up by one that it refuses.
+  // c1 rejects the hint for the table that it lacks. That must not hold up a hint for a table that c1 has.
   cluster.crash('c1');
   write(cluster, note('ann'), 'y');
   write(cluster, favorites('ann'), 'film');

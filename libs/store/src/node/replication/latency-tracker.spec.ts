@@ -18,7 +18,7 @@ class Scene {
     }
   }
 
-  /** A request that was cancelled or timed out after `afterMs`. */
+  /** A request that was cancelled or timed out after `waitedMs`. */
   inVain(waitedMs: number): void {
     const request = this.tracker.requestSent(B1);
     this.clock.advance(waitedMs);

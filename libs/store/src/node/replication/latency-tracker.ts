@@ -1,11 +1,11 @@
 /**
  * Measures each replica's latency for digest requests, which are what reads send. Writes are excluded, because a slow disk would
- * then demote a replica even for reads that never touch the disk. Heartbeats are excluded because they do no work that can be
- * slow.
+ * otherwise demote a replica even for reads that never touch the disk. Heartbeats are excluded because they do no work that can
+ * be slow.
  *
  * A hung replica must look slow immediately, so its latency is the greater of its average and the age of its oldest outstanding
- * request. Hedging can hide a slow replica, because the losing request is cancelled. A cancelled request therefore counts as
- * having taken at least its elapsed time, and several in a row mark the replica as unresponsive.
+ * request. Hedging can hide a slow replica, because the losing request is cancelled. The time until cancellation therefore counts
+ * as a lower bound on that request's latency. Several such requests in a row mark the replica as unresponsive.
  */
 import type { NodeId } from '@app/contracts';
 import { type Clock, type InFlightEntry, InFlightList } from '@app/time';
@@ -18,8 +18,8 @@ const HEDGE_DELAY_MIN_MS = 5;
 /** A read never waits longer than this before hedging, however slow the replica usually is. */
 const HEDGE_DELAY_MAX_MS = 100;
 /**
- * A reply is late if it exceeds both the replica's 99th percentile and twice its median. The percentile alone would drift
- * downwards, because it samples only the replies that were waited for.
+ * A reply is late if its latency exceeds both the replica's 99th percentile and twice the replica's median. The percentile alone
+ * would drift downwards, because it includes only the replies that arrived before their request was cancelled.
  */
 const LATE_QUANTILE = 0.99;
 const LATE_TIMES_MEDIAN = 2;
@@ -136,7 +136,7 @@ export class TimedRequest {
     this.#end();
   }
 
-  /** Discards this request's timing after a local process stall, which says nothing about the peer. */
+  /** Discards this request's timing after the local process has stalled, because that delay says nothing about the peer. */
   restart(): void {
     this.#isUntimed = true;
     this.startedAtMs = this.clock.monotonicMs();

@@ -1,6 +1,7 @@
 /**
- * What each level promises beyond a quorum, over a simulated cluster: sessions that never go back, and linearizable reads and writes, with
- * the schedules that break them without one of the rules (docs/internals/row-model.md). Replicas a1, b1, c1; W = R = 2.
+ * Tests what each level guarantees beyond a quorum, in a simulated cluster: sessions that never go back in time, and linearizable
+ * reads and writes. Includes the schedules that would break these guarantees if one of the rules were missing
+ * (docs/internals/row-model.md). Replicas a1, b1, c1; W = R = 2.
  */
 import { describe, expect, it } from 'vitest';
 import {
@@ -120,7 +121,7 @@ describe('[L3] SESSION', () => {
       session.write('a1', 'x');
       cluster.advance(50);
       const delta = prepared(cluster, 'y', 'a1');
-      cluster.advance(12_000); // by now a silent peer is not taken for one that is starting
+      cluster.advance(12_000); // by now, a silent peer is no longer assumed to be starting up
       cluster.isolate('a1');
       const add = cluster.commit('ann', delta, { via: 'a1' });
       cluster.advance(20);
@@ -180,7 +181,7 @@ describe('[L3] SESSION', () => {
     const cluster = testCluster();
     const session = new Session(cluster);
     writeAt(cluster, prepared(cluster, 'x', 'a1'), ['a1', 'b1', 'c1']);
-    // After a write of unknown outcome the session writes the film anew, over the first one, then removes it. c1 only gets the removal.
+    // After a write with an unknown outcome, the session overwrites the film and then removes it. c1 receives only the removal.
     session.seen = session.prepare('b1', 'x', addOf({ placement: 'last' })).seen;
     cluster.network.hold = ({ to, kind }) => to === 'c1' && kind === 'apply';
     session.write('a1', 'x');
@@ -283,7 +284,8 @@ describe('[L3] SESSION', () => {
     cluster.network.hold = ({ to, from }) => (to === 'b1' && from === 'a1') || (to === 'a1' && from === 'b1');
     session.write('a1', 'x');
     if (!hasToken) session.seen = undefined;
-    // b1 has missed the first add and its date; the last film added stands last by its date.
+    // b1 has missed the first add and its timestamp. The list is ordered by timestamp, so y comes last only if it gets the later
+    // one.
     session.write('b1', 'y');
     cluster.network.release();
     cluster.advance(1_000);
@@ -339,7 +341,8 @@ describe('[L4] LINEARIZABLE', () => {
 
   it('[F15] never shows two readers two lists of which neither came after the other', () => {
     expect(twoReaders('LINEARIZABLE')).toEqual([['x', 'y'], ['x']]);
-    // QUORUM promises less: it shows both, and never goes back for one reader.
+    // QUORUM guarantees less: each reader can see only the add that the other misses, although no single reader ever goes back in
+    // time.
     expect(twoReaders('QUORUM')).toEqual([['y'], ['x']]);
   });
 
@@ -384,7 +387,8 @@ describe('[L4] LINEARIZABLE', () => {
     const strays = Array.from({ length: 400 }, (_, i) => decodeDelta(prepared(cluster, `film-${i}`, 'a1')));
     writeAt(cluster, prepared(cluster, 'x', 'b1'), ['b1']);
     cluster.network.hold = ({ from, to, kind }) => {
-      // While b1 pulls what another replica has, it gets a new write itself, and while it pushes that, so does the other one.
+      // While b1 pulls from another replica, b1 gets a new write. While b1 pushes that write, the other replica gets a new one
+      // too.
       const writtenAt = kind === 'pull' ? from : kind === 'push' ? to : null;
       if (writtenAt !== null) cluster.node(writtenAt).rows.apply(favorites('ann'), strays.pop()!, () => {});
       return false;
@@ -566,7 +570,7 @@ describe('[Q13] while the members change from a1, b1, c1 to b1, c1, d1', () => {
     expect(read(cluster, { votes: 1, seen: lost }).answer).toMatchObject({ isSessionAhead: true, votes: 3 });
     cluster.crash('d1');
     expect(read(cluster, { votes: 1, seen: lost }).error).toMatchObject({ code: 'STORE_SESSION_AHEAD' });
-    // A replica that has it all answers alone, without anybody from either set.
+    // A replica that has everything the session has seen responds alone, without asking any node of either set.
     for (const node of ['b1', 'c1']) cluster.crash(node);
     expect(read(cluster, { votes: 1, seen }).answer!.replicas).toEqual(['a1']);
   });

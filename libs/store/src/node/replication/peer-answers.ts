@@ -1,7 +1,7 @@
 /**
  * Responds to requests from peers; the counterpart of peer-calls.ts. A row request is served only in the epoch in which it was
- * sent. The epoch is checked on arrival and again when the reply is ready, because if it changed in between, the row's new owners
- * have not seen the request's effect.
+ * sent. The epoch is checked when the request arrives, and again when the reply is ready. If the epoch changed in between, the
+ * request fails, because the row's new owners have not seen its effect.
  */
 import { Observable } from 'rxjs';
 import type { TriptychError } from '@app/contracts';
@@ -41,7 +41,10 @@ export class PeerAnswers {
   }
 }
 
-/** Adds the clock to a reply. The two hot-path replies use object literals so that each keeps a single V8 object shape. */
+/**
+ * Adds this node's hybrid logical clock to a reply. The two hot-path replies use object literals so that each keeps a single V8
+ * object shape.
+ */
 function stamped(body: PeerReplyBody, hlc: number): PeerReply {
   if (body.kind === 'applied') return { hlc, kind: 'applied' };
   return body.kind === 'digest' ? { hlc, kind: 'digest', vote: body.vote, digest: body.digest } : { ...body, hlc };

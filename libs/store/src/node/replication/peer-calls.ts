@@ -27,7 +27,9 @@ export interface PeerCallsPorts {
   readonly clock: Clock;
   readonly hlc: HybridLogicalClock;
   readonly latencies: Pick<LatencyTracker, 'requestSent'>;
-  /** These two are functions because the components are constructed later, from this object's methods. */
+  /**
+   * `detector` and `fence` are functions because those components depend on this object's methods, and so are constructed later.
+   */
   readonly detector: () => Pick<FailureDetector, 'requestSent' | 'replyReceived' | 'connectionFailed'>;
   readonly fence: () => Pick<ClusterMembers, 'reconcile' | 'mark'>;
 }
@@ -72,7 +74,7 @@ export class PeerCalls {
   readonly ask = (to: NodeId, key: RowKey, body: RowRequestBody, context: CallContext, settle: SettleReply): Subscription =>
     this.#start(to, requestAbout(key, body, this.ports.hlc.last, this.ports.fence().mark), context, settle, 'first');
 
-  /** Sends a request. If the peer is in an older epoch, sends it this node's epoch and retries. */
+  /** Sends a request. If the peer is in an older epoch, sends this node's epoch to the peer and retries the request. */
   readonly send = (to: NodeId, message: PeerMessage, context: CallContext, settle: SettleReply): Subscription =>
     this.#start(to, this.#stamped(message), context, settle, isFenced(message) ? 'first' : null);
 

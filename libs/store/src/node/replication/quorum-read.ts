@@ -1,19 +1,20 @@
 /**
- * Reads a row at a quorum, using the local state and the digests of as many other replicas as the level requires. If the digests
- * match, all voters hold exactly the state that is returned. Otherwise the voters are repaired first (read-repair.ts). The digest
- * always covers the whole row, because a digest of one page would miss removals elsewhere (row model, F3).
+ * Reads a row at a quorum, using the local state and the digests of as many other replicas as the level requires. The replicas
+ * that count towards the quorum are the voters. If the digests match, all voters hold exactly the state that is returned.
+ * Otherwise the voters are repaired first (read-repair.ts). The digest always covers the whole row, because a digest of one page
+ * would miss removals elsewhere (row model, F3).
  *
  * The quorum counts actual responses, not the failure detector's opinion. A replica that fails or has no vote is replaced by the
- * next one, and a slow replica is hedged with the next one. A silent replica counts as failed, but its vote is still accepted if
- * it arrives. Once the remaining replicas cannot form a quorum, the read fails without waiting for its deadline.
+ * next one. If a replica is slow, a hedged request goes to the next one. A silent replica counts as failed, but its vote is still
+ * accepted if it arrives. Once the remaining replicas cannot form a quorum, the read fails without waiting for its deadline.
  *
- * A repair waits for the voters' disks, and a hung disk does not show in digest responses. A slow repair is therefore abandoned
- * in favour of replicas that have not voted yet.
+ * A repair waits for the voters' disks, and a replica with a hung disk still responds to digest requests. A slow repair is
+ * therefore abandoned in favour of replicas that have not voted yet.
  *
- * Two kinds of read need more. A read with a session must cover everything that the session has seen, at every level (F19). If
- * the voters hold less, more replicas are asked, up to all of them. A LINEARIZABLE read returns only a state that all voters held
- * at the same time (F15). A single write-back is enough for a register (Attiya, Bar-Noy, Dolev), but here it could show two
- * readers two lists that cannot be ordered.
+ * Two kinds of read have extra requirements. A read with a session must cover everything that the session has seen, at every
+ * level (F19). If the voters hold less, more replicas are asked, up to all of them. A LINEARIZABLE read returns only a state that
+ * all voters held at the same time (F15). A single write-back is enough for a register (Attiya, Bar-Noy, Dolev), but not for a
+ * list: two readers could each see a change that the other does not, so their reads could not be ordered.
  *
  * Source: Skrzypczak, Schintke, Schütt, Linearizable state machine replication of state-based CRDTs without logs (PODC 2019).
  */
@@ -71,7 +72,10 @@ interface LocalState<T> {
   readonly row: RowHeader;
 }
 
-/** Fraction of the remaining time reserved so that a LINEARIZABLE read can report why it failed before the caller times out. */
+/**
+ * A LINEARIZABLE read reserves this fraction of its remaining time, so that it can report the reason for a failure before the
+ * caller times out.
+ */
 const REPORTING_SHARE = 0.05;
 /** How long a read's first repair may take before other replicas are tried. Doubles with each further repair. */
 const REPAIR_PATIENCE_MS = 100;
@@ -227,7 +231,7 @@ export class QuorumRead<T> {
     repair.start();
   }
 
-  /** Restarts the read with the current voters last. They are kept in case the other replicas fail. */
+  /** Restarts the read, asking the replicas that have not voted first. The current voters remain as a fallback. */
   #turnToOthers(): void {
     const others = this.#others.filter((node) => !this.#voters.includes(node) && !this.ports.detector.isSurelyDown(node));
     if (others.length === 0) return;

@@ -103,7 +103,7 @@ export class QuorumWrite {
     rows.applyAll(this.key, this.deltas, (error) => this.#answered(self, error === undefined && !this.#isOwnCopyLost));
   }
 
-  /** Fails the write because the local copy was found damaged, so its acknowledgement no longer counts (F9). */
+  /** Fails the write because the local copy was found damaged. That copy's acknowledgement no longer counts (F9). */
   ownCopyDamaged(): void {
     this.#isOwnCopyLost = true;
     this.#end({ error: this.#failure('STORE_WRITE_UNCERTAIN') });

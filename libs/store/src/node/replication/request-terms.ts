@@ -51,7 +51,8 @@ export function writeTermsOf(request: RowRequest, ports: TermsPorts): Terms {
 }
 
 /**
- * Also advances the local clock to the session's, so that the session's next write is timestamped after all it has seen (F16).
+ * Also advances the local clock to the session's clock. The session's next write then gets a later timestamp than anything the
+ * session has seen (F16).
  */
 function termsOf(request: RowRequest, { tables, waitingTables, hlc, clock }: TermsPorts): Terms {
   const schema = tables.get(request.table);

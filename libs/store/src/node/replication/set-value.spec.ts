@@ -1,6 +1,7 @@
 /**
- * Tables whose adds set the value of an item (`siblings: 'latest'`: bookmarks, ratings), over a simulated cluster. The last set wins
- * whatever the clocks say, and every later quorum read shows an acknowledged one (row model, F20). Replicas a1, b1, c1; W = R = 2.
+ * Tests tables in which an add sets the item's value (`siblings: 'latest'`: bookmarks, ratings), in a simulated cluster. The last
+ * write wins regardless of clock skew, and an acknowledged write is visible to every later quorum read (row model, F20). Replicas
+ * a1, b1, c1; W = R = 2.
  */
 import { describe, expect, it } from 'vitest';
 import { SeededRandom } from '@app/time';
@@ -99,7 +100,7 @@ describe('[L10] a table whose adds set a value', () => {
     set(cluster, 'shown', 'a1');
     const last = ended(cluster, cluster.prepare('ann', 'x', addOf({ value: 'last' }), { via: 'b1' })).delta!;
     ended(cluster, cluster.commit('ann', hidden, { via: 'c1' }));
-    // Acknowledged, but dated before what is shown afterwards, so it came first.
+    // `hidden` is acknowledged, but its timestamp is earlier than that of `shown`, so it counts as the earlier write.
     expect(valuesAt(cluster, 'QUORUM')).toEqual(['shown', 'shown', 'shown']);
     ended(cluster, cluster.commit('ann', last, { via: 'b1' }));
     expect(valuesAt(cluster, 'QUORUM')).toEqual(['last', 'last', 'last']);
@@ -121,7 +122,7 @@ describe('[L10] a table whose adds set a value', () => {
     const [value] = valuesAt(cluster, 'QUORUM');
     expect(valuesAt(cluster, 'ONE')).toEqual([value, value, value]);
     expect(['a1', 'b1']).toContain(value);
-    // Of the two live values, only what came after both is left.
+    // A write that follows both live values replaces both of them.
     set(cluster, 'after', 'c1');
     cluster.advance(1_000);
     expect(valuesAt(cluster, 'ONE')).toEqual(['after', 'after', 'after']);

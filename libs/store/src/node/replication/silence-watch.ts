@@ -2,9 +2,10 @@
  * Detects replicas that fall silent while a request is waiting for them (core/snitch/silence.ts). A partitioned coordinator must
  * fail while its caller still has time to try another zone, and the failure detector is too slow for that (1.5 s).
  *
- * Silence only ends the wait of one request. It marks no peer as down, and a late response still counts, so there is nothing to
- * undo after a pause. Unlike a shorter timeout, it keeps waiting for a replica that is merely slow. A silent replica is also
- * waited for if the other replicas cannot form a quorum without this node, because the caller then has no alternative.
+ * Silence only makes one request stop waiting. No peer is marked down, and a late response still counts, so there is nothing to
+ * undo if the replica had only paused. Unlike a shorter timeout, this check keeps waiting for a replica that is merely slow. A
+ * request also keeps waiting for a silent replica if the other replicas cannot form a quorum without this node, because the
+ * caller then has no alternative coordinator.
  */
 import type { NodeId } from '@app/contracts';
 import { afterNoticing, type Cancel, type Clock } from '@app/time';
@@ -15,7 +16,9 @@ export interface SilenceWatchPorts {
   readonly detector: Pick<FailureDetector, 'isSilent' | 'probeIfQuiet' | 'processStalled'>;
 }
 
-/** Longer than almost all replies take. Chosen so that no check falls just before a replica would count as silent. */
+/**
+ * Almost all replies arrive before the first check. The exact value avoids a check just before a replica would count as silent.
+ */
 const FIRST_CHECK_MS = 42;
 const CHECK_EVERY_MS = 20;
 

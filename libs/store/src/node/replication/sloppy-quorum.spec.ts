@@ -41,7 +41,7 @@ describe('[L6] a sloppy quorum', () => {
     const { achieved, seen } = add(here, 'QUORUM');
     expect(achieved).toMatchObject({ level: 'QUORUM', replicas: [replicas[0]], sloppy: true });
     expect(decodeSeen(seen).isOnQuorum).toBe(false);
-    // The replica that has it dies for good; the others come back.
+    // The replica that holds the write dies permanently, and the other replicas come back.
     cluster.crash(replicas[0]!);
     for (const name of replicas.slice(1)) cluster.start(name);
     cluster.advance(15_000);
@@ -114,7 +114,7 @@ describe('[L6] a sloppy quorum', () => {
       if (codeOf(() => add(small, 'QUORUM', `film-${film}`)) === 'none') acknowledged.push(`film-${film}`);
     expect(acknowledged.length).toBeGreaterThan(3);
     expect(acknowledged.length).toBeLessThan(40);
-    // Stand-ins die and come back, and the replica that had all writes is gone: what counted is still there.
+    // The stand-ins restart, and the replica that held all writes is gone. Every acknowledged write must still exist.
     cluster.crash(replicas[0]!);
     for (const name of spares) cluster.restart(name);
     for (const name of replicas.slice(1)) cluster.start(name);

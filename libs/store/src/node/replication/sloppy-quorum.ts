@@ -2,8 +2,8 @@
  * Finds stand-ins for replicas that do not respond to a write. The next healthy node in the row's preference list stores the
  * write as a hint, and delivers it when the replica returns (hinted-handoff.ts).
  *
- * Sloppy quorums are used only in tables that allow them, and only at levels whose guarantees they preserve. Reads do not query
- * stand-ins, so a later quorum read or remove can miss an add that a stand-in acknowledged (row model, F17).
+ * Sloppy quorums are used only in tables that allow them, and only at levels whose guarantees still hold with stand-ins. Reads do
+ * not query stand-ins, so a later quorum read or remove can miss an add that a stand-in acknowledged (row model, F17).
  *
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.6.
  */

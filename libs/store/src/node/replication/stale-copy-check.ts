@@ -1,10 +1,11 @@
 /**
- * A read-only node misses every write, so its SESSION reads would stay stale. Before such a read, it requests the other replicas'
- * digests. If a quorum of them agrees on a different state, the read fails over to one of them. Otherwise the node serves the
- * read itself.
+ * A read-only node misses every write, so its SESSION reads would stay stale. Before such a read, the node requests the other
+ * replicas' digests. If a quorum of those replicas agrees on a different state, the read fails over to one of them. Otherwise the
+ * node serves the read itself.
  *
- * Reading at QUORUM instead would fail on any difference, because this node cannot be repaired. If a second replica is down or
- * full, the difference may be a failed write, and then no other replica could serve the read either.
+ * Reading at QUORUM instead would fail on any difference, because this node cannot be repaired. That is too strict when a second
+ * replica is down or has a full disk. The difference may then come from a failed write, and no other replica could serve the read
+ * either.
  */
 import { Subscription } from 'rxjs';
 import type { CallContext, NodeId, RowKey } from '@app/contracts';

@@ -1,4 +1,4 @@
-/** Chains of writes of unknown outcome to one film. Replicas a1, b1, c1; W = R = 2. */
+/** Tests sequences of writes to one film, where each write has an unknown outcome. Replicas a1, b1, c1; W = R = 2. */
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@app/contracts';
 import { addOf, favorites, testCluster, type Pending, type TestCluster } from '@app/store/testing';
@@ -13,7 +13,9 @@ function resultOf<T>(cluster: TestCluster, operation: Pending<T>): T {
   return operation.result;
 }
 
-/** A device that writes film x of ann, and tells each write about its earlier ones with one kind of token. */
+/**
+ * A device that writes film x in ann's list. Each write carries one kind of token, which identifies the device's earlier writes.
+ */
 class Device {
   seen: Uint8Array | undefined;
   #pending: Uint8Array | undefined;
@@ -86,7 +88,7 @@ describe.each(['session token', 'retry token'])('with a %s', (token) => {
     const cluster = testCluster();
     const [phone, tv] = [new Device(cluster, token), new Device(cluster, token)];
     const phones = phone.timesOut(addOf());
-    // Only a1 holds the phone's add, and not yet on disk, when it prepares the TV's.
+    // When a1 prepares the TV's write, only a1 holds the phone's add, and that add is not on disk yet.
     cluster.network.onDelivery = ({ kind }) => kind !== 'apply';
     cluster.disk('a1').stall();
     cluster.commit('ann', phones, { via: 'a1' });

@@ -1,9 +1,11 @@
 /**
- * Mints unique dots. Each row has its own counter per actor, so that contexts compress into intervals. The next counter is higher
- * than any that the row has applied from this actor, and than any prepared on this node. A prepared delta may be committed hours
- * later (row model, "One operation, many attempts"), so its dot is spent as soon as it is handed out. The minter remembers the
- * dot until it is durable in the row, because a failed local write makes the row forget a dot that other replicas may have
- * acknowledged (F10).
+ * Mints dots, the unique ids of operations. A dot consists of an actor (a random id of this node) and a counter. Each row has its
+ * own counter per actor, so that contexts compress into intervals.
+ *
+ * A new counter value must be higher than every value of this actor that the row has applied or that this node has prepared. A
+ * prepared delta may be committed hours later (row model, "One operation, many attempts"), so its dot is used up as soon as it is
+ * handed out. The minter remembers the dot until the dot is durable in the row. If the local write fails, the row forgets the
+ * dot, although other replicas may have acknowledged it (F10).
  *
  * An actor lasts only as long as this in-memory state. The node takes a fresh actor on every start and whenever a row may have
  * lost data. Keeping the actor across clean stops would require every counter to be durable before PREPARE responds.
@@ -15,7 +17,8 @@ import type { CausalContext } from '../../core/causality/causal-context.js';
 import { rowId } from './row-records.js';
 
 /**
- * Maximum number of rows with a prepared dot that is not durable yet. Beyond this, a fresh actor is cheaper than tracking them.
+ * Maximum number of rows with a prepared dot that is not durable yet. Beyond this limit, switching to a fresh actor is cheaper
+ * than tracking more rows.
  */
 const PREPARED_ROWS_MAX = 100_000;
 

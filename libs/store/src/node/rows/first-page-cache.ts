@@ -1,11 +1,11 @@
 /**
  * Caches the first page of each row. A page is valid as long as the row's durable header is the same object, because every change
- * replaces the header. Code that changes records without replacing the header must call `forget`. Using the row digest instead
- * would cost a hash and detect no more changes. Corruption behind a cached page is found by the scrubber, or by the first read
- * after the row changes.
+ * replaces the header. Code that changes records without replacing the header must call `forget`. Comparing row digests instead
+ * would cost a hash, and would not detect any additional changes. If the records of a cached page become corrupt, the scrubber
+ * finds the damage, or the first read after the row changes does.
  *
- * Once the cache is full, a row is admitted only on its second read. With many users, most rows are read rarely. Their pages
- * would evict hot pages, and would live just long enough for the garbage collector to copy them twice.
+ * Once the cache is full, a row is admitted only on its second read. With many users, most rows are read rarely. If their pages
+ * were cached, they would evict hot pages, and would live just long enough for the garbage collector to copy them twice.
  */
 import type { RowHeader } from '../../core/row/row-header.js';
 import type { Page } from './row-records.js';
@@ -14,7 +14,7 @@ import type { Page } from './row-records.js';
  * Maximum number of cached items, at about 300 bytes each. Each page counts as one extra item, so that empty pages are not free.
  */
 const ITEMS_MAX = 20_000;
-/** Number of rows remembered after a first, uncached read. The cache holds about this many lists of 20 items. */
+/** Maximum number of rows remembered as read once but not cached. The cache itself holds about this many lists of 20 items. */
 const TURNED_AWAY_MAX = 1_000;
 
 interface CachedPage {
@@ -61,8 +61,8 @@ export class FirstPageCache {
   }
 
   /**
-   * Second-chance eviction: drops the oldest pages, but spares once any page that was read again. A cache hit thus modifies no
-   * Map.
+   * Second-chance eviction: drops the oldest pages, but a page that was read again is spared once. This way, a cache hit does not
+   * have to modify the Map.
    */
   #evict(): void {
     for (const [id, kept] of this.#pages) {

@@ -1,4 +1,4 @@
-/** Counts kept up with every change must equal counts made from the records. */
+/** Counts that are updated on every change must equal counts that are rebuilt from the records. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nodeId, zoneId, type NodeId, type RingMember, type RowKey } from '@app/contracts';

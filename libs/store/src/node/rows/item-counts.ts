@@ -21,7 +21,10 @@ import type { RowStore } from './row-store.js';
 export const ITEMS_MAX = 200_000;
 const BUILD_PAUSE_MS = 25;
 const BUILD_RETRY_MS = 1_000;
-/** Delay between damage and the recount. By then the row has usually been rebuilt and any related damage found. */
+/**
+ * How long to wait after damage before recounting. By then the row has usually been rebuilt, and any related damage has been
+ * found.
+ */
 const RECOUNT_AFTER_MS = 60_000;
 /** Maximum rows per event loop turn (about 3 ms of work). Fewer are read if the rows are long. */
 const ROWS_MAX = 128;

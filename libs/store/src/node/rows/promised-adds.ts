@@ -2,8 +2,8 @@
  * Tracks adds that this node has prepared but that have not reached the row yet. They count towards the list's size limit,
  * because concurrent adds would otherwise all claim the same remaining room.
  *
- * Each replica knows only the adds that it prepared. Concurrent adds through several zones can therefore exceed the limit, by at
- * most the remaining room for each additional replica. An exact limit would require consensus on every add.
+ * Each replica knows only the adds that it prepared, so concurrent adds through several zones can exceed the limit. At worst,
+ * each replica fills the remaining room once. An exact limit would require consensus on every add.
  */
 import type { RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -13,7 +13,7 @@ import type { RowStore } from './row-store.js';
 
 /** An add that has not arrived within this time was probably abandoned or committed at another replica. */
 const PROMISED_FOR_MS = 2_000;
-/** A list never has more adds than this in flight, so adds need no tracking while the list has more room. */
+/** Adds are tracked only when a list has room for at most this many items. A list never has more adds than this in flight. */
 const NEAR_LIMIT_ITEMS = 5_000;
 const ROWS_MAX = 1_000;
 
@@ -41,7 +41,10 @@ export class PromisedAdds {
     if (this.#rows.size > ROWS_MAX) this.#rows.delete(this.#rows.keys().next().value!);
   }
 
-  /** Returns the number of adds still expected, excluding `except`. An add that arrived does not count, even if since removed. */
+  /**
+   * Returns the number of adds still expected, excluding those for the items in `except`. An add that has arrived does not count,
+   * even if its item has since been removed.
+   */
   count(key: RowKey, except: readonly string[]): number {
     const promised = this.#rows.get(rowId(key));
     if (promised === undefined) return 0;

@@ -1,10 +1,11 @@
 /**
- * Caches recently applied deltas, so that a replica that lacks only recent operations is sent just those. A missing version can
- * also be found in the row, but a removal leaves no record there. Without this cache, every missed removal would require
- * comparing whole rows (row model, C6). Entries may be dropped at any time.
+ * Caches recently applied deltas. If a replica lacks only recent operations, it can then be sent just those deltas. A missing
+ * version can also be found in the row, but a removal leaves no record there. Without this cache, every missed removal would
+ * require comparing whole rows (row model, C6). Entries may be dropped at any time.
  *
- * Every write adds an entry and few are ever read, so deltas are stored encoded, off the heap. As objects, each would be copied
- * twice by the garbage collector. When the current generation is full, the previous one is dropped.
+ * Every write adds an entry and few are ever read, so deltas are stored encoded, off the heap. If they were stored as objects,
+ * the garbage collector would copy each one twice. The cache has two generations. When the current generation is full, the
+ * previous one is dropped.
  */
 import { sameDot, type Dot } from '../../core/causality/dot.js';
 import { ByteReader } from '../../core/codec/byte-reader.js';

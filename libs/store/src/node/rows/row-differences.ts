@@ -1,6 +1,6 @@
 /**
- * Computes what a peer lacks of a row: deltas or a snapshot for a replica, and visible changes for a listener. Both use the
- * recent deltas as well as the durable records, because a removal leaves no record in the row.
+ * Computes the parts of a row that a peer is missing. A replica gets deltas or a snapshot, and a listener gets the visible
+ * changes. Both computations use the recent deltas as well as the durable records, because a removal leaves no record in the row.
  */
 import { TriptychError, type ItemChange, type RowKey } from '@app/contracts';
 import { CausalContext } from '../../core/causality/causal-context.js';
@@ -47,7 +47,7 @@ export class RowDifferences {
     const recent = this.recent.of(rowId(key));
     const known = new Map(recent.map((delta) => [dotText(delta.dot), delta]));
     const dots = [...missing.dots()].map(dotText);
-    // A live version doubles as its delta. A dot does not identify its item, so search all items.
+    // A live version also serves as the delta that created it. A dot does not identify its item, so search all items.
     if (!dots.every((dot) => known.has(dot)))
       for (const versions of this.records.items(key).values())
         for (const version of versions) known.set(dotText(version.dot), version);
@@ -78,12 +78,13 @@ export class RowDifferences {
         live.push(version.dot);
         if (hasSeen(peer, version.dot)) continue;
         bytes += encodeDelta(version).length;
-        // Each version is a complete operation, so these can be sent ahead. The context is sent only with the final part.
+        // Each version is a complete operation, so the versions collected so far can be sent on their own. The context is sent
+        // only with the final part.
         if (bytes > DIFFERENCE_BYTES && versions.length > 0) return { kind: 'deltas', deltas: versions, isPartial: true };
         versions.push(version);
       }
     }
-    // If an item's record has vanished, the receiver would treat the item as removed.
+    // Check that no item's record has vanished, because the receiver would treat that item as removed.
     if (items !== itemCount)
       throw new TriptychError('STORE_RECORD_CORRUPT', `the row has ${items} items, but its header counts ${itemCount}`);
     const base = { context: peer.context, voided: peer.voided };

@@ -52,15 +52,15 @@ export class RowDrafts {
     return draft;
   }
 
-  /** Releases a draft if it has no write in flight. Must be called after taking a draft without writing. */
+  /** Releases a draft if it has no write in flight. A caller that takes a draft but does not write must call this method. */
   release(key: RowKey, draft: Draft): void {
     if (draft.writesInFlight === 0) this.#drafts.delete(rowId(key));
   }
 
   /**
-   * Writes a batch that gives the row this header. Storage rejects the batch if an item's concurrent versions exceed the record
-   * size. The draft then stays unchanged, because advancing the context without the version would be data loss that no checksum
-   * detects.
+   * Writes a batch that gives the row this header. Storage rejects the batch if an item's concurrent versions exceed the maximum
+   * record size. The draft then stays unchanged. If its context advanced without the version being stored, data would be lost in
+   * a way that no checksum detects.
    */
   write(key: RowKey, draft: Draft, header: RowHeader, batch: Mutation[], change: DraftChange, settle: Settle): void {
     const { items, inline, gains, onDurable } = change;
@@ -83,8 +83,9 @@ export class RowDrafts {
       for (const waiter of waiting) waiter(error);
     };
     try {
-      // Update the cached headers of all rows in the group before any caller continues. A repair that saw an operation in the
-      // records but not in the header would return it without sending it to the other replicas (F21).
+      // Update the cached headers of all rows in the log group before any caller continues. Otherwise a repair could see an
+      // operation in the records but not in the header. The read would then return that operation without sending it to the other
+      // replicas (F21).
       this.engine.write(batch, settled, this.durabilityOf(key.table), () => written());
     } catch (thrown) {
       if (!(thrown instanceof TriptychError)) throw thrown;

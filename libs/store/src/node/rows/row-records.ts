@@ -22,7 +22,9 @@ export interface Place {
 
 export interface Page {
   readonly items: readonly Item[];
-  /** Whether more items follow the last item of the page or, in a filtered page, the last item examined. */
+  /**
+   * Whether more items follow the last item of the page. For a filtered page: whether more items follow the last item examined.
+   */
   readonly more: boolean;
   readonly lookedTo?: Place;
   /** Set if the page holds the row's last items, in reverse order. */
@@ -55,7 +57,8 @@ export class RowRecords {
     this.engine.scan(keys.all(), () => {
       throw new TriptychError('STORE_RECORD_CORRUPT', 'the row has records but no header');
     });
-    // The token index entry is written with the row's first record, and is the only trace of a lost single-record row.
+    // The token index entry is written together with the row's first record. If a single-record row is lost, this entry is the
+    // only trace of it.
     if (this.engine.get(tokenIndexKey(key)) !== undefined)
       throw new TriptychError('STORE_RECORD_CORRUPT', 'an indexed row has no records');
     return EMPTY_HEADER;

@@ -86,7 +86,7 @@ class Scheduled {
   page(): void {
     const { items } = this.rows.page(KEY, 100);
     const { isInline, itemCount } = this.rows.header(KEY);
-    // In larger rows, an item that vanished without a trace is for the scrubber to find.
+    // In larger rows, only the scrubber can detect an item that vanished without a trace.
     if (isInline) expect(items).toHaveLength(itemCount);
   }
 

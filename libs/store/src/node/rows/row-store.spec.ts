@@ -389,7 +389,7 @@ describe('[F8] a damaged record', () => {
     expect(() => held.rows.item(KEY, 'x')).toThrow(expect.objectContaining({ code: 'STORE_ROW_DAMAGED' }));
     expect(held.damaged).toEqual([KEY]);
     expect(held.rows.header(KEY).isDamaged).toBe(true);
-    // The row claims what its intact versions prove: neither the lost add nor the removal.
+    // The row's context covers only what its intact versions prove, which excludes both the lost add and the removal.
     expect(held.context()).toHaveLength(1);
     for (const read of [
       () => held.rows.page(KEY, 10),
@@ -448,7 +448,7 @@ describe('[F8] a damaged record', () => {
   };
   const rots = (held: Held): void => held.engine.tables.live!.rot(keysOf(KEY).header());
   const isGone = (held: Held): void => held.engine.tables.live!.apply([{ key: keysOf(KEY).header(), value: null }]);
-  /** An item record with a valid checksum whose item is longer than the record. */
+  /** Writes a record that has a valid checksum, but whose item claims to be longer than the record. */
   const isNoneOfOurs = (held: Held): void => {
     const value = new Uint8Array(held.engine.engine.get(keysOf(KEY).header())!);
     value[5] = 0x7f;

@@ -2,9 +2,9 @@
  * Stores this node's rows. A small row is one record. A larger row is split into ordered records, so that the cost of an
  * operation depends on the item and not on the length of the list.
  *
- * Each row has two views, which are never mixed. Readers use the **durable** view, which shows a batch only once it is on disk,
- * so that a power failure cannot undo a response (row model, F12). Writers use the **latest** view, which includes writes in
- * flight (row-drafts.ts).
+ * Each row has two views, which are never mixed. Readers use the **durable** view, which shows a batch only once it is on disk. A
+ * power failure therefore cannot undo anything that a response has shown (row model, F12). Writers use the **latest** view, which
+ * includes writes in flight (row-drafts.ts).
  *
  * Each change to a row is one batch (row-batch.ts). If a record fails its checksum, its row is marked damaged: the context is
  * reduced to what the intact versions prove, and the row has no vote until it is rebuilt (F8, row-rebuild.ts).
@@ -261,7 +261,10 @@ export class RowStore {
     this.#writeChange(key, draft, { knowledge, held: latest, items, isDamaged: header.isDamaged, onDurable }, settle);
   }
 
-  /** Merges another replica's row. Fails with STORE_ROW_DAMAGED if this row no longer covers the snapshot's base. */
+  /**
+   * Merges another replica's row. Fails with STORE_ROW_DAMAGED if this row has lost part of the state that the snapshot is based
+   * on.
+   */
   merge(key: RowKey, snapshot: RowSnapshot, settle: Settle): void {
     const draft = this.#draft(key);
     const latest = this.#latestItems(key, draft);
@@ -428,9 +431,9 @@ export class RowStore {
   }
 
   /**
-   * Marks the row damaged. Any of its keys may be corrupt, so this deletes all its records and rewrites the intact and in-flight
-   * items, along with the order index. The mark takes effect immediately. If the node crashes before the mark is durable, the
-   * damage is detected again.
+   * Marks the row damaged. Any of the row's keys may be corrupt, so this method deletes all of the row's records. It then
+   * rewrites the intact items, the items in flight and the order index. The mark takes effect immediately. If the node crashes
+   * before the mark is durable, the damage is detected again.
    */
   #handleCorruption(key: RowKey, cause: unknown): Draft {
     if (!isCorruption(cause)) throw cause;

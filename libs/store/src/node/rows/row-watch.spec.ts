@@ -37,7 +37,7 @@ interface Listening {
   readonly demand?: Demand;
 }
 
-/** The list of `a`, to which a1 alone has added `lone` while cut off. */
+/** Creates a list that holds `a`. While cut off, a1 then adds `lone` to its own copy only. */
 function withLoneAdd(): TestCluster {
   const cluster = testCluster();
   cluster.add('ada', 'a');
@@ -116,7 +116,7 @@ describe('a watch of a row', () => {
     cluster.disk('a1').stall();
     cluster.commit('ada', delta!, { via: 'a1' });
     cluster.advance(200);
-    // The others have it, so it is acknowledged; but this replica could still lose it.
+    // The other replicas have the add, so it is acknowledged. However, this replica could still lose it.
     expect(cluster.locally('b1', 'ada')).toEqual(['a']);
     expect(listener.heard).toEqual([]);
     cluster.disk('a1').resume();
@@ -265,7 +265,7 @@ describe('a watch of a row', () => {
     cluster.node(other).endWatches();
     expect(stopped.heard).toEqual(['full a', 'STORE_DRAINING']);
     expect(cluster.node(other).stats().watches).toMatchObject({ watches: 0, rows: 0 });
-    // Requested before the caller has heard that the node stops.
+    // This stream is requested before the caller has heard that the node is stopping.
     expect(listen(cluster, other).heard).toEqual(['STORE_DRAINING']);
   });
 
@@ -377,7 +377,7 @@ describe('a watch of a row', () => {
     expect(cluster.node('a1').stats().watches.watches).toBeGreaterThan(0);
     for (const subscription of open) subscription.unsubscribe();
     expect(cluster.node('a1').stats().watches).toMatchObject({ watches: 0, rows: 0 });
-    // No beat, turn or read of theirs remains: what is pending belongs to the nodes themselves.
+    // The watches leave no timer or read behind. Everything still pending belongs to the nodes themselves.
     cluster.advance(2_000);
     const atRest = testCluster({ seed: 9 });
     for (let user = 0; user < 10; user++) atRest.add(`user-${user}`, 'a');

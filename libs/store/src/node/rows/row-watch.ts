@@ -2,15 +2,14 @@
  * Streams a row's changes to listeners. Each listener is served by one replica, normally the one in its zone, and any other
  * replica can resume the stream. Only durable state is sent, so a power failure cannot undo an event.
  *
- * A row's state is determined by its context, so the only state kept per listener is the context it last saw. When the listener
- * is ready for more, the replica computes the difference from that context (row-changes.ts). It sends the current state of each
- * changed item, or the whole row if the operations in between are no longer available. Nothing is queued for a slow listener, and
- * a listener that reconnects resumes where it stopped, even on another replica.
+ * A row's causal context determines its state, so the replica only needs to remember the context that each listener last saw.
+ * When the listener is ready for more, the replica computes the difference from that context (row-changes.ts). It sends the
+ * current state of each changed item, or the whole row if the operations in between are no longer available. Nothing is queued
+ * for a slow listener, and a listener that reconnects resumes where it stopped, even on another replica.
  *
- * If a listener or its session has seen something that the replica lacks, the replica first reads the row at a quorum, because
- * sending older state would undo newer events. If the quorum lacks it too, the write was never acknowledged by a quorum, and the
- * listener is sent the whole row. A replica that cannot serve the row (watch-refusal.ts) ends the stream, and the client fails
- * over.
+ * A listener or its session may have seen a write that the replica lacks. Sending the older state would undo newer events, so the
+ * replica first reads the row at a quorum. If the quorum also lacks the write, no quorum ever acknowledged it, and the listener
+ * is sent the whole row. A replica that cannot serve the row (watch-refusal.ts) ends the stream, and the client fails over.
  *
  * Large updates are spread over several event loop turns, so that requests are served in between.
  *
@@ -97,7 +96,8 @@ export class RowWatches {
   ) {}
 
   /**
-   * Streams a row's changes and never completes. Fails with WATCH_LIMIT, REQUEST_INVALID, or a `refusal` or quorum read error.
+   * Streams a row's changes and never completes. Fails with WATCH_LIMIT, REQUEST_INVALID, an error from the `refusal` port, or an
+   * error from the quorum read.
    */
   watch({ table, row, seen, atLeast }: WatchRequest, demand: Demand): Observable<WatchEvent> {
     return new Observable((subscriber) => {

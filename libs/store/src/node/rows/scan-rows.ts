@@ -6,8 +6,8 @@ import type { RowStore } from './row-store.js';
 const LIMIT_MAX = 1_000;
 
 /**
- * Returns one page of a table's local rows, in token order. Each page examines `limit` rows across all tables, so it can be short
- * or empty before the scan is complete.
+ * Returns one page of a table's local rows, in token order. Each call examines `limit` rows, including rows of other tables. A
+ * page can therefore be short or empty even though more rows follow.
  * @throws TriptychError REQUEST_INVALID
  */
 export function scanRows(

@@ -1,7 +1,7 @@
 /**
- * Tracks writes that this node coordinated and that failed to reach a quorum. During a partition, this node may hold their only
- * copy. The set is in memory and bounded. If an entry is evicted, a session may see that write early, as it can on any other
- * replica.
+ * Tracks writes that this node coordinated but that failed to reach a quorum. During a partition, this node may hold their only
+ * copy. The set is in memory and bounded. If an entry is evicted, a session may see that write before a quorum has it. The same
+ * can already happen on any other replica.
  */
 import type { RowKey } from '@app/contracts';
 import { CausalContext } from '../../core/causality/causal-context.js';

@@ -13,11 +13,11 @@ import { RowWatches } from './row-watch.js';
 
 const KEY: RowKey = { table: 'favorites', row: 'ann' };
 const FILMS = 2_000;
-/** Less than 10 ms of work: 10,000 items take 70. */
+/** Less than 10 ms of work (10,000 items take 70 ms). */
 const ITEMS_IN_A_TURN = 1_200;
 const TURN_MS = 5;
 
-/** A replica with a long row and its listeners, and how many items it has read and sent. */
+/** A replica with a long row and its listeners. Counts the items that the replica has read and sent. */
 class Watched {
   readonly clock = new SimClock();
   readonly writer = new MemoryRow(actorIdFrom(new Uint8Array(8).fill(9)));
@@ -45,7 +45,7 @@ class Watched {
       page,
       changesSince: (...asked: Parameters<RowStore['changesSince']>) => this.rows.changesSince(...asked),
     };
-    // Turns that take some time, so that writes come to disk between them.
+    // Each turn takes some time, so that writes can reach the disk between turns.
     const clock: Clock = {
       wallMs: () => this.clock.wallMs(),
       monotonicMs: () => this.clock.monotonicMs(),
@@ -116,7 +116,7 @@ it('[E11] a listener of a row that changes while it is read and sent ends with t
       if (writesLeft === 0 || watched.isWriting || random.fraction() < 0.5) return;
       writesLeft--;
       const film = `film-${String(random.below(FILMS)).padStart(4, '0')}`;
-      // One film comes and goes, so that it may be read and be gone when the last part is sent.
+      // One film is repeatedly added and removed, so it may be read and then removed before the last part is sent.
       const isThere = watched.writer.versions('film-1999-again').length > 0;
       const again = isThere ? watched.writer.remove('film-1999-again') : watched.writer.add('film-1999-again');
       watched.write([again, random.fraction() < 0.5 ? watched.writer.remove(film) : watched.writer.add(`${film}-${writesLeft}`)]);

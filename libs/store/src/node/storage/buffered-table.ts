@@ -1,9 +1,11 @@
 /**
- * Buffers the mutations of several groups in memory, and applies them to the table in one transaction. Even the smallest LMDB
- * transaction rewrites every page on the path to its records, plus two more, and at moderate load a group holds a single add.
+ * Buffers the mutations of several log groups in memory, and applies them to the table in one transaction. One transaction per
+ * group would be wasteful. At moderate load a group holds a single add, yet even the smallest LMDB transaction rewrites every
+ * page on the path to its records, plus two more pages.
  *
  * Buffering risks no data, because the log holds every mutation and the table is not synced anyway. Reads see the buffer merged
- * with the table. If the table rejects a flush, as on a full disk, the buffer is kept, so acknowledged writes remain readable.
+ * with the table. If the table rejects a flush, for example on a full disk, the buffer is kept so that acknowledged writes remain
+ * readable.
  */
 import { ByteWriter } from '../../core/codec/byte-writer.js';
 import { crc32 } from '../../core/codec/checksum.js';

@@ -278,7 +278,7 @@ describe('a checkpoint', () => {
     while (!outcome.done) clock.step();
     expect(outcome.error?.message).toMatch(/no room/);
     expect(disk.sizeBytes(NAME)).toBeGreaterThan(5_000);
-    expect(disk.freeBytes()).toBeGreaterThan(3_000); // one piece less
+    expect(disk.freeBytes()).toBeGreaterThan(3_000); // the reserve, less about one piece
   });
 });
 

@@ -38,7 +38,7 @@ const READ_BYTES = 256 * 1024;
 export const STEP_BYTES = 128 * 1024;
 /** Upper bound on a framed group (one piece plus one record). Compression barely enlarges incompressible data. */
 const LARGEST_GROUP_BYTES = 2 * 1024 * 1024;
-/** The file is synced each time it grows by this much, so that the log never waits behind one large sync. */
+/** The file is synced each time it grows by this much, so that a log sync never has to wait for one large checkpoint sync. */
 const SYNC_BYTES = 4 * 1024 * 1024;
 /** Large enough for the end mark and the frame before it. */
 const END_BYTES = 64;

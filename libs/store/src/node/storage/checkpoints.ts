@@ -3,20 +3,22 @@
  * never trusted after an unclean stop.
  *
  * The log is trimmed only after a checkpoint has been fully written, synced and read back. Two checkpoints are kept, along with
- * the log since the older one, so recovery still works if the newer one is corrupt. If the disk has no room for a third, the
- * newer one is verified again and the older one is deleted, because the log would otherwise fill the disk.
+ * the log since the older one, so recovery still works if the newer one is corrupt. If there is no room to write a third
+ * checkpoint, the log could not be trimmed and would fill the disk. In that case, the newer checkpoint is verified again and the
+ * older one is deleted.
  *
- * A checkpoint is due when the log has grown by a fraction of the last checkpoint's size (at least `minLogBytes`), which keeps
- * the cost per write independent of the data size. The uncompressed size is used; the file size would make checkpoints three to
- * four times as frequent. When disk space is low, the threshold drops to a quarter, because only a checkpoint can shorten the
- * log. A clean stop takes no checkpoint. It syncs the live table instead, which writes only what has changed.
+ * A checkpoint is due when the log has grown by a fraction of the last checkpoint's size, and by at least `minLogBytes`. This
+ * keeps the cost per write independent of the data size. The fraction applies to the uncompressed size; using the file size would
+ * make checkpoints three to four times as frequent. When disk space is low, the threshold drops to a quarter of its normal value,
+ * because only a checkpoint can shorten the log. A clean stop takes no checkpoint. It syncs the live table instead, because that
+ * writes only what has changed.
  */
 import { type Disk, isUnreadable, type ReadableFiles } from '../../ports/disk.js';
 import { CheckpointWriter, hasRoomFor, readCheckpoint, readCheckpointEnd, type CheckpointSource } from './checkpoint-file.js';
 import type { CommitLog } from './commit-log.js';
 
 const KEPT_COUNT = 2;
-/** Fraction of the interval after which a checkpoint is taken early, following a failure or when disk space is low. */
+/** After a failure, or when disk space is low, a checkpoint is due after this fraction of the normal interval. */
 const EARLY_SHARE = 1 / 4;
 const RESERVE_MAX_BYTES = 64 * 1024 * 1024;
 
@@ -38,7 +40,9 @@ export interface CheckpointPolicy {
 
 const NAME = /^checkpoint-(\d{16})$/;
 
-/** Lists complete checkpoints, newest first. Includes files whose end is unreadable, which recovery then tries to load. */
+/**
+ * Lists complete checkpoints, newest first. A file whose end is unreadable is included too, so that recovery tries to load it.
+ */
 export function listCheckpoints(disk: ReadableFiles): Checkpoint[] {
   const checkpoints: Checkpoint[] = [];
   for (const name of disk.list()) {
@@ -51,7 +55,8 @@ export function listCheckpoints(disk: ReadableFiles): Checkpoint[] {
 }
 
 /**
- * Deletes incomplete and rejected checkpoints. Call only after a successful recovery, so a failed directory is preserved as is.
+ * Deletes incomplete and rejected checkpoints. Call this only after a successful recovery, so that a directory that cannot be
+ * recovered is left untouched.
  */
 export function removeOtherCheckpoints(disk: Disk, kept: readonly Checkpoint[]): void {
   for (const name of disk.list()) if (NAME.test(name) && !kept.some((checkpoint) => checkpoint.name === name)) disk.remove(name);
@@ -71,7 +76,7 @@ export class Checkpoints {
   failures = 0;
   #grownBytes: number;
   #dueAtBytes = 0;
-  /** The log growth at which to check free space next. */
+  /** Free space is next checked when the log growth reaches this value. */
   #lookAtBytes = 0;
   #stopRunning: (() => void) | null = null;
 
@@ -130,7 +135,8 @@ export class Checkpoints {
       if (!hasRoom) this.#makeRoom();
     };
     // Require room for a file as large as the newest checkpoint, so that checkpointing cannot use up the space that the log
-    // needs. The new file's size is unknown (log growth includes overwrites), so the writer aborts if it runs out of room.
+    // needs. The new file's size cannot be predicted from the log growth, which includes overwrites. The writer therefore aborts
+    // if it runs out of room.
     const reserveBytes = this.#reserveBytes;
     if (!hasRoomFor(this.source.disk, this.#newestBytes + reserveBytes)) return failed(false);
     this.log.endSegment();

@@ -1,16 +1,16 @@
 /**
  * The commit log makes writes durable. Batches are collected into a group, which is appended to the last segment and synced
- * before its batches are acknowledged. The next group fills in the meantime, so the slower the disk, the more writes share a sync
- * (group commit; Gawlick and Kinkade, 1985). Only one group is in flight at a time, so a power failure can tear only the last
- * group, which has not been acknowledged.
+ * before its batches are acknowledged. Meanwhile, new batches collect in the next group, so the slower the disk, the more writes
+ * share a sync (group commit; Gawlick and Kinkade, 1985). Only one group is in flight at a time, so a power failure can tear only
+ * the last group, which has not been acknowledged.
  *
  * Batches for a `periodic` table are acknowledged once they reach the operating system. They become durable at the next sync,
  * which is triggered by a `commit` batch, a full segment or a timer. A power failure can therefore tear several groups at the end
- * of the log. Periodic groups collect batches for a few milliseconds, because one group per batch would cost more than the syncs
- * it saves.
+ * of the log. Periodic groups collect batches for a few milliseconds. Writing one group per batch would cost more than is saved
+ * by skipping the syncs.
  *
- * After a failed append or sync, the log stops permanently, and all pending and later batches fail. The state of the disk is
- * unknown, and a retry would falsely succeed, because the kernel marks the pages clean after an error (fsyncgate).
+ * After a failed append or sync, the log stops permanently, and all pending and later batches fail. The state of the disk is then
+ * unknown. A retry would falsely report success, because the kernel marks the pages clean after an error (fsyncgate).
  */
 import { assert, TriptychError } from '@app/contracts';
 import {
@@ -133,14 +133,14 @@ export class CommitLog {
     this.#scheduleFlush();
   }
 
-  /** Makes the next group start a new segment, so that the existing segments can be trimmed independently of it. */
+  /** Makes the next group start a new segment, so that the existing segments can later be trimmed without losing newer groups. */
   endSegment(): void {
     this.#isSegmentDone = true;
   }
 
   /**
-   * Closes the current segment once all settled batches are durable, and calls `closed` with its name. Never calls it if the log
-   * fails.
+   * Closes the current segment once all settled batches are durable, and calls `closed` with the segment's name. If the log
+   * fails, `closed` is never called.
    */
   closeSegment(closed: (name: string) => void): void {
     const close = (): void => {

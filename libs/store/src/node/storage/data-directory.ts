@@ -1,8 +1,8 @@
 /**
  * Manages a data directory's identity file, which records the owning node, the format, and whether the last run stopped cleanly.
  *
- * Opening the directory clears the clean-stop marker and a clean stop sets it, each in one durable step, so a crash at any point
- * leaves the directory marked unclean. The fingerprint distinguishes a copy from the original, because a copy of a cleanly
+ * Opening the directory clears the clean-stop marker, and a clean stop sets it. Each is a single durable step, so a crash at any
+ * point leaves the directory marked unclean. The fingerprint distinguishes a copy from the original, because a copy of a cleanly
  * stopped directory may be outdated despite its marker.
  */
 import { TriptychError } from '@app/contracts';
@@ -31,7 +31,7 @@ interface Identity extends DirectoryOwner {
   readonly fingerprint: string;
   /** LSN of the last batch at a clean stop. Null while the node is running and after an unclean stop. */
   readonly cleanStopLsn: number | null;
-  /** Set if any table has been periodic since the last clean stop, which changes how the log is recovered. */
+  /** Set if any table has been periodic since the last clean stop. This flag changes how the log is recovered. */
   readonly periodic?: boolean;
 }
 
@@ -68,7 +68,7 @@ export function raiseFormat(disk: Disk): void {
 function readIdentity(disk: Disk): Identity | null {
   const names = disk.list();
   if (!names.includes(IDENTITY_FILE)) {
-    // Do not start as an empty node, which would then join the restored cluster.
+    // Do not start while a restore is unfinished, because this node would join the restored cluster with no data.
     if (names.includes(RESTORING))
       throw refused('restoring', 'a backup is being restored into it, or a restore was interrupted and must be run again');
     if (names.some((name) => name.startsWith('log-') || name.startsWith('checkpoint-'))) {

@@ -1,4 +1,7 @@
-/** Failing and full disks in whole clusters, in virtual time: the node leaves the write path and fails no read. */
+/**
+ * Tests failing and full disks in whole clusters, in virtual time. The affected node stops taking part in writes, and no read
+ * fails.
+ */
 import { describe, expect, it } from 'vitest';
 import { nodeKey } from '../../core/row/row-keys.js';
 import { codeOf } from '../../testing/code-of.js';
@@ -127,7 +130,7 @@ it.each([
   '[W1] a node whose record of its %s has rotted starts after a clean stop, as the member that it was and with its vote',
   (_, name) => {
     const cluster = testCluster({ seed: 4 });
-    cluster.setWeight('b1', 2); // the founding membership would no longer be right
+    cluster.setWeight('b1', 2); // so that falling back to the initial membership would be wrong
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.advance(3_000);
     const { membership, witness } = cluster.node('a1').stats();

@@ -1,4 +1,4 @@
-/** Periodically synced tables, beside those whose every write waits for the disk. */
+/** Tests periodically synced tables, alongside tables in which every write waits for the disk. */
 import { TriptychError } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -200,7 +200,7 @@ describe('[W8] a periodic table', () => {
 
   it('does not wait for the disk, while others do', () => {
     const took = [cluster(), testCluster()].map((at) => {
-      at.advance(5_000); // the writes of the start are on disk
+      at.advance(5_000); // the startup writes are on disk
       for (const name of at.nodes) at.disk(name).slow(100);
       const startMs = at.clock.monotonicMs();
       at.add('ann', 'x', { via: 'a1' });

@@ -24,13 +24,13 @@ interface Coverage {
   failedSyncs: number;
 }
 
-/** One disk through several runs of an engine. Throws if what comes back breaks a promise. */
+/** Runs an engine several times on one disk. Throws if the recovered data violates a guarantee. */
 function simulate(seed: number, coverage: Coverage, prepare: (disk: SimDisk) => void = () => {}): void {
   const random = new SeededRandom(seed);
   const clock = new SimClock();
   const disk = new SimDisk(clock, random);
   prepare(disk);
-  /** All batches that may have happened, in order; the first `acknowledged` of them must have. */
+  /** All batches that may have been written, in order. The first `acknowledged` batches must survive. */
   let written: WriteBatch[] = [];
   let acknowledged = 0;
 
@@ -80,7 +80,7 @@ function simulate(seed: number, coverage: Coverage, prepare: (disk: SimDisk) => 
     else disk.powerLoss();
     disk.failSyncs(null);
     disk.slow(1);
-    // One rotten file at a time: the engine does not promise to survive a second one before the first is found.
+    // Corrupt one file at a time. The engine is not guaranteed to survive a second corrupt file before it has found the first.
     if (engine.stats().checkpoints >= 2 && end > 0.15 && random.fraction() < 0.3) {
       const newest = disk
         .names()
@@ -141,7 +141,7 @@ describe('a storage engine under power cuts', () => {
       fc.property(fc.nat(), (seed) => simulate(seed, coverage)),
       { numRuns: 25 },
     );
-    // The runs must have met what they are for.
+    // The runs must have exercised every case that they are meant to cover.
     for (const [what, count] of Object.entries(coverage)) expect(count, what).toBeGreaterThan(3);
   });
 
@@ -319,7 +319,7 @@ describe('a storage engine under power cuts', () => {
   });
 
   it('[S10] takes checkpoints early on a disk that is short of room, so that the log does not fill it, but not one after the other', () => {
-    const intervalBytes = 4 * 50 * 120; // fifty records, and four times their size
+    const intervalBytes = 4 * 50 * 120; // four times the size of fifty records
     const after20Intervals = (diskBytes: number) => {
       const clock = new SimClock();
       const random = new SeededRandom(5);
@@ -338,7 +338,7 @@ describe('a storage engine under power cuts', () => {
       return { state: engine.state, checkpoints, checkpointFailures };
     };
     const roomy = after20Intervals(Infinity);
-    // Two checkpoints and the log of two intervals take 2.5 times the interval.
+    // Two checkpoints plus the log of two intervals need 2.5 times `intervalBytes`.
     const short = after20Intervals(2 * intervalBytes);
     const shorter = after20Intervals(1.2 * intervalBytes);
     expect([roomy.state, short.state, shorter.state]).toEqual(['open', 'open', 'open']);
@@ -394,7 +394,7 @@ describe('a storage engine under power cuts', () => {
         disk.crash();
         engine = open();
       }
-      for (let count = 0; count < 180; count++) write(); // 24,000 bytes of log; the checkpoint holds 56,000 in a few thousand
+      for (let count = 0; count < 180; count++) write(); // 24,000 bytes of log; the checkpoint has 56,000 bytes, compressed to a few thousand
       expect(engine.stats().checkpointLsn).toBe(checkpointLsn);
     }
     for (let count = 0; count < 180; count++) write();
@@ -409,7 +409,7 @@ describe('a storage engine under power cuts', () => {
     const engine = open();
     let written = 0;
     const write = () => engine.write([{ key: Buffer.from(`key${written++}`), value: Buffer.alloc(10) }], () => {});
-    // Write until a checkpoint is in progress, then a little more during it, and then nothing.
+    // Write until a checkpoint is in progress, write a little more while it runs, and then stop.
     while (!disk.names().some((name) => name.startsWith('checkpoint-'))) {
       write();
       clock.advance(0.5);

@@ -3,8 +3,9 @@
  * syncing the table) and acknowledged. Reads use only the table, so they return only durable data and can ignore writes in
  * flight.
  *
- * The trade-off is that every write goes to disk twice, and recovery must load a checkpoint and replay the log. Syncing the table
- * for each group instead was measured to double the cost of a write, and a memtable with sorted files would need compaction.
+ * The trade-off is that every write goes to disk twice, and recovery must load a checkpoint and replay the log. Two alternatives
+ * were rejected. Syncing the table for each group doubled the measured cost of a write, and a memtable with sorted files would
+ * need compaction.
  */
 import type { Clock } from '@app/time';
 import { assert, TriptychError } from '@app/contracts';
@@ -62,9 +63,15 @@ export interface OpenedEngine {
   readonly recovery: Recovery;
 }
 
-/** Each backup closes a segment, however small. A checkpoint is taken once this many have accumulated since the last one. */
+/**
+ * Each backup closes a segment, however small. A checkpoint is taken once this many segments have accumulated since the last
+ * checkpoint.
+ */
 const SEGMENTS_MAX = 1_000;
-/** Mutations per transaction during replay: groups may be tiny, and transactions are expensive. */
+/**
+ * Number of mutations per transaction during replay. Groups are combined because they may be tiny, and transactions are
+ * expensive.
+ */
 const REPLAY_CHUNK = 4096;
 
 /**
@@ -112,7 +119,10 @@ function openAfterCleanStop(
   return null; // recover from checkpoint and log
 }
 
-/** Verifies the records needed at startup, which only the log can restore. Other records are repaired while the node runs. */
+/**
+ * Verifies the records needed at startup, because they can be restored only from the log. Other records are repaired while the
+ * node runs.
+ */
 function hasStartRecords(table: OrderedTable): boolean {
   let isIntact = true;
   for (const range of START_RECORDS) table.scan(range, (key, sealed) => (isIntact &&= unseal(key, sealed) !== null));

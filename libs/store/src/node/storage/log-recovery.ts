@@ -2,19 +2,19 @@
  * Replays the log after an unclean stop, and decides how much of it to trust.
  *
  * Only one group is in flight at a time, so a power failure can tear only the end of the last segment. That tail was never
- * acknowledged, and is truncated. Anything else means that acknowledged writes are damaged: a bad group before a good one, a bad
- * group in an earlier segment, or a gap between segments. Such a log is rejected, because the replica would otherwise lack writes
- * without knowing it.
+ * acknowledged, and is truncated. Any other defect means that acknowledged writes are damaged: a bad group before a good one, a
+ * bad group in an earlier segment, or a gap between segments. Such a log is rejected, because the replica would otherwise lack
+ * writes without knowing it.
  *
  * With periodic tables, a power failure can tear several groups and leave good groups after bad ones. The last segment is then
- * truncated at its first bad group. The cause could also be corruption of acknowledged writes, so a node that discards complete
- * groups (`isCut`) treats its data as incomplete and syncs all its slots.
+ * truncated at its first bad group. However, corruption of acknowledged writes would look the same. A node that discards complete
+ * groups (`isCut`) therefore treats its data as incomplete, and syncs all its slots.
  *
  * Corruption of the very last acknowledged group looks exactly like a torn tail. The node detects this case by comparing
  * `durableLsn` with the position that its peers witnessed (row model, F11).
  *
- * Finally, the last segment is rewritten in full. Its tail may exist only in the page cache, and after a failed sync the kernel
- * marks those pages clean, so another sync would not make them durable.
+ * Finally, the last segment is rewritten in full, because its tail may exist only in the page cache. Syncing it is not enough: if
+ * an earlier sync failed, the kernel has marked those pages clean and will not write them again.
  */
 import { TriptychError } from '@app/contracts';
 import {
