@@ -144,7 +144,7 @@ describe('a favorites-service', () => {
 
   it('closes its data even if it is told to stop while it starts', async () => {
     const { child, ended } = await run({ TRIPTYCH_WARM_UP: 'on' });
-    // Now there is something to close.
+    // Wait until the data directory is open, so that the shutdown has something to close.
     await vi.waitUntil(() => existsSync(path.join(dataOf(), 'identity.json')), { timeout: 30_000, interval: 1 });
     child.kill('SIGTERM');
     expect(await ended).toEqual({ code: 0, signal: null, err: '' });
@@ -242,7 +242,7 @@ describe('a favorites-service that cannot start', () => {
       first.child.kill('SIGTERM');
       expect(await first.ended).toMatchObject({ code: 0 });
 
-      // Sparse, so it takes no room.
+      // The file is sparse, so it uses no disk space.
       const table = path.join(dataOf(), 'live.table');
       truncateSync(table, 6 * 2 ** 30);
       const { code, err } = await (await run({}, undefined, limit)).ended;

@@ -53,13 +53,14 @@ async function main(): Promise<void> {
       log.info('stopped');
       process.exit(0);
     };
-    // If the start fails, it closes the data directory itself, and the error is reported below.
+    // If startup fails, `startStoreProcess` closes the data directory itself, and the handler at the end of this file reports the
+    // error.
     starting.then(
       (store) => store.stop(graceMs).then(stopped, (error: unknown) => die('shutdown failed', error)),
       () => {},
     );
   };
-  // Installed before the data directory is opened, so that a signal during startup also closes it.
+  // Install the handlers before opening the data directory, so that a signal during startup also closes the directory.
   process.once('SIGTERM', () => stop('SIGTERM', DRAIN_GRACE_MS));
   process.once('SIGINT', () => stop('SIGINT', DRAIN_GRACE_MS));
   process.once('disconnect', () => stop('the supervisor disconnected', ORPHAN_GRACE_MS));
@@ -96,7 +97,8 @@ async function main(): Promise<void> {
 
   tuneV8();
   log.info({ host, ...store.ports, release }, 'listening');
-  // If the supervisor exited while the program was loading, the `disconnect` event was missed, but this send fails.
+  // The `disconnect` event is missed if the supervisor exits while this program is loading. In that case this send fails, and the
+  // node stops.
   process.send?.({ type: 'listening', ports: store.ports }, (error) => {
     if (error !== null) stop('the supervisor disconnected', ORPHAN_GRACE_MS);
   });

@@ -21,7 +21,7 @@ afterEach(() => rmSync(directory, { recursive: true }));
 const open = (dataDirectory = data) =>
   openLmdbEngine({ directory: dataDirectory, clusterId: 'cluster-1', nodeId: 'a1', clock: systemClock });
 
-/** The message of a start that fails in `step`. */
+/** Runs `step`, and returns the startup failure message for the error that it throws. */
 function saidOf(step: () => unknown): string {
   try {
     step();
@@ -62,7 +62,7 @@ describe('a node that cannot start reports in one line', () => {
       path.join(data, 'identity.json'),
       JSON.stringify({ format: 1, clusterId: 'cluster-1', nodeId: 'a1', fingerprint: 'x', cleanStopLsn: null }),
     );
-    // The log begins with batch 5, and there is no checkpoint for the batches before.
+    // The log begins with batch 5, and no checkpoint covers the earlier batches.
     appendFileSync(path.join(data, 'log-0000000000000005'), 'not a log');
     expect(saidOf(open)).toMatch(/^a1: nothing to recover from: the log does not reach back to batch 1.* \(.*data\)$/);
   });

@@ -2,12 +2,13 @@
  * Handles a storage failure. The process keeps running, rejects writes, and serves reads from durable data.
  *
  * Writes resume only after a restart, because only recovery can determine what a failed write or sync left on disk (fsyncgate).
- * The process exits, so that its supervisor restarts it, in two cases:
- * - The disk was full and has free space again. A write that the table rejects often has the same cause. A trial write checks for
- *   space, because the file system's free space does not reflect the user's quota.
+ * In two cases, the process exits so that its supervisor restarts it:
+ * - The disk was full and has free space again. If the storage engine's table rejects a write, that is handled in the same way,
+ *   because the cause is often a full disk. Space is checked with a trial write, because the file system's free space does not
+ *   reflect the user's quota.
  * - The table is unreadable. Startup rebuilds it from the checkpoint and the log.
  *
- * After any other failure, an operator must inspect the disk first.
+ * After any other failure, an operator must inspect the disk before restarting the node.
  */
 import type { StorageEngine } from '@app/store';
 import { freeBytesIn, takesBytes } from '@app/store/adapters';
@@ -33,7 +34,7 @@ const CHECK_SPACE_MS = 1_000;
 const NEXT_TRIAL_MS = 10_000;
 /** Free bytes needed for a restart: recovery rewrites a log segment, and then the log grows. */
 export const RESTART_FREE_BYTES = 64 * 1024 * 1024;
-/** Error codes that freeing space may resolve: the log's disk was full, or the table rejected a write. */
+/** Codes of the errors that may be caused by a full disk: the log ran out of space, or the table rejected a write. */
 const FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'STORE_RECORD_CORRUPT']);
 
 /** Starts watching, and returns a function that stops it. */

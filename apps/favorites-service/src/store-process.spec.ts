@@ -1,4 +1,7 @@
-/** A store node with real sockets and disk, run in this process: its admin port, and what it does when its disk fails. */
+/**
+ * Tests the admin port of a store node, and how the node handles a disk failure. The node runs in this process, with real sockets
+ * and a real disk.
+ */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -92,7 +95,7 @@ async function started(over: Partial<StoreConfiguration> = {}): Promise<Started>
     const response = await fetch(`http://${HOST}:${store.ports.admin}${url}`, init);
     return { status: response.status, body: await response.json() };
   };
-  // Wait until everything that a start writes is on disk, so that faults hit the test's own writes only.
+  // Wait until all startup writes are on disk, so that faults affect only the test's own writes.
   await vi.waitFor(
     async () => expect((await ask('GET', '/admin/state')).body.store.witness.standing).not.toBe('unknown'),
     10_000,
@@ -189,7 +192,7 @@ describe('faults injected through the admin port', () => {
     expect(held).toEqual({ status: 200, body: { id: '1' } });
     let isAnswered = false;
     const answer = node.call(...GET).then(() => (isAnswered = true));
-    // Other replies pass meanwhile, over the same connection.
+    // While that reply is held, other replies still arrive over the same connection.
     await node.call(PATTERNS.list, { ...ROW, limit: 10, level: 'ONE' });
     expect(isAnswered).toBe(false);
     expect(await node.ask('DELETE', '/admin/faults/1')).toEqual({ status: 200, body: { lifted: ['1'] } });

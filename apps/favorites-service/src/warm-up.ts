@@ -1,9 +1,10 @@
 /**
- * Exercises the add and list code paths before a store node listens. Cold code uses several times as much CPU, so a node that
- * starts under load would otherwise be the slowest replica of every request for several seconds.
+ * Exercises the add and list code paths before a store node listens. Cold code uses several times as much CPU. Without a warm-up,
+ * a node that starts under load would be the slowest replica of every request for several seconds.
  *
- * The requests go to a scratch cluster in this process, with its own id, loopback ports and temporary directory. Reserved rows in the real
- * cluster would appear in counts, exports and backups, and their causal contexts would grow with every start.
+ * The requests go to a scratch cluster in this process, which has its own id, loopback ports and temporary directory. Reserving
+ * rows in the real cluster is not an option: they would appear in counts, exports and backups, and their causal contexts would
+ * grow with every start.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
@@ -48,8 +49,8 @@ const MEMBERS = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: 
 
 /**
  * Never rejects: a node that cannot warm up logs a warning and starts cold.
- * @param dataDirectory the data directory of the real node, which must hold its lock. The path is used only to name the temporary
- * directory, so that the next start removes whatever a killed process left behind.
+ * @param dataDirectory the data directory of the real node. The caller must hold the lock on this directory. The path is used
+ *   only to name the temporary directory, so that the next start can remove whatever a killed process left behind.
  * @param signal when aborted, the remaining rounds are skipped
  */
 export async function warmUp(
@@ -88,7 +89,7 @@ async function runScratchCluster(directory: string, signal: AbortSignal, size: W
   }
 }
 
-/** Emits the number of completed rounds. A round is retried, because the new cluster needs a moment to form. */
+/** Emits the number of completed rounds. Failed rounds are retried, because the new cluster needs a moment to form. */
 function addAndList(store: ListStore, signal: AbortSignal, { rounds, timeoutMs }: WarmUpSize): Observable<number> {
   const favorites = storedFavorites(store, { zone: zoneId('a'), genreOf: () => 'drama' });
   const deadlineMs = systemClock.monotonicMs() + timeoutMs;
@@ -105,8 +106,8 @@ function addAndList(store: ListStore, signal: AbortSignal, { rounds, timeoutMs }
 }
 
 /**
- * Maps placeholder ports to real ones. Members must know each other's ports in advance, but a free port is known only after
- * listening.
+ * Maps placeholder ports to real ones. Members must know each other's ports in advance, but a node's real port is known only once
+ * the node is listening.
  */
 function onFreePorts(network: WireNetwork): WireNetwork {
   const ports = new Map<number, number>();

@@ -80,7 +80,7 @@ export async function createGateway(
   const counters = new RequestCounters(ports.clock);
   const adapter = httpAdapter(ports, filter, drain, counters, admission);
   const app = await NestFactory.create<NestFastifyApplication>(AppModule.over(ports, drain, endpoints), adapter, {
-    // The adapter has its own parser. Nest's would also accept forms.
+    // The adapter has its own body parser. Nest's parser would also accept form data.
     bodyParser: false,
     logger: false,
     abortOnError: false,

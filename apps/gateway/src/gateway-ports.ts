@@ -18,13 +18,18 @@ export interface GatewayPorts {
   readonly release: string | null;
   readonly zone: ZoneId;
   readonly services: Services;
-  /** The index to load the catalog into, if the services share it. Default: a new index. */
+  /** The index to load the catalog into. Pass one if the services also use it. Default: a new index. */
   readonly filmIndex?: FilmIndex;
-  /** The store-specific way in which sessions record what they have seen. */
+  /** Defines how sessions record what they have seen, which depends on the store engine. */
   readonly sessionMemory: SessionMemory;
-  /** The state machine of the service circuits: opossum in production, the built-in one in virtual time. */
+  /**
+   * The circuit breaker implementation for the services: opossum in production, and the built-in one for tests in virtual time.
+   */
   readonly circuitMachine: CircuitModuleOptions['machine'];
-  /** Returns the reason why the gateway cannot serve requests, such as an unknown ring or no reachable quorum, or null. */
+  /**
+   * Returns null if the gateway can serve requests. Otherwise, returns the reason, such as an unknown ring or no reachable
+   * quorum.
+   */
   readonly obstacle: () => TriptychError | null;
   /** Returns the state of the store connection for the admin API, including the ring's epoch and the circuits. */
   readonly storeState: () => Readonly<Record<string, unknown>>;
@@ -42,8 +47,8 @@ export interface GatewayPorts {
   /** The runtime settings. Each change replaces `current`, so read it again for each request. */
   readonly settings: Pick<LiveSettings, 'current' | 'version'>;
   /**
-   * The lowercase name of the header in which a load balancer passes the client's address. Only the last entry is used, because
-   * clients can forge the others.
+   * The lowercase name of the header in which a load balancer passes the client's address. If the header lists several addresses,
+   * only the last is used, because clients can forge the others.
    */
   readonly addressHeader?: string | undefined;
   /** Cluster-wide keys for retry tokens and cursors. The first key seals new values, and all keys can open values. */

@@ -2,13 +2,17 @@
  * Detects when the round robin is overloaded. The gateways' admission control cannot help in that case: requests queue in the
  * round robin until their clients time out and reconnect, which adds to the load.
  *
- * Overload requires both many pending requests and a slow response; either alone is just a burst or a slow request. Responses
- * must also keep arriving, so that a paused gateway is not mistaken for overload.
+ * The round robin counts as overloaded only if many requests are pending and the latest response was slow. Many pending requests
+ * alone are just a burst, and a slow response alone is just a slow request. The slow response must also be recent, so that a
+ * paused gateway is not mistaken for overload.
  */
 import type { Clock } from '@app/time';
 
 const PENDING_MAX = 24;
-/** With a higher threshold, clients with a one-second timeout would time out before any request is rejected. */
+/**
+ * A response that takes longer than this is slow. With a higher threshold, clients with a one-second timeout would time out
+ * before any request is rejected.
+ */
 const SLOW_MS = 200;
 
 /** The requests that are waiting for one gateway to respond. */
@@ -23,7 +27,10 @@ export class Backlog {
     return this.#pending >= PENDING_MAX && this.clock.monotonicMs() - this.#slowAtMs < SLOW_MS;
   }
 
-  /** Counts a request as pending. Call the returned idempotent function when the response begins or the request fails. */
+  /**
+   * Counts a request as pending. Call the returned function when the response begins or the request fails. Further calls have no
+   * effect.
+   */
   add(): (outcome: 'response' | 'failure') => void {
     const beganMs = this.clock.monotonicMs();
     let isPending = true;

@@ -32,7 +32,7 @@ async function listen<T extends Server | ReturnType<typeof createTcpServer>>(ser
   return { host: HOST, port: (server.address() as AddressInfo).port };
 }
 
-/** A gateway that answers with its name, the request as it saw it, and the bytes of the body. */
+/** A fake gateway that responds with its name, the request as received, and the bytes of the body. */
 async function gateway(name: string) {
   const seen: { method?: string; url?: string; rawHeaders: string[]; body: string }[] = [];
   const sockets = new Set<Socket>();
@@ -77,7 +77,7 @@ async function send(
   incoming.setEncoding('utf8');
   let text = '';
   for await (const chunk of incoming) text += chunk as string;
-  // Fails if the connection is reset under a body that is still being sent.
+  // This fails if the connection is reset while the request body is still being sent.
   if (!outgoing.closed) await once(outgoing, 'close');
   return { status: incoming.statusCode ?? 0, headers: incoming.headers, body: text };
 }
@@ -145,7 +145,8 @@ describe('the round robin', () => {
 
   it('tries only once more: two refusals are a 503 that says nothing was sent', async () => {
     const third = await gateway('c');
-    // The first turn goes to the second gateway; from there the next is the third. So all but one refuse on some turn.
+    // Each request starts at a different gateway and tries at most two. Only the request that starts at the second gateway is
+    // refused twice.
     const { port } = await listen(createRoundRobin([third, await refused(), await refused()]));
     const replies = [await send(port), await send(port), await send(port)];
     expect(replies.map(({ status }) => status).sort((a, b) => a - b)).toEqual([200, 200, 503]);
@@ -178,7 +179,7 @@ describe('the round robin', () => {
   });
 
   it('does not time out an idle event stream', async () => {
-    const TIMEOUT_MS = 250; // the head has to come within it
+    const TIMEOUT_MS = 250; // the response headers must arrive within this time
     let stream!: ServerResponse;
     const events = createServer((_, outgoing) => {
       stream = outgoing.writeHead(200, { 'Content-Type': 'text/event-stream' });
@@ -228,7 +229,7 @@ describe('the round robin', () => {
     outgoing.on('error', () => {});
     endless.pipe(outgoing);
     await eventually('the gateway has the request', () => upstream);
-    // What stands between them are buffers of the kernel and of Node. When they are full nothing moves any more.
+    // Data accumulates in the buffers of the kernel and of Node. Once those are full, the transfer stalls.
     let [last, looksAlike] = [-1, 0];
     const settled = await eventually('nothing moves', () => {
       looksAlike = produced === last ? looksAlike + 1 : 0;
@@ -289,7 +290,7 @@ describe('the round robin', () => {
   it.each(['PUT', 'POST', 'PATCH', 'DELETE', 'GET'])('a %s without a body reaches the gateway without one', async (method) => {
     const only = await gateway('a');
     const { port } = await listen(createRoundRobin([only]));
-    // As curl -X PUT does: no length, no encoding.
+    // Like `curl -X PUT`, send neither Content-Length nor Transfer-Encoding.
     const socket = connect(port, HOST);
     socket.write(`${method} / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`);
     let text = '';

@@ -88,8 +88,8 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
     });
     const settle = backlog.add();
     const leave = () => {
-      // A gateway may respond before it has read the whole body. Discard the rest, because the client may not read until it has
-      // sent it.
+      // A gateway may respond before it has read the whole request body. Read and discard the rest of the body, because some
+      // clients do not read the response until they have finished sending.
       incoming.unpipe(upstream).resume();
       upstream.destroy();
     };
@@ -136,7 +136,7 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
     else upstream.end();
   }
 
-  // The gateways reject a missing Host header and unknown expectations with a problem response.
+  // Forward requests with a missing Host header or an unknown `Expect` value. The gateways reject them with a problem response.
   const serverOptions = { keepAliveTimeout: keepAliveMs, requireHostHeader: false, maxHeaderSize: HEADERS_MAX_BYTES };
   const server = createServer(serverOptions, (incoming, outgoing) => {
     turn = (turn + 1) % gateways.length;
@@ -146,11 +146,15 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
   const protocolErrors = new ProtocolErrors(systemClock, () => traceIdOf({}));
   protocolErrors.follow(server);
   server.on('clientError', protocolErrors.answer);
-  // Do not destroy the agent on `close`: that event does not wait for connections on a shared port. The agent's idle sockets time out.
+  // Do not destroy the agent on the server's `close` event, which can fire while connections on a shared port are still open. The
+  // agent's idle sockets time out by themselves.
   return server;
 }
 
-/** A browser would report a rejected preflight as a network error, and a failed health check may cause a busy process to be restarted. */
+/**
+ * Preflights and health checks are never shed. A browser would report a rejected preflight as a network error, and a failed
+ * health check could get a busy process restarted.
+ */
 const mayBeShed = ({ method, url = '' }: IncomingMessage): boolean => method !== 'OPTIONS' && !url.startsWith('/health');
 
 function whenConnected(upstream: ReturnType<typeof httpRequest>, then: () => void): void {
@@ -169,7 +173,8 @@ function requestHeadersOf(incoming: IncomingMessage, { host, port }: GatewayAddr
   if (incoming.httpVersion !== '1.1' && incoming.headers.host === undefined) {
     headers.push('Host', `${host.includes(':') ? `[${host}]` : host}:${port}`);
   }
-  // Node would announce a chunked body for these methods, but `curl -X PUT` sends none.
+  // A request with one of these methods may have no body, as with `curl -X PUT`. Without a Content-Length, Node would forward it
+  // as chunked.
   const bodyExpected = incoming.method === 'PUT' || incoming.method === 'POST' || incoming.method === 'PATCH';
   if (bodyExpected && !hasBody(incoming) && incoming.headers['content-length'] === undefined) headers.push('Content-Length', '0');
   return headers;

@@ -1,4 +1,7 @@
-/** Warms up the forwarding code before listening. A second round robin forwards to a stub, so no gateway is involved. */
+/**
+ * Warms up the forwarding code before the round robin listens. The requests go through a temporary round robin to a stub server,
+ * so no gateway is involved.
+ */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -31,7 +31,7 @@ export function plainFailure(failed: AttemptsFailed, needed: number): TriptychEr
   return new TriptychError('STORE_QUORUM_UNAVAILABLE', message, { needed, alive: 0, ...best?.details, attempts }, { cause });
 }
 
-/** Returns the error for a write that was sent and has an unknown outcome. `pending` is given if the caller can retry it. */
+/** Returns the error for a write that was sent and has an unknown outcome. Pass `pending` if the caller can retry the write. */
 export function uncertainFailure(failed: AttemptsFailed, pending?: PendingWrite, seen?: Uint8Array): TriptychError {
   const isLate = failed.why === 'deadline';
   const code = isLate ? 'DEADLINE_EXCEEDED' : 'STORE_WRITE_UNCERTAIN';

@@ -1,17 +1,18 @@
 /**
- * Decides which replica to try next and when to give up. All retry, failover and hedging logic is this one pure function of the
- * attempts so far; attempt-run.ts executes its decisions.
+ * Decides which replica to try next and when to give up. All retry, failover and hedging logic is in `nextStep`, a pure function
+ * of the attempts so far. attempt-run.ts executes its decisions.
  *
  * 1. Try the best replica first. If it fails, try the next one immediately.
  * 2. Start another attempt in parallel once every pending attempt is late (older than `hedgeAfterMs`) or its node is unreachable
  *   (down or silent, see node-standing.ts). The first success wins. An error never ends the request while another attempt may
  *   still succeed (the bug in cassandra-gocql-driver#1707).
  * 3. If the request itself is rejected, stop, because every node would reject it.
- * 4. A coordinator that cannot reach a quorum may itself be partitioned, so try all the others at once. Give up if two report no
- *   quorum, or if one does and the client cannot reach the others either, which means that the client is partitioned.
+ * 4. A coordinator that cannot reach a quorum may itself be partitioned, so try all the other replicas at once. Give up if two
+ *   coordinators report no quorum. Also give up if one reports no quorum and the client cannot reach the others, because the
+ *   client is then partitioned too.
  * 5. Try each replica once, and fail fast instead of waiting for one that is down. The exception is a write that may have been
- *   applied, where a definite outcome matters more than a fast one. It is retried in rounds with backoff, unless rule 4 shows
- *   that it cannot succeed and the caller should retry the delta elsewhere.
+ *   applied, because a definite outcome then matters more than a fast one. Such a write is retried in rounds with backoff. If
+ *   rule 4 shows that the write cannot succeed, the retries stop, and the caller should retry the delta elsewhere.
  *
  * With N replicas, a read makes at most N attempts, and a COMMIT at most N * `attemptsPerReplica`. A replica never has two
  * attempts in flight.
@@ -49,7 +50,10 @@ export interface AttemptPlan {
   readonly uncertain: boolean;
   /** Whether the hedge budget allows another parallel attempt. */
   readonly mayHedge: boolean;
-  /** When a node becomes unreachable if it stays silent: -Infinity if it is down, Infinity if it is responding. */
+  /**
+   * Returns the time at which a node will count as unreachable if it stays silent: -Infinity if it is down, Infinity if it is
+   * responding.
+   */
   readonly outOfReachFromMs: (node: NodeId) => number;
   readonly nowMs: number;
   readonly deadlineMs: number;
@@ -67,7 +71,9 @@ export type GiveUp = 'deadline' | 'refused' | 'exhausted';
 /** Number of coordinators that must report no quorum before the client gives up. */
 const QUORUM_REFUSALS = 2;
 
-/** Returns how long the first attempt can be pending, in ms, before `nextStep` could decide anything but to wait. */
+/**
+ * Returns the delay, in ms, before a pending first attempt must be examined. Until then, `nextStep` could only decide to wait.
+ */
 export const firstLookAfterMs = ({ hedgeAfterMs, doubtAfterMs }: AttemptPolicy): number => Math.min(hedgeAfterMs, doubtAfterMs);
 
 export function nextStep(plan: AttemptPlan): NextStep {
@@ -114,7 +120,7 @@ function afterNoQuorum(
   const unasked = others.find((node) => !attempts.some((attempt) => attempt.node === node));
   if (unasked !== undefined && (uncertain || told.length < QUORUM_REFUSALS))
     return { kind: 'try', node: unasked, why: 'failover' };
-  // A read never returns to a node that failed, but an uncertain write may.
+  // A read never retries a node that has failed, but a write with an unknown outcome may.
   const hopes = uncertain ? others : others.filter((node) => pending.some((attempt) => attempt.node === node));
   if (hopes.length === 0) return null;
   const isHopeless =
@@ -123,7 +129,9 @@ function afterNoQuorum(
   return isHopeless ? { kind: 'give-up', why: 'exhausted' } : null;
 }
 
-/** Returns the candidate with the fewest attempts, preferring the higher-ranked one, and the earliest time to try it. */
+/**
+ * Returns the next candidate and the earliest time to try it. The candidate with the fewest attempts wins, and rank breaks ties.
+ */
 function nextCandidate(
   { candidates, attempts, uncertain, policy }: AttemptPlan,
   pending: readonly Attempt[],
@@ -147,8 +155,9 @@ function nextCandidate(
 }
 
 /**
- * Whether any attempt may have applied the write: it is pending, or its error does not rule that out. Corruption errors do not
- * rule it out, because the coordinator may detect the damage after forwarding the write to other replicas.
+ * Whether any attempt may have applied the write. That is the case if an attempt is still pending, or failed with an error that
+ * leaves the outcome unknown. A corruption error leaves the outcome unknown, because the coordinator may detect the damage after
+ * forwarding the write to other replicas.
  */
 export function mayBeApplied(attempts: readonly Attempt[]): boolean {
   return attempts.some(

@@ -18,7 +18,10 @@ export interface AttemptRun<T, R> {
   /** `answer` and `failure` map the first success, or the overall failure, to the caller's result. */
   answer(value: T, node: NodeId): R;
   failure(failed: AttemptsFailed): unknown;
-  /** 'write': attempts may take effect. 'sent-write': in addition, an attempt from an earlier run may take effect. */
+  /**
+   * 'none': attempts have no effect. 'write': attempts may take effect. 'sent-write': an attempt from an earlier run may also
+   * take effect.
+   */
   readonly effect: 'none' | 'write' | 'sent-write';
   readonly deadlineMs: number;
   readonly policy: AttemptPolicy;
@@ -46,7 +49,7 @@ export interface AttemptListener {
   started(node: NodeId, why: 'first' | 'failover' | 'hedge', nowMs: number): void;
   answered(node: NodeId): void;
   failed(node: NodeId, error: TriptychError): void;
-  /** Called when a late attempt on this node lost to an attempt that started after it. */
+  /** Called when a late attempt on this node loses to a more recent attempt on another node. */
   overtaken(node: NodeId): void;
 }
 
@@ -241,8 +244,8 @@ class AttemptRunner<T, R> implements TimedCall {
 }
 
 /**
- * Observes one attempt, and unsubscribes before it reports a failure. It is its own Subscription, because an attempt can end before
- * `subscribe` returns.
+ * Observes one attempt, and unsubscribes before reporting a failure. The observer is also the Subscription, because an attempt
+ * can end before `subscribe` returns one.
  */
 class LiveAttempt<T, R> extends Subscription implements Observer<T> {
   constructor(

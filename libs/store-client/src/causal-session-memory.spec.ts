@@ -13,7 +13,7 @@ const dot = (actor: number, counter = 1) => ({
   counter,
 });
 
-/** Of a row that so many actors wrote to. */
+/** Returns the encoded `seen` of a row that the given number of actors have written to. */
 const seen = (actors: number, over: Partial<SeenRow> = {}): Uint8Array =>
   encodeSeen({
     ...NOTHING_SEEN,
@@ -115,7 +115,7 @@ describe('the session token of the replicated store', () => {
     }
     let small = EMPTY.after(row('ann'), seen(3));
     small = roundTrip(small);
-    expect(decodeSeen(small.seenOf(row('ann'))!).forgotten).toBe('nothing'); // with room left one replica will do
+    expect(decodeSeen(small.seenOf(row('ann'))!).forgotten).toBe('nothing'); // while the token has room, reading one replica is enough
   });
 
   it('keeps the pending writes of a row longest', () => {

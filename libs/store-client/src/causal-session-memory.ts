@@ -1,10 +1,12 @@
 /**
- * Session memory for the built-in engine, based on causal contexts. A context that no longer fits in the token is replaced by a
- * marker, because the session must still never see an older state. Reads of that row then go to a quorum, or to all replicas if
- * the state may have been on only one of them.
+ * Session memory for the built-in engine, based on causal contexts. When a row's context no longer fits in the token, it is
+ * replaced by a `forgotten` marker. The session must still never see an older state, so reads of that row then go to a quorum. If
+ * the forgotten state may have been on only one replica, they go to all replicas.
  *
- * Reading from all replicas fails while a zone is down, so three rules avoid it: a session reads at a quorum once its token is
- * half full, rows held by a quorum are evicted first, and all other rows are shortened before any of them is evicted.
+ * Reading from all replicas fails while a zone is down, so three rules make it rare:
+ * - A session reads at a quorum once its token is half full.
+ * - Rows whose state is known to be on a quorum are evicted first.
+ * - No other row is evicted until every context has been replaced by a marker.
  */
 import type { SeenRows, SessionMemory } from '@app/list-store';
 import { CausalContext, decodeSeen, encodeSeen, mergeSeen, namesOf, NOTHING_SEEN, type SeenRow } from '@app/store';
@@ -17,10 +19,12 @@ const FORGOTTEN = ['nothing', 'on-quorum', 'anywhere'] as const;
 export const causalSessionMemory: SessionMemory = {
   rowId: (key) => namesOf(key).token,
   merge: (one, other) => encodeSeen(mergeSeen(decodeSeen(one), decodeSeen(other))),
-  /** Compares only the contexts. The bytes also contain the coordinator's clock, which advances on a write to any row. */
+  /**
+   * Compares only the contexts. The encoded `seen` also contains the coordinator's clock, which advances on a write to any row.
+   */
   isSameState: (one, other) => decodeSeen(one).context.equals(decodeSeen(other).context),
   recall: (forgotten) => encodeSeen({ ...NOTHING_SEEN, forgotten: FORGOTTEN[forgotten]! }),
-  /** Forces a quorum read, which ensures that a quorum holds whatever the session sees. */
+  /** Called when the token is half full. Forces a quorum read, which ensures that a quorum holds whatever the session sees. */
   whenCrowded(bytes) {
     const seen = decodeSeen(bytes);
     return encodeSeen({ ...seen, forgotten: most(seen.forgotten, 'on-quorum') });
@@ -28,13 +32,22 @@ export const causalSessionMemory: SessionMemory = {
   forgetSome,
 };
 
-/** Checks the first byte that `encodeSeen` writes. After a migration, a token can still hold entries from another engine. */
+/**
+ * Whether this engine wrote the entry, judging by the first byte from `encodeSeen`. After a migration, a token can still hold
+ * entries from another engine.
+ */
 const isOwn = ({ seen: [first] }: SeenRows['rows'][number]): boolean => first === 1;
 
 /**
- * Evicts entries from another engine first, then the oldest entries in this order: rows that a quorum holds, contexts, other
- * rows, and finally pending writes. The pending writes of an item are evicted together, because a write must not be overridden
- * without the writes that it supersedes (F14).
+ * Frees space in the token. Entries from another engine are evicted first. After that, the oldest entry of the first available
+ * kind is evicted:
+ * 1. rows whose state is on a quorum;
+ * 2. contexts;
+ * 3. other rows;
+ * 4. pending writes.
+ *
+ * The pending writes of an item are evicted together, because a later write that overrides one of them must also override the
+ * writes that this one supersedes (F14).
  */
 function forgetSome({ rows, forgotten }: SeenRows): SeenRows {
   const own = rows.filter(isOwn);

@@ -3,12 +3,12 @@
  * distance: the client's zone, then its region, then the rest.
  *
  * Unreachable nodes stay in the list, because the client's view may be stale and a failed attempt costs less than a rejected
- * request (scylladb#2014). Among other zones, the row's preference order decides. That order varies by row, which spreads a
- * failed zone's load over all the others (EVCache uses round robin instead).
+ * request (scylladb#2014). Replicas at the same distance keep the row's preference order. That order varies by row, so the load
+ * of a failed zone is spread over all the other zones (EVCache uses round robin instead).
  */
 import type { RingMember, ZoneId } from '@app/contracts';
 
-/** `late`: recently overtaken by a hedged request. `avoided`: known to be unreachable, or its circuit is open. */
+/** `late`: the node recently lost to a hedged request. `avoided`: the node is known to be unreachable, or its circuit is open. */
 export type Standing = 'good' | 'late' | 'avoided';
 
 const RANK: Record<Standing, number> = { good: 0, late: 1, avoided: 2 };

@@ -23,7 +23,7 @@ const ZONES = [
   ['c1', 'c2'],
 ].map((zone) => zone.map(member));
 
-/** A node that counts one row for each slot. */
+/** Returns the reply of a node that counts one row in each slot. */
 const told = (cut: ReplicaSets, node: NodeId): CountReply => ({
   ring: cut.name,
   sets: cut.sets.filter(({ nodes }) => nodes.includes(node)).map(({ nodes, slots }) => ({ nodes, slots, count: slots })),

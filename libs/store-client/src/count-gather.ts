@@ -2,10 +2,12 @@
  * Counts the rows that contain an item by summing the counts from one replica of each range (item-counts.ts in libs/store). There
  * is no coordinator.
  *
- * One zone holds every range once, so the client first queries all nodes in its own zone. If a node does not respond or has no
- * exact count for a range, the client also queries the replicas of the missing ranges in the next zone. Ranges still missing near
- * the deadline are omitted from the sum and listed in the result. During a ring change, nodes may divide the ring differently.
- * Counts from different divisions are never mixed; the division with the best coverage wins.
+ * Each zone holds one replica of every range, so the client first queries all nodes in its own zone. If a node does not respond
+ * or has no exact count for a range, the client also queries the replicas of the missing ranges in the next zone. Ranges that are
+ * still missing near the deadline are omitted from the sum and listed in the result.
+ *
+ * During a ring change, nodes may divide the ring into different ranges. Counts from different divisions are never mixed; the
+ * division with the best coverage wins.
  */
 import {
   type CallContext,
@@ -115,7 +117,9 @@ class Gathering {
     else if (this.#calls.size === 0) this.#askZone();
   }
 
-  /** Whether a node may hold a missing range. Any node may if a reply used a ring division that this client does not know. */
+  /**
+   * Whether a node may hold a missing range. Always true if any reply divided the ring in a way that this client does not know.
+   */
   #isWanted(node: NodeId): boolean {
     const { name, sets } = this.ports.ring;
     const isDivisionKnown = [...this.#received.keys()].every((division) => division === name);

@@ -1,4 +1,4 @@
-/** "How many lists hold this film", over the production nodes, in virtual time. */
+/** Tests counting the lists that contain a film, using the production node code in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { zoneId, type TriptychError } from '@app/contracts';

@@ -1,6 +1,7 @@
 /**
- * A zone that is cut off with its gateway and its node, over the production nodes in virtual time. Its requests must fail correctly, or be
- * answered at the weaker level that they allow, while a device can still turn elsewhere. A slow zone must not be taken for cut off.
+ * Tests a zone whose gateway and node are cut off from the other zones, using the production node code in virtual time. Each
+ * request must either fail correctly or succeed at its fallback level, early enough for the device to try another zone. A slow
+ * zone must not be mistaken for one that is cut off.
  */
 import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -12,7 +13,7 @@ import { UncertainWrite } from '@app/list-store';
 
 const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
 const REMOVE: Operation = { kind: 'remove' };
-/** What a device is promised, less what its way to the gateway takes. */
+/** The guaranteed response time of 250 ms, minus the network time between the device and the gateway. */
 const WITHIN_MS = 230;
 
 interface Outcome {
@@ -21,7 +22,7 @@ interface Outcome {
   readonly pending?: PendingWrite;
 }
 
-/** Zone a, with five films that everybody has. */
+/** Zone a, with five films that are on every replica. */
 class Zone extends ZoneA {
   #films = 0;
 
@@ -196,7 +197,7 @@ describe('a watcher of a list in a zone', () => {
 });
 
 describe('a zone that is only slow is not taken for cut off', () => {
-  /** The failures of requests started every 25 ms for 6 s. */
+  /** Starts requests every 25 ms for 6 s, and returns their failures. */
   function troublesOf(zone: Zone): string[] {
     const begun: { outcome: Outcome | null }[] = [];
     for (let passedMs = 0; passedMs < 6_000; passedMs += 25) {
@@ -221,7 +222,7 @@ describe('a zone that is only slow is not taken for cut off', () => {
     const zone = new Zone();
     const { network } = zone.cluster;
     const { clock } = zone.cluster;
-    // Disks that are slow; the processes are not.
+    // Simulate slow disks in processes that are otherwise responsive.
     network.hold = ({ isReply, kind }) => isReply && (kind === 'applied' || kind === 'digest');
     const releasing = (): void => {
       const { hold } = network;
@@ -272,7 +273,7 @@ describe('a zone that is only slow is not taken for cut off', () => {
       network.release();
       for (const node of ['b1', 'c1']) zone.transport.goOn(node);
     };
-    // A retransmission of 200 ms now and then; the first ones may be taken for a cut.
+    // Simulate occasional retransmissions of 200 ms. The client may mistake the first few for a partition.
     for (let stalls = 0; stalls < 3; stalls++) {
       zone.begin(zone.list());
       stall(200);

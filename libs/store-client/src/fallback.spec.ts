@@ -1,4 +1,4 @@
-/** Levels, fallbacks and sessions of the client, over the production nodes in virtual time. The client is in zone a. */
+/** Tests the client's levels, fallbacks and sessions, using the production node code in virtual time. The client is in zone a. */
 import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { ConsistencyLevel, ListReply, Operation, RowReply } from '@app/contracts';
@@ -12,7 +12,7 @@ const REMOVE: Operation = { kind: 'remove' };
 const SECRETS = [{ id: 'k1', key: Buffer.from('a cluster secret of 32 bytes ...') }];
 
 class Device extends ZoneA {
-  /** As it travels in a header. */
+  /** The sealed session token, as it is sent in a header. */
   token = SessionToken.begin(causalSessionMemory).seal('ann', SECRETS);
   last: RowReply | undefined;
   tookMs = 0;
@@ -138,7 +138,7 @@ describe('[L3] a session', () => {
     device.cluster.advance(50);
     expect(device.list('SESSION')).toEqual(['x']);
     expect(device.last!.achieved.replicas).toEqual(['a1']);
-    // What a1 alone has, the device has seen: without a1 nobody can show it.
+    // The device sees a write that only a1 has. Once a1 is down, no other node can serve the session.
     device.cutOff();
     device.write('y', ADD, 'ONE');
     expect(device.list('SESSION')).toEqual(['x', 'y']);
@@ -154,7 +154,7 @@ describe('[L3] a session', () => {
 
   it('[F14] overrides its write of unknown outcome with the next one, by its token alone, in whatever order they arrive', () => {
     const device = new Device();
-    // a1 has the COMMIT in its socket and is stopped; the others never get it.
+    // a1 is paused with the COMMIT unread in its socket. The other nodes never receive the COMMIT.
     device.transport.lose = (pattern) => {
       if (pattern !== 'store.commit') return null;
       device.transport.stop('a1');

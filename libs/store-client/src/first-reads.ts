@@ -2,9 +2,9 @@
  * Determines at startup whether lists are readable. A node that starts from a backup or an empty disk must sync its rows before
  * it counts toward a quorum. Until enough nodes have synced, most reads fail with 503 even though every connection is healthy.
  *
- * The check reads one row, which need not exist, in each of 64 parts of the ring until each has been read once. Later failures
- * are outages and do not affect readiness. If some parts are readable and no more become readable for a minute, the check passes
- * anyway, because serving some lists is better than serving none.
+ * The check divides the ring into 64 parts and reads one row in each part. The row need not exist. The check passes once every
+ * part has been read successfully; later failures are outages and do not affect readiness. The check also passes if some parts
+ * are readable and it makes no progress for a minute, because serving some lists is better than serving none.
  */
 import { type RowKey, serviceContext, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';

@@ -1,14 +1,14 @@
-/** SESSION reads through a zone whose store node has a full disk, over the production nodes in virtual time. */
+/** Tests SESSION reads through a zone whose store node has a full disk, using the production node code in virtual time. */
 import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { type ListReply, TriptychError } from '@app/contracts';
 import { favorites } from '@app/store/testing';
 import { ZoneA } from './testing/zone-a.js';
 
-/** What a device is promised, less what its way to the gateway takes. */
+/** The guaranteed response time of 250 ms, minus the network time between the device and the gateway. */
 const WITHIN_MS = 230;
 
-/** A device in zone a has seen x. Then the disk of a1 is full, and another user's write is the first that it misses. */
+/** A device in zone a has seen x. Then the disk of a1 fills up. The first write that a1 misses belongs to another user. */
 class Zone extends ZoneA {
   #seen: Uint8Array | undefined;
 
@@ -23,7 +23,7 @@ class Zone extends ZoneA {
     expect(this.cluster.engine('a1').state).toBe('failed');
   }
 
-  /** Who answered the device and with which films, or the code of the error. */
+  /** Lists the films. Returns the responding nodes and the films, or the error code. */
   list(): string {
     const list$ = this.store.list(
       { ...favorites('ann'), level: 'SESSION', limit: 10, ...(this.#seen && { seen: this.#seen }) },

@@ -1,4 +1,4 @@
-/** The client over the production nodes, in virtual time. */
+/** Tests the client against the production node code, in virtual time. */
 import { TABLES } from '@app/store';
 import { describe, expect, it } from 'vitest';
 import { assert, type CallContext, type CommitRequest, type Operation } from '@app/contracts';
@@ -58,7 +58,7 @@ class Session {
     return { ...favorites(this.#user), item, operation, level: 'QUORUM', ...(pending && { pending }) };
   }
 
-  /** Runs a write to its end: undefined when it was acknowledged, else its failure. */
+  /** Runs a write to completion. Returns undefined if the write was acknowledged, and its error otherwise. */
   write(item: string, operation: Operation, pending?: PendingWrite): { code: string; pending?: PendingWrite } | undefined {
     const begun = this.cluster.begin(this.#store.write(this.request(item, operation, pending), this.#context()));
     this.cluster.clock.runUntil(() => begun.state !== 'waiting', 5_000);
@@ -70,7 +70,7 @@ class Session {
     return this.cluster.run(this.#store.list(request, this.#context())).items.map(({ item }) => item);
   }
 
-  /** Calls made since the last time, COMMITs as "commit a1". */
+  /** Returns and clears the log of calls. Each call is formatted like "commit a1". */
   sent(): string[] {
     return this.transport.log.splice(0).map((call) => call.split(' store.').reverse().join(' '));
   }
@@ -154,7 +154,7 @@ describe('over production nodes', () => {
     ['would come back without: the schedule bites', false, ['film-1']],
   ] as const)('[F14] an add of unknown outcome, removed by its user, %s', (_, told, left) => {
     const session = new Session();
-    // a1 has the COMMIT in its socket and is stopped; the others never get it.
+    // a1 is paused with the COMMIT unread in its socket. The other nodes never receive the COMMIT.
     session.transport.lose = (pattern) => {
       if (pattern !== 'store.commit') return null;
       session.transport.stop('a1');
@@ -224,21 +224,21 @@ describe('over production nodes', () => {
   it('what a session was told of its list holds, now and later, whatever one node or the network does', () => {
     const told = { acknowledged: 0, uncertain: 0, refused: 0, reads: 0 };
     for (let seed = 1; seed <= 12; seed++) troubledSession(seed, told);
-    // Else the search has not been where it was sent.
+    // These counts confirm that the random runs covered each case.
     expect(told.acknowledged).toBeGreaterThan(300);
     expect(told.uncertain).toBeGreaterThan(10);
     expect(told.reads).toBeGreaterThan(100);
   });
 });
 
-/** A session that writes and reads while one node at a time is stopped, dead, or loses calls and answers. */
+/** Runs a session that writes and reads during faults. One node at a time is paused, crashes, or loses requests and responses. */
 function troubledSession(seed: number, told: { acknowledged: number; uncertain: number; refused: number; reads: number }): void {
   const random = new SeededRandom(seed);
   const session = new Session({ seed });
   const { transport, cluster } = session;
   const isIn = new Map<string, boolean>();
   const pending = new Map<string, PendingWrite>();
-  /** Ends what ails the session now; null when all is well. */
+  /** Clears the current fault. Null if there is no fault. */
   let mend = null as (() => void) | null;
 
   const check = (when: string): void => {
@@ -250,7 +250,7 @@ function troubledSession(seed: number, told: { acknowledged: number; uncertain: 
         `seed ${seed}, ${when}: ${film} was ${expected ? 'added' : 'removed'}, and the list is ${list.join()}`,
       );
   };
-  /** Makes one node fail, or the gateway's own network, and answers how to end that. */
+  /** Injects a fault into one node or into the gateway's network. Returns a function that clears the fault. */
   const trouble = (node: string): (() => void) => {
     const how = random.pick(['stop', 'crash', 'lose', 'lose all commits'] as const);
     if (how === 'stop') {
@@ -293,7 +293,7 @@ function troubledSession(seed: number, told: { acknowledged: number; uncertain: 
   check('healed');
 }
 
-/** A write whose COMMIT finds a1 stopped: prepared there, committed elsewhere. */
+/** Makes a write that is prepared on a1. The node is then paused before the COMMIT arrives, so another node commits the write. */
 function stallCommit(session: Session, item: string, operation: Operation): ReturnType<Session['write']> {
   session.transport.lose = (pattern) => {
     if (pattern === 'store.commit') session.transport.stop('a1');

@@ -2,11 +2,12 @@
  * Tracks each node's health from this client's own observations: its connection, its circuits, whether a hedged request recently
  * overtook it, and whether it is silent.
  *
- * Hedging masks a hung node: its attempts always lose and are cancelled, and a circuit ignores cancelled calls. To keep every
- * request from paying the hedge delay, an overtaken node is ranked after the others for a while, and then tried again.
+ * Hedging hides a hung node from its circuit: attempts on that node always lose and are cancelled, and a circuit ignores
+ * cancelled calls. Every request would then pay the hedge delay. To avoid this, an overtaken node is ranked after the others for
+ * a while, and then tried again.
  *
- * A node that does not even respond to probes is silent (see Silence in @app/store) and is ranked last until it responds. This is
- * also how a client detects that it is partitioned itself.
+ * A node that does not even respond to probes is silent (see Silence in @app/store) and is ranked last until it responds. Silence
+ * is also how the client detects that it is cut off by a partition.
  */
 import { type NodeId, PATTERNS, type RingMember, type TriptychError } from '@app/contracts';
 import type { Circuit, CircuitRegistry } from '@app/circuit';
@@ -117,7 +118,9 @@ export class NodeStandings implements Reach {
     return [...this.#nodes].filter(([, { lateUntilMs }]) => nowMs < lateUntilMs).map(([node]) => node);
   }
 
-  /** Also probes a silent node, since this is called whenever a request could use it. */
+  /**
+   * Whether the node is silent. Also probes a silent node, because this method is called whenever a request could use the node.
+   */
   #isSilent(node: NodeId, silence: Silence): boolean {
     const nowMs = this.options.clock.monotonicMs();
     if (nowMs < silence.fromMs(nowMs)) return false;

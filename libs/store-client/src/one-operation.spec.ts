@@ -1,6 +1,6 @@
 /**
- * One operation, many attempts (docs/internals/row-model.md), as the client sees it. Every call follows a random script, and callers leave at random.
- * Then the test checks what was sent and what took effect.
+ * Tests the rule "one operation, many attempts" (docs/internals/row-model.md) from the client's side. Every call follows a random
+ * script, and callers unsubscribe at random. The test then checks what was sent and what took effect.
  */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -12,7 +12,7 @@ import { type Behaviour, itemsOf, type SentCall } from './testing/scripted-trans
 
 const ROW = rowPlaced(['a1', 'b1', 'c1']);
 const value = Uint8Array.of(7);
-/** Each changes the list a, b, c visibly. */
+/** Each of these operations visibly changes the list [a, b, c]. */
 const CHANGES: readonly { item: string; operation: Operation; list: string[] }[] = [
   { item: 'new', operation: { kind: 'add', value }, list: ['a', 'b', 'c', 'new'] },
   { item: 'new', operation: { kind: 'add', value, placement: { before: 'c' } }, list: ['a', 'b', 'new', 'c'] },
@@ -20,7 +20,7 @@ const CHANGES: readonly { item: string; operation: Operation; list: string[] }[]
   { item: 'b', operation: { kind: 'remove' }, list: ['a', 'c'] },
 ];
 const CODES = Object.keys(ERRORS) as ErrorCode[];
-/** Errors that may come after a coordinator has sent a write on. */
+/** Whether the error can occur after a coordinator has forwarded the write to other replicas. */
 const mayTakeEffect = (code: ErrorCode): boolean =>
   ERRORS[code].applied === 'unknown' || code === 'STORE_ROW_DAMAGED' || code === 'STORE_RECORD_CORRUPT';
 
@@ -29,7 +29,7 @@ function randomBehaviour(random: SeededRandom, { pattern }: SentCall, trouble: n
   if (random.fraction() > trouble) return { afterMs };
   const takesEffectAfterMs = random.pick([0, 30, 400, 2_000, 'never'] as const);
   if (random.fraction() < 0.3) return { hangs: true, takesEffectAfterMs };
-  // Codes that end everything at once are drawn seldom, or nothing else would ever be seen.
+  // Rarely choose codes that end the request immediately. Otherwise, the other paths would never be exercised.
   const code =
     random.fraction() < 0.8 ? random.pick(CODES.filter((name) => /^(WIRE|CIRCUIT|STORE)/.test(name))) : random.pick(CODES);
   const effect = pattern === 'store.commit' && mayTakeEffect(code) ? takesEffectAfterMs : 'never';
@@ -131,7 +131,7 @@ it(
       fc.property(fc.integer(), (seed) => runOne(seed, outcomes)),
       { numRuns: 1_000 },
     );
-    // The search would prove nothing if it did not meet all of them.
+    // The search proves nothing unless it produces every outcome.
     for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(50);
   },
 );

@@ -23,7 +23,7 @@ for (const afterMs of [0, 15]) {
       if (pattern !== 'store.commit') return { afterMs };
       const key = JSON.stringify(payload);
       if (!losing.has(key) && lost.length === 0) return { afterMs };
-      // All attempts of one write are lost, and the first one decides whether it took effect.
+      // Every attempt of this write is lost. The first attempt determines whether the write takes effect.
       const first = !losing.has(key);
       const applied = first && lost.shift()!;
       losing.add(key);

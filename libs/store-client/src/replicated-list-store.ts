@@ -1,23 +1,26 @@
 /**
- * The ListStore for the built-in engine. A request goes directly to a replica of its row, in the client's zone if that replica is
- * healthy, and to another replica if the first one fails or is late (attempt-plan.ts).
+ * The ListStore for the built-in engine. A request goes directly to a replica of its row, preferably a healthy one in the
+ * client's zone. If that replica fails or is late, the request goes to another (attempt-plan.ts).
  *
- * Reads and PREPARE have no effect, so they can be repeated on any replica. A write remains one operation across all retries:
+ * A write has two steps. PREPARE computes a delta, and COMMIT applies it. Reads and PREPARE have no effect, so they can be
+ * repeated on any replica. A write remains one operation across all retries:
  *
  *     PREPARE ──> delta ──> COMMIT(delta) at the same coordinator, then at any other, always with the same bytes
  *
- * A request never prepares a second delta. That would be a separate operation, which could arrive after a remove and bring the
- * item back (a 33-step counterexample in the model). If no COMMIT can have taken effect, the write fails with a plain error;
- * otherwise it fails with an UncertainWrite that carries the delta. Combining both steps would halve the round trips, but the
- * call could not be retried safely.
+ * Combining both steps would halve the round trips, but the combined call could not be retried safely. If no COMMIT can have
+ * taken effect, a failed write reports a plain error. Otherwise, it reports an UncertainWrite that carries the delta.
  *
- * The one exception follows a restore from a backup, when the delta of a remove may refer to versions that no longer exist
- * instead of the current ones. A retried write therefore starts over if no replica has the state on which it was based.
+ * A request never prepares a second delta. A second delta would be a separate operation, which could arrive after a remove and
+ * bring the item back (a 33-step counterexample in the model). There is one exception. After a restore from a backup, the delta
+ * of a remove may refer to versions that no longer exist, and so miss the current versions. A retried write therefore starts over
+ * if no replica has its basis, which is the state from which the delta was prepared.
  *
  * A request with a fallback is tried at its own level for `fallbackAfterMs`, and then at the fallback level until the deadline. A
- * write keeps its delta. The client does this because a coordinator that finds no quorum may itself be partitioned.
+ * write uses the same delta at both levels. The client handles the fallback, because a coordinator that finds no quorum may
+ * itself be partitioned.
  *
- * At the deadline, a request fails with STORE_READ_TIMEOUT if nothing was applied, or DEADLINE_EXCEEDED if a write may have been.
+ * At the deadline, a request fails with STORE_READ_TIMEOUT if nothing was applied, or with DEADLINE_EXCEEDED if a write may have
+ * been applied.
  */
 import {
   type AddAllRequest,
@@ -97,10 +100,10 @@ export interface ListStorePolicy {
 }
 
 /**
- * A read takes a few ms within a zone, plus two cross-zone trips for a quorum, so it is hedged after 60 ms. A COMMIT waits for
- * disks, and hedging it costs every replica a second (idempotent) write, so it is hedged after 200 ms. The hedge burst covers the
- * requests that a gateway may have in flight to a node that hangs. Falling back after 150 ms leaves time to try a second
- * coordinator at either level and still respond within 250 ms.
+ * A read takes a few ms within a zone, plus two cross-zone trips for a quorum, so it is hedged after 60 ms. A COMMIT is hedged
+ * only after 200 ms, because it waits for disks, and because a hedge makes every replica repeat the (idempotent) write. The burst
+ * of the hedge budget is large enough to hedge all requests that a gateway may have in flight to a node that hangs. Falling back
+ * after 150 ms leaves time to try a second coordinator at either level and still respond within 250 ms.
  */
 export const defaultListStorePolicy: ListStorePolicy = {
   read: { hedgeAfterMs: 60, doubtAfterMs: 60, attemptsPerReplica: 1, retryPauseMs: 0 },
@@ -132,10 +135,10 @@ export interface AttemptStats {
   readonly failovers: number;
   /** Attempts started because an earlier attempt was late. */
   readonly hedges: number;
-  /** Late attempts that lost to a later attempt. */
+  /** Attempts that were slow enough to be hedged, and then lost to a more recent attempt. */
   readonly overtaken: number;
   readonly uncertainWrites: number;
-  /** Retried writes that had to start over because the store had lost their basis. */
+  /** Retried writes that had to start over because the store had lost the state from which their delta was prepared. */
   readonly begunAnew: number;
 }
 
@@ -247,8 +250,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 
   /**
-   * Unsubscribing cancels the call in flight, including on the node. The coordinator finishes a COMMIT that it has started and
-   * drops one that it has not. The outcome is then unknown, as after an UncertainWrite, but the caller has no delta to retry.
+   * Unsubscribing cancels the call in flight, including on the node. The coordinator finishes a COMMIT if it has already started
+   * it, and otherwise drops it. The outcome is then unknown, as after an UncertainWrite, but the caller has no delta to retry.
    */
   write(request: WriteRequest, context: CallContext): Observable<WriteReply> {
     const counted = (error: unknown): unknown => {
@@ -287,7 +290,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
       };
       if (known === null) return begin();
       const earlier = known;
-      // Skip the check at ANY, which guarantees nothing and may have no reachable replica.
+      // Skip the basis check at level ANY, because that level guarantees nothing and there may be no reachable replica to ask.
       if (isChecked || level === 'ANY') return this.#commitDelta(earlier, terms, until);
       return deferThen(
         () => this.#isBasisLost(earlier, until),
@@ -302,7 +305,10 @@ export class ReplicatedListStore implements ListStore, TableScan {
     });
   }
 
-  /** Queries one replica, and others only if it lacks the basis. If too few respond, the write's outcome remains unknown. */
+  /**
+   * Checks whether the store has lost the state from which the delta was prepared. One replica is queried first, and the others
+   * only if that replica lacks the state. If too few replicas respond, the write's outcome remains unknown.
+   */
   #isBasisLost({ pending, seen }: KnownWrite, context: CallContext): Observable<boolean> {
     const { table, row, item, basis } = pending;
     const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: basis };
@@ -446,7 +452,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
       candidates: () => this.#candidates(payload, phase, first),
       attempt: (node, nowMs) => {
         const circuit = this.standings.circuit(dependency, node);
-        // Cap the coordinator's deadline at the circuit timeout, so that its reply or partial result still arrives.
+        // Cap the coordinator's deadline at the circuit timeout, so that the coordinator sends its reply or partial result before
+        // the circuit gives up.
         const deadlineMs = nowMs + circuit.policy.timeoutMs;
         const until = deadlineMs < context.deadlineMs ? { ...context, deadlineMs } : context;
         return circuit.protect(transport.call(this.ring.ring!.member(node), pattern, payload, until) as Observable<T>);
@@ -490,7 +497,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 }
 
-/** Batches take longer than single writes, and no user is waiting for them. */
+/** Batches are hedged later than single writes, because they take longer and no user is waiting for them. */
 const MANY_HEDGE_AFTER_MS = 1_000;
 
 const ringUnknown = (): TriptychError =>

@@ -1,11 +1,11 @@
 /**
  * Keeps the client's copy of the ring up to date. The ring is first fetched from the seeds. It is then refreshed from the members
  * every few seconds, and immediately when a node reports that it does not hold a row. The highest epoch wins. The last good ring
- * remains in use indefinitely, because a client that forgets its nodes needs a restart (cassandra-gocql-driver#915).
+ * remains in use indefinitely, because a client that forgot its nodes would need a restart (cassandra-gocql-driver#915).
  *
- * A cluster that was restored from a backup or bootstrapped again can have a lower epoch; otherwise epochs never decrease. A
- * single node with a lower epoch may just be lagging, so the current ring is abandoned only when a majority of its members report
- * a different ring and none confirms it.
+ * Epochs decrease only if the cluster is restored from a backup or bootstrapped again. A single node that reports a lower epoch
+ * may just be lagging. The client therefore accepts a lower epoch only after a majority of the current members have reported a
+ * different ring, with no member confirming the current ring in between.
  *
  * Each refresh starts with a different member, so that a partitioned node cannot keep the client on an old ring. The seeds are
  * tried last, in case all known members have been replaced.

@@ -1,4 +1,4 @@
-/** Which replica gets a request, from connections, circuits, lateness and the ring together. */
+/** Tests how connections, circuits, lateness and the ring together determine which replica gets a request. */
 import { describe, expect, it } from 'vitest';
 import type { WriteRequest } from '@app/list-store';
 import { defaultListStorePolicy } from './replicated-list-store.js';

@@ -1,9 +1,9 @@
 /**
- * Lists the rows in a part of the ring. Some replicas may lack an acknowledged write, so all replicas are queried, and enough of
- * them must respond for each slot to overlap every write quorum (two of three).
+ * Lists the rows in a part of the ring. All replicas are queried, because some may lack an acknowledged write. For each slot,
+ * enough replicas must respond to overlap every write quorum (two of three).
  *
- * Each node returns its rows in token order, one page at a time. The merged page ends at the last row that every node has
- * reached, and the next page starts there.
+ * Each node returns its rows in token order, one page at a time. The nodes' pages can end at different rows. The merged page ends
+ * at the earliest of those rows, and the next page starts there.
  */
 import {
   type CallContext,
@@ -94,7 +94,7 @@ function merged(replies: readonly ScanReply[], table: string): TableScanReply {
       versions.set(row, known.add(Buffer.from(digest).toString('base64')));
     }
   }
-  // If the replicas differ, a repair will follow and change the version again.
+  // The version combines the digests of all replicas. If they differ, a repair will follow and change the version again.
   const rows = [...versions].map(([row, digests]): ScannedRow => ({ row, version: [...digests].sort().join() }));
   return { rows, next: end === null ? null : JSON.stringify(end.key) };
 }

@@ -1,4 +1,4 @@
-/** Finding the rows of a table, over the production nodes, in virtual time. */
+/** Tests listing the rows of a table, using the production node code in virtual time. */
 import { describe, expect, it } from 'vitest';
 import type { TriptychError } from '@app/contracts';
 import type { TableScanReply } from '@app/list-store';

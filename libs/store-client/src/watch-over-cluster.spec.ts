@@ -7,7 +7,7 @@ describe('a watcher of a list of a simulated cluster', () => {
   it('has the list in the end, whatever happened to nodes, links and disks, and never saw what nobody added', () => {
     const counts = { ...NO_TROUBLE };
     for (let seed = 1; seed <= SEEDS; seed++) troubledWatch(seed, counts);
-    // Else the search has not been where it was sent.
+    // These counts confirm that the random runs covered each case.
     expect(counts.acknowledged).toBeGreaterThan(40 * SEEDS);
     expect(counts.failed).toBeGreaterThan(SEEDS);
     expect(counts.faults).toBeGreaterThan(4 * SEEDS);

@@ -26,7 +26,7 @@ interface Call {
   isOpen: boolean;
 }
 
-/** Replicas a1, b1, c1 that say what a test has them say. */
+/** Three fake replicas (a1, b1 and c1) whose events the test controls. */
 class Scene {
   readonly clock = new SimClock();
   readonly calls: Call[] = [];
@@ -35,7 +35,7 @@ class Scene {
   candidates = ['a1', 'b1', 'c1'];
   /** What the session has seen of the row. */
   atLeast: string | undefined;
-  /** What a node does with a call by itself. */
+  /** How a node responds to a new call automatically. By default, it does nothing. */
   answers: (call: Call) => void = () => {};
 
   watch(seen?: string, deadlineMs = Infinity) {
@@ -189,7 +189,7 @@ describe('a watch', () => {
     clock.advance(500);
     scene.beat('s1');
     clock.advance(900);
-    // The process stands still for 5 s: its timers come late, and before what lies in its socket.
+    // The event loop is blocked for 5 s. Timers then fire late, and before the waiting socket data is read.
     const monotonicMs = clock.monotonicMs.bind(clock);
     clock.monotonicMs = () => monotonicMs() + 5_000;
     clock.advance(550);
@@ -228,7 +228,7 @@ describe('a watch', () => {
     scene.clock.advance(1_000);
     scene.added('a', 's1');
     expect([scene.heard, scene.last.seen]).toEqual([['added a'], 's0']);
-    // Each failure has its own two seconds.
+    // The two-second limit starts over with each new outage.
     scene.answers = failing('STORE_QUORUM_UNAVAILABLE');
     failing('WIRE_CONNECTION_LOST')(scene.last);
     scene.clock.advance(1_990);

@@ -1,14 +1,15 @@
 /**
  * Streams a row to one subscriber from one replica at a time, failing over when that replica fails or goes silent. Each new
  * replica receives the latest `seen`, so the subscriber gets every change exactly once. Watching two replicas at once would
- * double the load to save only a second after a failure.
+ * double the load, and save only a second after a failure.
  *
- * A replica sends an event every WATCH_BEAT_MS and is abandoned after `silenceMs` without one, excluding time in which the
- * client's event loop was blocked. If all replicas fail, the watch backs off and retries transparently. It fails after `vainMs`
- * of this, because the client itself may be partitioned and the subscriber can use another gateway. Otherwise, it ends only if
- * the request is rejected, the deadline passes, or every replica has reached its watch limit.
+ * A replica sends an event every WATCH_BEAT_MS, and is abandoned after `silenceMs` without one. Time in which the client's event
+ * loop was blocked does not count. If all replicas fail, the watch backs off and retries transparently. After `vainMs` without
+ * success, the watch fails, because the client itself may be partitioned and the subscriber can use another gateway. Otherwise,
+ * the watch ends only if the request is rejected, the deadline passes, or every replica has reached its watch limit.
  *
- * After a failover, the watch periodically returns to a nearer replica, so that a recovered zone does not stay idle.
+ * After a failover, the watch periodically checks whether it can return to a nearer replica, so that a recovered zone does not
+ * stay idle.
  */
 import { type Item, type NodeId, TriptychError, WATCH_BEAT_MS, type WatchEvent, type WatchRequest } from '@app/contracts';
 import { backoffMs, repeat, type Cancel, type Clock, type Random } from '@app/time';
@@ -42,8 +43,8 @@ export interface WatchRun {
 const BLOCKED_MS = 250;
 
 /**
- * Returns a cold Observable. Unsubscribing also ends the watch on the replica. Fails with a replica's rejection of the request,
- * WATCH_LIMIT, STORE_QUORUM_UNAVAILABLE, or STORE_READ_TIMEOUT at the deadline, if there is one.
+ * Returns a cold Observable. Unsubscribing also ends the watch on the replica. Errors: a replica's rejection of the request,
+ * WATCH_LIMIT, STORE_QUORUM_UNAVAILABLE, and STORE_READ_TIMEOUT if the watch has a deadline and reaches it.
  */
 export function runWatch(run: WatchRun): Observable<RowEvent> {
   return new Observable((subscriber) => {
@@ -65,7 +66,7 @@ class Watching {
   /** Time spent on failed replicas and backoff since the last event. */
   #wastedMs = 0;
   #lastEventAtMs = 0;
-  /** Whether the timeout has already been extended for a blocked event loop since the last event. */
+  /** Whether the silence timeout has already been extended because the event loop was blocked. Each event resets this flag. */
   #isExcused = false;
   #cancelNext: Cancel = () => {};
   #cancelReturn: Cancel = () => {};

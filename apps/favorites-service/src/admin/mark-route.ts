@@ -1,6 +1,7 @@
 /**
- * The admin calls with which earlier releases back up a local cluster. They mirror libs/store/src/core/backup/backup-messages.ts.
- * Both POSTs respond once their record is on disk. The segment that contains a mark never changes again.
+ * Earlier releases use these admin calls to back up a local cluster. The calls mirror
+ * libs/store/src/core/backup/backup-messages.ts. Both POSTs respond once their record is on disk. A mark is a log record that
+ * identifies a backup, and the log segment that contains it never changes again.
  */
 import type { AdminRoute } from '@app/admin-api';
 import { backupStanding, type Mark } from '@app/store';

@@ -4,7 +4,7 @@ import type { AdminRoute } from '@app/admin-api';
 import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';
 import { imbalancesOf, type ChangeAnswer, type MemberChange, type StoreNode } from '@app/store';
 
-/** Timeout for a majority to accept a change. */
+/** How long to wait for a majority of the members to accept a change. */
 const AGREEMENT_TIMEOUT_MS = 10_000;
 
 const name = z.string().regex(ID_PATTERN, { error: '1 to 128 characters of A-Z a-z 0-9 . _ ~ -' });

@@ -1,4 +1,4 @@
-/** The report that this route dismisses is `store.slotSync.possibleLoss` in /admin/state. */
+/** Dismisses the report of possible data loss, which /admin/state shows as `store.slotSync.possibleLoss`. */
 import type { AdminRoute } from '@app/admin-api';
 import type { StoreNode } from '@app/store';
 

@@ -1,4 +1,4 @@
-/** Connects the readiness, problems and observations of a store node to the running node. */
+/** Builds the monitor of a store node, which derives readiness, problems and log events from the running node. */
 import type { ConnectionLog, HandshakeFailure, LineLog } from '@app/logging';
 import { ProcessMonitor } from '@app/metrics';
 import type { NodeId } from '@app/contracts';
@@ -27,13 +27,14 @@ export function storeMonitor({ running, zone, network, connections, log, clock }
   const readiness = (): string | null => {
     const stats = node.stats();
     const { epoch, adopted } = stats.membership;
-    // Gossip restarts with each epoch. The flag is kept so that a new epoch does not make the node unready.
+    // Gossip restarts with each epoch. The flag stays true once it is set, so that a new epoch does not make the node unready.
     isMembershipConfirmed ||= adopted.length > 1 || (epoch > 0 && Object.keys(stats.peers).length === 0);
     return notReadyReason({
       self: node.id,
       isDraining: server.draining,
       storage: engine.state,
-      // With optional TLS, only the connections show whether peers reject the certificate.
+      // If TLS is optional, a bad certificate does not affect readiness by itself. Only failed connections show that peers reject
+      // it.
       certificateProblem: network?.state().mode === 'required' ? ownCertificateProblem() : null,
       membership: node.members.membership,
       unavailablePeers: unavailablePeers(stats, server.callers(), connections.handshakeFailures()),

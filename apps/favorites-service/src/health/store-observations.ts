@@ -32,7 +32,8 @@ function membership({ stats, history }: NodeSnapshot): Observation[] {
   const { what: reason, by, outcome } = history.at(-1) ?? {};
   const names = { members: members.map(({ node }) => node), next: next?.map(({ node }) => node) };
   const fields = { epoch, phase, ...names, reason, by, outcome };
-  // Nodes that were bootstrapped with different members can switch to another first epoch.
+  // The state includes the members, because they can change within the first epoch if nodes were bootstrapped with different
+  // member lists.
   const state = `${epoch} ${names.members.join()}`;
   return [{ subject: 'membership', state, level: 'info', message: 'membership changed', fields }];
 }
@@ -43,7 +44,7 @@ function rebuild({ stats }: NodeSnapshot): Observation[] {
   if (waitingSlots > 0) {
     return [{ subject, state: `${reason}`, level: 'warn', message: 'rebuild started', fields: { reason, waitingSlots } }];
   }
-  // The count reveals a rebuild that began and ended between two polls.
+  // The state includes the slot count, so that a rebuild is logged even if it began and ended between two polls.
   const state = `finished ${syncedSlots}`;
   const fields = { syncedSlots, rowsPulled };
   return [{ subject, state, isNormal: syncedSlots === 0, level: 'info', message: 'rebuild finished', fields }];
@@ -68,7 +69,7 @@ function storage({ stats: { engine, scrub, damagedRows, rebuiltRows } }: NodeSna
   ];
 }
 
-/** Errors caused by devices are logged by the gateways. */
+/** Reports only server errors and ACCESS_DENIED. The gateways log the errors that client devices cause. */
 function rejections({ calls }: NodeSnapshot): Observation[] {
   return [...calls].flatMap(([call, { errors }]) =>
     [...errors]

@@ -1,9 +1,9 @@
 /**
- * Decides whether a store node is fully operational, so that an orchestrator may stop the next one. A node that is not ready may
- * still serve some requests, and must stay reachable: it becomes ready only by communicating with its peers.
+ * Decides whether a store node is fully operational, so that an orchestrator may stop the next node. A node that is not ready may
+ * still serve some requests. It must stay reachable, because it becomes ready only by communicating with its peers.
  *
- * Readiness never depends on the readiness of another node, and one node that is down does not affect the others. So a cluster
- * can bootstrap, and restart as a whole, as long as its nodes are started without waiting for each other.
+ * A node's readiness never depends on the readiness of another node, and one node that is down does not make the others unready.
+ * A cluster can therefore bootstrap or restart as a whole, as long as its nodes are started without waiting for each other.
  */
 import type { NodeId } from '@app/contracts';
 import { type Membership, replicaSets, ringOf, type StorageEngine, type StoreNodeStats } from '@app/store';
@@ -18,7 +18,7 @@ export interface NodeCondition {
   readonly membership: Membership | null;
   /** Peers with which this node cannot work, each with the reason. */
   readonly unavailablePeers: ReadonlyMap<NodeId, string>;
-  /** Whether a peer has confirmed the membership since the start. A node may have been removed while it was down. */
+  /** Whether a peer has confirmed the membership since this node started. The node may have been removed while it was down. */
   readonly isMembershipConfirmed: boolean;
   readonly standing: StoreNodeStats['witness']['standing'];
   readonly waitingSlots: number;

@@ -19,7 +19,7 @@ export interface RunningService {
 }
 
 /**
- * @param output file descriptor for the log; by default `logged` returns the log
+ * @param output the file descriptor that receives the log. By default, the log is captured and `logged` returns it.
  * @param limit an option of prlimit, such as `--as=1000000`
  */
 export function runService(environment: NodeJS.ProcessEnv, output: number | 'pipe' = 'pipe', limit?: string): RunningService {
@@ -32,7 +32,7 @@ export function runService(environment: NodeJS.ProcessEnv, output: number | 'pip
   const said = { out: '', err: '' };
   child.stdout?.on('data', (chunk: Buffer) => (said.out += String(chunk)));
   child.stderr!.on('data', (chunk: Buffer) => (said.err += String(chunk)));
-  // A parent that has disconnected never receives the `close` event.
+  // Wait for `exit` and the end of the output instead of `close`, which never fires once the parent has disconnected.
   const ended = Promise.all([once(child, 'exit'), child.stdout && once(child.stdout, 'end'), once(child.stderr!, 'end')]).then(
     ([[code, signal]]) => ({ code: code as number | null, signal: signal as string | null, err: said.err }),
   );
@@ -40,7 +40,7 @@ export function runService(environment: NodeJS.ProcessEnv, output: number | 'pip
     child.on('message', (message) => resolve((message as { ports: { wire: number; admin: number } }).ports));
     void ended.then(() => reject(new Error(`exited before listening: ${said.out}${said.err}`)));
   });
-  // Tests of a failed start usually await only `ended`.
+  // Avoid an unhandled rejection, because tests of a failed start usually await only `ended`.
   listening.catch(() => {});
   const logged = () =>
     said.out

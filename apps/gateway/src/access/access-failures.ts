@@ -11,15 +11,18 @@ export interface Evidence {
   /** The claim or header parameter of the token. */
   readonly claim: string;
   readonly expected: unknown;
-  /** Undefined if the token lacks it. */
+  /** Undefined if the token lacks the claim. */
   readonly actual: unknown;
 }
 
-/** Kept out of the error's details, which the caller would see. */
+/** The evidence is stored here rather than in the error's details, because the caller sees the details. */
 const evidenceOf = new WeakMap<Error, Evidence>();
 
 const VALUE_MAX_LENGTH = 300;
-/** These claims are checked after the signature and have few distinct values, so each value is logged separately. */
+/**
+ * Matches rejections for a wrong audience or issuer, which are logged separately for each value. There are few distinct values,
+ * because these claims are checked only after the signature.
+ */
 const CONFIGURED = /^the token is (?:for another audience|from another issuer)$/;
 
 /** @param reason must not quote the token, so that the number of distinct reasons is bounded */
@@ -36,7 +39,7 @@ export class AccessFailureLog {
     this.#log = new SummarizedLog(log, clock);
   }
 
-  /** Ignores other errors, and requests without credentials. */
+  /** Logs an authentication or access error. Ignores other errors, and requests without credentials. */
   record(error: unknown, request: FastifyRequest): void {
     if (!(error instanceof TriptychError) || !request.headers.authorization) return;
     if (error.code === 'AUTHENTICATION_REQUIRED') this.#recordToken(error, request);

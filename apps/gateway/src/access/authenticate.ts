@@ -1,7 +1,9 @@
 /**
  * Authenticates each request before it reaches a route. Every route requires a token unless it is listed here, so new routes are
- * protected by default. The access policy controls access to rows. This file also checks that the caller may act for the user in
- * the path, which protects endpoints that read none of that user's rows.
+ * protected by default.
+ *
+ * Access to rows is decided by the access policy (policy.ts). In addition, this file checks that the caller may act for the user
+ * in the path. That check protects endpoints that read none of the user's rows, and therefore never consult the policy.
  */
 import type { FastifyReply, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify';
 import { TriptychError } from '@app/contracts';
@@ -34,8 +36,8 @@ function authenticate(
   done: Done,
 ): void {
   const admit = (caller: Caller): void => {
-    // If the client has already disconnected, `close` has fired, and a permit or stream slot acquired now would never be
-    // released.
+    // Stop if the client has already disconnected. The `close` event has fired by then, so an admission permit or a stream slot
+    // acquired now would never be released.
     if (request.raw.socket.destroyed) return;
     request.caller = caller;
     const { principal } = caller;

@@ -1,4 +1,4 @@
-/** Which tokens open a locked gateway. */
+/** Tests which tokens a gateway with access control accepts. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -204,7 +204,8 @@ describe('the keys', () => {
     await provider.addKey('made-up', false);
     const statuses: number[] = [];
     for (let i = 0; i < 20; i++) statuses.push((await ask(await provider.tokenFor(`user-${i}`))).status);
-    // Only of the first one it is certain that its key is not just new.
+    // Only the first token triggers a key reload, which proves that its key is unknown. For the other tokens, the key might be
+    // new, so they get 503.
     expect(statuses).toEqual([401, ...Array.from({ length: 19 }, () => 503)]);
     expect(provider.readCount - before).toBe(1);
   });

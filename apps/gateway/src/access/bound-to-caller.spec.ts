@@ -1,4 +1,6 @@
-/** What a locked gateway gives to one caller serves no other: lists, session tokens, retry tokens, cursors, event ids and streams. */
+/**
+ * With access control, one caller cannot use another caller's lists, session tokens, retry tokens, cursors, event ids or streams.
+ */
 import { MemoryListStore } from '@app/list-store/testing';
 import { SimClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -13,7 +15,7 @@ const SERVICE = 'recommender service';
 
 let clock: SimClock;
 let store: MemoryListStore;
-/** Two gateways over one store: before access control was turned on, and after. */
+/** Two gateways that share a store: `open` has no access control, and `locked` has it. */
 let open: TestGateway;
 let locked: TestGateway;
 beforeEach(async () => {

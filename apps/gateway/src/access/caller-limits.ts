@@ -11,7 +11,7 @@ export interface CallerLimit {
   readonly streams: number;
 }
 
-/** The burst allowed after an idle period, in seconds' worth of requests. */
+/** After an idle period, a caller may send this many seconds' worth of requests in one burst. */
 const BURST_SECONDS = 5;
 /** Bounds memory to about 20 MB. Beyond this number, the oldest entries are evicted, which resets their limits. */
 const CALLERS_MAX = 100_000;
@@ -40,7 +40,7 @@ export class CallerLimits {
   }
 
   /**
-   * Counts a request if it is within the limits. Returns 0 if so, and otherwise the time to wait, in ms.
+   * If the request is within the limits, counts it and returns 0. Otherwise, returns the time to wait, in ms.
    * @param streamEnds for an event stream, registers a task to run when the stream ends
    */
   admit(caller: string, streamEnds?: (task: () => void) => void): number {
@@ -51,7 +51,7 @@ export class CallerLimits {
     const waitMs = waitMsOf(use, nowMs);
     if (waitMs > 0) return waitMs;
     if (streamEnds !== undefined) {
-      // The caller must close a stream first, which takes some time.
+      // There is no exact time to wait, because the caller must close a stream first. Suggest a few seconds.
       if (use.streams >= streams) return 1_000 * BURST_SECONDS;
       use.streams++;
       streamEnds(() => use.streams--);

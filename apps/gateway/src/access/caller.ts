@@ -21,9 +21,10 @@ export const ANYONE: Caller = { principal: { kind: 'device', name: ANONYMOUS }, 
 
 export interface Authenticator {
   /**
-   * Identifies the caller. Returns a promise only if the token is not cached.
+   * Identifies the caller. Returns a promise only if the token is not cached. Errors are either thrown or passed through that
+   * promise.
    * @param authorization the Authorization header
-   * @throws AUTHENTICATION_REQUIRED, or GATEWAY_STARTING if the signing key may not have been loaded yet; possibly as a rejection
+   * @throws AUTHENTICATION_REQUIRED, or GATEWAY_STARTING if the signing key may not have been loaded yet
    */
   identify(authorization: string | undefined): Caller | Promise<Caller>;
   /** Returns the caller if the token is cached and still valid, or null if it must be verified. */

@@ -4,7 +4,7 @@ export type Claims = Readonly<Record<string, unknown>>;
 
 /**
  * Returns the claim, or undefined if it is absent. Dots separate the levels of a path (`realm_access.roles`), but can also occur
- * in a name (`https://tv.example/roles`). Each level tries the longest matching name first, so nothing needs escaping.
+ * in a name (`https://tv.example/roles`). At each level, the longest matching name is tried first, so dots need no escaping.
  */
 export function claimAt(claims: unknown, path: string): unknown {
   if (typeof claims !== 'object' || claims === null) return undefined;

@@ -7,7 +7,7 @@ import { isUserId, mappedUserId } from './user-ids.js';
 
 export type { Claims };
 
-/** The claims to read, as paths (see `claimAt`). The default claims must have their standard types. */
+/** The claims to read, as paths (see `claimAt`). A claim that is read by default must have its standard type. */
 export interface ClaimRules {
   /** The claim that holds the user id, as a string or an integer. Default: `sub`, which must be a string. */
   readonly user?: string | undefined;
@@ -16,7 +16,7 @@ export interface ClaimRules {
    * not be an object.
    */
   readonly roles?: string | undefined;
-  /** Whether to map a user claim that is not a valid id to a valid one. By default, such a token is rejected. */
+  /** Whether to derive a valid user id from a user claim that is not one. By default, a token with such a claim is rejected. */
   readonly mapsUsers?: boolean;
 }
 
@@ -29,7 +29,10 @@ export interface Holder {
 /** The role names are prefixed, because a token often carries its holder's roles for other applications too. */
 export const ROLES = { service: 'triptych-service', admin: 'triptych-admin' } as const;
 
-/** OpenID Connect sets the maximum length. Control characters are excluded, because NUL separates signed fields. */
+/**
+ * The maximum length comes from OpenID Connect. Control characters are excluded, because the subject is signed together with
+ * other fields, and NUL separates those fields.
+ */
 const SUBJECT = /^\P{Cc}{1,255}$/u;
 
 /**
@@ -43,7 +46,7 @@ export function holderOf(claims: Claims, rules: ClaimRules, exactClaims: () => C
   const isNumeric = typeof value === 'number' && (rules.user !== undefined || mapsUsers);
   const subject = isNumeric ? integerIn(claimAt(exactClaims(), claim)) : value;
   const userId = mapsUsers ? mappedUserId(subject) : isUserId(subject) ? subject : null;
-  // Many identity providers give an id to users, but not to services.
+  // Many identity providers set the user claim only for users. A service or an administrator without it is named after `sub`.
   const name = kind === 'device' ? userId : isUserId(subject) ? subject : (nameOfSubject(claims) ?? userId);
   if (name !== null) return { principal: { kind, name }, userId };
   const message = `the token's claim ${JSON.stringify(claim)} is not a valid user id`;
@@ -60,10 +63,10 @@ function expectedUser({ user, mapsUsers = false }: ClaimRules, value: unknown): 
 
 const integerIn = (text: unknown): unknown => (/^-?\d+$/.test(String(text)) ? text : undefined);
 
-/** Bounds the work for a forged token. Real tokens have fewer claims that look like an id. */
+/** Limits the work that a forged token can cause. No real token has this many claims that look like a user id. */
 const NAMES_MAX = 20;
 
-/** Returns the names that `holderOf` is likely to assign, without knowing which claim holds the user id. */
+/** Returns the names that `holderOf` might give the token's holder. Use it when the claim that holds the user id is not known. */
 export function namesIn(claims: Claims): string[] {
   const name = nameOfSubject(claims);
   return [...Object.values(claims).filter(isUserId).slice(0, NAMES_MAX), ...(name === null ? [] : [name])];
@@ -78,7 +81,10 @@ function kindOf(roles: readonly unknown[]): Principal['kind'] {
   return roles.includes(ROLES.service) ? 'service' : 'device';
 }
 
-/** In an object claim, a key is a role if its value is `true` or, as Zitadel sends it, a non-empty object or array. */
+/**
+ * Returns the token's roles. If the claim is an object, a key counts as a role if its value is `true`, or a non-empty object or
+ * array (Zitadel's format).
+ */
 export function rolesIn(claims: Claims, { roles }: ClaimRules): readonly unknown[] {
   const value = claimAt(claims, roles ?? 'roles');
   if (typeof value === 'string') return value.split(' ');

@@ -1,4 +1,4 @@
-/** The device client at locked gateways. */
+/** Tests the device client against gateways with access control. */
 import { createClient } from '@app/client';
 import { SimClock } from '@app/time';
 import { expect, it } from 'vitest';
@@ -46,7 +46,7 @@ it('turns to another gateway if one could not read a new key yet, and asks nobod
     tokenCount++;
     return provider.tokenFor('ann');
   };
-  // Each begins at one of the two by chance.
+  // Each client starts with one of the two gateways at random.
   const clients = Array.from({ length: 8 }, () => createClient({ gateways, user: 'ann', token }));
   await Promise.all(clients.map((client) => client.favorites.add('heat-1995')));
   expect(tokenCount).toBe(clients.length);

@@ -1,6 +1,6 @@
 /**
- * Every route of the OpenAPI document with every kind of token, of every kind of holder, for every kind of user: who is let in is compared
- * with a rule of three lines. A route that is added later is tested too.
+ * Combines every route of the OpenAPI document with every kind of token, token holder and user. Each access decision is compared
+ * with a three-line reference rule. New routes are tested automatically.
  */
 import fc from 'fast-check';
 import { SignJWT, UnsecuredJWT } from 'jose';
@@ -26,13 +26,13 @@ interface Holder {
 const HOLDERS: readonly Holder[] = [
   { name: 'ann', isTrusted: false },
   { name: 'bob', roles: [], isTrusted: false },
-  // Roles of other applications, and what only looks like ours.
+  // Roles of other applications, and names that only resemble Triptych's roles.
   { name: 'cy', roles: ['admin', 'service', 'Triptych-Admin', 'triptych-admin '], isTrusted: false },
   { name: 'dee', roles: { 'triptych-admin': true }, isTrusted: false },
   { name: 'recommender', roles: ['triptych-service'], isTrusted: true },
   { name: 'root', roles: 'openid triptych-admin', isTrusted: true },
 ];
-/** As they are in a path, and as they are meant. */
+/** Each user id as it is written in a path, and as it is decoded. */
 const USERS = [
   ['ann', 'ann'],
   ['a%6En', 'ann'],
@@ -65,7 +65,7 @@ afterAll(() => gateway.close());
 
 type Headers = readonly (readonly [what: string, authorization: string | undefined])[];
 
-/** The `Authorization` headers that somebody might send who is, or says to be, this holder. */
+/** Returns the `Authorization` headers that this holder, or an impostor, might send. */
 async function headersOf({ name, roles }: Holder): Promise<Headers> {
   const own = { kid: 'k1', claims: { roles } };
   const nowS = clock.wallMs() / 1_000;
@@ -79,7 +79,8 @@ async function headersOf({ name, roles }: Holder): Promise<Headers> {
     early: await provider.tokenFor(name, { ...own, claims: { roles, nbf: nowS + 600 } }),
     'of another audience': await provider.tokenFor(name, { ...own, claims: { roles, aud: ['billing'] } }),
     'of another issuer': await provider.tokenFor(name, { ...own, claims: { roles, iss: `${ISSUER}x` } }),
-    // From before the gateway read its keys: that of a later one might be new.
+    // This token was issued before the gateway loaded its keys. The key of a more recent token might be new, which would give
+    // 503.
     'of an unknown key': await provider.tokenFor(name, { kid: 'foreign', claims: { roles, iat: nowS - 60 } }),
     'of a wrong key': await provider.tokenFor(name, { ...own, kid: 'foreign', header: { kid: 'k1' } }),
     'with the claims of root': [head, bodyOfRoot, signature].join('.'),
@@ -95,7 +96,7 @@ async function headersOf({ name, roles }: Holder): Promise<Headers> {
 
 it('lets in exactly those who may, in 2,000 combinations', async () => {
   const known = await Promise.all(HOLDERS.map(async (holder) => ({ holder, headers: await headersOf(holder) })));
-  // Good tokens more often, because only they depend on route and user.
+  // Choose valid tokens more often, because only their outcome depends on the route and the user.
   const headerOf = (headers: Headers) =>
     fc.oneof(fc.constantFrom(...headers), fc.constantFrom(...headers.filter(([what]) => what === 'good')));
   const credentials = fc.constantFrom(...known).chain(({ holder, headers }) => fc.tuple(fc.constant(holder), headerOf(headers)));
@@ -108,7 +109,7 @@ it('lets in exactly those who may, in 2,000 combinations', async () => {
   ]: typeof combination extends fc.Arbitrary<infer C> ? C : never) => {
     const isAllowed = holder.isTrusted || !path.includes('{userId}') || user === holder.name;
     const expected = path.startsWith('/health/') ? 'in' : what !== 'good' ? 401 : isAllowed ? 'in' : 403;
-    // Every GET can be asked as HEAD. A stream must be, because one that begins would not end.
+    // Any GET can be sent as HEAD. An authorized stream request must use HEAD, because the stream would never end.
     const asked = method === 'GET' && (isHead || (isStream && expected === 'in')) ? 'HEAD' : method;
     const url = path.replace('{userId}', written).replace(/\{\w+\}/g, 'heat-1995');
     const { status } = await gateway.ask(asked, url, { headers: authorization === undefined ? {} : { authorization } });

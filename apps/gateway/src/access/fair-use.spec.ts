@@ -12,7 +12,7 @@ const limitedTo = (limits: Partial<OwnSettings>) => new LiveSettings({ ...DEFAUL
 let gateway: TestGateway;
 afterEach(() => gateway?.close());
 
-/** Sends so many requests at once. Returns how many got each status. */
+/** Sends `count` requests without advancing the clock. Returns the number of responses by status. */
 async function send(count: number, authorization: string, method = 'GET'): Promise<Record<number, number>> {
   const statuses: Record<number, number> = {};
   for (let request = 0; request < count; request++) {

@@ -1,6 +1,7 @@
 /**
- * Applies the rate limits as early as possible, so that rejections are cheap. Addresses, and users whose token is cached, are
- * checked as soon as the headers arrive. Other users are checked after token verification. Each gateway counts independently.
+ * Applies the rate limits as early as possible, so that rejections are cheap. The address limit is checked as soon as the headers
+ * arrive. So is the user limit if the token is cached; otherwise, it is checked after token verification. Each gateway counts
+ * independently.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isIPv6 } from 'node:net';
@@ -85,7 +86,10 @@ function withoutPort(address: string): string {
   return inBrackets ?? ipv4 ?? address;
 }
 
-/** Returns the client's IPv4 address, or the /64 prefix of its IPv6 address, because one household controls the whole prefix. */
+/**
+ * Returns the client's IPv4 address, or the /64 prefix of its IPv6 address. The prefix is used because one household controls
+ * every address in it.
+ */
 export function addressOf({ headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>, header?: string): string {
   const passed =
     header === undefined

@@ -8,7 +8,7 @@ import type { Cancel, Clock } from '@app/time';
 import type { Logger } from 'pino';
 
 export interface KeySource {
-  /** The setting and its value, for messages. */
+  /** The name and value of the setting that configures this source, for use in messages. */
   readonly name: string;
   /** Reload interval. */
   readonly everyMs: number;
@@ -89,7 +89,7 @@ export class KeyRing {
   #use(text: string): void {
     if (text === this.#text) return;
     const keys = publicKeysIn(text, this.source.name);
-    // At startup, an empty set is a configuration error. Later, it revokes the last key.
+    // At startup, an empty key set is a configuration error. On a reload, it means that the last key was revoked.
     if (keys.length === 0 && this.current === null) throw noKeysIn(this.source.name);
     this.current = createLocalJWKSet({ keys });
     this.#text = text;

@@ -1,9 +1,10 @@
 /**
- * Session tokens, retry tokens, cursors and event ids are sealed for the caller that receives them. Values sealed before access
- * control was enabled belong to the anonymous caller. They remain valid for the rows that their holder may now access.
+ * Session tokens, retry tokens, cursors and event ids are sealed (signed) for the caller that receives them. That caller is the
+ * value's owner. Values sealed before access control was enabled are owned by the anonymous caller. Any caller can still use such
+ * a value, but only for rows that the caller may access.
  *
- * While access control is being rolled out, a client can also send a value from a gateway that has it to a gateway that does not.
- * That gateway allows everything anyway, so it trusts the identity that the client claims.
+ * During the rollout of access control, the reverse can also happen: a gateway without access control receives a value that was
+ * sealed for a named caller. Such a gateway allows everything anyway, so it trusts the identity that the client claims.
  */
 import type { FastifyRequest } from 'fastify';
 import { ANONYMOUS } from './caller.js';
@@ -25,7 +26,7 @@ export function* ownersOf({ caller, params, headers }: Request): Generator<strin
   yield* namesIn(unverifiedClaims(headers.authorization));
 }
 
-/** Calls `open` with each possible owner until it does not throw. */
+/** Calls `open` with each possible owner, and returns the first result. Throws the last error if every call throws. */
 export function openFor<T>(request: Request, open: (owner: string) => T): T {
   let refusal: unknown;
   for (const owner of ownersOf(request)) {

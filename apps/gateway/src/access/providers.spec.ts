@@ -1,4 +1,7 @@
-/** Tokens in the shapes of real identity providers, from the gateway's variables to its responses and its log. */
+/**
+ * Tests the token formats of real identity providers, from the gateway's environment variables through to its responses and its
+ * log.
+ */
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -48,7 +51,7 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-/** @param settings without the prefix TRIPTYCH_AUTH_ */
+/** @param settings environment variables, named without the prefix TRIPTYCH_AUTH_ */
 async function start(settings: Settings = {}): Promise<void> {
   const all = Object.entries({ KEYS: path.join(directory, 'keys.json'), ISSUER, AUDIENCE, ...settings });
   const { auth } = gatewayConfiguration({

@@ -122,8 +122,10 @@ export class TokenAuthenticator implements Authenticator {
 
   /**
    * Guesses whether the token may be signed with a key that has not been loaded yet. Unverified claims are safe to use here,
-   * because the result never grants access. If the key cannot be new, the client must be told to get another token, even while
-   * forged key ids are using up the reloads.
+   * because the result never grants access.
+   *
+   * Tokens with forged key ids can use up the rate-limited key reloads. Even then, a client whose key cannot be new must be told
+   * to get another token, rather than to retry.
    */
   #mayHaveNewKey(token: string): boolean {
     const { iss = '', exp = 0, iat = Infinity } = claimsIn(token);
@@ -176,7 +178,10 @@ function claimsIn(token: string): JWTPayload {
   }
 }
 
-/** Returns a verified token's claims with numbers as source text. As doubles, two long user ids could become equal. */
+/**
+ * Returns a verified token's claims, with each number as its source text. Parsing numbers as doubles could make two long user ids
+ * equal.
+ */
 function exactClaimsIn(token: string): Claims {
   const asSource = (_: string, value: unknown, context?: { readonly source?: string }): unknown =>
     typeof value === 'number' ? context?.source : value;

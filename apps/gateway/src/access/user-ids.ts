@@ -1,6 +1,7 @@
 /**
- * Maps the subjects of an identity provider, such as `auth0|123` or an e-mail address, to user ids. The ids name stored lists, so the mapping
- * must never change. It is a hash, because no reversible encoding fits every subject into the 128 characters of an id.
+ * Maps the subjects of an identity provider, such as `auth0|123` or an e-mail address, to user ids. Lists are stored under these
+ * ids, so the mapping must never change. It uses a hash, because no reversible encoding fits every subject into the 128
+ * characters of an id.
  */
 import { hash } from 'node:crypto';
 import { ID_PATTERN } from '@app/contracts';
@@ -15,8 +16,10 @@ export const isUserId = (claim: unknown): claim is string =>
   typeof claim === 'string' && ID_PATTERN.test(claim) && claim !== ANONYMOUS;
 
 /**
- * A valid id is returned unchanged, unless it is reserved or could collide with the mapped id of another subject.
- * @returns null unless the subject is a non-empty, well-formed string: UTF-8 would turn all lone surrogates into the same bytes
+ * Returns the user id for a subject. A subject that is a valid id is returned unchanged, unless it is reserved or could collide
+ * with the mapped id of another subject.
+ * @returns null if the subject is not a non-empty, well-formed string. Lone surrogates are rejected because UTF-8 would encode
+ *   them all as the same bytes.
  */
 export function mappedUserId(subject: unknown): string | null {
   if (typeof subject !== 'string' || subject === '' || /\p{Surrogate}/u.test(subject)) return null;

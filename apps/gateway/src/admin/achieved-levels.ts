@@ -5,7 +5,10 @@ import type { Achieved } from '@app/list-store';
 const REPLICAS_MAX = 9;
 
 export class LevelCount {
-  /** Responses, indexed by the number of replicas that replied in time. Index 0 means that the store did not report it. */
+  /**
+   * Response counts, indexed by the number of replicas that replied in time. Index 0 is used if the store did not report that
+   * number.
+   */
   readonly direct = new Array<number>(REPLICAS_MAX + 1).fill(0);
   /** The same counts for responses that used the request's fallback level. */
   readonly fallback = new Array<number>(REPLICAS_MAX + 1).fill(0);

@@ -1,4 +1,4 @@
-/** Metrics of the shadow calls, which repeat requests on the store that is not serving. */
+/** Metrics of shadow calls. During a migration, a shadow call repeats a request on the store that is not serving clients. */
 import type { MetricsText, Sample } from '@app/metrics';
 import type { MigratingStore, ShadowCounts } from '@app/migration';
 

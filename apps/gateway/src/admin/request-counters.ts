@@ -62,7 +62,7 @@ export class RequestCounters {
     }
     const beganMs = this.clock.monotonicMs();
     this.#inFlight++;
-    // A response closes only once, and `once` costs several times as much as `on`.
+    // Use `on`, because `once` costs several times as much and a response emits `close` only one time anyway.
     response.on('close', () => {
       this.#inFlight--;
       const { route } = request;

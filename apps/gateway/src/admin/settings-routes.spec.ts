@@ -1,4 +1,4 @@
-/** Changes settings by admin calls, and looks at what devices get. */
+/** Changes settings through the admin API, and checks the responses that clients then get. */
 import { TriptychError } from '@app/contracts';
 import { DEFAULT_SETTINGS, followSettings, LiveSettings } from '@app/settings';
 import { SeededRandom } from '@app/time';
@@ -69,7 +69,7 @@ describe('a changed setting', () => {
     expect((await askOverTime(gateway, LIST)).status).toBe(504);
 
     gateway.store.delayMs = 100;
-    // Another film each time, since earlier answers would stand in for late ones.
+    // Use a different film each time, because a cached result would otherwise replace a call that times out.
     const similar = (film: string) => askOverTime(gateway, `/v1/films/${film}/similar`);
     expect((await similar('heat-1995')).status).toBe(404);
     gateway.store.delayMs = 200;

@@ -1,6 +1,7 @@
 /**
  * Keeps the film index in sync with the catalog. The catalog is read in small pages with pauses, so that requests are not
- * delayed. After that, one small read periodically checks for changes, and triggers a full reload if there are any.
+ * delayed. After that, the reader periodically checks for changes with one small read, and reloads the whole catalog if it has
+ * changed.
  */
 import {
   catchError,
@@ -29,10 +30,16 @@ import { genreMeant } from './genre-names.js';
 const PAGE_FILMS = 100;
 const PAGE_PAUSE_MS = 5;
 const PAGE_TIMEOUT_MS = 2_000;
-/** The check interval starts here after a change, because the catalog is probably still being loaded, and then doubles. */
+/**
+ * The check interval after a change. It is short because the catalog is probably still being loaded. The interval doubles after
+ * each check that finds no change.
+ */
 const CHECK_MIN_MS = 1_000;
 const CHECK_MAX_MS = 30_000;
-/** Maximum interval if the films service returns no `seen`, in which case every check reads the whole catalog. */
+/**
+ * Maximum interval if the films service returns no `seen` (the version of the catalog). Every check must then read the whole
+ * catalog.
+ */
 const REREAD_MAX_MS = 600_000;
 
 interface Checked {
@@ -52,7 +59,7 @@ export class CatalogReader {
     readonly index: FilmIndex = new FilmIndex(),
   ) {}
 
-  /** Subscribe once, when the process starts. Never completes or fails. Unsubscribing stops it. */
+  /** Keeps the index in sync until unsubscribed, and never completes or fails. Subscribe once, when the process starts. */
   readonly following$: Observable<never> = defer(() => this.#check({ seen: null, nextCheckMs: CHECK_MIN_MS })).pipe(
     expand((before) => pause(this.clock, before.nextCheckMs).pipe(concatMap(() => this.#check(before)))),
     ignoreElements(),

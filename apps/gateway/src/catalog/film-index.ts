@@ -15,7 +15,7 @@ export interface KnownGenre {
 }
 
 interface IndexedFilm extends Pick<Film, 'id' | 'title' | 'year' | 'genre' | 'imdbVotes'> {
-  /** Number of the last catalog scan that contained the film. */
+  /** Sequence number of the last catalog scan that contained the film. */
   reading: number;
   /** A ranking boost from 1 to about 2, because most searches are for popular films. */
   readonly weight: number;
@@ -50,7 +50,7 @@ export class FilmIndex {
   /** Adds or updates a film, and returns whether the index changed. */
   put(film: Film): boolean {
     const { id, title, year, genre, imdbVotes } = film;
-    // Search results are looked up in one batch, and a single invalid id would fail the batch.
+    // Skip a film with an invalid id. Search results are looked up in one batch, and one invalid id would fail the whole batch.
     if (!ID_PATTERN.test(id)) return false;
     const known = this.#films.get(id);
     if (known !== undefined) {
@@ -74,7 +74,7 @@ export class FilmIndex {
     return true;
   }
 
-  /** Removes the films that were not put since `beginReading`, and returns whether there were any. */
+  /** Removes the films that were not passed to `put` since `beginReading`, and returns whether any were removed. */
   endReading(): boolean {
     const gone = [...this.#films.values()].filter(({ reading }) => reading !== this.#reading);
     for (const film of gone) this.#remove(film);
@@ -109,7 +109,7 @@ export class FilmIndex {
     if (terms.length === 0) return [];
     const found = find(terms, CAREFUL);
     if (found.length > 0) return found;
-    // "Heat 1995": the year is not part of the title.
+    // In a query such as "Heat 1995", the year is not part of the title, so try it as a filter.
     const year = terms.find((term) => /^(18|19|20)\d\d$/.test(term));
     const others = terms.filter((term) => term !== year);
     if (year !== undefined && others.length > 0) {
@@ -154,7 +154,10 @@ const LENIENT: SearchOptions = {
   fuzzy: (term) => (isNumber(term) || term.length < 4 ? 0 : Math.round(term.length / 3)),
 };
 
-/** Also matches a short term with two adjacent letters swapped. Fuzzy matching counts that as two edits, too many here. */
+/**
+ * Extends a short term so that it also matches with two adjacent letters swapped. Fuzzy matching counts a swap as two edits,
+ * which is more than it allows for a short term.
+ */
 function orSwapped(term: string): Query {
   if (isNumber(term) || term.length < 3 || term.length > 5) return term;
   const swapped = Array.from(term.slice(1), (letter, at) => term.slice(0, at) + letter + term[at] + term.slice(at + 2));

@@ -1,4 +1,7 @@
-/** Matches user input to a genre. It ignores case and plurals, and accepts either half of a double name, and common synonyms. */
+/**
+ * Matches user input to a genre, ignoring case and plurals. Common synonyms match too, as does either half of a name that
+ * contains a slash.
+ */
 import { genreSlug } from '@app/films';
 import type { KnownGenre } from './film-index.js';
 

@@ -1,7 +1,7 @@
 /**
- * Event ids, which clients send back as `Last-Event-ID`. An id contains the causal context of the row as the client has received
- * it. It does not refer to any replica's log, so any gateway can resume from it. The store does not validate the context, so the
- * id is sealed and bound to the list and the principal.
+ * Event ids, which clients send back as `Last-Event-ID`. An id contains the row's causal context, which describes the writes that
+ * the client has received. The id does not refer to any replica's log, so any gateway can resume from it. The store does not
+ * validate the context, so the id is sealed and bound to the list and the principal.
  */
 import type { RowKey } from '@app/contracts';
 import { seal, type SealSecret, unseal } from '@app/list-store';

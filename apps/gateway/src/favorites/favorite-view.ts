@@ -65,9 +65,9 @@ export function viewOf({ film, addedAt, addedFrom }: StoredFavorite): Favorite {
 }
 
 /**
- * Serializes a page that has no film data. The output equals that of JSON.stringify, which is slow with concatenated strings such
- * as dates and takes twice as long for 20 favorites. Ids and cursors need no escaping, and adjacent favorites usually share
- * `addedFrom`.
+ * Serializes a page that has no film data, with the same output as JSON.stringify. JSON.stringify takes twice as long for 20
+ * favorites, because it is slow on strings that were built by concatenation, such as the dates. This function relies on two
+ * facts: ids and cursors need no escaping, and adjacent favorites usually share `addedFrom`.
  */
 export function pageJson({ items, nextCursor }: FavoritesPage): string {
   let list = '';

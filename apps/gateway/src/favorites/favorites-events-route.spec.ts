@@ -61,7 +61,7 @@ describe('the event stream of a list', () => {
     const device = listen();
     await until(() => device.events.length === 1);
     expect([device.status, device.contentType]).toEqual([200, 'text/event-stream']);
-    // Otherwise a proxy that compresses would hold the events back.
+    // Without these headers, a compressing proxy would buffer the events.
     expect(device.headers).toMatchObject({ 'cache-control': 'no-store, no-transform', 'x-accel-buffering': 'no' });
     expect(device.retryMs).toBeGreaterThanOrEqual(500);
     await add('alien-1979');
@@ -109,7 +109,7 @@ describe('the event stream of a list', () => {
     const first = listen();
     await until(() => first.events.length === 1);
     first.disconnect();
-    // Time stands still here, so nothing waits for an event.
+    // The clock does not advance here, so the headers must arrive without waiting for an event or a timer.
     const second = listen({ lastId: first.lastId });
     await until(() => second.status !== null);
     await add('b');

@@ -24,13 +24,19 @@ import { FAVORITES_EVENTS } from './event-views.js';
 import { ListPath } from './favorite-view.js';
 import { eventsOf, eventsWithFilms } from './list-events.js';
 
-/** A longer list is prepared in its own turn of the event loop, because it takes about 2 ms per thousand films. */
+/**
+ * A list with more films than this is prepared in its own turn of the event loop, because that takes about 2 ms per thousand
+ * films.
+ */
 const LONG_LIST = 500;
-/** How long a stream stays open after it was sent without film data. The client then reconnects and receives the data. */
+/**
+ * How long a stream stays open after an event had to be sent without film data. The client then reconnects and receives the data.
+ */
 const DEGRADED_MS = 10_000;
 /**
- * A stream is closed after a random time in this range, so that its token is verified again in case the key was revoked. The
- * range spreads out the reconnects of clients that all connected after a restart.
+ * A stream is closed after a random time in this range. The client must then reconnect and have its token verified again, in case
+ * the signing key was revoked. The time is random so that clients that connected together after a restart do not all reconnect
+ * together.
  */
 const CHECKED_AFTER_MS = [480_000, 600_000] as const;
 
@@ -83,7 +89,8 @@ export function favoritesEventsRoute(ports: GatewayPorts, layer: ServiceLayer, d
       requireAccess(accessPolicy, 'read', favoritesRow(userId), call.context);
       const header = request.headers['last-event-id'];
       const lastId = typeof header === 'string' && header !== '' ? header : lastEventId;
-      // Checked only at the start: the store client keeps an open stream alive through short failures.
+      // Readiness is checked only when the stream starts. After that, the store client keeps the stream alive through short
+      // failures.
       const obstacle = ports.obstacle();
       const steps$ =
         obstacle === null
@@ -123,7 +130,10 @@ function lastSeenOf(
   return undefined;
 }
 
-/** Each subscription resumes after the last step of the previous one. */
+/**
+ * Returns the stream's steps, which are groups of events. Each new subscription resumes after the last step that the previous
+ * subscription emitted.
+ */
 function stepsOf(
   userId: string,
   lastSeen: Uint8Array | undefined,

@@ -14,7 +14,7 @@ afterEach(async () => {
 
 const URL = '/v1/users/ada/favorites/alien-1979';
 
-/** Makes a write of unknown outcome and returns its token. */
+/** Makes a write whose outcome is unknown, and returns its retry token. */
 async function uncertain(gateway: TestGateway, applied: boolean, method = 'PUT', body?: unknown): Promise<string> {
   gateway.store.loseNextReply(applied);
   const reply = await gateway.ask(method, URL, { body });

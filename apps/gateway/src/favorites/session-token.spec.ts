@@ -19,7 +19,7 @@ afterEach(async () => {
 const LIST = '/v1/users/ada/favorites';
 const FILM = `${LIST}/alien-1979`;
 
-/** A device that keeps the token of its last answer. */
+/** A device that keeps the session token from its last response. */
 class Device {
   token: string | undefined;
 
@@ -78,7 +78,7 @@ describe('Session-Token', () => {
     const services = memoryServices(new SimClock());
     const { page } = services.bookmarks;
     const seen = new Uint8Array(0);
-    // Nor can it begin at the end, so all is read, page after page.
+    // This service also ignores `fromEnd`, so it can only be read page by page from the start.
     const withoutSeen: typeof page = (request, context) =>
       page({ user: request.user, limit: request.limit, ...(request.after && { after: request.after }) }, context).pipe(
         map((reply) => ({ ...reply, seen })),

@@ -12,7 +12,10 @@ import { answerWrite } from '../http/row-write.js';
 import { Id, NextCursor, Page } from '../http/schemas.js';
 import type { ServiceLayer } from '../services/service-layer.js';
 
-/** Describes one kind of mark. `Mark` is the service's type, `Body` is the request body, and `View` is the response body. */
+/**
+ * Describes one kind of mark: bookmarks or ratings. `Mark` is the service's type, `Body` is the request body, and `View` is the
+ * response body.
+ */
 export interface MarkDescription<Mark, Body, View extends WithFilm> {
   readonly kind: MarkKind<Mark>;
   readonly singular: string;

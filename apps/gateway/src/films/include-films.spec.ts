@@ -9,7 +9,7 @@ import { until } from '../testing/until.js';
 const film = (id: string) => ({ id, title: id.toUpperCase(), year: 1979, genre: null, director: null });
 
 let gateway: TestGateway;
-/** Films asked for in each call to the catalog. */
+/** The films requested in each call to the catalog. */
 let lookups: (readonly string[])[];
 let isCatalogDown: boolean;
 beforeEach(async () => {
@@ -119,7 +119,7 @@ describe('the events of a list with include=film', () => {
     await until(() => gateway.store.watchers === 0);
   });
   const change = (method: string, id: string, body?: unknown) => gateway.ask(method, `/v1/users/ada/favorites/${id}`, { body });
-  /** Lookups are gathered for a moment of virtual time. */
+  /** Waits for events while advancing virtual time, because lookups wait for a batching window. */
   const events = (count: number) =>
     until(() => {
       gateway.clock.advance(1);
@@ -161,7 +161,7 @@ describe('the events of a list with include=film', () => {
     expect(titles()[1]).toEqual(['added', 'ALIEN']);
     gateway.clock.advance(10_000);
     await until(() => device.ending !== null);
-    // No id to resume from, so the list comes again.
+    // The client has only the placeholder id, so it will receive the whole list when it reconnects.
     expect([device.ending, device.lastId]).toEqual(['end', '0']);
   });
 });

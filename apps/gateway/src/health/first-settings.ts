@@ -16,7 +16,10 @@ export class FirstSettings {
     private readonly clock: Pick<Clock, 'monotonicMs'>,
   ) {}
 
-  /** Call this only when everything else is ready, because the timeout starts with the first call. */
+  /**
+   * Returns an error while the gateway should still wait for its settings, or null. Call this only when everything else is ready,
+   * because the timeout starts with the first call.
+   */
   obstacle(): TriptychError | null {
     if (this.settings.version !== null) return null;
     const nowMs = this.clock.monotonicMs();

@@ -12,7 +12,10 @@ const Health = z
   .meta({ id: 'Health' });
 type Health = z.output<typeof Health>;
 
-/** Returns why the gateway is not ready, or null. A shutdown fails readiness at once, so that load balancers move away. */
+/**
+ * Returns why the gateway is not ready, or null. Readiness fails as soon as a shutdown is announced, so that load balancers stop
+ * sending requests.
+ */
 export function readinessObstacle(
   { obstacle }: Pick<GatewayPorts, 'obstacle'>,
   drain: Pick<Drain, 'announced'>,

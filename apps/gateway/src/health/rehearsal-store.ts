@@ -1,7 +1,7 @@
 /**
- * The store used during warm-up. Every call makes a real round trip to the store nodes, but only reads a row that cannot be
- * written, because its name is not a valid id. The warm-up therefore never reads or changes user data, with any engine. The store
- * nodes warm up their own write path.
+ * The store used during warm-up. Every call makes a real round trip to the store nodes, but only to read a row whose name is not
+ * a valid id. No user can write such a row, so the warm-up never reads or changes user data, whichever engine is in use. The
+ * store nodes warm up their own write path.
  */
 import { map, type Observable, throwError } from 'rxjs';
 import { type Item, type RowKey, TriptychError } from '@app/contracts';
@@ -12,7 +12,7 @@ const PAGE_LENGTH = 5;
 
 export function rehearsalStore(store: Pick<ListStore, 'list' | 'get'>, clock: Pick<Clock, 'wallMs'>): ListStore {
   const unwritten = ({ row }: RowKey): RowKey => ({ table: 'favorites', row: `warm-up:${row}` });
-  /** The latest adds. Every list returns them, so that responses have items to encode. */
+  /** The most recently added items. Every `list` call returns them, so that responses have items to encode. */
   let items: readonly Item[] = [];
   return {
     write: (request, context) =>

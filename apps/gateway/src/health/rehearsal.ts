@@ -1,10 +1,10 @@
 /**
  * Exercises the add and list code paths, from the socket to the store nodes, before the gateway is ready. Cold code uses several
- * times as much CPU, so on a gateway that starts under load, most requests would otherwise time out for several seconds.
+ * times as much CPU. Without a warm-up, a gateway that starts under load would let most requests time out for several seconds.
  *
- * The requests go to a second, temporary gateway in this process. It shares the compiled code and the store connections with the real one,
- * but has its own counters, limits and secrets, so the real one needs no exceptions for them. Its loopback port needs no token, and gives
- * access to nothing: see `rehearsalStore`.
+ * The requests go to a temporary second gateway in this process, which shares the compiled code and the store connections with
+ * the real gateway. The temporary gateway has its own counters, limits and secrets, so the real gateway needs no special cases
+ * for warm-up requests. The temporary loopback port requires no token, but gives access to no data (see `rehearsalStore`).
  */
 import type { AddressInfo } from 'node:net';
 import { pino } from 'pino';

@@ -22,7 +22,7 @@ beforeEach(() => {
   });
 });
 
-/** @returns how long it took, ms */
+/** Advances the clock until the warm-up is over, and returns the elapsed time in ms. */
 function tookMs(): number {
   const startMs = fakes.clock.monotonicMs();
   while (!warmUp.isOver && fakes.clock.monotonicMs() - startMs < 60_000) fakes.clock.advance(1);

@@ -1,8 +1,10 @@
 /**
- * Delays readiness until the gateway is warm. Once the store is reachable, the gateway rehearses adds and lists (rehearsal.ts),
- * and then warms up the home page. The page's 300 ms deadline is too short for empty caches, new connections and cold code. The
- * warm-up therefore reads the list behind each row in turn, and then builds pages until one is complete. Both steps have a
- * timeout, because a cold gateway is better than none.
+ * Delays readiness until the gateway is warm. Once the store is reachable, the warm-up runs two steps:
+ * 1. It exercises adds and lists (rehearsal.ts).
+ * 2. It warms up the home page, whose 300 ms deadline is too short for empty caches, new connections and cold code. It reads the
+ *   films of each row of the page, one row at a time, and then builds pages until one is complete.
+ *
+ * Both steps have a timeout, because a cold gateway is better than none.
  */
 import {
   catchError,
@@ -34,7 +36,7 @@ const RETRY_MS = 100;
 const LIST_TIMEOUT_MS = 2_000;
 /** Requests the maximum number of rows. */
 const PAGE = { rows: 12, columns: 25 };
-/** The warm-up only reads this user's lists. */
+/** The warm-up reads the lists of this user, and never writes them. */
 const USER = 'warm-up';
 
 export interface WarmUpPorts {
@@ -103,7 +105,7 @@ export class WarmUp {
     });
   }
 
-  /** Completes once `attempt` emits true. */
+  /** Repeats `attempt` until it emits true, and then completes. */
   #repeatedly(attempt: () => Observable<boolean>): Observable<never> {
     return defer(attempt).pipe(
       expand((isDone) => (isDone ? EMPTY : pause(this.ports.clock, RETRY_MS).pipe(concatMap(attempt)))),

@@ -20,7 +20,7 @@ afterEach(async () => {
 });
 
 const line = { length: 2, standingLength: 2, burstWaitMs: 100, standingWaitMs: 100 };
-/** One request at a time, two waiting per priority. */
+/** A policy that serves one request at a time, and queues two per priority. */
 const NARROW: GatewayAdmissionPolicy = {
   ...defaultAdmission,
   queue: {
@@ -58,7 +58,7 @@ const READ = 'GET /v1/users/ada/favorites';
 const WRITE = 'PUT /v1/users/ada/favorites/alien-1979';
 const EVENTS = 'GET /v1/users/ada/favorites/events';
 const QUESTION = 'POST /v1/question';
-/** Never answers, with a deadline of 50 ms. */
+/** An endpoint that never responds. Its deadline is 50 ms. */
 const question = defineEndpoint({
   method: 'POST',
   path: 'v1/question',
@@ -115,7 +115,7 @@ describe('an overloaded gateway', () => {
     const write = device(WRITE, 'Priority: u=7\r\nContent-Length: 0\r\n');
     await until(() => waiting().join() === '1,1,1');
     gateway.store.delayMs = 0;
-    // Only requests in flight wait for the store's second, not those in the queue.
+    // The store's one-second delay now affects only the request in flight, not the queued requests. Cancel that request.
     const [first] = devices;
     first!.destroy();
     await until(() => status(write) > 0 && status(read) > 0 && status(prefetch) > 0);

@@ -4,10 +4,10 @@
  * lags.
  *
  * Each request is checked twice. When its headers arrive, it is rejected if it has no chance of being served (early-refusal.ts).
- * It acquires a permit only when its body has arrived, so that a slow sender does not hold one. Only routes that use the store
- * are limited. An event stream needs a permit to start, and then counts towards a separate limit.
+ * When its body has arrived, it must acquire a permit. Waiting for the body keeps a slow sender from holding a permit. Only
+ * routes that use the store are limited. An event stream needs a permit to start, and then counts towards a separate limit.
  *
- * A rejection must cost far less than a normal response, so its body is precomputed and it bypasses Nest. Retry-After is
+ * A rejection must cost far less than a normal response, so it has a precomputed body and bypasses Nest. Retry-After is
  * randomized, so that clients do not all retry at once.
  */
 import type { IncomingMessage } from 'node:http';
@@ -113,7 +113,8 @@ export class Admission {
       const patienceMs = timeoutMsOf(request, timeMs);
       const visit = this.#queue.enter(priority, request.arrivedMs + patienceMs, (why) => {
         if (why !== null) return sendRefusal(request, reply, this.#refusal(priority, why, request.raw));
-        // The permit may have been freed by another request on the same connection, because the client disconnected.
+        // A client disconnect also ends the other requests on the connection, which can free a permit for this one. Do not run
+        // the request in that case.
         if (!request.raw.socket.destroyed) done();
       });
       const { raw } = reply;
@@ -158,10 +159,11 @@ export class Admission {
     return 'line-full';
   }
 
-  /** Detects the start of a stream, however its headers are written. */
+  /** Releases the permit and counts the stream as open once its headers are written, regardless of which code writes them. */
   #followStream({ raw }: FastifyReply, visit: Visit): void {
     const started = (): void => {
-      // Headers are sent with the first event or after a short delay, so their timing does not reflect the store's capacity.
+      // Do not report a latency to the limiter. Headers are sent with the first event or after a short delay, so their timing
+      // does not reflect the store's capacity.
       visit.leave('declined');
       this.#streams.open++;
       raw.once('close', () => this.#streams.open--);
@@ -213,15 +215,15 @@ function visitEndOf(status: number, isImpatient: boolean): VisitEnd {
 const timeLimitOf = ({ config }: RouteOptions, { requestTimeoutMs, pageTime }: TimeSettings): number =>
   config?.deadlineMs === undefined ? requestTimeoutMs : pageTime * config.deadlineMs;
 
-/** Returns the client's timeout if it is shorter than `timeMs`. The route validates the header later. */
+/** Returns the client's timeout or `timeMs`, whichever is shorter. The route validates the header later. */
 function timeoutMsOf({ headers }: FastifyRequest, timeMs: number): number {
   const asked = Number(headers['deadline-ms']);
   return asked > 0 ? Math.min(asked, timeMs) : timeMs;
 }
 
 /**
- * RFC 9218 defines urgencies 0 to 7. Prefetches start at 5, because Firefox sends 4 for an ordinary fetch(). The header cannot
- * raise a request's priority.
+ * RFC 9218 defines urgencies from 0 (highest) to 7. A request counts as a prefetch at 5 or above, because Firefox sends 4 for an
+ * ordinary fetch(). The header cannot raise a request's priority.
  */
 const URGENCY = /(?:^|[,\s])u=([0-7])(?![0-9])/;
 const PREFETCH_URGENCY = 5;

@@ -1,4 +1,7 @@
-/** Sets the session and consistency headers of a response that contains data from one row, and counts the achieved level. */
+/**
+ * Sets the session and consistency headers for a response that is based on one row. Also counts the achieved level for the
+ * metrics.
+ */
 import type { FastifyReply } from 'fastify';
 import type { RowKey } from '@app/contracts';
 import type { RowReply } from '@app/list-store';

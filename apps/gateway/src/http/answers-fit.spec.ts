@@ -1,4 +1,7 @@
-/** Real answers of every route, refusals included, fit the description at /docs/json, as a generated client would check them. */
+/**
+ * Checks that the real responses of every route, including errors, match the description at /docs/json. A generated client would
+ * validate them in the same way.
+ */
 import { request as httpRequest } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { Ajv } from 'ajv';
@@ -17,7 +20,7 @@ const FILM = FILMS[0]!.id;
 const USER = '/v1/users/ada';
 
 type Request = readonly [method: string, url: string, options?: AskOptions];
-/** At least one request for each operation that succeeds. Order matters. */
+/** At least one successful request for each operation. The order matters. */
 const SUCCESSES: Readonly<Record<string, readonly Request[]>> = {
   addFavorite: [
     ['PUT', `${USER}/favorites/${FILM}`, { body: { position: 'first', device: 'TV' } }],
@@ -66,7 +69,7 @@ const SUCCESSES: Readonly<Record<string, readonly Request[]>> = {
   getLiveness: [['GET', '/health/live']],
   getReadiness: [['GET', '/health/ready']],
 };
-/** Sends an endless answer. */
+/** The operation whose response never ends. */
 const STREAM = 'watchFavorites';
 
 const ajv = new Ajv({ strict: false, allErrors: true });
@@ -117,7 +120,7 @@ const PLAIN_HTTP = /^(?:content-.*|cache-control|connection|date|keep-alive|tran
 
 const validatorAt = (pointer: string) => ajv.compile({ $ref: `document#${encodeURI(pointer)}` });
 
-/** What does not fit; empty if all does. */
+/** Returns the mismatches between a response and its description, or an empty array if there are none. */
 function misfits(id: string, { status, headers, body }: Omit<Reply, 'text'>): unknown[] {
   const { operation, pointer } = operations.get(id)!;
   const described = operation.responses[status];
@@ -327,7 +330,7 @@ describe('the description at /docs/json', () => {
       ([, text]) => JSON.parse(text!) as string,
     );
     expect(patterns.length).toBeGreaterThan(10);
-    // Lookaround, references to groups, atomic groups, and repetitions over 1,000.
+    // RE2 rejects lookaround, backreferences, atomic groups, and repetition counts over 1,000.
     expect(patterns.filter((pattern) => /\(\?<?[=!]|\(\?>|\\[1-9]|\\k|\{\d*,?\d{4,}\}/.test(pattern))).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-/** What a browser gets that shows a page of another origin. */
+/** Tests the responses to a browser that makes cross-origin requests. */
 import { request } from 'node:http';
 import { EXPOSED_HEADERS } from '@app/http';
 import { TriptychError } from '@app/contracts';
@@ -22,7 +22,7 @@ interface Answer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | undefined>>;
 }
-/** Sent through a socket, because preflights and early refusals do not reach Fastify. */
+/** Sends a request over a real socket, because preflights and early rejections are handled before Fastify. */
 function ask(method: string, path: string, headers: Readonly<Record<string, string>> = {}): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const sent = request(`${url}${path}`, { method, agent: false, headers: { origin: ORIGIN, ...headers } }, (answer) => {

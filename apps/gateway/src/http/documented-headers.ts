@@ -3,7 +3,7 @@ import type { ParameterObject } from '@nestjs/swagger';
 import { CONSISTENCY_LEVELS } from '@app/contracts';
 import { SESSION_TOKEN_MAX_LENGTH } from '@app/list-store';
 
-/** No table of this API allows ANY. */
+/** ANY is omitted, because no table of this API allows it. */
 const LEVEL_NAMES = CONSISTENCY_LEVELS.filter((level) => level !== 'ANY')
   .map((level) => level.toLowerCase())
   .join('|');
@@ -17,7 +17,7 @@ export const CONSISTENCY_HEADER: ParameterObject = {
     '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. Without this header, ' +
     'the configured default applies, usually `quorum`. `linearizable` is rejected if the request has a cursor ' +
     'or the store is Cassandra.',
-  // No default: generated clients would send it, and override the operators' choice.
+  // The schema has no default, because generated clients would send it and override the level that the operators configured.
   schema: { type: 'string', pattern: `^(${LEVEL_NAMES})( *, *(${LEVEL_NAMES}))?$` },
 };
 

@@ -18,7 +18,7 @@ const agent = new Agent({ keepAlive: true });
 beforeEach(async () => {
   gateway = await testGateway();
   await gateway.close();
-  // Sockets need real time, so the drain uses it with short limits. The store stays in virtual time.
+  // Sockets need real time, so the drain uses the system clock with short timeouts. The store stays in virtual time.
   drain = new Drain(systemClock, { graceMs: 100, timeoutMs: 1500 });
   const { app, counters } = await createGateway(gateway.ports, drain);
   gateway = { ...gateway, app, counters, close: () => app.close() };
@@ -44,7 +44,7 @@ function ask(path: string): Promise<{ status: number; connection: string | undef
   });
 }
 
-/** Twice the grace period: enough to see whether a connection in use is closed. */
+/** Waits for twice the grace period, which is long enough to see whether an active connection gets closed. */
 async function pastTheGrace(): Promise<void> {
   const beganMs = performance.now();
   await until(() => performance.now() > beganMs + 200);

@@ -3,11 +3,11 @@
  * 1. The gateway reports that it is not ready but keeps serving, because load balancers take seconds to notice
  *   (`TRIPTYCH_DRAIN_MS`).
  * 2. It stops accepting connections, and adds `Connection: close` to responses on open connections.
- * 3. After a grace period, in which active clients receive that header, it closes idle connections.
+ * 3. It waits for a grace period, so that active clients receive that header, and then closes idle connections.
  * 4. At the timeout, it closes all remaining connections.
  *
  * Only the listening socket is closed in step 2. Node's `server.close()` would also close idle connections immediately, and lose
- * any request that a client is just sending.
+ * any request that a client is sending at that moment.
  */
 import type { Server } from 'node:http';
 import { Server as NetServer } from 'node:net';
@@ -50,8 +50,8 @@ export class Drain {
   }
 
   /**
-   * Calls `listener` when the drain begins, or now if it has begun. Used by streams, which do not end by themselves. Returns a function
-   * that removes the listener.
+   * Calls `listener` when the drain begins, or immediately if it has already begun. Event streams use this, because they do not
+   * end by themselves. Returns a function that removes the listener.
    */
   onBegin(listener: () => void): Cancel {
     if (this.#begun) listener();

@@ -1,10 +1,10 @@
 /**
- * Rejects requests as soon as Node has parsed their headers, before they reach Fastify, using a precomputed body. It also drops
- * requests whose client has disconnected, and responds to CORS preflights.
+ * Rejects requests as soon as Node has parsed their headers, before they reach Fastify. The response bodies are precomputed. This
+ * module also drops requests whose client has disconnected, and responds to CORS preflights.
  *
- * At three times the gateway's capacity, two of every three requests are rejected, so the cost of a rejection determines the
- * throughput. Going through Fastify's routing, hooks and reply would make a rejection as expensive as a full response from a bare
- * server.
+ * When the load is three times the gateway's capacity, two of every three requests are rejected, so the cost of a rejection
+ * determines the throughput. A rejection that went through Fastify's routing, hooks and reply would cost as much as a full
+ * response from a bare server.
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -62,12 +62,12 @@ export function refuseEarly(
       ...echoRetryToken(request),
       ...(drain.begun && { connection: 'close' }),
     });
-    // Node sends a string in the same write as the headers, but a buffer separately.
+    // Pass a string, because Node sends it in the same write as the headers. A buffer would need a second write.
     response.end(body);
   };
   server.on('request', (request, response) => {
-    // Preflights are exempt from load shedding: browsers report a rejected one as a network error, without a status or
-    // Retry-After.
+    // Preflights are exempt from load shedding, because browsers report a rejected preflight as a network error, without a status
+    // or Retry-After.
     const preflight = request.method === 'OPTIONS' ? cors.preflightHeaders(request) : null;
     if (preflight !== null) {
       response.writeHead(204, { ...preflight, ...(drain.begun && { connection: 'close' }) }).end();

@@ -2,7 +2,7 @@ import { type Cancel, type Clock, SimClock } from '@app/time';
 import { expect, it } from 'vitest';
 import { EventLoopLag } from './event-loop-lag.js';
 
-/** A process whose timers run late. */
+/** A clock whose timers fire late, as in a busy process. */
 class LateClock implements Clock {
   lateMs = 0;
   constructor(readonly sim: SimClock) {}

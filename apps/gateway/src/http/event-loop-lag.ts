@@ -32,7 +32,7 @@ export class EventLoopLag {
     this.#cancel = null;
   }
 
-  /** The current lag: the delay of the last run, or of the overdue run if that is greater. */
+  /** The current lag. This is how late the timer last fired, or how overdue it is now, whichever is greater. */
   get lagMs(): number {
     if (this.#cancel === null) return 0;
     return Math.max(0, this.#lastMs, this.clock.monotonicMs() - this.#dueMs);

@@ -109,7 +109,7 @@ describe('an event stream', () => {
 
   it.each([
     ['reads nothing is disconnected after the timeout', 0, 800, 'closed'],
-    // Five seconds in total; a busy machine may pause for one of them.
+    // Reading takes five seconds in total. The timeout allows for a one-second pause on a busy machine.
     ['reads slowly gets the whole list', 20, 3_000, 'all read'],
   ])('over a real socket, a device that %s', async (_, pauseMs, stalledMs, end) => {
     const bytes = 16_000_000;

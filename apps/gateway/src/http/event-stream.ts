@@ -1,14 +1,14 @@
 /**
- * Sends server-sent events to one client over the raw response. Unread data is buffered up to `bufferBytes`. Beyond that, the
- * feed is unsubscribed, and it resumes after the last step sent once the client catches up, so memory is bounded and no event is
- * lost. A client that reads nothing for `stalledMs` is disconnected.
+ * Sends server-sent events to one client over the raw response. Unread data is buffered up to `bufferBytes`. When the buffer is
+ * full, the stream unsubscribes from its feed. Once the client catches up, the feed resumes after the last step that was sent.
+ * Memory is therefore bounded, and no event is lost. A client that reads nothing for `stalledMs` is disconnected.
  *
  * Headers are sent with the first event or after `headDelayMs`, so that an early failure can still set the status (but see
  * unavailable-event.ts).
  *
- * The stream ends when its feed ends, the client's token must be verified again, or the gateway drains. Clients reconnect
- * automatically after a random delay. Nest's `@Sse` is not used because it ignores back-pressure. Source: the HTML standard, 9.2,
- * server-sent events.
+ * The stream ends when its feed ends, when the client's token must be verified again, or when the gateway drains. Clients
+ * reconnect automatically after a random delay. Nest's `@Sse` is not used because it ignores back-pressure. Source: the HTML
+ * standard, 9.2, server-sent events.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { type Observable, Subscription } from 'rxjs';
@@ -18,14 +18,14 @@ import type { Drain } from './drain.js';
 
 /**
  * A placeholder id that makes a reconnecting client receive the whole list. It must not be empty, because browsers would then
- * omit the header, and an older id in the URL would apply.
+ * omit `Last-Event-ID`, and the gateway would fall back to an older id in the URL.
  */
 const NOT_RESUMABLE = '0';
 
 /**
  * A group of events that is delivered as a unit. Only the last event carries the id, so a client that received part of the group
- * must start over. Resuming from the previous id would be wrong: a film that was added in this step and later removed would stay
- * on screen.
+ * must start over. Resuming from the previous id would be wrong: if the client received an add from this step and the film is
+ * then removed, the resumed stream would report no change, and the film would stay on screen.
  */
 export interface Step {
   /** An empty array still starts the stream. */
@@ -85,7 +85,8 @@ export class EventStream {
 
   /**
    * Resolves when the headers have been sent or the client has disconnected. Rejects if the feed fails first.
-   * @param takeOver called just before the headers are sent, when this stream takes over the response; returns additional headers
+   * @param takeOver returns additional headers. It is called when this stream takes over the response, just before the headers
+   *   are sent.
    */
   start(takeOver: () => OutgoingHttpHeaders): Promise<void> {
     const { raw, ports, policy } = this;
@@ -141,7 +142,8 @@ export class EventStream {
     if (raw.writableLength <= policy.bufferBytes || this.#feed === null) return;
     this.#feed.unsubscribe();
     this.#feed = null;
-    // The socket timeout resets whenever the client reads, so a long list may take minutes on a slow connection.
+    // The socket timeout resets whenever the client reads, so a slow client is not disconnected even if a long list takes
+    // minutes.
     raw.setTimeout(policy.stalledMs);
   }
 

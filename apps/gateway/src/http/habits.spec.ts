@@ -1,4 +1,4 @@
-/** Harmless habits of HTTP clients, which must not cost anybody an hour. */
+/** The gateway tolerates harmless quirks of HTTP clients, so that nobody loses time debugging them. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 

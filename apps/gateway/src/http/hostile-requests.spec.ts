@@ -16,7 +16,7 @@ beforeEach(() => void (gateway.logged.length = 0));
 const STACK = /\bat .+:\d+:\d+|node_modules|\.ts\b|\.js\b/;
 const URL_OF = '/v1/users/ada/favorites/alien-1979';
 
-/** Sends raw bytes over a socket, which HTTP clients would correct or refuse. Returns everything received. */
+/** Sends raw bytes over a socket, because an HTTP client would correct or reject these requests. Returns the whole response. */
 function raw(request: string): Promise<{ status: number; head: string; body: any }> {
   return new Promise((resolve, reject) => {
     let answer = '';
@@ -31,7 +31,7 @@ function raw(request: string): Promise<{ status: number; head: string; body: any
 }
 const rawPath = (path: string, method = 'GET') => raw(`${method} ${path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`);
 
-/** Checks what every refusal must have. */
+/** Checks the properties that every error response must have. */
 function expectProblem({ status, headers, body, text }: Reply, expected: number, code: string): void {
   expect([status, body?.code]).toEqual([expected, code]);
   expect(faultsOf({ status, headers, body, text })).toEqual([]);
@@ -257,7 +257,7 @@ const body = fc.oneof(
   hostileText,
   fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes).toString('latin1')),
 );
-/** Half of the input is valid, or nothing would get past the first check. */
+/** Half of the generated segments are valid. Otherwise, no request would get past the first check. */
 const segment = fc.oneof(
   { weight: 2, arbitrary: fc.constantFrom('ada', 'alien-1979') },
   hostileText.map(encodeURIComponentSafely),
@@ -280,7 +280,7 @@ const path = fc
           `/v1/films?${encodeURIComponentSafely(key)}=${encodeURIComponentSafely(value)}&genre=${encodeURIComponentSafely(value)}`,
       ),
     fc.array(segment, { maxLength: 6 }).map((segments) => `/${segments.join('/')}`),
-    // Requests that the injection itself cannot parse never reach the gateway.
+    // Skip URLs that Fastify's `inject` cannot parse, because they would never reach the gateway.
   )
   .filter((url) => URL.canParse(url, 'http://localhost'));
 const headerText = hostileText.map((text) => text.replaceAll(/[^\x20-\x7e]/g, '?'));
@@ -322,7 +322,7 @@ describe('a random request', () => {
       { numRuns: 1000 },
     );
     expect(gateway.logged).toEqual([]);
-    // The random search is useful only if it reaches all of these.
+    // The random search is useful only if it produces all of these statuses.
     for (const status of [200, 204, 400, 404, 405, 415]) expect([...statuses.keys()]).toContain(status);
     await gateway.ask('GET', '/health/live').then(({ status }) => expect(status).toBe(200));
   }, 60_000);

@@ -58,7 +58,7 @@ export function httpAdapter(
       connectionsCheckingInterval: 1_000,
       requireHostHeader: false,
     },
-    // The schemas limit the length of ids, with a better message than the router's 414.
+    // Accept long path parameters here. The schemas limit the length of ids, and give a better message than the router's 414.
     routerOptions: { maxParamLength: HEADERS_MAX_BYTES, ignoreTrailingSlash: true, querystringParser: parseQuery },
     frameworkErrors: (error, request, reply) => {
       void reply.header('trace-id', request.id).headers(cors.headersFor(request.headers));

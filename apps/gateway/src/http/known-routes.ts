@@ -1,6 +1,6 @@
 /**
- * Records the methods of each path, for 405 responses with an `Allow` header. Fastify's router only returns 404, and cannot be
- * queried. The table is searched only when no route matches.
+ * Records the methods of each path, so that the gateway can respond with 405 and an `Allow` header. Fastify's router responds
+ * with 404 to a wrong method, and cannot be queried for the allowed ones. This table is searched only when no route matches.
  */
 import { routedPath } from './routed-path.js';
 

@@ -5,7 +5,7 @@ import { needsToken } from '../access/authenticate.js';
 import { ANSWER_HEADERS, GATEWAY_HEADERS, RETRY_TOKEN_HEADER, text } from './documented-headers.js';
 import type { Route } from './route.js';
 
-/** Written by hand, because `problemOf` creates errors without validation. */
+/** This schema is written by hand, because `problemOf` builds error responses without a zod schema. */
 export const PROBLEM_SCHEMA: SchemaObject = {
   type: 'object',
   required: ['type', 'title', 'status', 'detail', 'instance', 'code'],
@@ -22,7 +22,10 @@ export const PROBLEM_SCHEMA: SchemaObject = {
 
 export const PROBLEM_REFERENCE = { $ref: '#/components/schemas/Problem' };
 
-/** Statuses that differ from their error code's usual one. They arise outside the routes, so any request can get them. */
+/**
+ * Statuses that are sent with an error code that normally has a different status. They arise outside the routes, so any request
+ * can get them.
+ */
 const OF_HTTP: Readonly<Record<number, string>> = {
   408: 'REQUEST_INVALID: the request did not arrive in time',
   417: 'REQUEST_INVALID: the only supported `Expect` is 100-continue',
@@ -36,7 +39,7 @@ export function errorResponsesOf(route: Route): Record<number, ResponseObject> {
     400,
     ...Object.keys(OF_HTTP).map(Number),
     ...(needsToken(`/${path}`) ? [401, 429] : []),
-    // A body is read even if the route takes none.
+    // These statuses can occur even if the route takes no body, because the gateway reads the body anyway.
     ...(method === 'GET' ? [] : [413, 415]),
     ...(refusals.length === 0 ? [] : [...refusals, 500]),
   ];
@@ -57,7 +60,7 @@ function headersOf(status: number, { headers, isEndpoint }: Route): ResponseObje
   const isUncertain = isWrite && (status === 503 || status === 504);
   return {
     ...GATEWAY_HEADERS,
-    // This 404 is the result of a successful read, so it has the same headers.
+    // This 404 is the result of a successful read, so it has the same headers as a 200.
     ...(status === 404 && !isWrite && !isEndpoint && ANSWER_HEADERS),
     ...(isWrite && { 'Retry-Token': text('Sent if the outcome of this write, or of the attempt that it retries, is unknown.') }),
     ...(isUncertain && { 'Session-Token': text('Sent if the outcome of the write is unknown.') }),

@@ -19,7 +19,7 @@ import type { Route } from './route.js';
 
 type Schemas = Record<string, SchemaObject>;
 
-/** The build copies Swagger UI next to the program. If it is missing, as in tests, the installed package is used. */
+/** The build copies Swagger UI next to the program. If that copy is missing, as in tests, the installed package is used. */
 const PAGES = path.join(import.meta.dirname, 'docs');
 
 const USER_DESCRIPTION =
@@ -35,7 +35,7 @@ export function serveDocs(app: NestFastifyApplication, routes: readonly Route[],
 }
 
 function describe(routes: readonly Route[], hasAccessControl: boolean): OpenAPIObject {
-  // A client generated from a gateway without access control can still send a token.
+  // Without access control, the token is described as optional, so that a generated client can still send one.
   const security: Record<string, string[]>[] = hasAccessControl ? [{ bearer: [] }] : [{}, { bearer: [] }];
   const schemas: Schemas = {};
   const paths: OpenAPIObject['paths'] = {};
@@ -50,7 +50,7 @@ function describe(routes: readonly Route[], hasAccessControl: boolean): OpenAPIO
     securitySchemes: { bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' } },
   };
   const tags = [...new Set(routes.map(({ tag }) => tag))].map((name) => ({ name }));
-  // Relative to this description, because a gateway does not know the address under which clients reach it.
+  // The URL is relative to this description, because a gateway does not know the address at which clients reach it.
   const servers = [{ url: '/', description: 'The gateway or load balancer that serves this description.' }];
   return JSON.parse(JSON.stringify({ openapi: '3.0.3', info, tags, servers, paths, components }), corrected);
 }
@@ -131,7 +131,7 @@ function parametersOf(fields: ZodType, place: 'path' | 'query', schemas: Schemas
   });
 }
 
-/** Schemas with an id are added to `schemas`. */
+/** Converts a zod schema to OpenAPI. Any schemas that have an id are added to `schemas`. */
 function schemaOf(schema: ZodType, direction: 'input' | 'output', schemas: Schemas): SchemaObject {
   const { definitions, ...own } = schema['~standard'].jsonSchema[direction]({ target: 'openapi-3.0' });
   Object.assign(schemas, definitions);
@@ -139,8 +139,9 @@ function schemaOf(schema: ZodType, direction: 'input' | 'output', schemas: Schem
 }
 
 /**
- * Rewrites references to point to the schemas' new location. In OpenAPI 3.0, `nullable` has no effect without a sibling `type`,
- * so "a film or null" must list null as another alternative. Source: OpenAPI 3.0.3, clarification of `nullable`.
+ * Fixes two things in the generated schemas. References are rewritten to point to `components`. A nullable union or reference,
+ * such as "a film or null", gets null as an explicit alternative, because in OpenAPI 3.0 `nullable` has no effect without a
+ * sibling `type`. Source: OpenAPI 3.0.3, clarification of `nullable`.
  */
 function corrected(key: string, part: unknown): unknown {
   if (key === '$ref') return String(part).replace('#/definitions/', '#/components/schemas/');

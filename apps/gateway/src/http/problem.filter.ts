@@ -23,7 +23,8 @@ export class ProblemFilter implements ExceptionFilter {
     const isTokenWrong = thrown instanceof TriptychError && thrown.code === 'RETRY_TOKEN_INVALID';
     if (!isTokenWrong && !reply.sent && !reply.hasHeader('retry-token')) void reply.headers(echoRetryToken(request));
     if (!request.raw.complete && !reply.sent) {
-      // If the body is too large, Fastify would close the connection while the client is still sending it.
+      // Keep the connection open until the rest of the body is read. If the body is too large, Fastify would otherwise close the
+      // connection while the client is still sending.
       void reply.removeHeader('connection');
       readRestBeforeClosing(request.raw, reply.raw);
       request.raw.resume();

@@ -19,7 +19,7 @@ afterEach(() => {
   return gateway.close();
 });
 
-/** A client that never closes its side by itself. */
+/** A client that never closes its end of the connection. */
 function client(): Socket & { received: string } {
   const socket = Object.assign(connect({ port, host: '127.0.0.1', allowHalfOpen: true }), { received: '' });
   socket.on('data', (chunk) => (socket.received += String(chunk))).on('error', () => {});
@@ -69,7 +69,7 @@ describe('a request that does not end', () => {
     expect(problemIn(socket.received)).toMatchObject({ status: 408, detail: 'the request did not arrive in time' });
     expect(socket.closed).toBe(false);
     gateway.clock.advance(1_000);
-    // Whoever sends more learns that nobody listens.
+    // The client notices that the connection is closed only when it sends more data.
     await until(() => (socket.write('x'), socket.closed));
   });
 });

@@ -21,10 +21,10 @@ export interface PreparedProblem {
 }
 
 const STREAM = /\/favorites\/events\/?$/;
-/** A cheap first test. Every request is checked twice, and most paths do not match. */
+/** A cheap test that rules out most paths before they are decoded. Its cost matters, because every request is checked twice. */
 const MAY_BE_STREAM = /events|%/;
 
-/** For other methods, `events` in this position is a film id. */
+/** Only GET and HEAD open a stream. With any other method, the `events` in `/favorites/events` is a film id. */
 export const isEventStream = ({ method, url = '' }: Pick<IncomingMessage, 'method' | 'url'>): boolean =>
   (method === 'GET' || method === 'HEAD') && MAY_BE_STREAM.test(url) && STREAM.test(routedPath(url));
 

@@ -29,7 +29,10 @@ export interface Call {
   readonly settings: Settings;
 }
 
-/** Returns the levels for a call on this row. The order of precedence is request, settings, table default. */
+/**
+ * Returns the levels for a call on this row. The request takes precedence over the settings, and the settings over the table's
+ * default.
+ */
 export function levelsFor(
   { table }: RowKey,
   { levels, settings, context }: Pick<Call, 'levels' | 'settings' | 'context'>,

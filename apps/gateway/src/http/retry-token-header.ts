@@ -24,7 +24,7 @@ export function pendingOf(
 /** Any thrown value; only a `WriteFailure` has these fields. */
 export type Failure = Partial<WriteFailure> | null | undefined;
 
-/** Adds the token to the reply before the error filter sends it. */
+/** Adds the retry token to the reply. Call it before the error filter sends the response. */
 export function setRetryToken(
   reply: FastifyReply,
   failure: Failure,
@@ -36,8 +36,8 @@ export function setRetryToken(
 }
 
 /**
- * Echoes the request's token in a rejection that has no newer one, because the outcome is still unknown. Without a token, the
- * client would start a new operation, which could bring back a film that has since been removed.
+ * Echoes the request's retry token. Use it when a rejection has no newer token, because the outcome of the earlier write is still
+ * unknown. Without a token, the client would start a new operation, which could bring back a film that has since been removed.
  */
 export function echoRetryToken({ headers }: Pick<IncomingMessage, 'headers'>): { readonly 'retry-token'?: string } {
   const token = headers['retry-token'];

@@ -18,7 +18,10 @@ export interface Route<I extends RouteInputs = RouteInputs, O = unknown> {
   readonly summary: string;
   readonly description?: string;
   readonly inputs: I;
-  /** An endpoint's schemas may come from another release of zod, so they are not compiled. */
+  /**
+   * Marks a route that was built from an endpoint. Its schemas are not compiled, because they may come from another release of
+   * zod.
+   */
   readonly isEndpoint?: true;
   /** The supported request headers, which `answer` must validate. */
   readonly headers: readonly ParameterObject[];
@@ -28,7 +31,10 @@ export interface Route<I extends RouteInputs = RouteInputs, O = unknown> {
   readonly events?: Readonly<Record<string, z.ZodType>>;
   /** Additional documentation for the successful response. */
   readonly success?: Partial<ResponseObject>;
-  /** Error statuses besides 500 and those that any request can get (openapi-errors.ts). Empty if the route cannot fail. */
+  /**
+   * The route's own error statuses. Omit 500 and the statuses that any request can get (openapi-errors.ts). Empty if the route
+   * cannot fail.
+   */
   readonly refusals: readonly number[];
   /** The timeout, if it is shorter than the general request timeout. */
   readonly deadlineMs?: number;

@@ -24,7 +24,7 @@ export interface WriteOptions extends ConsistencyOptions {
 }
 
 /**
- * Cold. After unsubscribing the write may still take effect. Errors: ACCESS_DENIED, and those of the service.
+ * Cold. The write may still take effect after the caller unsubscribes. Errors: ACCESS_DENIED, and those of the service.
  * @throws RETRY_TOKEN_INVALID, and the errors of `callOf`
  */
 export function answerWrite<R extends ReplyMetadata, V>(

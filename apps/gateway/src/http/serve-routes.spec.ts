@@ -84,7 +84,7 @@ describe('a route', () => {
 });
 
 describe('a device that hangs up', () => {
-  /** Never answers. Counts its subscribers. */
+  /** Counts the subscribers of the endpoint below, which never responds. */
   const waiting = { now: 0, ever: 0 };
   const silent = defineEndpoint({
     ...common,

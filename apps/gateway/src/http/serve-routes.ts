@@ -41,7 +41,7 @@ function handlerOf(route: Route, filter: ProblemFilter): RouteHandlerMethod {
   };
 }
 
-/** Fastify's router matches empty parameters. */
+/** Detects an empty path parameter, which Fastify's router accepts. */
 function hasEmptySegment(params: Readonly<Record<string, string>>): boolean {
   for (const name in params) if (params[name] === '') return true;
   return false;
@@ -132,8 +132,8 @@ class PendingResponse extends Subscription implements Observer<unknown> {
 }
 
 /**
- * Returns the requests in flight on a connection; with pipelining, there can be several. They share one `close` listener on the
- * socket, because a queued pipelined response is not notified of a disconnect.
+ * Returns the requests in flight on a connection. With pipelining, there can be several. They share one `close` listener on the
+ * socket, because a response that is queued behind another one is not notified of a disconnect.
  */
 function pendingOn(socket: Socket): InFlightList<PendingResponse> {
   let pending = connections.get(socket);

@@ -1,8 +1,10 @@
 /**
- * The `Session-Token` header is returned with every successful response and with writes of unknown outcome. Any gateway accepts
- * it. A client that sends it reads its own writes and never sees an older list, at any level, and its next write supersedes a
- * write of unknown outcome. The token from one of several parallel requests does not cover the others (docs/use/consistency.md).
- * libs/list-store defines the token.
+ * The `Session-Token` header is returned with every successful response, and when the outcome of a write is unknown. Any gateway
+ * accepts the token. A client that sends it reads its own writes and never sees an older list, at any consistency level. The
+ * client's next write also supersedes an earlier write whose outcome is unknown.
+ *
+ * If a client sends requests in parallel, the token from one response does not cover the other requests
+ * (docs/use/consistency.md). libs/list-store defines the token.
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { CallContext, RowKey } from '@app/contracts';
@@ -25,7 +27,7 @@ export function sessionOf(request: FastifyRequest, secrets: readonly SealSecret[
     : openFor(request, (owner) => SessionToken.open(String(token), owner, secrets, memory));
 }
 
-/** Returns the session updated with a reply. Hosted services that do not track sessions reply with an empty `seen`. */
+/** Adds a reply's `seen` to the session. An empty `seen` is ignored; it comes from hosted services that do not track sessions. */
 export function sessionAfter(session: SessionToken, row: RowKey, seen: Uint8Array): SessionToken {
   return seen.length === 0 ? session : session.after(row, seen);
 }

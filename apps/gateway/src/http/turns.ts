@@ -1,6 +1,6 @@
 /**
- * Runs long tasks one per turn of the event loop, so that other requests are served in between. After a gateway restarts,
- * hundreds of clients may open streams on long lists at once.
+ * Runs long tasks one per turn of the event loop, so that other requests are served in between. This matters after a gateway
+ * restarts, when hundreds of clients may open streams on long lists at once.
  */
 import { Observable } from 'rxjs';
 import type { Clock } from '@app/time';

@@ -1,4 +1,4 @@
-/** Connects the readiness, problems and observations of a gateway to its running parts. */
+/** Builds the monitor of a gateway, which derives readiness, problems and log events from the running components. */
 import type { ConnectionLog } from '@app/logging';
 import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
 import type { ConfiguredEngine } from '@app/engines';
@@ -21,7 +21,7 @@ export interface MonitoredGateway {
   readonly notReadyReason: () => string | null;
 }
 
-/** Also runs the secret check, until the monitor is stopped. */
+/** Creates the monitor and starts the secret check (secret-check.ts), which runs until the monitor is stopped. */
 export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   const { identity, lists, services, admission, counters, connections, notReadyReason } = gateway;
   const { secrets, tlsState, clock, random, log } = gateway.ports;

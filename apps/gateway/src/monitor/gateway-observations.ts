@@ -19,7 +19,10 @@ export function gatewayObservations(gateway: GatewaySnapshot): Observation[] {
   return [peers, membership, circuits, overload, rateLimits].flatMap((observe) => observe(gateway));
 }
 
-/** Covers store nodes, seeds and hosted services. Cassandra nodes have no wire connection, so the store reports them. */
+/**
+ * Covers store nodes, seeds and hosted services. Cassandra nodes have no wire connection, so their state comes from
+ * `store.nodes`.
+ */
 function peers({ store, connections }: GatewaySnapshot): Observation[] {
   const others = store.nodes
     .filter(({ node }) => !connections.has(node))
@@ -42,7 +45,7 @@ function membership({ store: { epoch, nodes } }: GatewaySnapshot): Observation[]
   return [{ subject: 'membership', state, level: 'info', message: 'membership changed', fields: { epoch, members } }];
 }
 
-/** Half-open counts as open, or every probe of a dead dependency would be logged. */
+/** A half-open circuit is reported as open. Otherwise, every probe of a dead dependency would be logged. */
 function circuits({ store, serviceCircuits }: GatewaySnapshot): Observation[] {
   return [...store.circuits, ...serviceCircuits].map(({ circuit, state, window }): Observation => {
     const subject = `circuit ${circuit}`;
@@ -62,7 +65,9 @@ const OVERLOAD_REASONS: Readonly<Record<string, string>> = {
   streams: 'too many event streams are open',
 };
 
-/** Admission and rate limits send prepared responses, which RejectionLog does not see. */
+/**
+ * Reports rejections from the counters. Admission control and rate limits send precomputed responses, which bypass RejectionLog.
+ */
 function overload({ admission: { limit, lines, refusedLate, streams } }: GatewaySnapshot): Observation[] {
   const counts = [
     ...Object.entries(lines).flatMap(([priority, line]) =>

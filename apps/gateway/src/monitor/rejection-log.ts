@@ -5,9 +5,9 @@ import type { ErrorCode, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { FastifyRequest } from 'fastify';
 
-/** A film that is not in a list is an ordinary result, and access control logs why it rejects a token. */
+/** ITEM_NOT_FOUND is an ordinary result. Rejected tokens are already logged by access control. */
 const NOT_LOGGED: ReadonlySet<ErrorCode> = new Set(['ITEM_NOT_FOUND', 'AUTHENTICATION_REQUIRED']);
-/** A message may quote the request. */
+/** Messages are truncated, because they may quote the request. */
 const REASON_MAX_CHARACTERS = 300;
 
 export class RejectionLog implements ErrorLog {

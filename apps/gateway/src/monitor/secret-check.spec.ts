@@ -19,7 +19,7 @@ function scene() {
     const check = new SecretCheck({ gateway, keyIds, store: () => store, clock, random });
     running.set(gateway, { check, checking: check.run().subscribe() });
   };
-  /** Every problem that any gateway reports at any time in the next seconds. */
+  /** Advances the clock by `seconds`, and returns every problem that any gateway reported during that time. */
   const reportedWithin = (seconds: number): string[] => {
     const reported = new Set<string>();
     for (let step = 0; step < 4 * seconds; step++) {

@@ -1,13 +1,15 @@
 /**
- * Detects gateways whose secret file is incompatible with this gateway's, so that one rejects the other's tokens and cursors.
+ * Detects gateways whose secret file is incompatible with this gateway's. If two files are incompatible, one gateway rejects the
+ * other's tokens and cursors.
  *
  * Each gateway records its key ids in one row of the store, and reads that row every few seconds. Key ids are not secret: every
- * token carries one. Two files are compatible if each contains the other's first key, which holds at every step of a key
+ * token carries one. Two files are compatible if each contains the other's first key. This condition holds at every step of a key
  * rotation.
  *
- * A record may belong to a gateway that is no longer running. So while a gateway sees an incompatible record, it keeps rewriting
- * its own record, and reports only the records that it sees change. A record that does not change is removed. Compatible gateways
- * write nothing after their first start, and no clocks are compared.
+ * An incompatible record may belong to a gateway that is no longer running. To show that it is running, a gateway keeps rewriting
+ * its own record for as long as it sees an incompatible one. A gateway reports an incompatible record only after seeing it
+ * change, because a change proves that the record's owner is running. An incompatible record that does not change is removed.
+ * Compatible gateways write nothing after their first start, and no clocks are compared.
  */
 import type { ProcessProblem } from '@app/metrics';
 import { pause } from '@app/circuit';
@@ -35,12 +37,12 @@ const CHECK_EVERY_MS = 5_000;
 /** The check interval while a record is incompatible or the store is unreachable. */
 const RECHECK_EVERY_MS = 1_000;
 const CALL_TIMEOUT_MS = 1_000;
-/** A gateway whose record has not changed for this long has stopped, ms. */
+/** If an incompatible record has not changed for this long, its gateway is assumed to have stopped. */
 const SILENT_MS = 15_000;
 const PAGE = 500;
 /**
- * Gateways in containers get a new name at each start. The oldest records beyond this number are removed; a gateway that is still
- * running writes its record again.
+ * Maximum number of records. Records accumulate because gateways in containers get a new name at each start. The oldest records
+ * are removed first, and a gateway that is still running then writes its record again.
  */
 const RECORDS_KEPT = 200;
 

@@ -12,7 +12,7 @@ import type { Backends } from './connect-backends.js';
 import type { ProcessContext } from './process-context.js';
 import type { ProcessPorts } from './process-ports.js';
 
-/** Resolves, once the admin API is listening, with a function that stops all three. */
+/** Resolves once the admin API is listening. The result is a function that stops all three interfaces. */
 export async function serveOperators(
   { configuration, environment, release, adminToken }: ProcessContext,
   { engine, settings, identity, connections, faults, tlsState }: Backends,

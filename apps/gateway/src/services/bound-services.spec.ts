@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 
 const request = (call: TestCall = {}): BoundServices => requestServices(fakes, layer, call);
-/** Subscribes to all at once. Returns the answers in order. */
+/** Subscribes to all calls at once. Returns their results in order. */
 const all = <T>(...calls: Observable<T>[]) => fakes.outcome(forkJoin(calls));
 const requestsOf = (target: Parameters<FakeServices['calls']>[0]) => fakes.calls(target).requests as Record<string, unknown>[];
 
@@ -118,7 +118,7 @@ describe('the services of a request', () => {
     );
     expect(requestsOf('favorites.lookup').map((asked) => asked['seen'])).toEqual([undefined, seen, undefined]);
     expect(requestsOf('bookmarks.lookup').map((asked) => asked['seen'])).toEqual([undefined]);
-    // A later call of the same request includes what the first answer has shown.
+    // A later call in the same request carries the `seen` from the first reply.
     all(first.user('ada').isFavorite('alien'));
     expect(requestsOf('favorites.lookup').at(-1)!['seen']).toEqual(seen);
   });

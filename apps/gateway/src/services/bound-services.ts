@@ -1,8 +1,8 @@
 /**
  * The services bound to one request. request-services.ts defines the interface, and request-state.ts holds the state.
  *
- * A user's lookups are batched within a request, but never across requests. The result depends on the request's level, session
- * and principal, and concurrent requests for one user are rare.
+ * A user's lookups are batched within a request, but never across requests, because each result depends on the request's level,
+ * session and principal. Concurrent requests for one user are rare anyway.
  */
 import { catchError, defer, map, mergeMap, type Observable, of, tap, throwError } from 'rxjs';
 import { Collapser, isUnavailable, type LastAnswers, type Served, withDeadline, withFallback } from '@app/circuit';
@@ -31,7 +31,7 @@ import type { FilmRows, LatestBookmarks, RequestServices, UserServices } from '.
 import { type Lookups, RequestState, type UserLookups } from './request-state.js';
 import type { ServiceLayer } from './service-layer.js';
 
-/** Catalog data younger than this is reused without a call, as in the rows (catalog-lists.ts). */
+/** Catalog data younger than this is reused without a call. The rows service does the same (catalog-lists.ts). */
 const CATALOG_AGE_MAX_MS = 60_000;
 
 export const servicesFor = (layer: ServiceLayer, call: Call): BoundServices =>
@@ -109,14 +109,17 @@ export class BoundServices implements RequestServices {
     return new BoundUserServices(user, this, this.layer, this.state);
   }
 
-  /** Makes one call per request and key. This instance's deadline applies, even if an earlier caller has a later one. */
+  /**
+   * Makes at most one call per key in a request, and shares the result. This instance's deadline applies even if the call was
+   * started with a later deadline.
+   */
   shared<T>(key: string, call: () => Observable<T>): Observable<T> {
     return this.state.cache.get(key, call).pipe(withDeadline(this.layer.ports.clock, this.context.deadlineMs));
   }
 
   /**
-   * Like `shared`, but falls back to the last result that any request received.
-   * @param isComplete an incomplete result is cached only if there is no earlier one
+   * Like `shared`, but if the call fails, falls back to the last result that any request received.
+   * @param isComplete tests whether a result is complete. An incomplete result is cached only if there is no earlier result.
    */
   orLastAnswer<T>(
     row: RowKey,
@@ -146,7 +149,7 @@ export class BoundServices implements RequestServices {
     return defer(() => {
       this.state.requireRead(ALL_FILMS);
       const recent = layer.lastFilmLists.recent(key, CATALOG_AGE_MAX_MS);
-      // An empty list means that the catalog had not been loaded yet.
+      // Do not reuse an empty list, which means that the catalog had not been loaded yet.
       return recent !== null && recent.value.length > 0
         ? of(fresh(recent.value))
         : this.orLastAnswer(ALL_FILMS, key, key, layer.lastFilmLists, films);
@@ -244,12 +247,12 @@ class BoundUserServices implements UserServices {
     );
   }
 
-  /** Rows are derived from the favorites, so they need the same access. */
+  /** The rows of the home page are derived from the user's favorites, so reading them requires access to the favorites. */
   rows(limit: number): Observable<Served<FilmRows>> {
     const { user, services, layer } = this;
     const key = `${user}/rows/${limit}`;
-    // Copying throws unless both fields are lists. Here, that counts as a bug in the service; later, it would fail the whole
-    // page.
+    // Copy both fields now, which throws if either is not a list. An error here counts as a bug in the service, whereas a later
+    // error would fail the whole page.
     const call = () =>
       layer.ports.services.rows
         .rows({ user, limit, ...this.#experiments() }, services.context)
@@ -339,7 +342,10 @@ class BoundUserServices implements UserServices {
   }
 }
 
-/** Only the first page can be linearizable. Later pages use a quorum, and the session keeps them at least as recent. */
+/**
+ * Only the first page can be linearizable. Later pages are read at QUORUM, and the session ensures that they are at least as
+ * recent as the first.
+ */
 function consistencyOfPage({ level, fallback, seen }: ConsistencyOptions, { after }: PageRequest): ConsistencyOptions {
   const orQuorum = (asked: ConsistencyOptions['level']): ConsistencyOptions['level'] =>
     after !== undefined && asked === 'LINEARIZABLE' ? 'QUORUM' : asked;

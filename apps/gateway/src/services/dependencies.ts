@@ -2,9 +2,10 @@
  * Protects the five services that the gateway depends on. Each has its own circuit and bulkhead, so that a failing service
  * affects only its own data. They share one retry budget. Hedging is left to the store client, which can choose another replica.
  *
- * The timeouts fit a 300 ms page with three levels of calls (docs/extend/endpoints.md). A hanging call must time out before the
- * page abandons it, or the circuit would never count the failure. Each timeout is therefore shorter than the minimum time of its
- * level. A client that sets a shorter deadline does not affect the circuit.
+ * The timeouts are chosen for a 300 ms page that makes its calls in three consecutive stages (docs/extend/endpoints.md). A
+ * hanging call must time out before the page abandons it, or the circuit would never count the failure. Each timeout is therefore
+ * shorter than the minimum time that the page allows for that stage. A client that sets a shorter deadline does not affect the
+ * circuit.
  */
 import {
   briefRetry,
@@ -26,10 +27,10 @@ import type { RequestedLevels } from '../http/consistency-header.js';
 
 export type DependencyName = keyof Services;
 
-/** The low threshold lets a hanging service open its circuit even at a few pages per second. */
+/** The volume threshold is low, so that the circuit of a hanging service opens even at a few pages per second. */
 const ofPages: CircuitPolicy = { ...serviceRead, volumeThreshold: 10 };
 const lookups: CircuitPolicy = { ...ofPages, timeoutMs: 120, slow: { callMs: 100, rateThreshold: 0.5 } };
-/** For the first two levels, the rows and their films. Each level has a quarter of the page's time. */
+/** The policy for the first two stages, which read the rows and then their films. Each stage has a quarter of the page's time. */
 const rowCalls: CircuitPolicy = { ...ofPages, timeoutMs: 70, slow: { callMs: 60, rateThreshold: 0.5 } };
 
 export const CIRCUIT_POLICIES: Readonly<Record<DependencyName, CircuitPolicy>> = {
@@ -97,8 +98,8 @@ export class ServiceProtections {
   }
 
   /**
-   * @param levels the request's levels. A call that needs every zone is as slow as the slowest zone, however healthy the service
-   *   is, so it bypasses the circuit and is not retried.
+   * @param levels the request's consistency levels. A call that needs every zone bypasses the circuit and is not retried, because
+   *   it is as slow as the slowest zone even if the service is healthy.
    */
   protectionOf(name: DependencyName, { level, fallback }: RequestedLevels = {}): Protection {
     const protection = this.#protections[name];

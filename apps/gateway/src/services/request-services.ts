@@ -3,9 +3,9 @@
  * automatically. Every method returns a cold Observable that emits one value. Identical calls within a request are shared, and
  * lookups made within 2 ms of each other are batched.
  *
- * Results are wrapped in `Served`, whose `degraded` flag marks a cached result that replaces an unavailable one. Only shared data
- * and suggestions fall back in this way. A user's favorites, bookmarks and ratings are never stale, because stale data would
- * appear to undo the user's last action.
+ * Results are wrapped in `Served`. Its `degraded` flag is true if the service was unavailable and a cached result was used
+ * instead. Only shared data and suggestions fall back in this way. A user's favorites, bookmarks and ratings are never stale,
+ * because stale data would appear to undo the user's last action.
  */
 import type { Observable } from 'rxjs';
 import type { Served } from '@app/circuit';
@@ -24,8 +24,9 @@ export interface RequestServices {
   readonly zone: ZoneId;
 
   /**
-   * Returns the same services with an earlier deadline, so that a slow first level cannot use up the time of the second. If the
-   * same list is requested concurrently with two deadlines, the requests share one call, which has the deadline of the first.
+   * Returns the same services with an earlier deadline, so that a slow first stage of calls cannot use up the time of the second
+   * stage. Concurrent reads of the same list share one call even if their deadlines differ. That call has the deadline of the
+   * first read.
    * @param share a fraction of the request's time, counted from its start, in (0, 1]
    */
   by(share: number): RequestServices;
@@ -51,8 +52,9 @@ export interface RequestServices {
 
 export interface UserServices {
   /**
-   * Returns whether the user is enrolled in the setting `experiment.NAME`, or false if there is no such experiment. The result is
-   * the same on every gateway and for the whole request. Enrolled users stay enrolled when the experiment's share grows.
+   * Returns whether the user is enrolled in the experiment that the setting `experiment.NAME` defines, or false if there is no
+   * such experiment. The result is the same on every gateway and for the whole request. Enrolled users stay enrolled when the
+   * experiment's share grows.
    */
   isInExperiment(name: string): boolean;
 
@@ -84,7 +86,10 @@ export interface UserServices {
 }
 
 export interface LatestBookmarks {
-  /** Most recent first. There may be fewer than `limit` if an older release, which used another order, set some. */
+  /**
+   * Most recent first. There may be fewer than `limit` if some bookmarks were set by an older release, which stored them in a
+   * different order.
+   */
   readonly bookmarks: readonly Bookmark[];
   /** Whether the user has more bookmarks. */
   readonly hasEarlier: boolean;

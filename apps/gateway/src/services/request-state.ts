@@ -25,7 +25,10 @@ export class RequestState {
   readonly startMs: number;
   readonly #lookups = new Map<string, UserLookups>();
   readonly #allowed = new Set<string>();
-  /** The `seen` of all replies by row, merged because the last reply to arrive may be older than the others. */
+  /**
+   * For each row, the merged `seen` of all replies. Merging is needed because the last reply to arrive may be older than the
+   * others.
+   */
   readonly #seen = new Map<string, Uint8Array>();
   #session: SessionToken;
 

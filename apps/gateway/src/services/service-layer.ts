@@ -3,7 +3,8 @@
  * last good results, which are served while a dependency is down. Film lookups can be batched across requests because films are
  * the same for all users. bound-services.ts binds the layer to a request.
  *
- * From the caller inwards, the order is: last results, request cache, collapser, `protect`. See docs/extend/circuits.md.
+ * A call passes through these wrappers, outermost first: the fallback to the last good result, the request cache, the collapser
+ * that batches lookups, and `protect`. See docs/extend/circuits.md.
  */
 import { catchError, defer, mergeMap, type Observable } from 'rxjs';
 import { type ErrorLog, refusalOf } from '@app/http';

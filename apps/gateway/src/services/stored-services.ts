@@ -1,4 +1,4 @@
-/** The built-in services, backed by the store. The rows service reads the catalog at ONE, because it rarely changes. */
+/** The built-in services, backed by the store. The rows service reads the catalog at ONE, because the catalog rarely changes. */
 import type { ZoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import {

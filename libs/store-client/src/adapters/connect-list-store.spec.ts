@@ -19,7 +19,7 @@ const ADD: WriteRequest = {
 };
 const PAGE = { table: 'favorites', row: 'user-7', limit: 10, level: 'QUORUM' } as const;
 
-/** Three nodes on the wire that keep their rows together, and tell the ring that they are. */
+/** Three wire servers that share one set of rows, and report themselves as the ring's members. */
 class Nodes {
   readonly servers: WireServer[] = [];
   readonly members: RingMember[] = [];
@@ -66,7 +66,7 @@ class Nodes {
     }
   }
 
-  /** As configuration knows them: without names. */
+  /** The addresses without node names, as they appear in a configuration. */
   get seeds(): { host: string; port: number }[] {
     return this.members.map(({ host, port }) => ({ host, port }));
   }

@@ -61,7 +61,7 @@ export interface NodeState {
   readonly address: string;
   /** 'idle' until first used, and 'down' from a failure until the connection is re-established. */
   readonly connection: WireState['kind'];
-  /** Whether a hedged request recently overtook this node, so that it is ranked after the others. */
+  /** Whether this node recently lost to a hedged request on another node. A late node is ranked after the others. */
   readonly late: boolean;
 }
 
@@ -91,7 +91,7 @@ export function connectListStore(
     clock,
     random,
     policy,
-    // Prune after every response, because seeds that are not members would otherwise stay connected.
+    // Close the connections to non-members after every ring response. Seeds that are not members would otherwise stay connected.
     onRing: ({ reply }) => transport.retain(reply.members),
   });
   store.start();

@@ -21,7 +21,7 @@ class Bench {
     clock: this.clock,
     random: this.random,
   });
-  /** Handlers torn down by their callers. */
+  /** Number of handlers that their callers have torn down. */
   tornDown = 0;
 
   node(name: string, limits: Partial<WireLimits> = {}): NodeAddress & { server: WireServer } {

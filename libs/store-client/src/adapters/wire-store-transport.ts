@@ -1,4 +1,4 @@
-/** Calls store nodes over the wire protocol, using one persistent connection per node that is opened by the first call. */
+/** Calls store nodes over the wire protocol. Each node has one persistent connection, which the first call opens. */
 import { TriptychError, type CallContext } from '@app/contracts';
 import { decodeClientReply, encodeClientRequest } from '@app/store';
 import type { Clock, Random } from '@app/time';
@@ -62,7 +62,9 @@ export class WireStoreTransport implements StoreTransport {
     return sumOfAccounts([...this.#connections.values()].map(({ client }) => client.account()));
   }
 
-  /** Closes the connections to all nodes except these, such as former members and seeds that are not in the ring. */
+  /**
+   * Keeps only the connections to `nodes`. This closes the connections to former members and to seeds that are not in the ring.
+   */
   retain(nodes: readonly NodeAddress[]): void {
     const kept = new Set(nodes.map(keyOf));
     for (const [key, { client }] of [...this.#connections]) {

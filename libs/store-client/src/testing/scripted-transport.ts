@@ -36,7 +36,10 @@ export interface Behaviour {
   readonly afterMs?: number;
   readonly error?: TriptychError;
   readonly hangs?: true;
-  /** When a COMMIT takes effect, in ms after sending. Defaults to the time of the response, or never on an error. */
+  /**
+   * When a COMMIT takes effect, in ms after sending. By default, it takes effect with a successful response, and never if the
+   * call fails.
+   */
   readonly takesEffectAfterMs?: number | 'never';
 }
 
@@ -119,7 +122,7 @@ export class ScriptedTransport implements StoreTransport {
         subscriber.next(answer);
         subscriber.complete();
       };
-      // Cancelling the call does not cancel this, because a node finishes a write that it has started.
+      // The write takes effect even if the call is cancelled, because a node finishes a write that it has started.
       if (pattern === PATTERNS.commit && typeof takesEffectAfterMs === 'number') {
         this.clock.after(takesEffectAfterMs, () => this.rows.apply(payload as CommitRequest, (payload as CommitRequest).delta));
       }

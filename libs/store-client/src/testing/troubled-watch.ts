@@ -1,7 +1,7 @@
 /**
- * Watches two lists in a simulated cluster while clients write through every zone. Meanwhile nodes crash, lose power or their
- * disk, pause or are partitioned, and watchers disconnect and resume through other zones. After all faults are cleared, each
- * watcher must have the stored list, and no event may have shown an item that was never added.
+ * Watches two lists in a simulated cluster while clients write through every zone. Meanwhile, nodes suffer crashes, power
+ * failures, disk losses, pauses and partitions. Watchers also disconnect and resume through other zones. After all faults are
+ * cleared, each watcher must have the stored list, and no event may have shown an item that was never added.
  */
 import { assert, type CallContext, type Item, type Operation, TriptychError, zoneId } from '@app/contracts';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
@@ -221,7 +221,8 @@ class TestListener {
     }
     this.counts.changes++;
     for (const change of event.changes) {
-      // A replica that has forgotten what a removal superseded may repeat the removal, but a move is never repeated.
+      // Only moves must name an item that is in the list. A replica may repeat a removal once it has forgotten which versions the
+      // removal superseded, but it never repeats a move.
       if (change.kind === 'moved' && !this.#list.has(change.item))
         this.#wrong ??= `${change.item} was moved, but was not in the list`;
       if (change.kind === 'removed') this.#list.delete(change.item);
