@@ -1,6 +1,6 @@
 /**
  * Names a build. A build of a commit is named like `0.2.0-32770e2`. If the sources differ from the commit, or git is not
- * available, the name contains a hash of the sources instead: `0.2.0-dev-5f1c09a`. Different programs therefore get different
+ * available, the name contains a hash of the sources instead: `0.2.0-dev-5f1c09a`. Different sources therefore get different
  * names.
  */
 import { spawnSync } from 'node:child_process';

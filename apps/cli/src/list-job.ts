@@ -11,7 +11,7 @@ import type { Context } from './context.js';
 import { dataOption } from './options.js';
 
 /**
- * How long a stopped job has to withdraw its reports and to release any writes that are held for a cutover. If the job takes
+ * Time allowed for a stopped job to withdraw its reports and release any writes that are held for a cutover. If the job takes
  * longer, the process exits and the gateways recover by themselves.
  */
 const CLEAN_UP_MS = 3_000;

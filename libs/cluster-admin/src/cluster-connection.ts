@@ -52,7 +52,7 @@ export function connectCluster(data: string | undefined, environment: Environmen
 }
 
 /**
- * Returns a client for the operations that start or stop processes, and for access tokens.
+ * Returns a client for the supervisor, which starts and stops processes and issues access tokens.
  * @throws CommandError for a production deployment, which has no supervisor
  */
 export const supervisorOf = ({ dataDirectory }: ClusterConnection): SupervisorApi =>

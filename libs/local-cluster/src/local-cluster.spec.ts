@@ -240,7 +240,7 @@ describe('a start', () => {
   it('is refused in a directory in use, without disturbing the cluster there', async () => {
     const one = await cluster({}, ONE_ZONE);
     expect(await refusal({})).toBe(
-      `${stubs.directory} is in use by a running cluster (supervisor pid ${process.pid}): stop it first, or choose another one with --data`,
+      `${stubs.directory} is in use by a running cluster (supervisor pid ${process.pid}): stop the cluster, or choose another directory with --data`,
     );
     expect(pids(one).every(isAlive)).toBe(true);
     expect((await connectCluster(stubs.directory, {}).status()).clusterId).toBe(one.clusterId);

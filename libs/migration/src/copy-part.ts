@@ -35,7 +35,7 @@ export interface CopyCounts {
   readonly lists: number;
   /** Lists that have changed since the last checkpoint. */
   readonly changed: number;
-  /** Changed lists that differed in the target. */
+  /** How many of the `changed` lists did not match the target and were copied. */
   readonly copied: number;
   /** Items that were added, removed, rewritten or moved in the target. */
   readonly items: number;

@@ -2,7 +2,7 @@
  * Implements the gateway's side of a migration. It presents both stores as one, follows the plan in the cluster's settings, and
  * reports its progress. A gateway must not serve before it has read the settings, because they say which store is serving.
  *
- * A write under an outdated plan can be lost, so each step waits until every reporting gateway has applied the step. A gateway
+ * A write under an outdated plan can be lost, so the migration advances only after every reporting gateway has applied a step. A gateway
  * may have missed steps if it has just started, or if its lease has expired (gateway-reports.ts). It then holds (pauses) its
  * writes, stores a report, and reads the settings before it resumes writing. The settings contain every step taken before the
  * report was stored, and all later steps wait for the gateway.

@@ -20,7 +20,7 @@ import { crc32 } from 'node:zlib';
 import { TriptychError } from '@app/contracts';
 
 /**
- * The latest version of the formats in this library (golden files in test/golden/wire) and of the store's messages. A connection
+ * The latest protocol version. It covers this library's formats (see test/golden/wire) and the store's messages. A connection
  * uses the highest version that both ends support (handshake.ts).
  *
  * - 3: release db38a0a.

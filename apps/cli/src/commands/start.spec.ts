@@ -222,7 +222,7 @@ describe('triptych start', () => {
     expect(await rejected()).toEqual({
       code: 1,
       err: [
-        `triptych: ${directory} is in use by a running cluster (supervisor pid ${pid}): stop it first, or choose another one with --data`,
+        `triptych: ${directory} is in use by a running cluster (supervisor pid ${pid}): stop the cluster, or choose another directory with --data`,
       ],
     });
     const port = String(processes[0]?.port);

@@ -85,7 +85,7 @@ async function addRestorePoint(backup: Backup, run: Run): Promise<number> {
     // the disk is full, retry and continue the old chains instead.
     if (!isDiskFull(error) || backup.points.length === 0 || !(await orFail(run.to, () => backup.removeNewFolders()))) throw error;
     run.output.warn(
-      `${run.to} has no room for a new full copy, so this run continues the old copy, which --keep cannot remove: enlarge the disk`,
+      `${run.to} has no room for a new full copy: enlarge the disk. Until then, backups extend the old copy, so --keep cannot remove it`,
     );
     return markAndCopy(backup, run, null);
   });

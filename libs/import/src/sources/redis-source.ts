@@ -130,8 +130,8 @@ class RedisKeys implements LiveLists {
 }
 
 /**
- * The command that reads each type of key. Redis ranges are inclusive, so the ranges read one entry more than the limit, which
- * reveals a list that is too long.
+ * The command that reads each type of key. Redis ranges are inclusive, so these commands read up to limit + 1 entries. An
+ * extra entry means that the list is too long.
  */
 const COMMANDS: Readonly<Record<RedisType, (key: string) => string[]>> = {
   list: (key) => ['lrange', key, '0', String(LIST_MAX_ENTRIES)],

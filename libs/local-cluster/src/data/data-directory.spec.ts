@@ -112,7 +112,7 @@ describe('a data directory', () => {
   it('can be used by one supervisor at a time', async () => {
     const first = await open();
     expect(await refusal(open)).toBe(
-      `${directory} is in use by a running cluster: stop it first, or choose another one with --data`,
+      `${directory} is in use by a running cluster: stop the cluster, or choose another directory with --data`,
     );
     first.release();
     expect(await refusal(open)).toBe('accepted');

@@ -191,7 +191,7 @@ function inUse(directory: string): CommandError {
   const pid = readClusterFile(directory)?.supervisor?.pid;
   const supervisor = pid === undefined ? '' : ` (supervisor pid ${pid})`;
   return new CommandError(
-    `${directory} is in use by a running cluster${supervisor}: stop it first, or choose another one with --data`,
+    `${directory} is in use by a running cluster${supervisor}: stop the cluster, or choose another directory with --data`,
   );
 }
 

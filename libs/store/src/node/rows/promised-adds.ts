@@ -3,7 +3,7 @@
  * because concurrent adds would otherwise all claim the same remaining room.
  *
  * Each replica knows only the adds that it prepared, so concurrent adds through several zones can exceed the limit. At worst,
- * each replica fills the remaining room once. An exact limit would require consensus on every add.
+ * every replica accepts enough adds to fill the list. An exact limit would require consensus on every add.
  */
 import type { RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
