@@ -29,6 +29,7 @@ it('installs fast, without telemetry, and leaves the Node of the project alone',
   expect(['.bin/node', 'node', '@scarf'].filter((name) => existsSync(path.join(packages, name)))).toEqual([]);
   const files = readdirSync(path.join(packages, NAME));
   expect(files.sort()).toEqual([
+    'CHANGELOG.md',
     'LICENSE',
     'README.md',
     'apps',
@@ -42,7 +43,7 @@ it('installs fast, without telemetry, and leaves the Node of the project alone',
   ]);
   expect(readFileSync(path.join(packages, NAME, 'data/NOTICE.md'), 'utf8')).toContain('vega-datasets');
   const help = await installed.run('npx', 'triptych', '--help');
-  for (const command of ['start', 'cluster', 'drill']) expect(help).toMatch(new RegExp(`^  ${command} `, 'm'));
+  for (const command of ['start', 'status', 'drill']) expect(help).toMatch(new RegExp(`^  ${command} `, 'm'));
 });
 
 it('fetches the Node of its programs with the first command, and only then', async () => {
@@ -51,7 +52,7 @@ it('fetches the Node of its programs with the first command, and only then', asy
     await installed.run('npx', 'triptych', 'start', '--help'),
   ];
   expect(first).toMatch(/^Fetching Node \d/m);
-  expect(second).toMatch(/^usage: npx triptych start/);
+  expect(second).toMatch(/^Usage: triptych start/);
 });
 
 it.each([
