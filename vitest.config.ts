@@ -7,8 +7,8 @@ const SLOW = /\/test\/simulation\//;
 /** Unit tests, mostly in virtual time. Part of `npm test`. */
 export default testConfig({
   include: ['{apps,libs,test,bench}/**/*.spec.ts'],
-  // One more than CI has cores, because some files wait for sockets and processes. Every further worker has to load all modules again.
-  maxWorkers: 3,
+  // One per core of CI. A third worker makes the suite slower, because each worker loads and compiles all modules again.
+  maxWorkers: 2,
   // Loading the modules again for each file would take a fifth of the run.
   isolate: false,
   sequence: { sequencer: earlyFilesFirst((file) => SLOW.test(file)) },
