@@ -300,7 +300,7 @@ describe('a long list', () => {
   });
 
   it.each(['first', 'last'] as const)(
-    'goes on after the last item of a page that another device puts %s while the page is read',
+    'resumes after the last item of a page that another device puts %s while the page is read',
     (placement) => {
       const gateway = new Gateway(new MemoryCells(), new SimClock());
       const films = Array.from({ length: 300 }, (_, at) => ({ item: `film-${at}`, value: Uint8Array.of(1) }));

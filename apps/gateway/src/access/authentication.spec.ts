@@ -74,7 +74,7 @@ describe('a locked gateway', () => {
     ['without audience', /no claim 'aud'/, claims({ aud: undefined })],
     ['of another issuer', /another issuer/, claims({ iss: 'https://other.example/' })],
     ['without a subject', /not a valid user id/, claims({ sub: undefined })],
-    ['with a subject that is no id', /not a valid user id/, claims({ sub: 'ann/../bob' })],
+    ['with an invalid subject', /not a valid user id/, claims({ sub: 'ann/../bob' })],
     ['of the subject "anonymous"', /not a valid user id/, claims({ sub: 'anonymous' })],
     [
       'signed by nobody',

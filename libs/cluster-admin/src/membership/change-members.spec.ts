@@ -70,7 +70,7 @@ async function store(name: string): Promise<ProcessRecord> {
   const server = createServer((incoming, outgoing) => {
     if (incoming.method === 'GET') return void outgoing.end(JSON.stringify(states.length > 1 ? states.shift() : states[0]));
     done.push(`${incoming.method} ${incoming.url}`);
-    outgoing.writeHead(409).end('{"detail":"b2 is no member"}');
+    outgoing.writeHead(409).end('{"detail":"b2 is not a member"}');
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -129,7 +129,7 @@ it.each([
 
 it('stops the new node if its change is refused', async () => {
   host = { ...host, addStore: () => store('b3') };
-  await expect(change({ kind: 'add', zone: 'zone-a' }, () => {})).rejects.toThrow('b2 is no member');
+  await expect(change({ kind: 'add', zone: 'zone-a' }, () => {})).rejects.toThrow('b2 is not a member');
   expect(done).toEqual(['POST /admin/members', 'b3 stopped']);
 });
 
