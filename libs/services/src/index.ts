@@ -55,13 +55,14 @@ export { remoteService } from './remote/remote-service.js';
 export { type HandlerHost, serveService } from './remote/serve-service.js';
 export {
   bookmarksDeclaration,
-  defineService,
   favoritesDeclaration,
   filmsDeclaration,
-  type MethodKind,
   ratingsDeclaration,
   rowsDeclaration,
-  type ServiceDeclaration,
   serviceDeclarations,
-} from './remote/service-declaration.js';
+} from './declaration/built-in-declarations.js';
+export { type MethodDeclaration, type MethodKind, read, stream, write } from './declaration/method-declaration.js';
+export { defineService, methodsOf, type ServiceDeclaration } from './declaration/service-declaration.js';
+export { isTransport, type Transport, type TransportEnvironment } from './transports/transport.js';
 export * from '../../compat/src/renamed/services.js';
+export type { CallScope, ScopedContext } from './client/call-scope.js';

@@ -9,7 +9,7 @@ import { tcpNetwork, WireClient } from '@app/wire';
 import { identityOf } from '../../../wire/src/testing/sim-wire.js';
 import type { FilmsService } from '../films-service.js';
 import { remoteService } from './remote-service.js';
-import { filmsDeclaration } from './service-declaration.js';
+import { filmsDeclaration } from '../declaration/built-in-declarations.js';
 
 const PROGRAM = fileURLToPath(new URL('../testing/service-child.ts', import.meta.url));
 const HOOKS = fileURLToPath(new URL('../../../wire/src/testing/typescript-hooks.mjs', import.meta.url));

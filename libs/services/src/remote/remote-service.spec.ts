@@ -8,7 +8,7 @@ import type { WireHandler } from '@app/wire';
 import type { ServiceCall } from '../service.js';
 import { remoteService } from './remote-service.js';
 import { serveService } from './serve-service.js';
-import { defineService } from './service-declaration.js';
+import { defineService } from '../declaration/service-declaration.js';
 
 interface ProbeService {
   readonly ask: ServiceCall<unknown, unknown>;

@@ -15,7 +15,7 @@ import { catchError, map, type Observable } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
 import type { WireClient } from '@app/wire';
 import { openEnvelope } from './reply-envelope.js';
-import type { ServiceDeclaration } from './service-declaration.js';
+import type { ServiceDeclaration } from '../declaration/service-declaration.js';
 
 /** A host that lacks the method, such as an older release, is a server error rather than a client error. */
 function notHosted(error: unknown): never {

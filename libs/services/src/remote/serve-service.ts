@@ -19,7 +19,7 @@ import type { Clock } from '@app/time';
 import type { WireHandler } from '@app/wire';
 import type { ServiceCall } from '../service.js';
 import { envelopeOfFailure, type ReplyEnvelope } from './reply-envelope.js';
-import type { ServiceDeclaration } from './service-declaration.js';
+import type { ServiceDeclaration } from '../declaration/service-declaration.js';
 
 /** Implemented by WireServer and WireTransport. */
 export interface HandlerHost {

@@ -8,7 +8,7 @@ import { systemClock } from '@app/time';
 import { tcpNetwork, WireTransport } from '@app/wire';
 import type { FilmsService } from '../films-service.js';
 import { serveService } from '../remote/serve-service.js';
-import { filmsDeclaration } from '../remote/service-declaration.js';
+import { filmsDeclaration } from '../declaration/built-in-declarations.js';
 import type { ReplyMetadata } from '../service.js';
 
 const sendToTest = (message: object): boolean => process.send!(message);

@@ -14,7 +14,7 @@ import { identityOf } from '../../../wire/src/testing/sim-wire.js';
 import { SimWireNetwork } from '../../../wire/src/testing/sim-wire-network.js';
 import { remoteService } from '../remote/remote-service.js';
 import { serveService } from '../remote/serve-service.js';
-import { serviceDeclarations } from '../remote/service-declaration.js';
+import { serviceDeclarations } from '../declaration/built-in-declarations.js';
 import type { Services } from '../services.js';
 import { catalogWrites } from './catalog-writes.js';
 import { loadFilms, servicesOver } from './memory-services.js';

@@ -1,0 +1,97 @@
+/** Tracks the session and the writes of one request. response-headers.ts reports them to the client. */
+import { type RowKey, TriptychError } from '@app/contracts';
+import type { Achieved, PendingWrite, SessionToken, WriteFailure } from '@app/list-store';
+import type { CallScope, ConsistencyOptions, ReplyMetadata } from '@app/services';
+import type { Settings } from '@app/settings';
+import type { RequestedLevels } from '../http/consistency-header.js';
+
+/** The parts of a request that apply to all of its calls. */
+export interface RequestTerms {
+  /** The levels that the client requested, if any. */
+  readonly levels: RequestedLevels;
+  /** The session that the client sent. */
+  readonly session: SessionToken;
+  /** A snapshot of the settings, which applies for the whole request. */
+  readonly settings: Settings;
+  /** See `CallScope.isDirect`. Default: false. */
+  readonly isDirect?: boolean;
+  /**
+   * Opens the retry tokens that the client sent. It is called on the first write.
+   * @throws RETRY_TOKEN_INVALID
+   */
+  readonly retries?: () => readonly PendingWrite[];
+}
+
+export class RequestScope implements CallScope {
+  readonly isDirect: boolean;
+  /** The session, including what this request has seen. */
+  session: SessionToken;
+  /** The consistency of the last write or direct read, or null if there was none. */
+  achieved: Achieved | null = null;
+  /** Whether the client needs the session even if the request fails. */
+  isSessionNeeded = false;
+  /** The writes whose outcome is unknown. */
+  readonly uncertain: PendingWrite[] = [];
+  #retries: readonly PendingWrite[] | undefined;
+  /** The merged `seen` of each row. The last reply to arrive may be older than the others. */
+  #seen: Map<string, Uint8Array> | undefined;
+  #values: Map<object, unknown> | undefined;
+
+  constructor(readonly terms: RequestTerms) {
+    this.isDirect = terms.isDirect ?? false;
+    this.session = terms.session;
+  }
+
+  /** The request takes precedence over the settings, and the settings over the table's default. */
+  consistencyOf(action: 'read' | 'write', row: RowKey): ConsistencyOptions {
+    const { levels, settings } = this.terms;
+    const ofTables: Readonly<Record<string, RequestedLevels>> = action === 'write' ? settings.writeLevels : settings.readLevels;
+    const { level, fallback } = levels.level === undefined ? (ofTables[row.table] ?? levels) : levels;
+    return { level, fallback, seen: this.session.seenOf(row) };
+  }
+
+  /** A request with several writes may carry tokens for only some of them. A direct request has one write, which must match. */
+  pendingOf({ table, row }: RowKey, item: string): PendingWrite | undefined {
+    const retries = (this.#retries ??= this.terms.retries?.() ?? []);
+    const pending = retries.find((retry) => retry.table === table && retry.row === row && retry.item === item);
+    if (pending === undefined && retries.length > 0 && this.isDirect)
+      throw new TriptychError('RETRY_TOKEN_INVALID', 'the retry token belongs to another user or film');
+    return pending;
+  }
+
+  recordReply(action: 'read' | 'write', row: RowKey, { achieved, seen }: ReplyMetadata): void {
+    if (this.isDirect || action === 'write') {
+      this.achieved = achieved;
+      this.isSessionNeeded = true;
+    }
+    this.#see(row, seen);
+  }
+
+  recordFailure(row: RowKey, error: unknown): void {
+    const { seen, pending } = (error ?? {}) as Partial<WriteFailure>;
+    if (pending !== undefined) this.uncertain.push(pending);
+    if (seen === undefined) return;
+    this.isSessionNeeded = true;
+    this.#see(row, seen);
+  }
+
+  valueFor<T>(key: object, create: () => T): T {
+    const values = (this.#values ??= new Map<object, unknown>());
+    if (!values.has(key)) values.set(key, create());
+    return values.get(key) as T;
+  }
+
+  /** An empty `seen` is ignored. It comes from hosted services that do not track sessions. */
+  #see(row: RowKey, seen: Uint8Array): void {
+    if (seen.length === 0) return;
+    this.session = this.session.after(row, this.isDirect ? seen : this.#merged(row, seen));
+  }
+
+  #merged({ table, row }: RowKey, seen: Uint8Array): Uint8Array {
+    const all = (this.#seen ??= new Map<string, Uint8Array>());
+    const before = all.get(`${table}/${row}`);
+    const merged = before === undefined ? seen : this.session.memory.merge(before, seen);
+    all.set(`${table}/${row}`, merged);
+    return merged;
+  }
+}

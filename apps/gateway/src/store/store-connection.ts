@@ -1,0 +1,16 @@
+import type { TriptychError } from '@app/contracts';
+import type { ListStore, SessionMemory } from '@app/list-store';
+import type { Services, Transport, TransportEnvironment } from '@app/services';
+
+/** The connection to the cluster, whichever engine stores the lists. */
+export abstract class StoreConnection {
+  abstract readonly store: ListStore;
+  /** Defines how sessions record what they have seen, which depends on the engine. */
+  abstract readonly sessionMemory: SessionMemory;
+  /** The identity and network of this process, for connections to other services. */
+  abstract readonly wire: TransportEnvironment['wire'];
+  /** Replacements for built-in services: those that `TRIPTYCH_SERVICES` names, or fakes in a test. */
+  abstract readonly replacements: { readonly [Name in keyof Services]?: Services[Name] | Transport };
+  /** Returns the reason why lists cannot be served, such as an unknown ring or no reachable quorum, or null if they can. */
+  abstract obstacle(): TriptychError | null;
+}

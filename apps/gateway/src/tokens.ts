@@ -1,0 +1,26 @@
+/** Injection tokens for values that have no class. `TriptychModule` provides all of them. */
+import type { ZoneId } from '@app/contracts';
+
+/** A `Clock`. Use it for timers, so that tests can run in virtual time. */
+export const CLOCK = Symbol.for('triptych.clock');
+/** A `Random`. */
+export const RANDOM = Symbol.for('triptych.random');
+/** A `Log`. */
+export const LOG = Symbol.for('triptych.log');
+/** A `Tracing`, or null if tracing is off. */
+export const TRACING = Symbol.for('triptych.tracing');
+/** An `AccessPolicy`. */
+export const ACCESS_POLICY = Symbol.for('triptych.access-policy');
+/** The `Circuit` implementation of services: `'opossum'`, or `'own'` for tests in virtual time. */
+export const CIRCUIT_MACHINE = Symbol.for('triptych.circuit-machine');
+
+/** A structured logger. A pino logger has this shape. */
+export type Log = Record<'debug' | 'info' | 'warn' | 'error', (fields: object, message: string) => void>;
+
+/** Identifies this process. */
+export abstract class ProcessName {
+  abstract readonly name: string;
+  abstract readonly zone: ZoneId;
+  /** The running release, or null when a test runs the sources. */
+  abstract readonly release: string | null;
+}

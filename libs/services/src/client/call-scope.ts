@@ -1,0 +1,30 @@
+/** The part of a service call that depends on the HTTP request being served: its consistency level, session and retry tokens. */
+import type { CallContext, RowKey } from '@app/contracts';
+import type { PendingWrite } from '@app/list-store';
+import type { ConsistencyOptions, ReplyMetadata } from '../service.js';
+
+export interface CallScope {
+  /**
+   * True if the route only forwards one call. That call skips the circuit, the request cache and batching: without a fallback, they
+   * could only turn a slow success into an error.
+   */
+  readonly isDirect: boolean;
+  /** Returns the consistency options of a call on this row. */
+  consistencyOf(action: 'read' | 'write', row: RowKey): ConsistencyOptions;
+  /**
+   * Returns the earlier write of this item that the client is retrying, if any.
+   * @throws RETRY_TOKEN_INVALID
+   */
+  pendingOf(row: RowKey, item: string): PendingWrite | undefined;
+  /** Adds a reply to the session. */
+  recordReply(action: 'read' | 'write', row: RowKey, reply: ReplyMetadata): void;
+  /** Records a failed write, so that the client receives a retry token if its outcome is unknown. */
+  recordFailure(row: RowKey, error: unknown): void;
+  /** Returns the value that this request keeps for `key`, such as a cache or a batch. `create` runs on first use. */
+  valueFor<T>(key: object, create: () => T): T;
+}
+
+/** The context of a call that may be made on behalf of an HTTP request. */
+export interface ScopedContext extends CallContext {
+  readonly scope?: CallScope;
+}
