@@ -4,7 +4,7 @@
  *     success     the dependency responded                   good, unless slow
  *     failure     the dependency failed                      bad
  *     timeout     the dependency did not respond in time     bad
- *     mistake     the caller sent an invalid request         neutral
+ *     mistake     an invalid request, or a caller's bug      neutral
  *     cancelled   the caller unsubscribed before a response  neutral
  *     rejected    the circuit did not admit the call         neutral
  *
@@ -13,6 +13,7 @@
  * types.
  */
 import { TriptychError, type ErrorCode } from '@app/contracts';
+import { isTransient } from './operators/error-reading.js';
 
 export type CallOutcome = 'success' | 'failure' | 'timeout' | 'mistake' | 'cancelled' | 'rejected';
 
@@ -21,9 +22,12 @@ export type ErrorVerdict = 'success' | 'failure' | 'late' | 'mistake';
 
 export type Evidence = 'good' | 'bad' | 'none';
 
-/** The default classifier, which follows the error table in libs/contracts. An unknown error is a failure. */
+/**
+ * The default classifier, which follows the error table in libs/contracts. An unknown error is a failure. A 4xx `HttpException`
+ * is a mistake. So is a programming error: if it opened the circuit, a fallback would hide it behind CIRCUIT_OPEN.
+ */
 export function judgeByErrorTable(error: unknown): ErrorVerdict {
-  return error instanceof TriptychError && error.breaker === 'ignores' ? 'mistake' : 'failure';
+  return isTransient(error) ? 'failure' : 'mistake';
 }
 
 /** Errors that mean that the coordinator responded, but other replicas timed out. */
@@ -35,7 +39,7 @@ const TIME_OVER: ReadonlySet<ErrorCode> = new Set(['DEADLINE_EXCEEDED', 'WIRE_DE
  * with short deadlines would then open the circuit of a healthy node.
  */
 export function judgeCoordinator(error: unknown): ErrorVerdict {
-  if (!(error instanceof TriptychError)) return 'failure';
+  if (!(error instanceof TriptychError)) return judgeByErrorTable(error);
   if (OTHERS_LATE.has(error.code)) return 'mistake';
   return TIME_OVER.has(error.code) ? 'late' : judgeByErrorTable(error);
 }

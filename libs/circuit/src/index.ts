@@ -29,7 +29,7 @@ export { Bulkhead, shortLine, throughBulkhead } from './operators/bulkhead.js';
 export { deferMap, deferThen } from './operators/call-steps.js';
 export type { BatchCall, BatchEntry, CollapsePolicy, CollapseStatistics } from './operators/collapser.js';
 export { Collapser, pageLookups } from './operators/collapser.js';
-export { isTransient, isUnavailable } from './operators/error-reading.js';
+export { isHttpClientError, isProgrammingError, isTransient, isUnavailable } from './operators/error-reading.js';
 export type { ExtraLoadPolicy, ExtraLoadStatistics } from './operators/extra-load-budget.js';
 export { ExtraLoadBudget, earning, tenPercentMore } from './operators/extra-load-budget.js';
 export type { LastAnswersPolicy } from './operators/last-answers.js';

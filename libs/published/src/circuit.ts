@@ -16,6 +16,7 @@ export {
   ExtraLoadBudget,
   type ExtraLoadPolicy,
   type HedgePolicy,
+  isProgrammingError,
   isTransient,
   isUnavailable,
   LastAnswers,

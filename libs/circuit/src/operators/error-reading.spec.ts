@@ -1,6 +1,9 @@
 import { ERRORS, InvariantViolation, TriptychError, type ErrorCode } from '@app/contracts';
+import { runInNewContext } from 'node:vm';
+import { HttpException, NotFoundException } from '@nestjs/common';
+import { judgeByErrorTable } from '../call-outcome.js';
 import { describe, expect, it } from 'vitest';
-import { isTransient, isUnavailable, keepDoubt, mayHaveApplied } from './error-reading.js';
+import { isProgrammingError, isTransient, isUnavailable, keepDoubt, mayHaveApplied } from './error-reading.js';
 
 const ofCode = (code: ErrorCode) => new TriptychError(code, code);
 /** In the same order as the error table. */
@@ -27,6 +30,17 @@ const MISTAKES: readonly ErrorCode[] = [
   'WIRE_FRAME_TOO_LARGE',
 ];
 
+const readingOf = (error: unknown) => [isTransient(error), isUnavailable(error), judgeByErrorTable(error)];
+
+function thrownBy(action: () => unknown): unknown {
+  try {
+    action();
+  } catch (error) {
+    return error;
+  }
+  throw new Error('nothing was thrown');
+}
+
 describe('an error', () => {
   it('is worth a retry if the table counts it against the dependency, or does not know it', () => {
     for (const [code, { breaker }] of Object.entries(ERRORS)) {
@@ -40,10 +54,41 @@ describe('an error', () => {
     expect(codes.filter((code) => !isUnavailable(ofCode(code)))).toEqual(MISTAKES);
   });
 
-  it('that is a bug of ours is neither retried nor covered by a fallback', () => {
-    const bug = new InvariantViolation('broken');
-    expect([isTransient(bug), isUnavailable(bug)]).toEqual([false, false]);
+  it.each([
+    new InvariantViolation('broken'),
+    new TypeError('x is not a function'),
+    new ReferenceError('x is not defined'),
+    new RangeError('Invalid array length'),
+    thrownBy(() => new RegExp(['('].join())),
+    thrownBy(() => Buffer.from(undefined as never)),
+    thrownBy(() => runInNewContext('null.x')),
+  ])('that is a bug is not retried, covered by a fallback or counted by a circuit: %s', (bug) => {
+    expect(isProgrammingError(bug)).toBe(true);
+    expect(readingOf(bug)).toEqual([false, false, 'mistake']);
   });
+
+  it.each([
+    new TypeError('fetch failed', { cause: new Error('connect ECONNREFUSED') }),
+    thrownBy(() => Buffer.alloc(1).readUInt32BE(0)),
+    thrownBy(() => JSON.parse('<html>')),
+    thrownBy(() => JSON.parse('')),
+    { name: 'TypeError', message: 'sent by another process' },
+    new HttpException('down', 500),
+    new HttpException('moved', 399),
+    { status: 404 },
+    null,
+  ])('that the dependency may have caused is a failure: %s', (error) => {
+    expect(isProgrammingError(error)).toBe(false);
+    expect(readingOf(error)).toEqual([true, true, 'failure']);
+  });
+
+  it.each([
+    new NotFoundException(),
+    new HttpException('bad', 400),
+    { getStatus: (): number => 499, getResponse: (): string => 'another copy' },
+  ])("that is a 4xx HttpException is the caller's mistake: %s", (error) =>
+    expect(readingOf(error)).toEqual([false, false, 'mistake']),
+  );
 
   it('may have taken effect if the table says so, or does not know it', () => {
     expect(mayHaveApplied(ofCode('WIRE_UNREACHABLE'))).toBe(false);

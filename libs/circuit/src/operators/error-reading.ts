@@ -3,16 +3,41 @@
  * rejections and caller mistakes. A fallback may cover a rejection, but only the caller can fix a mistake. Unknown errors are
  * treated as the worst case.
  */
-import { InvariantViolation, TriptychError } from '@app/contracts';
+import { TriptychError } from '@app/contracts';
+
+const BUG_NAMES: ReadonlySet<string> = new Set(['TypeError', 'ReferenceError', 'RangeError', 'SyntaxError']);
+
+/** Returns whether the error is a Nest `HttpException` with a 4xx status. It is recognized by shape, from any copy of Nest. */
+export function isHttpClientError(error: unknown): boolean {
+  const exception = error as { getStatus?: () => number; getResponse?: unknown } | null | undefined;
+  if (typeof exception?.getStatus !== 'function' || typeof exception.getResponse !== 'function') return false;
+  const status = exception.getStatus();
+  return status >= 400 && status < 500;
+}
+
+/**
+ * Returns whether the error is a bug in this process: an `InvariantViolation`, `TypeError`, `ReferenceError`, `RangeError` or
+ * `SyntaxError`. A failing dependency can cause the last four too, so they are not bugs if they have a `cause` (a network error
+ * of `fetch`), have a `code` (an error of Node, other than an invalid argument), or come from parsing JSON.
+ */
+export function isProgrammingError(error: unknown): boolean {
+  // Unlike `instanceof`, this also recognizes errors from another realm, such as those of Node's own modules under Jest.
+  if (Object.prototype.toString.call(error) !== '[object Error]') return false;
+  const { name, message, cause, code } = error as Error & { code?: unknown };
+  if (name === 'InvariantViolation') return true;
+  if (!BUG_NAMES.has(name) || cause !== undefined) return false;
+  if (code !== undefined) return code === 'ERR_INVALID_ARG_TYPE' || code === 'ERR_INVALID_ARG_VALUE';
+  return name !== 'SyntaxError' || !message.includes('JSON');
+}
 
 export function mayHaveApplied(error: unknown): boolean {
   return !(error instanceof TriptychError) || error.applied === 'unknown';
 }
 
-/** Returns whether a retry may help. Rejections, caller mistakes and invariant violations are not retried. */
+/** Returns whether a retry may help. Rejections, caller mistakes and programming errors are not retried. */
 export function isTransient(error: unknown): boolean {
-  if (error instanceof InvariantViolation) return false;
-  return !(error instanceof TriptychError) || error.breaker === 'counts';
+  if (error instanceof TriptychError) return error.breaker === 'counts';
+  return !isHttpClientError(error) && !isProgrammingError(error);
 }
 
 /** Returns whether the dependency failed or rejected the call. Fallbacks must not hide caller mistakes or bugs. */

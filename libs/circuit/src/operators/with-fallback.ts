@@ -1,6 +1,6 @@
 /**
  * Serves a fallback when a call fails: a constant, another call, or the last good result. `Served` shows whether the fallback was
- * used. The fallback is not used once a stream has emitted a value. Nor is it used for caller mistakes and invariant violations,
+ * used. The fallback is not used once a stream has emitted a value. Nor is it used for caller mistakes and programming errors,
  * because it would hide them.
  */
 import { defer, Observable, type OperatorFunction, type Subscriber } from 'rxjs';
