@@ -23,7 +23,7 @@ export interface Verdict {
 /** The codes after which a write may have taken effect. A test compares them with the error table. */
 const UNCERTAIN = new RegExp(
   '^(STORE_(WRITE_TIMEOUT|WRITE_UNCERTAIN|FAILED)|WIRE_(CONNECTION_LOST|DEADLINE|ANSWER_TOO_LARGE|PROTOCOL)|' +
-    'CIRCUIT_TIMEOUT|DEADLINE_EXCEEDED|INTERNAL)$',
+    'SERVICE_(FAILED|REPLY_INVALID)|CIRCUIT_TIMEOUT|DEADLINE_EXCEEDED|INTERNAL)$',
 );
 
 export function verdictOn(result: HttpResult): Verdict {
