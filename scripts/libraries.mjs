@@ -36,6 +36,8 @@ const BUNDLED_TYPES = {
     'WritePacket',
   ],
 };
+/** Re-exports Nest classes from `@app/wire` for code in a clone. It is left empty here, so that only the Nest libraries import Nest. */
+const NEST_IN_WIRE = 'libs/compat/src/renamed/wire';
 
 async function writePrograms() {
   const bundle = await rolldown({
@@ -49,7 +51,10 @@ async function writePrograms() {
     treeshake: {
       moduleSideEffects: (id) => !id.includes('/node_modules/') || /\/node_modules\/(@nestjs|reflect-metadata)\//.test(id),
     },
-    plugins: [builtinsWhenRun],
+    plugins: [
+      builtinsWhenRun,
+      { name: 'wire-without-nest', load: (id) => (id === path.join(root, `${NEST_IN_WIRE}.ts`) ? 'export {};' : null) },
+    ],
     // Nest looks for optional packages, which are not installed.
     onLog: (level, log, show) => void (log.code === 'UNRESOLVED_IMPORT' || log.code === 'EVAL' || show(level, log)),
   });
@@ -104,6 +109,7 @@ function writeTypes() {
   );
   rmSync(configuration);
   if (status !== 0) throw new Error(`the types of the libraries cannot be written:\n${stdout}`);
+  writeFileSync(path.join(types, `${NEST_IN_WIRE}.d.ts`), 'export {};\n');
 
   const { paths } = JSON.parse(readFileSync(path.join(root, 'tsconfig.json'), 'utf8')).compilerOptions;
   const places = Object.fromEntries(

@@ -198,7 +198,7 @@ const packageOf = (at: string) => /^(libs|apps)\/[^/]+|^[^/]+/.exec(at)?.[0] ?? 
 const storeLayerOf = (at: string) => /^libs\/store\/src\/(\w+)\//.exec(at)?.[1] ?? null;
 /** Returns the library whose former names a file in libs/compat/src/renamed holds, such as `libs/store`, or null. */
 const renamedIn = (at: string): string | null => {
-  const library = /^libs\/compat\/src\/renamed\/(circuit|services|store)\.[jt]s$/.exec(at)?.[1];
+  const library = /^libs\/compat\/src\/renamed\/(circuit|services|store|wire)\.[jt]s$/.exec(at)?.[1];
   return library === undefined ? null : `libs/${library}`;
 };
 const libraryOf = (specifier: string) => specifier.split('/')[1] ?? '';

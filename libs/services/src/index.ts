@@ -63,6 +63,7 @@ export {
 } from './declaration/built-in-declarations.js';
 export { type MethodDeclaration, type MethodKind, read, stream, write } from './declaration/method-declaration.js';
 export { defineService, methodsOf, type ServiceDeclaration } from './declaration/service-declaration.js';
-export { isTransport, type Transport, type TransportEnvironment } from './transports/transport.js';
+export { overWire } from './transports/over-wire.js';
+export { type Connection, isTransport, type Transport, type TransportEnvironment } from './transports/transport.js';
 export * from '../../compat/src/renamed/services.js';
 export type { CallScope, ScopedContext } from './client/call-scope.js';

@@ -4,10 +4,6 @@ export { CreditWindow, drawnBy, type Demand } from './credit.js';
 export { DEFAULT_MAX_FRAME_BYTES, WIRE_VERSION } from './frame.js';
 export type { Peer, WireIdentity } from './handshake.js';
 export { LinkFaults, type LinkFault, type LinkRule, type SlowLink } from './link-faults.js';
-export { WireClientProxy, type WireClientProxyOptions, WireRecord } from './nest/wire-client-proxy.js';
-export { WireContext } from './nest/wire-context.js';
-export { WireExceptionFilter } from './nest/wire-exception-filter.js';
-export { WireTransport, type WireTransportOptions } from './nest/wire-strategy.js';
 export type { WireHandler, WireReport } from './wire-handler.js';
 export { tlsNetwork, type TlsNetwork, type TlsNetworkOptions, type TlsState } from './adapters/tls-network.js';
 export { certificateProblem } from './adapters/certificate-problem.js';
@@ -16,3 +12,4 @@ export { sumOfAccounts, type CallAccount, type CallCounts, type CallInFlight, ty
 export { type ConnectionEvent, WireClient, type WireClientOptions, type WireState } from './wire-client.js';
 export { DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
 export { WireServer, type WireServerOptions } from './wire-server.js';
+export * from '../../compat/src/renamed/wire.js';

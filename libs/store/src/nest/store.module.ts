@@ -3,7 +3,8 @@
  * have plain msgpack payloads. A node started by `startNode` handles all messages itself (node-messages.ts).
  */
 import { assert, PATTERNS } from '@app/contracts';
-import { WireContext, type WireHandler } from '@app/wire';
+import type { WireHandler } from '@app/wire';
+import { WireContext } from '@app/wire/nest';
 import { Controller, Inject, Module, type DynamicModule } from '@nestjs/common';
 import { Ctx, MessagePattern, Payload } from '@nestjs/microservices';
 import type { Observable } from 'rxjs';

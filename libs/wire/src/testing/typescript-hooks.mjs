@@ -16,8 +16,8 @@ const jsc = {
 
 registerHooks({
   resolve(specifier, context, next) {
-    const [, library, testing] = /^@app\/([^/]+)(\/testing)?$/.exec(specifier) ?? [];
-    if (library !== undefined) return next(new URL(`${library}/src/${testing ? 'testing/' : ''}index.ts`, libs).href, context);
+    const [, library, folder = ''] = /^@app\/([^/]+)(\/testing|\/nest)?$/.exec(specifier) ?? [];
+    if (library !== undefined) return next(new URL(`${library}/src${folder}/index.ts`, libs).href, context);
     if (/^\.{1,2}\/.*\.js$/.test(specifier)) {
       const source = new URL(specifier.replace(/\.js$/, '.ts'), context.parentURL);
       if (existsSync(source)) return next(source.href, context);

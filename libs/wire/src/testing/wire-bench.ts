@@ -7,7 +7,8 @@ import { pathToFileURL } from 'node:url';
 import type { CallContext } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
 import { firstValueFrom, type Observable } from 'rxjs';
-import { tcpNetwork, WireClient, WireClientProxy, WireRecord } from '../index.js';
+import { tcpNetwork, WireClient } from '../index.js';
+import { WireClientProxy, WireRecord } from '../nest/index.js';
 import { benchRequests } from './bench-messages.js';
 import { TestProcess } from './child-process.js';
 
