@@ -19,8 +19,8 @@ import { LAZY_IMPORTS } from './scripts/programs.mjs';
 
 export const root = path.dirname(fileURLToPath(import.meta.url));
 
-/** lmdb and msgpackr have native code. pino and the API documentation load their own files. */
-const OUTSIDE = new Set(['lmdb', 'msgpackr', 'pino', '@fastify/static', 'swagger-ui-dist']);
+/** lmdb and msgpackr have native code. pino, jiti and the API documentation load their own files. */
+const OUTSIDE = new Set(['lmdb', 'msgpackr', 'pino', 'jiti', '@fastify/static', 'swagger-ui-dist']);
 /** Nest imports these for its Redis transport and for uploads. They are unused, but every process would parse them at startup. */
 const UNUSED_BY_NEST = new Set(['ioredis', 'file-type']);
 const BUILTIN = new Set(builtinModules);

@@ -21,7 +21,7 @@ const libraries = {
   'gateway-testing': path.join(root, 'apps/gateway/src/testing/library.ts'),
 };
 /** Packages that users install: those that appear in public types, and those with native code or their own data files. */
-const OUTSIDE = /^(rxjs|zod|lmdb|msgpackr|pino|@fastify\/static|swagger-ui-dist)(\/|$)/;
+const OUTSIDE = /^(rxjs|zod|lmdb|msgpackr|pino|jiti|@fastify\/static|swagger-ui-dist)(\/|$)/;
 /** Types from bundled packages. Users do not need them, so they are replaced with placeholders. */
 const BUNDLED_TYPES = {
   fastify: ['FastifyInstance', 'FastifyReply', 'FastifyRequest', 'RouteHandlerMethod'],

@@ -1,45 +1,50 @@
 /**
- * Loads custom endpoints from the files in `TRIPTYCH_ENDPOINTS`. The files may be TypeScript. They import `defineEndpoint` from
- * the installed package, and may use their own copies of zod and RxJS.
+ * Loads the files in `TRIPTYCH_ENDPOINTS`. They import `defineEndpoint` from the installed package, and may use their own copies
+ * of zod and RxJS.
  */
 import { readdirSync, statSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { ConfigurationError } from '@app/environment';
 import type { Endpoint } from './endpoint.js';
+import { importTypeScript } from './import-typescript.js';
+
+/** The exported values that the gateway understands, by kind. Other exports are ignored. */
+export interface OwnExports {
+  readonly endpoints: readonly Endpoint[];
+}
 
 /** The files to load from a directory: all modules except tests and type declarations. `filesOf` also skips compiler output. */
 const PROGRAM = /^[^.].*(?<!\.(?:test|spec|d))\.[cm]?[jt]s$/;
 
 /**
+ * Returns the values that the files export, by name or in an array. A value that is exported twice is returned once.
  * @param from the absolute path of a file or a directory
  * @throws ConfigurationError if a file cannot be loaded, or if no file exports an endpoint
  */
-export function endpointsIn(from: string): readonly Endpoint[] {
-  const refused = (why: string, cause?: unknown) =>
+export async function exportsIn(from: string): Promise<OwnExports> {
+  const rejected = (why: string, cause?: unknown): ConfigurationError =>
     new ConfigurationError(`TRIPTYCH_ENDPOINTS is ${JSON.stringify(from)}: ${why}`, { cause });
   const exported: unknown[] = [];
   for (const file of filesOf(from)) {
     try {
-      exported.push(...Object.values(createRequire(pathToFileURL(file))(file) as object));
+      exported.push(...Object.values(await importTypeScript(file)));
     } catch (error) {
-      throw refused(
-        `${file === from ? 'it' : path.basename(file)} cannot be loaded: ${(error as Error).message}${adviceFor(file, error)}`,
-        error,
-      );
+      throw rejected(`${file === from ? 'it' : path.basename(file)} cannot be loaded: ${describe(error)}`, error);
     }
   }
-  const endpoints = [...new Set(exported.flat())].filter(isEndpoint);
-  if (endpoints.length === 0) throw refused('it exports no endpoint created with defineEndpoint');
-  return endpoints;
+  const values = [...new Set(exported.flat())];
+  const own: OwnExports = { endpoints: values.filter(isEndpoint) };
+  if (Object.values(own).flat().length === 0) throw rejected('it exports no endpoint created with defineEndpoint');
+  return own;
 }
 
-/** `npm init` creates a CommonJS project, in which Node rejects `import` and `export`. */
-function adviceFor(file: string, error: unknown): string {
-  const isModule =
-    error instanceof Error && /^Cannot use import statement outside a module|^Unexpected token 'export'/.test(error.message);
-  return isModule ? `. Name it ${path.basename(file).replace(/(?=[jt]s$)/, 'm')}, or set "type": "module" in package.json` : '';
+/** Returns the message and the innermost stack frame in the team's code. The message of a syntax error has its own position. */
+function describe(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const frames = (error.stack ?? '').split('\n').filter((line) => /^ +at .*:\d+:\d+\)?$/.test(line));
+  const frame = frames.find((line) => !/node_modules|[ (]node:/.test(line));
+  const isOurs = frame === undefined || frame.includes(import.meta.dirname);
+  return `${error.message.replace(/\s+/g, ' ')}${isOurs ? '' : `, ${frame.trim()}`}`;
 }
 
 function filesOf(from: string): readonly string[] {

@@ -8,7 +8,7 @@ import { tracingOf } from '@app/tracing';
 import type { Logger } from 'pino';
 import type { Endpoint } from '../endpoints/endpoint.js';
 import { ENDPOINTS } from '../endpoints/endpoints.js';
-import { endpointsIn } from '../endpoints/own-endpoints.js';
+import { exportsIn } from '../endpoints/own-endpoints.js';
 
 export interface ProcessContext {
   readonly configuration: GatewayConfiguration;
@@ -30,7 +30,7 @@ export async function processContext(
   build: string,
 ): Promise<ProcessContext> {
   const { nodeId, zone, endpointsFile } = configuration;
-  const endpoints = [...ENDPOINTS, ...(endpointsFile === undefined ? [] : endpointsIn(endpointsFile))];
+  const endpoints = [...ENDPOINTS, ...(endpointsFile === undefined ? [] : (await exportsIn(endpointsFile)).endpoints)];
   const release = releaseIn(build);
   const names = { role: 'gateway', node: nodeId, zone } as const;
   const log = createLogger(names, configuration.logLevel);
