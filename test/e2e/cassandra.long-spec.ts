@@ -4,7 +4,9 @@
  */
 import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings.js';
 import { contractOverCells, CqlCells, createSchema, PrefixedCells } from '@app/cassandra-store/testing';
-import { FILM_TABLES } from '@app/contracts';
+import { connectCassandraStore } from '@app/cassandra-store';
+import { type CallContext, FILM_TABLES, serviceContext } from '@app/contracts';
+import { systemClock } from '@app/time';
 import { defer, firstValueFrom, of } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openCqlSession } from '../../libs/cassandra-driver/src/driver.js';
@@ -12,7 +14,7 @@ import { cassandraSource } from '../../libs/import/src/sources/cassandra-source.
 import { type BlockingSession, blockingSession } from '../support/blocking-session.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../support/cassandra.js';
-import { localCluster } from '../support/local-cluster.js';
+import { eventually, localCluster } from '../support/local-cluster.js';
 
 const KEYSPACE = 'contract';
 
@@ -122,6 +124,41 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       } finally {
         source.close();
       }
+    }
+  });
+
+  it('a keyspace from before declared lists still serves, and gains their tables without a restart', async () => {
+    const place = { keyspace: 'former', datacenter: DATACENTER, replicationFactor: 1 };
+    const create = (tables: readonly (typeof FILM_TABLES)[number][]): Promise<void> =>
+      createSchema({ execute: async (...words) => session!.execute(...words) }, place, tables);
+    await create(FILM_TABLES.filter((table) => !('addedLater' in table)));
+    const { contactPoints } = cassandra!;
+    const connection = connectCassandraStore({
+      ...place,
+      contactPoints,
+      rack: 'zone-a',
+      open: openCqlSession,
+      createsSchema: false,
+    });
+    const context = (): CallContext => serviceContext('test', systemClock.monotonicMs() + 20_000);
+    const operation = { kind: 'add', value: Uint8Array.of(1) } as const;
+    const add = (table: string, row: string) =>
+      firstValueFrom(connection.store.write({ table, row, item: 'heat', operation }, context()));
+    const scan = async () =>
+      (await firstValueFrom(connection.store.scan({ table: 'user-sets', part: 0, parts: 1 }, context()))).rows;
+    try {
+      await eventually(async () => connection.ready(), 60_000, 'the store is ready');
+      await add('favorites', 'ann');
+      await expect(add('user-sets', 'ann:hidden')).rejects.toMatchObject({
+        code: 'STORE_TABLE_UNKNOWN',
+        message: expect.stringContaining('TRIPTYCH_CASSANDRA_SCHEMA=create'),
+      });
+      expect(await scan()).toEqual([]);
+      await create(FILM_TABLES);
+      await add('user-sets', 'ann:hidden');
+      expect(await scan()).toMatchObject([{ row: 'ann:hidden' }]);
+    } finally {
+      connection.close();
     }
   });
 

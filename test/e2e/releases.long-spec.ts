@@ -6,8 +6,11 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { serviceContext, zoneId } from '@app/contracts';
 import { checkHistory } from '@app/history';
-import { SeededRandom } from '@app/time';
+import { connectListStore, whenReady } from '@app/store-client';
+import { SeededRandom, systemClock } from '@app/time';
+import { firstValueFrom } from 'rxjs';
 import supertest from 'supertest';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
@@ -150,8 +153,8 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     expect([...items, ...rest.body.items]).toEqual(whole.body.items);
   }
 
-  async function replaceAll(programs: string): Promise<void> {
-    for (const zone of ZONES) {
+  async function replaceAll(programs: string, zones = ZONES): Promise<void> {
+    for (const zone of zones) {
       for (const { name } of processesOf(zone)) expect(await running.get(name)!.stop(15_000), name).toBe('stopped');
       await start(zone, programs);
     }
@@ -191,5 +194,29 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
       timeoutMs: 10_000,
     });
     expect(made.version).toBe(1);
+  });
+
+  it('declared lists wait for the last store node, and their first use ends the way back', { timeout: 180_000 }, async () => {
+    const seeds = plan.processes.filter(({ role }) => role === 'store');
+    const connection = connectListStore({ seeds, clusterId: identity.clusterId, nodeName: 'test', zone: zoneId('zone-a') });
+    const write = {
+      table: 'user-sets',
+      row: 'ann:hidden',
+      item: FILMS[0]!,
+      operation: { kind: 'add', value: Uint8Array.of(1) },
+    } as const;
+    const add = () => firstValueFrom(connection.store.write(write, serviceContext('test', systemClock.monotonicMs() + 10_000)));
+    try {
+      await replaceAll(today, ['a', 'b']);
+      await whenReady(connection);
+      await expect(add()).rejects.toMatchObject({ applied: 'no' });
+      await at('c').put(`/v1/users/eve/favorites/${FILMS[0]}`).set('Consistency', 'all').expect(200);
+      await replaceAll(today, ['c']);
+      await eventually(() => add().then(Boolean, () => false), START_TIMEOUT_MS, 'the table is active');
+    } finally {
+      connection.close();
+    }
+    await expect(replaceAll(former, ['a'])).rejects.toThrow();
+    expect(fs.readFileSync(path.join(scratch, 'a1', 'log'), 'utf8')).toMatch(/format 4|does not support|does not know/);
   });
 });

@@ -10,8 +10,9 @@ import { type CellCounts, CqlCells, NO_CALLS } from './cql-cells.js';
 import type { CqlSession, CqlSessionOptions, OpenCqlSession } from './cql-session.js';
 import { translateError } from './driver-errors.js';
 import type { ListTable } from './list-table.js';
-import { createSchema, readDurability, readRemovalsKeptMs, readReplication, readSchemaProblem } from './prepare-keyspace.js';
+import { createSchema, readColumns, readDurability, readRemovalsKeptMs, readReplication } from './prepare-keyspace.js';
 import { copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
+import { absentTables, schemaProblem } from './schema.js';
 import { whenConnected } from './when-connected.js';
 
 export interface CassandraConnectionOptions extends CqlSessionOptions {
@@ -110,7 +111,8 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
         }
         await createSchema(session, { keyspace, datacenter: options.datacenter, replicationFactor }, tables);
       }
-      const problem = await readSchemaProblem(session, keyspace, tables);
+      const columns = await readColumns(session, keyspace);
+      const problem = schemaProblem(keyspace, tables, columns);
       if (problem !== null) throw new TriptychError('STORE_TABLE_UNKNOWN', `Cassandra: ${problem}`);
       const replication = await readReplication(session, keyspace);
       const copies = copiesIn(replication, options.datacenter);
@@ -133,7 +135,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
         removalsKeptMs: await readRemovalsKeptMs(session, keyspace),
         commitLogSync: await readDurability(session),
       };
-      cells = new CqlCells(session, keyspace);
+      cells = new CqlCells(session, keyspace, absentTables(keyspace, tables, columns));
       for (const text of warnings) warn(text);
     } catch (error) {
       failure = error instanceof TriptychError ? error : translateError(error, 'read');

@@ -1,6 +1,6 @@
 /** Implements Cells with CQL statements. Each list is a partition whose first row is the head. */
-import { type CountRequest, ID_PATTERN, nodeId, type RowKey, zoneId } from '@app/contracts';
-import { catchError, defer, from, map, type Observable, type ObservableInput, tap, throwError } from 'rxjs';
+import { type CountRequest, ID_PATTERN, nodeId, type RowKey, zoneId, type TriptychError } from '@app/contracts';
+import { catchError, defer, from, map, type Observable, type ObservableInput, tap, of, throwError } from 'rxjs';
 import type {
   Coordinated,
   CellCall,
@@ -51,9 +51,11 @@ export class CqlCells implements Cells {
   #requests = 0;
   #hedges = 0;
 
+  /** @param absentTables the tables that the keyspace lacked when this process connected */
   constructor(
     private readonly session: CqlCalls,
     private readonly keyspace: string,
+    private readonly absentTables: readonly string[] = [],
   ) {}
 
   readItems(key: RowKey, items: readonly string[], call: CellCall): Observable<RowCells> {
@@ -94,6 +96,10 @@ export class CqlCells implements Cells {
     return this.#read({ query, parameters: [after, to] }, call, limit).pipe(
       map(({ rows }) =>
         rows.map(({ list, place, stamp }) => ({ row: String(list), token: BigInt(place as bigint), stamp: Number(stamp ?? 0) })),
+      ),
+      // A table that was never created has no rows to copy or compare. Any other table must not be mistaken for an empty one.
+      catchError((error: TriptychError) =>
+        error.code === 'STORE_TABLE_UNKNOWN' && this.absentTables.includes(table) ? of([]) : throwError(() => error),
       ),
     );
   }

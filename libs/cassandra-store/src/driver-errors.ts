@@ -9,6 +9,9 @@ const WRITE_TIMEOUT = 0x1100;
 const READ_TIMEOUT = 0x1200;
 const READ_FAILURE = 0x1300;
 const WRITE_FAILURE = 0x1500;
+const INVALID = 0x2200;
+/** The protocol has no code for a missing table. Cassandra 4 and later use the first wording. */
+const NO_TABLE = /^table \S+ does not exist|^unconfigured table/;
 
 interface DriverError {
   readonly name?: string;
@@ -56,6 +59,13 @@ export function translateError(cause: unknown, kind: 'read' | 'write'): Triptych
     case WRITE_FAILURE:
       return fail('STORE_WRITE_TIMEOUT', answered);
   }
+  if (error.code === INVALID && NO_TABLE.test(error.message ?? ''))
+    return new TriptychError(
+      'STORE_TABLE_UNKNOWN',
+      `${message}: start one gateway with TRIPTYCH_CASSANDRA_SCHEMA=create`,
+      {},
+      { cause },
+    );
   const unanswered = kind === 'read' ? 'STORE_READ_TIMEOUT' : 'STORE_WRITE_TIMEOUT';
   if (error.name === 'NoHostAvailableError') {
     const tried = Object.values(error.innerErrors ?? {}).filter((inner) => typeof inner !== 'string');

@@ -2,7 +2,7 @@
 import type { CqlOptions, CqlSession } from './cql-session.js';
 import type { ListTable } from './list-table.js';
 import type { Replication } from './replication.js';
-import { type FoundColumn, schemaProblem, type SchemaPlace, schemaStatements } from './schema.js';
+import { type FoundColumn, type SchemaPlace, schemaStatements } from './schema.js';
 
 type Executing = Pick<CqlSession, 'execute'>;
 
@@ -19,20 +19,14 @@ export async function createSchema(session: Executing, place: SchemaPlace, table
   for (const query of schemaStatements(place, tables)) await session.execute({ query, parameters: [] }, CHANGE);
 }
 
-/** Describes the first missing or mismatched column, or returns null if the schema is complete. */
-export async function readSchemaProblem(
-  session: Executing,
-  keyspace: string,
-  tables: readonly ListTable[],
-): Promise<string | null> {
+export async function readColumns(session: Executing, keyspace: string): Promise<FoundColumn[]> {
   const query = 'SELECT table_name, column_name, type FROM system_schema.columns WHERE keyspace_name = ?';
   const { rows } = await session.execute({ query, parameters: [keyspace] }, READ);
-  const found = rows.map((row): FoundColumn => ({
+  return rows.map((row): FoundColumn => ({
     table: String(row['table_name']),
     column: String(row['column_name']),
     type: String(row['type']),
   }));
-  return schemaProblem(keyspace, tables, found);
 }
 
 /** Returns an empty object if the keyspace does not exist. */

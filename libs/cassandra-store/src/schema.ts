@@ -52,11 +52,22 @@ export interface FoundColumn {
   readonly type: string;
 }
 
-/** Describes the first missing or mismatched column, or returns null if the schema is complete. */
+/** Returns the names of the tables with `addedLater` that the keyspace lacks. */
+export const absentTables = (keyspace: string, tables: readonly ListTable[], found: readonly FoundColumn[]): string[] =>
+  tables
+    .filter(
+      ({ name, addedLater }) =>
+        addedLater === true && !found.some(({ table }) => `${keyspace}.${table}` === tableIn(keyspace, name)),
+    )
+    .map(({ name }) => name);
+
+/** Describes the first missing or mismatched column, or returns null if the schema is usable. */
 export function schemaProblem(keyspace: string, tables: readonly ListTable[], found: readonly FoundColumn[]): string | null {
   if (found.length === 0) return `there is no keyspace ${keyspace}`;
   const types = new Map(found.map(({ table, column, type }) => [`${keyspace}.${table}.${column}`, type]));
+  const absent = absentTables(keyspace, tables, found);
   for (const { name } of tables) {
+    if (absent.includes(name)) continue;
     for (const [column, type] of Object.entries(COLUMNS)) {
       const at = `${tableIn(keyspace, name)}.${column}`;
       const is = types.get(at);

@@ -9,3 +9,4 @@ export * from './store-messages.js';
 export { isSystemFile } from './system-files.js';
 export type * from './tracing.js';
 export * from './service-context.js';
+export * from './user-rows.js';

@@ -92,6 +92,18 @@ describe('a cutover', () => {
     expect(records.at(-1)).toMatchObject({ serving: 'triptych' });
   });
 
+  it('brings along the declared lists, from before and during dual writes', async () => {
+    const keys = ['user-sets', 'user-maps'].map((table) => ({ table, row: 'ann:hidden' }));
+    const operation = { kind: 'add', value: Uint8Array.of(1) } as const;
+    const { store } = cluster.gateways[0]!.migrating;
+    for (const key of keys) cluster.run(store.write({ ...key, item: 'alien', operation }, context()));
+    await turnOnDualWrites();
+    for (const key of keys) cluster.run(store.write({ ...key, item: 'brazil', operation }, context()));
+    expect(await finish(command().migration.cutOver('new'))).toBe(true);
+    for (const key of keys)
+      expect(cluster.run(readList(cluster.sides.new.store, key, context))).toMatchObject([{ item: 'alien' }, { item: 'brazil' }]);
+  });
+
   it('does nothing if the store is already serving', async () => {
     const { migration, lines } = command();
     expect([await finish(migration.cutOver('old')), lines]).toEqual([true, ['the old store is already serving']]);

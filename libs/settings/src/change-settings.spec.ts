@@ -52,6 +52,8 @@ describe('a process that follows the settings', () => {
       favorites: { level: 'SESSION' },
       bookmarks: { level: 'SESSION' },
       ratings: { level: 'ONE', fallback: 'ALL' },
+      'user-sets': { level: 'SESSION' },
+      'user-maps': { level: 'SESSION' },
     });
     expect([before.requestTimeoutMs, Object.isFrozen(settings.current)]).toEqual([2_000, true]);
     await change({ 'user-limit': null });

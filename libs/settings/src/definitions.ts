@@ -4,10 +4,11 @@
  * `Settings` is a plain frozen object that is replaced on each change. A request that holds a reference to it sees one version
  * throughout, and reading a setting is an ordinary property access.
  */
+import { USER_TABLES, type UserTable } from '@app/contracts';
 import { choice, duration, type Levels, levels, percent, requestsPerSecond, type ValueKind } from './value-kinds.js';
 
 /** The tables that hold users' lists. */
-export type ListTable = 'favorites' | 'bookmarks' | 'ratings';
+export type ListTable = UserTable;
 
 export interface Settings {
   /** Request timeout, in ms. */
@@ -63,10 +64,14 @@ export const DEFINITIONS = {
   'read-level.favorites': define(readLevel, 'Overrides read-level for favorites.'),
   'read-level.bookmarks': define(readLevel, 'Overrides read-level for bookmarks.'),
   'read-level.ratings': define(readLevel, 'Overrides read-level for ratings.'),
+  'read-level.user-sets': define(readLevel, 'Overrides read-level for all declared lists of the kind set.'),
+  'read-level.user-maps': define(readLevel, 'Overrides read-level for all declared lists of the kind map.'),
   'write-level': define(writeLevel, 'The consistency level for writes that do not specify one.'),
   'write-level.favorites': define(writeLevel, 'Overrides write-level for favorites.'),
   'write-level.bookmarks': define(writeLevel, 'Overrides write-level for bookmarks.'),
   'write-level.ratings': define(writeLevel, 'Overrides write-level for ratings.'),
+  'write-level.user-sets': define(writeLevel, 'Overrides write-level for all declared lists of the kind set.'),
+  'write-level.user-maps': define(writeLevel, 'Overrides write-level for all declared lists of the kind map.'),
   'request-timeout': define(duration(100, 60_000), 'The timeout for a request that reads or writes a list.'),
   'page-time': define(
     percent(50, 500),
@@ -126,7 +131,7 @@ export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSetting
   const byTable = (name: 'read-level' | 'write-level'): Settings['readLevels'] => {
     const levelsOf = (table: ListTable): Levels =>
       valueOf(`${name}.${table}`, DEFINITIONS[name].kind) ?? valueOf(name, DEFINITIONS[name].kind) ?? {};
-    return Object.freeze({ favorites: levelsOf('favorites'), bookmarks: levelsOf('bookmarks'), ratings: levelsOf('ratings') });
+    return Object.freeze(Object.fromEntries(USER_TABLES.map((table) => [table, levelsOf(table)])) as Settings['readLevels']);
   };
   const experiments = Object.fromEntries(
     [...texts.keys()]

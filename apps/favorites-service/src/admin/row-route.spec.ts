@@ -19,7 +19,14 @@ it('shows a row, accepts a damaged one, and refuses unknown tables and malformed
   expect(asked).toEqual([{ table: 'favorites', row: 'ann' }]);
   expect(() => route.handle(undefined, { table: 'nowhere', row: 'ann' })).toThrow('no such table');
   expect(() => route.handle(undefined, { table: 'favorites', row: 'a/b' })).toThrow('a row name must be');
+  for (const [table, row] of [
+    ['favorites', 'ann:hidden'],
+    ['user-sets', 'ann:Hidden'],
+    ['user-sets', 'a/b:hidden'],
+  ] as const)
+    expect(() => route.handle(undefined, { table, row })).toThrow('a row name must be');
   expect(asked).toHaveLength(1);
+  expect(route.handle(undefined, { table: 'user-sets', row: `${'u'.repeat(128)}:hidden` })).toBe(EMPTY);
   expect([accept.method, accept.path]).toEqual(['POST', 'rows/:table/:row/accept']);
   await expect(accept.handle(undefined, { table: 'favorites', row: 'ann' })).resolves.toBe(EMPTY);
   await expect(accept.handle(undefined, { table: 'favorites', row: 'bob' })).rejects.toThrow('not damaged');

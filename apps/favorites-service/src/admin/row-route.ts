@@ -1,6 +1,14 @@
 /** Admin calls for this node's copy of a row, used by administrators and the console. */
 import type { AdminRoute } from '@app/admin-api';
-import { FILM_TABLES, ID_PATTERN, TriptychError, type HeldRow, type RowKey } from '@app/contracts';
+import {
+  declaredListOf,
+  FILM_TABLES,
+  ID_PATTERN,
+  LIST_NAME_PATTERN,
+  TriptychError,
+  type HeldRow,
+  type RowKey,
+} from '@app/contracts';
 import type { StoreNode } from '@app/store';
 
 type RowNode = Pick<StoreNode, 'heldRow' | 'acceptRow'>;
@@ -11,7 +19,7 @@ export function rowRoutes(node: RowNode): AdminRoute[] {
       method: 'GET',
       path: 'rows/:table/:row',
       description:
-        'Returns this node\'s copy of a row, such as `favorites/ann`, as `{"digest": ..., "vote": true, "items": [...]}`. ' +
+        'Returns this node\'s copy of a row, such as `favorites/ann` or `user-sets/ann:not-interested`, as `{"digest": ..., "vote": true, "items": [...]}`. ' +
         'Each item lists its `versions`. A node that is not a replica of the row returns an empty row.',
       handle: (_, parameters) => node.heldRow(keyIn(parameters)),
     },
@@ -37,7 +45,11 @@ function accepted(node: RowNode, key: RowKey): Promise<HeldRow> {
 /** @throws REQUEST_INVALID */
 function keyIn({ table = '', row = '' }: Readonly<Record<string, string>>): RowKey {
   if (!FILM_TABLES.some(({ name }) => name === table)) throw new TriptychError('REQUEST_INVALID', 'no such table', { table });
-  if (!ID_PATTERN.test(row))
-    throw new TriptychError('REQUEST_INVALID', 'a row name must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
+  const declared = declaredListOf({ table, row });
+  if (!ID_PATTERN.test(declared?.user ?? row) || (declared !== null && !LIST_NAME_PATTERN.test(declared.list)))
+    throw new TriptychError(
+      'REQUEST_INVALID',
+      'a row name must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ -, followed by :LIST for a declared list',
+    );
   return { table, row };
 }

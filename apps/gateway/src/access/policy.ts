@@ -2,16 +2,14 @@
  * The access policy. Users can access their own lists, and services and administrators can access all lists. Any authenticated
  * caller can read the catalog, but only administrators can change it.
  */
-import { type AccessPolicy, type CallContext, type Principal, type RowKey, TriptychError } from '@app/contracts';
-
-/** Tables whose row key is a user id. */
-const TABLES_OF_USERS: ReadonlySet<string> = new Set(['favorites', 'bookmarks', 'ratings']);
+import { type AccessPolicy, type CallContext, ownerOfRow, type Principal, type RowKey, TriptychError } from '@app/contracts';
 
 export const mayActFor = ({ kind, name }: Principal, user: string): boolean => kind !== 'device' || name === user;
 
 export const ownLists: AccessPolicy = {
   mayAccess(principal, action, table, row) {
-    if (TABLES_OF_USERS.has(table)) return mayActFor(principal, row);
+    const owner = ownerOfRow({ table, row });
+    if (owner !== null) return mayActFor(principal, owner);
     return principal.kind === 'admin' || (table === 'catalog' && action === 'read');
   },
 };

@@ -6,12 +6,18 @@
  * former position among the items that are present.
  */
 import { lastValueFrom } from 'rxjs';
-import { TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
+import {
+  BUILT_IN_LIST_TABLES,
+  DECLARED_LIST_TABLES,
+  listRowPrefix,
+  TriptychError,
+  type Item,
+  type Placement,
+  type RowKey,
+} from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import type { RestoredRows } from '@app/store/adapters';
 import { callContext, readList, type ChangeOptions } from './list-changes.js';
-
-export const USER_TABLES = ['favorites', 'bookmarks', 'ratings'] as const;
 
 export interface RowToFill {
   readonly key: RowKey;
@@ -22,8 +28,10 @@ export interface RowToFill {
 }
 
 export function* rowsOfUser(rows: RestoredRows, user: string): Generator<RowToFill> {
-  for (const table of USER_TABLES) {
-    const row = wholeRow(rows, { table, row: user });
+  const builtIn = BUILT_IN_LIST_TABLES.map((table) => ({ table, row: user }));
+  const declared = Object.values(DECLARED_LIST_TABLES).flatMap((table) => [...rows.rowsOf(table, listRowPrefix(user))]);
+  for (const key of [...builtIn, ...declared]) {
+    const row = wholeRow(rows, key);
     if (row.items.length > 0) yield row;
   }
 }

@@ -1,13 +1,13 @@
 /** `restore --undo-removals`: finds the items that existed at some point in a time range but were gone at its end. */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Item, RowKey } from '@app/contracts';
+import { type Item, type RowKey, USER_TABLES } from '@app/contracts';
 import type { Output } from '@app/terminal';
 import { RemovedItems, type RestoredRows } from '@app/store/adapters';
 import { readKey } from '../format/backup-key.js';
 import type { BackupSource } from './choose-restore-point.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart, type RestorePoint } from '../format/restore-point.js';
 import { pointNumbersOf } from '../format/restore-point-files.js';
-import { USER_TABLES, type RowToFill } from './put-back.js';
+import type { RowToFill } from './put-back.js';
 import { inTurns, withBackup, type ReadBackup } from './read-backup.js';
 import { readNumbered } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';

@@ -70,6 +70,36 @@ it.concurrent('--undo-removals also puts back what was both added and removed be
   expect(await cluster.list('ratings')).toEqual(['alien=5']);
 });
 
+it.concurrent('declared lists are exported, restored with --user and --undo-removals, and usable after a full restore', async ({
+  cluster,
+}) => {
+  const hidden = { table: 'user-sets', row: 'ann:hidden' };
+  const notes = { table: 'user-maps', row: 'ann:notes' };
+  const ofAnna = { table: 'user-sets', row: 'anna:hidden' };
+  const rows = [hidden, notes, ofAnna];
+  const lists = (): Promise<string[][]> => Promise.all(rows.map(({ table, row }) => cluster.list(table, row)));
+  const value = Buffer.from('\u0001"seen"');
+  const stored = [`alien=${value.toString()}`];
+  await vi.waitFor(lists, WAIT);
+  for (const row of rows) await cluster.write('alien', { kind: 'add', value }, row);
+  const fromMs = await cluster.backUp();
+  for (const row of rows) await cluster.write('alien', { kind: 'remove' }, row);
+  const toMs = await cluster.backUp();
+
+  const exported = await run(cluster, 'export', 'user-maps', '--from', cluster.in('backup'), '--at', textOf(fromMs));
+  expect(JSON.parse(exported.at(-1)!)).toMatchObject({ row: 'ann:notes', item: 'alien', value: 'seen' });
+  expect(await restore(cluster, '--user', 'ann', '--at', textOf(fromMs))).toEqual(['2 items put back, in 2 lists']);
+  expect(await lists()).toEqual([stored, stored, []]);
+  expect(await restore(cluster, '--undo-removals', textOf(fromMs), textOf(toMs))).toEqual(['1 item put back, in 1 list']);
+
+  for (const { node } of cluster.members) await cluster.stopNode(node);
+  await cluster.restoreNodes(fromMs);
+  await cluster.startAll();
+  // The restored rows activate the tables before any request does, which keeps older releases away from them.
+  await vi.waitFor(() => expect(cluster.nodes.get('a1')!.node.members.status().features.active).toHaveLength(2), WAIT);
+  expect(await lists()).toEqual([stored, stored, stored]);
+});
+
 it.concurrent('--undo-removals works beside a continuous backup: it waits for the next run, and `backup` can be run too', async ({
   cluster,
 }) => {

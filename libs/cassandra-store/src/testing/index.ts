@@ -1,7 +1,7 @@
 /** Test support, including what is needed to run the ListStore contract suite on a real Cassandra. */
 export { CqlCells } from '../cql-cells.js';
 export { translateError } from '../driver-errors.js';
-export { createSchema, readSchemaProblem } from '../prepare-keyspace.js';
+export { createSchema } from '../prepare-keyspace.js';
 export { contractOverCells } from './contract-over-cells.js';
 export { LosingCells } from './losing-cells.js';
 export { MemoryCells } from './memory-cells.js';

@@ -10,6 +10,7 @@ import type { ConsistencyLevel, Item, Operation, Placement } from '@app/contract
 import { SeededRandom } from '@app/time';
 import { addAllContract } from './add-all-contract.js';
 import type { Clause, OptionalPromise } from './contract-clause.js';
+import { declaredListsContract } from './declared-lists-contract.js';
 import { getContract } from './get-contract.js';
 import { ListStoreDriver, type ListStoreHarness } from './list-store-driver.js';
 import { setContract } from './set-contract.js';
@@ -407,6 +408,7 @@ export function listStoreContract(
     addAllContract(clause);
     setContract(clause);
     watchContract(clause);
+    declaredListsContract(clause);
   });
 }
 

@@ -82,6 +82,7 @@ export class ListStoreDriver {
   /** Applied to all subsequent requests. */
   terms: Pick<ListStoreRequest, 'level' | 'fallback' | 'seen'> = { level: 'QUORUM' };
   table = 'favorites';
+  row = 'user-7';
   readonly #harness: ListStoreHarness;
   #lastValue = 0;
 
@@ -109,7 +110,7 @@ export class ListStoreDriver {
   write(item: string, operation: Operation, pending?: PendingWrite, writtenAtMs?: number): Observable<WriteReply> {
     const request = {
       table: this.table,
-      row: 'user-7',
+      row: this.row,
       item,
       operation,
       ...this.terms,
@@ -120,24 +121,24 @@ export class ListStoreDriver {
 
   addAll(...items: readonly (string | Omit<NewItem, 'value'>)[]): ReturnType<ListStore['addAll']> {
     const newItems = items.map((item) => ({ ...(typeof item === 'string' ? { item } : item), value: this.add().value }));
-    return this.#harness.store.addAll({ table: this.table, row: 'user-7', items: newItems }, this.#context());
+    return this.#harness.store.addAll({ table: this.table, row: this.row, items: newItems }, this.#context());
   }
 
   page(request: { limit: number; after?: Item; row?: string; table?: string; fromEnd?: true }): ReturnType<ListStore['list']> {
     const { after, ...rest } = request;
     const cursor: Pick<ListRequest, 'after'> =
       after === undefined ? {} : { after: { position: after.position, item: after.item } };
-    return this.#harness.store.list({ table: this.table, row: 'user-7', ...this.terms, ...rest, ...cursor }, this.#context());
+    return this.#harness.store.list({ table: this.table, row: this.row, ...this.terms, ...rest, ...cursor }, this.#context());
   }
 
   get(...items: readonly string[]): ReturnType<ListStore['get']> {
-    return this.#harness.store.get({ table: this.table, row: 'user-7', items, ...this.terms }, this.#context());
+    return this.#harness.store.get({ table: this.table, row: this.row, items, ...this.terms }, this.#context());
   }
 
   /** Starts a watch and waits for its first events. `until` is its deadline, in ms from now. */
   watch(seen?: Uint8Array, until = Infinity): Watching {
     const watching = new Watching();
-    const request = { table: 'favorites', row: 'user-7', ...(seen && { seen }) };
+    const request = { table: this.table, row: this.row, ...(seen && { seen }) };
     const context = { ...this.#context(), deadlineMs: until === Infinity ? until : this.clock.monotonicMs() + until };
     watching.subscription = this.#harness.store.watch(request, context).subscribe(watching);
     this.clock.advance(SETTLE_MS);

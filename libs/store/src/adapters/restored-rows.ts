@@ -39,9 +39,9 @@ export class RestoredRows {
     }
   }
 
-  /** Yields the rows of a table, ordered by name. */
-  rowsOf(table: string): Generator<RowKey> {
-    return rowsIn(this.engine, table);
+  /** Yields the rows of a table whose names start with `prefix`, ordered by name. */
+  rowsOf(table: string, prefix = ''): Generator<RowKey> {
+    return rowsIn(this.engine, table, prefix);
   }
 
   /** Returns all items of a row, in list order. */

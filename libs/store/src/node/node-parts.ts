@@ -7,7 +7,7 @@ import { TriptychError } from '@app/contracts';
 import type { CallContext, ListReply, ListRequest, NodeId, RingMember, RowKey } from '@app/contracts';
 import { type Clock, type Random, TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
-import { featuresKnown, isTableInUse } from '../core/membership/features.js';
+import { featuresKnown, featuresOnDemand, isTableInUse } from '../core/membership/features.js';
 import { allMembers, type Membership } from '../core/membership/membership.js';
 import { RowHasher } from '../core/row/row-header.js';
 import { namesOf } from '../core/row/row-names.js';
@@ -15,6 +15,7 @@ import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { backgroundCall } from './ask-peer.js';
 import { dropLastBackupIfDamaged } from './backup/last-backup.js';
+import { rowsIn } from './backup/merge-rows.js';
 import { TABLES } from './default-tables.js';
 import { ringOf, type ClusterView } from './membership/cluster-view.js';
 import type { EngineStats, Recovery, StorageEngine } from '../ports/storage-engine.js';
@@ -131,6 +132,11 @@ export class NodeParts {
       for (const table of tables.values())
         if (isTableInUse(table, view.membership?.features ?? [])) waitingTables.delete(table.name);
     };
+    const requestTable = (table: string): boolean => {
+      if (!waitingTables.has(table)) return true;
+      if (tables.get(table)!.activatedByUse === true) this.members.demandFeatures();
+      return false;
+    };
     this.#latencies = new LatencyTracker(clock);
     this.#calls = new PeerCalls({
       view,
@@ -150,6 +156,7 @@ export class NodeParts {
       founding: options.founding,
       seeds: options.seeds ?? [],
       features: featuresKnown([...tables.values()]),
+      onDemand: featuresOnDemand([...tables.values()]),
       send: this.#calls.sendUnfenced,
       isDown: (node) => this.detector.isDown(node),
       isDirectoryKnown: () => this.witness.isKnown,
@@ -305,7 +312,7 @@ export class NodeParts {
             rows: this.rows,
             engine,
             tables,
-            waitingTables,
+            requestTable,
             isDown,
             hasVote: (row) => this.slotSync.hasVote(row),
           }),
@@ -362,7 +369,7 @@ export class NodeParts {
         if (!this.witness.mayAcknowledge) throw notSynced(key);
       },
       tables,
-      waitingTables,
+      requestTable,
       detector: this.detector,
       storeHint: (node, key, delta, bytes) => this.#handoff.storeHint(node, key, delta, bytes),
       storeAsStandIn: (...hint) => this.#handoff.storeAsStandIn(...hint),
@@ -370,6 +377,8 @@ export class NodeParts {
       hedgeDelayMs: (node) => this.#latencies.hedgeDelayMs(node),
       hedgeBudget: new TokenBucket(options.hedgeBudget ?? HEDGE_BUDGET),
     });
+    // A directory that was restored from a backup has rows, but no active features.
+    for (const table of waitingTables) if (rowsIn(engine, table).next().done !== true) requestTable(table);
   }
 
   hasTable = (table: string): boolean => this.#tables.has(table);

@@ -13,6 +13,7 @@ const OWN_FEATURES: readonly string[] = [];
 interface TableNames {
   readonly name: string;
   readonly addedLater?: boolean;
+  readonly activatedByUse?: boolean;
 }
 
 export const tableFeature = (table: string): string => `table ${table}`;
@@ -24,6 +25,10 @@ export function featuresKnown(tables: readonly TableNames[]): readonly string[] 
     ...tables.filter(({ addedLater }) => addedLater === true).map(({ name }) => tableFeature(name)),
   ].sort();
 }
+
+/** Returns the features that are activated only once a client needs one of them. */
+export const featuresOnDemand = (tables: readonly TableNames[]): readonly string[] =>
+  tables.filter(({ activatedByUse }) => activatedByUse === true).map(({ name }) => tableFeature(name));
 
 /** Returns whether a table is usable, given the active features. */
 export const isTableInUse = ({ name, addedLater }: TableNames, inUse: readonly string[]): boolean =>

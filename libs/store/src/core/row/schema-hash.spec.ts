@@ -38,5 +38,7 @@ it('the hashes of the films tables stay what released processes send', () => {
     catalog: '9743f6bc',
     bookmarks: '9743f6bc',
     ratings: '9743f6bc',
+    'user-sets': 'e0b7aacc',
+    'user-maps': '9743f6bc',
   });
 });

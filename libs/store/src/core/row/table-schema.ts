@@ -36,6 +36,11 @@ export interface TableSchema {
    * compares one hash over all unflagged tables, and would reject this process.
    */
   readonly addedLater?: boolean;
+  /**
+   * With `addedLater`, postpones the activation until a client first requests a table with this flag. All such tables are then
+   * activated together. A cluster that never uses them can still be rolled back.
+   */
+  readonly activatedByUse?: boolean;
 }
 
 /**

@@ -31,6 +31,8 @@ export interface ClusterMembersPorts {
   readonly seeds: readonly NodeId[];
   /** The features that this node supports (features.ts). */
   readonly features?: readonly string[];
+  /** The features that are activated only after `demandFeatures`. */
+  readonly onDemand?: readonly string[];
   readonly send: SendToPeer;
   readonly isDown: (node: NodeId) => boolean;
   readonly isDirectoryKnown: () => boolean;
@@ -77,6 +79,7 @@ export class ClusterMembers {
       founding,
       seeds,
       features = [],
+      onDemand = [],
       isDown,
       isDirectoryKnown,
       connectTo,
@@ -123,7 +126,11 @@ export class ClusterMembers {
       connectTo,
       syncProgress,
     });
-    this.#activation = new FeatureActivation({ ...shared, features, agreement: this.#agreement, gossip, isDown });
+    this.#activation = new FeatureActivation({ ...shared, features, onDemand, agreement: this.#agreement, gossip, isDown });
+  }
+
+  demandFeatures(): void {
+    this.#activation.demand();
   }
 
   /**

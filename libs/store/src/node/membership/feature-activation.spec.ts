@@ -10,9 +10,9 @@ const FAVORITES: TableSchema = { name: 'favorites', siblings: 'earliest', maxIte
  * A cluster in which only the nodes in `upgraded` run a release with the table `favorites`. `upgrade` and `goBack` restart a node
  * on the newer or older release.
  */
-function mixedCluster(upgraded: readonly string[], nodesPerZone = 1) {
+function mixedCluster(upgraded: readonly string[], nodesPerZone = 1, added = [FAVORITES]) {
   const newer = new Set(upgraded);
-  const cluster = testCluster({ nodesPerZone, tablesOf: (node) => (newer.has(node) ? [NOTES, FAVORITES] : [NOTES]) });
+  const cluster = testCluster({ nodesPerZone, tablesOf: (node) => (newer.has(node) ? [NOTES, ...added] : [NOTES]) });
   const restart = (node: string, thenMs = 5_000): void => {
     cluster.shutDown(node);
     cluster.advance(100);
@@ -111,6 +111,39 @@ describe('[M28] a table that was added after the founding', () => {
     cluster.advance(5_000);
     for (const node of cluster.nodes)
       expect(cluster.node(node).stats()).toMatchObject({ membership: { epoch: 2 }, slotSync: { syncedSlots: 0 } });
+  });
+});
+
+describe('[M28] tables that are activated by use', () => {
+  const OPTIONAL = [FAVORITES, { ...FAVORITES, name: 'tags' }].map((table) => ({ ...table, activatedByUse: true }));
+  const ALL = ['a1', 'b1', 'c1'];
+
+  it('stay inactive while no client requests them, so a node can be rolled back', () => {
+    const { cluster, goBack } = mixedCluster(ALL, 1, OPTIONAL);
+    cluster.advance(60_000);
+    for (const node of ALL) expect(featuresAt(cluster, node)).toEqual({ active: [], waiting: [], unknown: [] });
+    goBack('a1');
+    expect(cluster.membership.epoch).toBe(1);
+  });
+
+  it.each([[['c1']], [ALL]])('are all active within a second of a request to %j', (asked) => {
+    const { cluster, goBack } = mixedCluster(ALL, 1, OPTIONAL);
+    cluster.advance(5_000);
+    for (const via of asked) expect(() => cluster.list('ann', { via })).toThrow('table favorites is not active yet');
+    cluster.advance(1_000);
+    for (const node of ALL) expect(featuresAt(cluster, node).active).toEqual(['table favorites', 'table tags']);
+    cluster.add('ann', 'x', { via: 'b1' });
+    expect(() => goBack('a1')).toThrow(/uses features that this release does not support/);
+  });
+
+  it('store nothing while a member runs the older release, and name that member', () => {
+    const { cluster, upgrade } = mixedCluster(['a1', 'b1'], 1, OPTIONAL);
+    cluster.advance(5_000);
+    expect(() => cluster.add('ann', 'x', { via: 'b1' })).toThrow('is not active yet');
+    cluster.advance(60_000);
+    expect(featuresAt(cluster, 'b1')).toMatchObject({ active: [], waiting: [{ for: ['c1'] }, { for: ['c1'] }] });
+    upgrade('c1');
+    expect(cluster.list('ann', { via: 'c1' })).toEqual([]);
   });
 });
 

@@ -5,6 +5,9 @@
  * Normally the first live member proposes the epoch. It first asks every other member directly, and proposes as soon as all have
  * confirmed their support. A member that is rolled back to an older release at that exact moment cannot enter the new epoch. That
  * member reports the problem in its status, and serves nothing until it is upgraded again.
+ *
+ * Activation ends the possibility of a rollback, so an optional feature waits until a client demands it. Only the nodes that
+ * received the request know of the demand, so they propose the epoch themselves.
  */
 import type { NodeId } from '@app/contracts';
 import { repeat, type Cancel } from '@app/time';
@@ -20,6 +23,8 @@ export interface FeatureActivationPorts extends Omit<EpochAgreementPorts, 'onAdo
   readonly isDown: (node: NodeId) => boolean;
   /** The features that this node supports. */
   readonly features: readonly string[];
+  /** The supported features that are activated only after `demand`. */
+  readonly onDemand: readonly string[];
 }
 
 export interface FeatureStatus {
@@ -27,7 +32,7 @@ export interface FeatureStatus {
   readonly active: readonly string[];
   /**
    * Features that this node supports but that are not active yet. Each lists the members that it is waiting for: those that lack
-   * the feature, are down, or have not responded yet.
+   * the feature, are down, or have not responded yet. An optional feature is listed only once a client has demanded it.
    */
   readonly waiting: readonly { readonly feature: string; readonly for: readonly NodeId[] }[];
   /** Features that keep this node from entering a later epoch, because this release lacks them. */
@@ -45,21 +50,23 @@ const PROPOSE_TIMEOUT_MS = 5_000;
 const OUT_OF_TURN_PROBABILITY = 0.02;
 
 export class FeatureActivation {
-  readonly #cancelChecks: Cancel;
+  #cancelChecks: Cancel | null = null;
+  #isDemanded = false;
   #isProposing = false;
   /** The epoch and time at which all members were last asked for their features. Only later responses count. */
   #asked: { readonly epoch: number; readonly atMs: number } | null = null;
   #hasToldAll = false;
 
   constructor(private readonly ports: FeatureActivationPorts) {
-    this.#cancelChecks =
-      ports.features.length === 0
-        ? () => {}
-        : repeat(
-            ports.clock,
-            () => CHECK_EVERY_MS,
-            () => this.#check(),
-          );
+    if (this.#wanted.length > 0) this.#startChecks();
+  }
+
+  /** Starts to activate the features in `onDemand`. */
+  demand(): void {
+    if (this.#isDemanded) return;
+    this.#isDemanded = true;
+    this.#startChecks();
+    this.#check();
   }
 
   status(): FeatureStatus {
@@ -72,7 +79,22 @@ export class FeatureActivation {
   }
 
   stop(): void {
-    this.#cancelChecks();
+    this.#cancelChecks?.();
+    // A late demand must not start the checks again.
+    this.#isDemanded = true;
+  }
+
+  get #wanted(): readonly string[] {
+    const { features, onDemand } = this.ports;
+    return this.#isDemanded ? features : features.filter((feature) => !onDemand.includes(feature));
+  }
+
+  #startChecks(): void {
+    this.#cancelChecks ??= repeat(
+      this.ports.clock,
+      () => CHECK_EVERY_MS,
+      () => this.#check(),
+    );
   }
 
   #check(): void {
@@ -93,7 +115,8 @@ export class FeatureActivation {
       for (const { node } of members) if (node !== self) gossip.exchangeWith(node);
     }
     const firstUp = members.find(({ node }) => node === self || !isDown(node));
-    if (firstUp!.node === self || random.fraction() < OUT_OF_TURN_PROBABILITY) this.#proposeKnown(known, waiting);
+    if (this.#isDemanded || firstUp!.node === self || random.fraction() < OUT_OF_TURN_PROBABILITY)
+      this.#proposeKnown(known, waiting);
   }
 
   #proposeKnown(known: KnownEpoch, waiting: readonly string[]): void {
@@ -124,7 +147,7 @@ export class FeatureActivation {
   }
 
   #notInUse({ membership }: KnownEpoch): string[] {
-    return this.ports.features.filter((feature) => membership.features?.includes(feature) !== true);
+    return this.#wanted.filter((feature) => membership.features?.includes(feature) !== true);
   }
 
   #lacking({ membership }: KnownEpoch, feature: string): NodeId[] {

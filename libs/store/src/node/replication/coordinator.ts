@@ -78,7 +78,7 @@ export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly hlc: HybridLogicalClock;
   readonly minter: DotMinter;
   readonly tables: ReadonlyMap<string, TableSchema>;
-  readonly waitingTables: ReadonlySet<string>;
+  readonly requestTable: (table: string) => boolean;
   readonly inReadOrder: (key: RowKey, others: readonly NodeId[]) => readonly NodeId[];
 
   readonly storeAsStandIn: HintedHandoff['storeAsStandIn'];

@@ -31,8 +31,8 @@ export interface Terms {
 
 export interface TermsPorts {
   readonly tables: ReadonlyMap<string, TableSchema>;
-  /** Tables that are not active yet because some members lack them (features.ts). */
-  readonly waitingTables: ReadonlySet<string>;
+  /** Returns whether a table is active (features.ts). A request starts the activation of a table that is `activatedByUse`. */
+  readonly requestTable: (table: string) => boolean;
   readonly hlc: HybridLogicalClock;
   readonly clock: Clock;
 }
@@ -54,10 +54,10 @@ export function writeTermsOf(request: RowRequest, ports: TermsPorts): Terms {
  * Also advances the local clock to the session's clock. The session's next write then gets a later timestamp than anything the
  * session has seen (F16).
  */
-function termsOf(request: RowRequest, { tables, waitingTables, hlc, clock }: TermsPorts): Terms {
+function termsOf(request: RowRequest, { tables, requestTable, hlc, clock }: TermsPorts): Terms {
   const schema = tables.get(request.table);
   if (schema === undefined) throw new TriptychError('REQUEST_INVALID', `unknown table ${String(request.table)}`);
-  if (waitingTables.has(request.table)) throw tableWaiting(request.table);
+  if (!requestTable(request.table)) throw tableWaiting(request.table);
   if (!isRowName(request.row)) throw rowNameInvalid();
   const level = request.level === undefined ? (schema.level ?? 'QUORUM') : parseLevel(String(request.level));
   const seen = request.seen === undefined ? NOTHING_SEEN : decodeRequestSeen(request.seen);

@@ -285,4 +285,8 @@ function requireIntact(bytes: Uint8Array | null): Uint8Array {
 const NO_BYTES = new Uint8Array(0);
 
 export const tableWaiting = (table: string): TriptychError =>
-  new TriptychError('STORE_TABLE_UNKNOWN', `table ${table} is not in use yet: not every member of the cluster has it`, { table });
+  new TriptychError(
+    'STORE_TABLE_UNKNOWN',
+    `table ${table} is not active yet: the cluster activates it once every store node is up and supports it`,
+    { table },
+  );

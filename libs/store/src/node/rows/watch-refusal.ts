@@ -13,17 +13,17 @@ export interface WatchRefusalPorts {
   readonly rows: RowStore;
   readonly engine: Pick<StorageEngine, 'state'>;
   readonly tables: ReadonlyMap<string, TableSchema>;
-  readonly waitingTables: ReadonlySet<string>;
+  readonly requestTable: (table: string) => boolean;
   readonly isDown: (node: NodeId) => boolean;
   readonly hasVote: (key: RowKey) => boolean;
 }
 
 export function watchRefusal(
   key: RowKey,
-  { view, rows, engine, tables, waitingTables, isDown, hasVote }: WatchRefusalPorts,
+  { view, rows, engine, tables, requestTable, isDown, hasVote }: WatchRefusalPorts,
 ): TriptychError | null {
   if (!tables.has(key.table)) return new TriptychError('REQUEST_INVALID', `unknown table ${String(key.table)}`);
-  if (waitingTables.has(key.table)) return tableWaiting(key.table);
+  if (!requestTable(key.table)) return tableWaiting(key.table);
   if (!isRowName(key.row)) return rowNameInvalid();
   const placement = view.placementOf(key);
   const { self } = view;

@@ -1,0 +1,28 @@
+/**
+ * The rows that belong to a user. In the table of a built-in list, the row's name is the user id. Declared lists share two tables,
+ * where the name is `USER:LIST`. Neither part can contain a colon, and a user's lists are adjacent when rows are sorted by name.
+ */
+import type { RowKey } from './store-messages.js';
+
+export const BUILT_IN_LIST_TABLES = ['favorites', 'bookmarks', 'ratings'] as const;
+/** The table of each kind of declared list. */
+export const DECLARED_LIST_TABLES = { set: 'user-sets', map: 'user-maps' } as const;
+export const USER_TABLES = [...BUILT_IN_LIST_TABLES, DECLARED_LIST_TABLES.set, DECLARED_LIST_TABLES.map] as const;
+
+export type UserTable = (typeof USER_TABLES)[number];
+
+export const LIST_NAME_PATTERN = /^[a-z][a-z0-9-]{0,39}$/;
+
+/** Returns the start of the row names of all declared lists of a user. */
+export const listRowPrefix = (user: string): string => `${user}:`;
+
+/** Returns the user and the list that a row of a declared list belongs to, or null for any other row. */
+export function declaredListOf({ table, row }: RowKey): { readonly user: string; readonly list: string } | null {
+  if (table !== DECLARED_LIST_TABLES.set && table !== DECLARED_LIST_TABLES.map) return null;
+  const colon = row.lastIndexOf(':');
+  return colon < 0 ? null : { user: row.slice(0, colon), list: row.slice(colon + 1) };
+}
+
+/** Returns the user who owns a row, or null if the row belongs to no user. */
+export const ownerOfRow = (key: RowKey): string | null =>
+  (BUILT_IN_LIST_TABLES as readonly string[]).includes(key.table) ? key.row : (declaredListOf(key)?.user ?? null);
