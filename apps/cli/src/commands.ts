@@ -9,7 +9,7 @@ import { gateway, node, store } from './commands/processes.js';
 import { members } from './commands/members.js';
 import { processCommand } from './commands/process.js';
 import { settings } from './commands/settings.js';
-import { start } from './commands/start.js';
+import { dev, start } from './commands/start.js';
 import { status } from './commands/status.js';
 import { tls } from './commands/tls.js';
 import { token } from './commands/token.js';
@@ -32,5 +32,5 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
 
   'Import and migration': [importCommand, migrate],
 
-  'Testing and development': [drill, generate, node, completion],
+  'Testing and development': [generate, dev, drill, node, completion],
 };

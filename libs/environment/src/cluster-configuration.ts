@@ -29,6 +29,7 @@ export const clusterSchema = z
     TRIPTYCH_NODES_PER_ZONE: wholeNumber(1, 9).default(2),
     TRIPTYCH_PORT: wholeNumber(0, 65_000).default(3000),
     TRIPTYCH_DATA: file.prefault('.triptych'),
+    TRIPTYCH_APPLICATION: file.optional(),
     TRIPTYCH_FRESH: oneOf('on', 'off').default('off'),
     TRIPTYCH_RESTORE: backupLocationSetting.optional(),
     TRIPTYCH_RESTORE_AT: time.optional(),
@@ -65,6 +66,8 @@ export const clusterSchema = z
     /** The first port of the block, or 0 to pick a free block. */
     port: read.TRIPTYCH_PORT,
     dataDirectory: read.TRIPTYCH_DATA,
+    /** The program that the gateways run. Default: the built-in gateway. */
+    application: read.TRIPTYCH_APPLICATION,
     /** Whether to delete the existing cluster first. */
     fresh: read.TRIPTYCH_FRESH === 'on',
     /** The backup to create the cluster from. `atMs` is the restore point in Unix time, or null for the latest. */
@@ -113,6 +116,11 @@ export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
   port: { variable: 'TRIPTYCH_PORT', value: 'n', help: 'first port of a block of ports; 0 picks a free block (default: 3000)' },
   data: { variable: 'TRIPTYCH_DATA', value: 'dir', help: 'data directory (default: TRIPTYCH_DATA, or .triptych)' },
   fresh: { variable: 'TRIPTYCH_FRESH', help: 'delete the existing cluster and all its data first' },
+  gateway: {
+    variable: 'TRIPTYCH_APPLICATION',
+    value: 'file',
+    help: 'run your application as the gateways, as in dist/main.js (default: the built-in gateway)',
+  },
   restore: { variable: 'TRIPTYCH_RESTORE', value: 'dir' },
   at: { variable: 'TRIPTYCH_RESTORE_AT', value: 'time' },
   'key-file': { variable: 'TRIPTYCH_BACKUP_KEY', value: 'file' },

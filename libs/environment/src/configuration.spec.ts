@@ -149,7 +149,7 @@ describe('the configuration of a cluster', () => {
     ['three', "Unexpected argument 'three'"],
   ])('refuses %s and lists the flags', (flag, fault) => {
     expect(complaint(() => clusterConfiguration([flag], {}))).toBe(
-      `${fault}: expected --zones, --nodes-per-zone, --port, --data, --fresh, --restore, --at, --key-file, --survive, --faults, --console, --tls, --auth, --engine, --migrate-to, --contact-points`,
+      `${fault}: expected --zones, --nodes-per-zone, --port, --data, --fresh, --gateway, --restore, --at, --key-file, --survive, --faults, --console, --tls, --auth, --engine, --migrate-to, --contact-points`,
     );
   });
 });

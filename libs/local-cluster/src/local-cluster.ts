@@ -157,6 +157,11 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
       return supervisor.processes;
     },
     launch: () => lifecycle.orStop(launch),
+    /** Restarts all gateways at once with a team's program. Returns null if all of them listen, and otherwise the reason. */
+    restartGateways: (application: string): Promise<string | null> => {
+      const names = supervisor.processes.flatMap(({ name, role }) => (role === 'gateway' ? name : []));
+      return lifecycle.withoutReports(names, () => supervisor.restart(names, (child) => ({ ...child.launch, application })));
+    },
     /** Gracefully stops a zone, a role or a process. Without a target, stops the whole cluster. */
     stop: (target?: string) => (target === undefined ? lifecycle.stop().then(() => []) : operations.act('stop', target)),
     /** Stops the cluster with SIGKILL. */

@@ -1,9 +1,10 @@
 /** `triptych start`: runs a local cluster in the foreground. */
+import { statSync } from 'node:fs';
 import path from 'node:path';
 import { readClusterFile } from '@app/cluster-admin';
 import type { ClusterConfiguration, Environment } from '@app/environment';
 import { nodeVersionProblem, onStopSignals } from '@app/runtime';
-import { CommandError, type Output } from '@app/terminal';
+import { CommandError, type Output, UsageError } from '@app/terminal';
 import { prepareCassandra } from './cassandra/local-cassandra.js';
 import type { ClusterOptions } from './cluster-options.js';
 import { layoutFor } from './data/data-directory.js';
@@ -13,19 +14,28 @@ import { announcementOf } from './startup/announcement.js';
 import { catalogLoading } from './startup/catalog-loading.js';
 import { entriesIn } from './supervisor/entries.js';
 
-interface RunPorts {
+export interface RunPorts {
   /** The directory of the build to run. */
   readonly build: string;
   readonly environment: Environment;
   readonly output: Output;
 }
 
-/** Resolves when the cluster has stopped. The first stop signal stops it gracefully, and a second one kills its processes. */
-export async function runCluster(configuration: ClusterConfiguration, ports: RunPorts): Promise<void> {
+/**
+ * Resolves when the cluster has stopped. The first stop signal stops it gracefully, and a second one kills its processes.
+ * @param whenReady runs once the cluster is ready, and must end when `stopping` is aborted. If it fails, the cluster stops.
+ */
+export async function runCluster(
+  configuration: ClusterConfiguration,
+  ports: RunPorts,
+  whenReady = async (cluster: ClusterHandle, _stopping: AbortSignal): Promise<void> => announce(cluster, ports.output),
+): Promise<void> {
   const { print } = ports.output;
   const problem = nodeVersionProblem(process.versions.node);
   if (problem !== null) throw new CommandError(problem);
-  const { restore, backupKey: keyFile = null, dataDirectory, isGiven, zones, nodesPerZone } = configuration;
+  const { restore, backupKey: keyFile = null, dataDirectory, isGiven, zones, nodesPerZone, application } = configuration;
+  if (application !== undefined && statSync(application, { throwIfNoEntry: false })?.isFile() !== true)
+    throw new UsageError(`--gateway ${application} is not a file: build the application first`);
   if (restore !== undefined) {
     const layout = { ...(isGiven.zones && { zones }), ...(isGiven.nodesPerZone && { nodesPerZone }) };
     await restoreCluster({ ...restore, keyFile, dataDirectory, layout }, ports.output);
@@ -35,10 +45,10 @@ export async function runCluster(configuration: ClusterConfiguration, ports: Run
   print(`Starting a cluster with --zones ${options.zones} ${nodes} ...`);
   const opening = openCluster(options);
   const whenOpen = (action: (cluster: ClusterHandle) => Promise<unknown>): Promise<unknown> => opening.then(action, () => {});
-  let isStopping = false;
+  const stopping = new AbortController();
   const stopped = new Promise((resolve) => {
     const stop = (): void => {
-      isStopping = true;
+      stopping.abort();
       print('\nStopping ... press Ctrl-C again to kill all processes.');
       resolve(whenOpen((cluster) => cluster.stop()));
     };
@@ -46,15 +56,20 @@ export async function runCluster(configuration: ClusterConfiguration, ports: Run
   });
   try {
     const cluster = await opening;
-    if (isStopping) return void (await stopped);
+    if (stopping.signal.aborted) return void (await stopped);
     await cluster.launch();
-    for (const line of [...announcementOf(cluster), '', 'ready']) print(line);
+    await whenReady(cluster, stopping.signal);
   } catch (error) {
-    if (isStopping) return void (await stopped);
+    if (stopping.signal.aborted) return void (await stopped);
+    await whenOpen((cluster) => cluster.stop());
     throw error;
   }
   await stopped;
   print('stopped');
+}
+
+export function announce(cluster: ClusterHandle, { print }: Output): void {
+  for (const line of [...announcementOf(cluster), '', 'ready']) print(line);
 }
 
 async function optionsOf(configuration: ClusterConfiguration, { build, environment, output }: RunPorts): Promise<ClusterOptions> {
@@ -73,6 +88,7 @@ async function optionsOf(configuration: ClusterConfiguration, { build, environme
     // Allow more time, because three Cassandra nodes that start together on a small machine are slower than store nodes.
     ...(cassandra && { startTimeoutMs: 300_000 }),
     entries: entriesIn(programs),
+    application: configuration.application,
     ...(configuration.console && { console: path.join(programs, 'console'), tv: path.join(programs, 'tv') }),
     environment: { ...environment, TRIPTYCH_CORS: cors, TRIPTYCH_LOG_LEVEL: logLevel, TRIPTYCH_FAULTS: faults ? 'on' : 'off' },
     ...catalogLoading(output),

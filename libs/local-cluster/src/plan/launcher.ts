@@ -21,7 +21,7 @@ interface LauncherParts {
 
 /** Decides the program, variables and log file of each process. `variablesOf` omits the variables for TLS and migration. */
 export function launcherOf({ directory, supervisor, builds, tls, inherited }: LauncherParts, options: ClusterOptions) {
-  const { entries, cassandra, migration } = options;
+  const { entries, application, cassandra, migration } = options;
   const variablesOf = (child: PlannedProcess, plan: ClusterPlan): Environment => ({
     ...environmentOf(child, plan, directory, inherited),
     ...(cassandra && cassandraEnvironmentFor(child, plan, inherited, cassandra)),
@@ -32,6 +32,7 @@ export function launcherOf({ directory, supervisor, builds, tls, inherited }: La
     const migrating = migration && migrationEnvironmentFor(child, plan, migration);
     return {
       ...(builds?.programOf(child.role, release) ?? { entry: entries[child.role] }),
+      ...(child.role === 'gateway' && { application }),
       environment: { ...variablesOf(child, plan), ...tls.environmentFor(child), ...migrating },
       isSilent: child.role === 'cassandra',
       logFile: path.join(directory.path, child.name, 'log'),

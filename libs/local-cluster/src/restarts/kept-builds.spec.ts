@@ -155,3 +155,25 @@ it('is refused without a named build, on either side', async () => {
     'this cluster has no copy of its programs to upgrade: stop it and run npx triptych start',
   ]);
 });
+
+it("runs a team's application as the gateways, also after a zone kill and an upgrade, until it is replaced", async () => {
+  const application = (name: string): string => {
+    const file = path.join(path.dirname(stubs.directory), `${name}.mjs`);
+    writeFileSync(file, readFileSync(STUB, 'utf8').replace("note('started')", `note('started from ${name}')`));
+    return file;
+  };
+  const one = await cluster('v1', {}, { application: application('first') });
+  await one.kill('zone-a');
+  await one.start('zone-a');
+  expect(lastEvents(2)).toEqual(['a1 started from v1', 'gateway-a started from first']);
+  build('v2');
+  await command('upgrade');
+  expect(lastEvents(2)).toEqual(['a1 started from v2', 'gateway-a started from first']);
+
+  const store = pidOf(one, 'a1');
+  expect(await one.restartGateways(path.join(dist(), 'missing.js'))).toMatch(
+    /^gateway-a exited with code 1 before it was listening/,
+  );
+  expect(await one.restartGateways(application('second'))).toBeNull();
+  expect([lastEvents(2), pidOf(one, 'a1')]).toEqual([['gateway-a stopped', 'gateway-a started from second'], store]);
+});

@@ -9,6 +9,7 @@ export class Lifecycle {
   readonly #interrupt = new AbortController();
   readonly #cleanups: (() => unknown)[] = [];
   readonly #exited = new Set<string>();
+  #unreported: readonly string[] = [];
   /** Aborted when the cluster begins to stop, or when a process exits before the cluster is ready. */
   readonly signal: AbortSignal = this.#interrupt.signal;
 
@@ -45,8 +46,16 @@ export class Lifecycle {
       throw new CommandError(`the cluster is ${this.#phase === 'starting' ? 'still starting' : 'stopping'}`);
   }
 
+  /** Runs an operation that restarts the named processes and reports the outcome itself. */
+  async withoutReports<T>(names: readonly string[], operation: () => Promise<T>): Promise<T> {
+    this.#unreported = names;
+    for (const name of names) this.#exited.delete(name);
+    return operation().finally(() => (this.#unreported = []));
+  }
+
   /** Aborts startup if the process has exited. Once the cluster is ready, exits and restarts are only reported. */
   processChanged({ plan: { name }, state, exitReason, launch: { logFile } }: SupervisedProcess): void {
+    if (this.#unreported.includes(name)) return;
     if (state === 'running' && this.#exited.delete(name)) this.print(`${name} is running again`);
     if (state !== 'exited' || this.#phase === 'stopping') return;
     this.#exited.add(name);

@@ -18,6 +18,8 @@ const CONNECT_EVERY_MS = 200;
 
 export interface Launch {
   readonly entry: string;
+  /** A team's program, which runs instead of `entry`, with source maps. An upgrade does not replace it. */
+  readonly application?: string | undefined;
   readonly environment: NodeJS.ProcessEnv;
   readonly logFile: string;
   /** The release that contains `entry`. */
@@ -76,10 +78,11 @@ export class SupervisedProcess {
   async start(timeoutMs: number): Promise<void> {
     if (this.#state === 'starting') return this.#started;
     assert(this.#child === null, 'the process is not running before it is started');
-    const log = openLog(this.launch.logFile);
+    const { entry, application, logFile } = this.launch;
+    const log = openLog(logFile);
     // The process deliberately starts at normal priority. Peers and clients connect early, and a low priority could leave them
     // waiting for a process that gets no CPU time.
-    const child = spawn(process.execPath, [this.launch.entry], {
+    const child = spawn(process.execPath, application === undefined ? [entry] : ['--enable-source-maps', application], {
       env: this.launch.environment,
       // A separate session shields the process from Ctrl-C, so that the supervisor controls the shutdown order.
       detached: true,

@@ -1,0 +1,37 @@
+/** Turns a line of a gateway's log into text for a developer's terminal. */
+
+interface Entry {
+  readonly level: string;
+  readonly msg?: string;
+  readonly err?: { readonly stack?: string };
+}
+
+/** The fields that every entry has, or that are printed separately. */
+const PRINTED = new Set(['level', 'time', 'role', 'node', 'zone', 'msg']);
+/** Every restart logs these messages. */
+const ROUTINE = new Set(['listening', 'draining', 'stopped']);
+const FOREIGN_FRAME = /^\s+at .*(?:node_modules|[ (]node:|<anonymous>\)$)/;
+
+/** Returns a JSON entry as its level, message and fields, followed by its stack trace. Frames outside the project are omitted. */
+export function readableLines(line: string): string[] {
+  const entry = entryIn(line);
+  if (entry !== null && entry.level === 'info' && ROUTINE.has(entry.msg ?? '')) return [];
+  return (entry === null ? line : textOf(entry)).split('\n').filter((text) => text !== '' && !FOREIGN_FRAME.test(text));
+}
+
+function textOf(entry: Entry): string {
+  const stack = entry.err?.stack;
+  const fields = Object.entries(entry)
+    .filter(([name]) => !PRINTED.has(name) && (name !== 'err' || stack === undefined))
+    .map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+  return `${[entry.level.toUpperCase(), entry.msg ?? [], fields].flat().join(' ')}\n${stack ?? ''}`;
+}
+
+function entryIn(line: string): Entry | null {
+  try {
+    const entry = JSON.parse(line) as Partial<Entry> | null;
+    return typeof entry?.level === 'string' ? (entry as Entry) : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Compiles a project in watch mode with its own Nest CLI, so that its builder, plugins and assets apply. After each successful
+ * compilation, `nest start --watch` runs its `--exec` command with the path of the program. Here that command only prints the path.
+ */
+import { existsSync } from 'node:fs';
+import { findPackageJSON } from 'node:module';
+import path from 'node:path';
+import { CommandError } from '@app/terminal';
+import { shellQuoted } from '../shell-quoted.js';
+import type { ProjectTools } from './project-tools.js';
+
+const COMPILED = /^--enable-source-maps (.+?)(?:\.js)?$/;
+
+/**
+ * Starts the compiler, and returns a function that resolves with the path of the program once there is a build that it has not
+ * yet returned. The function rejects with a CommandError if the compiler has exited.
+ * @throws CommandError if the directory is not a Nest project with its packages installed
+ */
+export function watchProject(tools: ProjectTools, print: (line: string) => void): () => Promise<string> {
+  let build = Promise.withResolvers<string>();
+  const command = `node ${shellQuoted(nestCliOf(tools.directory))} start --watch --preserveWatchOutput --exec echo`;
+  const exit = tools.run(command, (line) => {
+    const program = COMPILED.exec(line)?.[1];
+    if (program !== undefined) build.resolve(path.resolve(tools.directory, `${program}.js`));
+    else if (line !== '') print(line);
+  });
+  return async () => {
+    const program = await Promise.race([
+      exit.then((reason) => Promise.reject(new CommandError(`the compiler ${reason}`))),
+      build.promise,
+    ]);
+    build = Promise.withResolvers();
+    return program;
+  };
+}
+
+function nestCliOf(directory: string): string {
+  const configuration = path.join(directory, 'nest-cli.json');
+  if (!existsSync(configuration))
+    throw new CommandError(
+      `${directory} has no nest-cli.json: run this command in a Nest project, or create one with \`triptych new app\``,
+    );
+  try {
+    return path.join(findPackageJSON('@nestjs/cli', configuration)!, '../bin/nest.js');
+  } catch (cause) {
+    throw new CommandError('@nestjs/cli is not installed in this project: run npm install', { cause });
+  }
+}
