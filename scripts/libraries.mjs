@@ -1,92 +1,82 @@
 /**
- * Writes the package's libraries and their type declarations to dist/libraries before packing. The libraries share one copy of
- * every module, so that `instanceof` works on an error that was thrown by another of the libraries.
+ * Writes the package's libraries and their type declarations to dist/libraries before packing.
+ *
+ * The code is bundled once, as CommonJS, and each ES module only re-exports it. A process therefore has one copy of every class
+ * and injection token, however it loads the libraries. Unlike an ES module, CommonJS also loads under Jest, and loads even if an
+ * older Node or Nest lacks an export that only one feature needs.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
 import path from 'node:path';
 import { rolldown } from 'rolldown';
+import { LIBRARY_SOURCES } from './library-sources.mjs';
+import { LAZY_IMPORTS } from './programs.mjs';
 import { root } from './setup.mjs';
 
-const source = path.join(root, 'libs/published/src');
 const folder = path.join(root, 'dist/libraries');
-/** The entry point of each library, by name. */
-const libraries = {
-  ...Object.fromEntries(
-    readdirSync(source)
-      .filter((file) => /^[^.].*\.ts$/.test(file))
-      .map((file) => [path.basename(file, '.ts'), path.join(source, file)]),
-  ),
-  gateway: path.join(root, 'apps/gateway/src/library.ts'),
-  'gateway-testing': path.join(root, 'apps/gateway/src/testing/library.ts'),
-};
-/** Packages that users install: those that appear in public types, and those with native code or their own data files. */
-const OUTSIDE = /^(rxjs|zod|lmdb|msgpackr|pino|jiti|@fastify\/static|swagger-ui-dist)(\/|$)/;
-/** Types from bundled packages. Users do not need them, so they are replaced with placeholders. */
-const BUNDLED_TYPES = {
-  fastify: ['FastifyInstance', 'FastifyReply', 'FastifyRequest', 'RouteHandlerMethod'],
-  '@nestjs/common': ['DynamicModule', 'OnApplicationShutdown', 'RpcExceptionFilter'],
-  '@nestjs/microservices': [
-    'BaseRpcContext',
-    'ClientProxy',
-    'CustomTransportStrategy',
-    'MessageHandler',
-    'ReadPacket',
-    'Server',
-    'WritePacket',
-  ],
-};
-/** Re-exports Nest classes from `@app/wire` for code in a clone. It is left empty here, so that only the Nest libraries import Nest. */
-const NEST_IN_WIRE = 'libs/compat/src/renamed/wire';
+const readJson = (file) => JSON.parse(readFileSync(path.join(root, file), 'utf8'));
+const { dependencies, peerDependencies, peerDependenciesMeta } = readJson('package.json');
+const packageOf = (specifier) => /^(@[^/]+\/)?[^/]*/.exec(specifier)[0];
+const isDeclared = (specifier) => Object.hasOwn({ ...dependencies, ...peerDependencies }, packageOf(specifier));
+const isAlwaysInstalled = (specifier) => isDeclared(specifier) && !Object.hasOwn(peerDependenciesMeta, packageOf(specifier));
+const importPath = (from, to) => path.relative(path.dirname(from), to).replace(/^(?!\.)/, './');
 
-async function writePrograms() {
+function write(file, text) {
+  mkdirSync(path.dirname(file), { recursive: true });
+  writeFileSync(file, text);
+}
+
+/** Makes the libraries use files of the programs: the large optional bundles, and the pages beside the gateway. */
+const filesOfPrograms = {
+  name: 'files-of-programs',
+  resolveId: (id) => (Object.hasOwn(LAZY_IMPORTS, id) ? { id: `../../apps/${LAZY_IMPORTS[id]}.js`, external: true } : null),
+  transform: {
+    filter: { id: /\/apps\/gateway\/src\//, code: 'import.meta.dirname' },
+    handler: (code) => code.replaceAll('import.meta.dirname', '`${__dirname}/../../apps/gateway`'),
+  },
+};
+
+async function writeCode() {
   const bundle = await rolldown({
     cwd: root,
-    input: libraries,
+    input: Object.fromEntries(Object.entries(LIBRARY_SOURCES).map(([name, source]) => [name.replace('/', '-'), source])),
     platform: 'node',
     tsconfig: path.join(root, 'tsconfig.json'),
-    external: OUTSIDE,
-    // Treat packages as free of side effects. Fastify is not marked that way, so every library would otherwise load it. Nest and
-    // reflect-metadata are exempt, because Nest relies on the side effects of reflect-metadata.
-    treeshake: {
-      moduleSideEffects: (id) => !id.includes('/node_modules/') || /\/node_modules\/(@nestjs|reflect-metadata)\//.test(id),
-    },
-    plugins: [
-      builtinsWhenRun,
-      { name: 'wire-without-nest', load: (id) => (id === path.join(root, `${NEST_IN_WIRE}.ts`) ? 'export {};' : null) },
-    ],
-    // Nest looks for optional packages, which are not installed.
+    external: (id) => isDeclared(id) || packageOf(id) === 'swagger-ui-dist',
+    makeAbsoluteExternalsRelative: false,
+    // A module is loaded only if one of its exports is used. Otherwise, every index.ts would load Nest or Fastify.
+    treeshake: { moduleSideEffects: (id) => id === 'reflect-metadata' },
+    plugins: [filesOfPrograms],
+    // Swagger looks for optional packages, which are not installed.
     onLog: (level, log, show) => void (log.code === 'UNRESOLVED_IMPORT' || log.code === 'EVAL' || show(level, log)),
   });
-  await bundle.write({ dir: path.join(folder, 'bundle'), format: 'esm', keepNames: true, chunkFileNames: 'shared/[name].js' });
-  writeFileSync(
-    path.join(folder, 'newer-node.js'),
-    `if (Number.parseInt(process.versions.node, 10) < 24) {
-  throw new Error(\`This library of Triptych needs Node 24 or newer, and this is Node \${process.versions.node}. Only the client runs on Node 20.\`);
-}
-`,
-  );
-  for (const name of Object.keys(libraries))
-    writeFileSync(path.join(folder, `${name}.js`), `import './newer-node.js';\nexport * from './bundle/${name}.js';\n`);
+  // Like the programs, all chunks are three levels below the root, so `import.meta.url` leads to the same data files.
+  const { output } = await bundle.write({
+    dir: path.join(folder, 'bundle'),
+    format: 'cjs',
+    entryFileNames: '[name].cjs',
+    chunkFileNames: 'shared-[name].cjs',
+    strict: true,
+    keepNames: true,
+    comments: { jsdoc: false },
+    // Jest supports `import()` only with an experimental flag.
+    dynamicImportInCjs: false,
+  });
+  for (const name of Object.keys(LIBRARY_SOURCES)) {
+    const { fileName, exports } = output.find((chunk) => chunk.isEntry && chunk.name === name.replace('/', '-'));
+    const at = path.join(folder, name);
+    const code = importPath(at, path.join(folder, 'bundle', fileName));
+    write(`${at}.cjs`, `module.exports = require('${code}');\n`);
+    // Browsers need real ES module code, so the client has its own in dist/client.
+    if (name !== 'client')
+      write(`${at}.js`, `import library from '${code}';\nexport const { ${exports.join(', ')} } = library;\n`);
+  }
 }
 
-/**
- * Replaces imports of built-in modules with lookups at run time. Older Node versions lack some built-in exports, and importing a
- * missing one would fail before newer-node.js could report the required version.
- */
-const builtinsWhenRun = {
-  name: 'builtins-when-run',
-  renderChunk: (code) =>
-    code.replace(
-      /^import \{([^}]+)\} from ("node:\w+");$/gm,
-      (_, names, module) => `const {${names.replaceAll(' as ', ': ')}} = process.getBuiltinModule(${module}) ?? {};`,
-    ),
-};
-
-function writeTypes() {
-  const types = path.join(folder, 'types');
-  const configuration = path.join(folder, 'tsconfig.json');
-  mkdirSync(folder, { recursive: true });
+/** Writes the declarations of all source files that the libraries import. */
+function emitDeclarations(outDir) {
+  const configuration = path.join(outDir, 'tsconfig.json');
   const compilerOptions = {
     incremental: false,
     tsBuildInfoFile: null,
@@ -95,45 +85,53 @@ function writeTypes() {
     emitDeclarationOnly: true,
     sourceMap: false,
     rootDir: root,
-    outDir: types,
+    outDir,
     types: ['node'],
   };
-  writeFileSync(
-    configuration,
-    JSON.stringify({ extends: path.join(root, 'tsconfig.json'), compilerOptions, include: [], files: Object.values(libraries) }),
-  );
-  const { status, stdout } = spawnSync(
-    process.execPath,
-    [path.join(root, 'node_modules/typescript-7/bin/tsc'), '-p', configuration],
-    { encoding: 'utf8' },
-  );
-  rmSync(configuration);
+  const files = Object.values(LIBRARY_SOURCES).map((source) => path.join(root, source));
+  write(configuration, JSON.stringify({ extends: path.join(root, 'tsconfig.json'), compilerOptions, include: [], files }));
+  const compiler = path.join(root, 'node_modules/typescript-7/bin/tsc');
+  const { status, stdout } = spawnSync(process.execPath, [compiler, '-p', configuration], { encoding: 'utf8' });
   if (status !== 0) throw new Error(`the types of the libraries cannot be written:\n${stdout}`);
-  writeFileSync(path.join(types, `${NEST_IN_WIRE}.d.ts`), 'export {};\n');
+}
 
-  const { paths } = JSON.parse(readFileSync(path.join(root, 'tsconfig.json'), 'utf8')).compilerOptions;
-  const places = Object.fromEntries(
-    Object.entries(paths).map(([name, [file]]) => [name, path.join(types, file.replace(/\.ts$/, '.js'))]),
-  );
-  for (const [name, exported] of Object.entries(BUNDLED_TYPES)) {
-    places[name] = path.join(types, `${name.replace(/\W+/g, '-').replace(/^-/, '')}.js`);
-    const declarations = exported.map((type) => `export declare class ${type}<A = any, B = any> { [member: string]: any }\n`);
-    writeFileSync(
-      places[name].replace(/\.js$/, '.d.ts'),
-      `/** Stands for types of ${name}, which is part of the bundle. */\n${declarations.join('')}`,
-    );
+const SPECIFIER = /(?<=(?:^(?:import|export) .*from |^import |import\()['"])[^'"]+/g;
+
+/** Copies the declarations that the entry points lead to, with relative paths in place of the aliases in tsconfig.json. */
+function writeTypes() {
+  const [emitted, types] = ['emitted', 'types'].map((name) => path.join(folder, name));
+  emitDeclarations(emitted);
+  const { paths } = readJson('tsconfig.json').compilerOptions;
+  const moduleOf = (source) => path.normalize(source).replace(/\.ts$/, '.js');
+  const modules = new Set(Object.values(LIBRARY_SOURCES).map(moduleOf));
+  for (const module of modules) {
+    const file = module.replace(/\.js$/, '.d.ts');
+    const lines = readFileSync(path.join(emitted, file), 'utf8').split('\n');
+    const rewritten = lines.map((line) => {
+      let mayBeMissing = false;
+      const text = line.replace(SPECIFIER, (specifier) => {
+        const isAlias = Object.hasOwn(paths, specifier);
+        if (!isAlias && !specifier.startsWith('.')) {
+          mayBeMissing ||= !isBuiltin(specifier) && !isAlwaysInstalled(specifier);
+          return specifier;
+        }
+        const target = isAlias ? moduleOf(paths[specifier][0]) : path.join(path.dirname(module), specifier);
+        modules.add(target);
+        return importPath(module, target);
+      });
+      return mayBeMissing ? `// @ts-ignore These types are \`any\` if their package is not installed.\n${text}` : text;
+    });
+    write(path.join(types, file), rewritten.join('\n'));
   }
-  for (const file of readdirSync(types, { recursive: true })) {
-    if (!file.endsWith('.d.ts')) continue;
-    const at = path.join(types, file);
-    const relative = (name) => path.relative(path.dirname(at), places[name]).replace(/^(?!\.)/, './');
-    const text = readFileSync(at, 'utf8').replace(/(?<=(?:from |import\()['"])[^.'"][^'"]*/g, (name) =>
-      name in places ? relative(name) : name,
-    );
-    writeFileSync(at, text);
+  rmSync(emitted, { recursive: true });
+  write(path.join(types, 'package.json'), '{ "type": "commonjs" }\n');
+  for (const [name, source] of Object.entries(LIBRARY_SOURCES)) {
+    const at = path.join(folder, name);
+    for (const extension of name === 'client' ? ['d.cts'] : ['d.cts', 'd.ts'])
+      write(`${at}.${extension}`, `export * from '${importPath(at, path.join(types, moduleOf(source)))}';\n`);
   }
 }
 
 rmSync(folder, { recursive: true, force: true });
-await writePrograms();
+await writeCode();
 writeTypes();

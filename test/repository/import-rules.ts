@@ -178,7 +178,7 @@ const TEST_FILE = /[.-](spec|bench)\.ts$|-contract\.ts$|\/testing\/|^(test|bench
 /** Packages that only some files and tests may import, so that each can be replaced in one place. */
 const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^(vitest|fast-check|supertest|@nestjs\/testing)$/, TEST_FILE],
-  [/^@nestjs\//, /^(apps|examples)\/|\/nest\/|^libs\/circuit\/src\/circuit\.module\.ts$/],
+  [/^@nestjs\//, /^(apps|examples)\/|\/nest\//],
   [/^(fastify|@fastify\/.*)$/, /^apps\/|^libs\/(http|admin-api|console-server)\//],
   [/^opossum$/, /^libs\/circuit\/src\/opossum-circuit\.ts$/],
   [/^@opentelemetry\//, /^libs\/tracing\/src\/opentelemetry\//],

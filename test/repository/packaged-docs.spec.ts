@@ -2,6 +2,7 @@
 import { plainOutput } from '@app/terminal';
 import { describe, expect, it } from 'vitest';
 import { programOf } from '../../apps/cli/src/program.js';
+import { LIBRARY_SOURCES } from '../../scripts/library-sources.mjs';
 import { brokenLinks } from './doc-links.js';
 import { unknownCommands, unknownImports, unknownNames } from './doc-names.js';
 import { readEntryPoint } from './exported-names.js';
@@ -15,13 +16,10 @@ const pages = packaged.filter((at) => at.endsWith('.md')).map(readSource);
 const forUsers = pages.filter(({ path }) => !path.startsWith('docs/internals/'));
 
 const libraries = new Map(
-  Object.entries<any>(manifest.exports)
-    .filter(([, { types }]) => types !== undefined)
-    .map(([name, { types }]) => {
-      const source = name === './client' ? 'libs/client/src/index.ts' : types.replace(/^.*?\/types\/(.*)\.d\.ts$/, '$1.ts');
-      const { names } = readEntryPoint(readSource(source), readSource);
-      return [manifest.name + name.slice(1), names.map((one) => one.replace('type ', ''))];
-    }),
+  Object.entries(LIBRARY_SOURCES).map(([name, source]) => {
+    const { names } = readEntryPoint(readSource(source), readSource);
+    return [`${manifest.name}/${name}`, names.map((one) => one.replace('type ', ''))];
+  }),
 );
 const sources = [
   ...typescriptFiles('apps', 'libs').filter(({ path }) => !path.endsWith('spec.ts')),
@@ -61,8 +59,8 @@ it.each([
   ['imports', "import { type Film, nothing } from '@triptych-queue/triptych/gateway';", ['nothing']],
   [
     'names',
-    '`CircuitModule` `noSuchName()` `TRIPTYCH_NOTHING` `defineEndpoint`',
-    ['CircuitModule', 'noSuchName', 'TRIPTYCH_NOTHING'],
+    '`GuardedCircuit` `noSuchName()` `TRIPTYCH_NOTHING` `defineEndpoint`',
+    ['GuardedCircuit', 'noSuchName', 'TRIPTYCH_NOTHING'],
   ],
   ['commands', '`triptych cluster status` `triptych members add a --key k` `triptych status --json`', ['cluster', '--key']],
 ] as const)('the check of %s reports what the package lacks', (kind, text, lacking) => {

@@ -8,8 +8,6 @@ export { CircuitRegistry } from './circuit-registry.js';
 export { watchStatistics } from './circuit-statistics.js';
 export type { Circuit, CircuitState, CircuitStatistics, Transition } from './circuit.js';
 export { throughCircuit } from './circuit.js';
-export type { CircuitModuleOptions } from './circuit.module.js';
-export { CircuitModule } from './circuit.module.js';
 export { gatewayAdmission, gatewayLimit } from './limiter/admission-policy.js';
 export type {
   AdmissionPolicy,

@@ -1,7 +1,4 @@
-/**
- * The Nest classes that `@app/wire` still exports for released code in a clone. New code imports `@app/wire/nest`. The package's
- * libraries are built with this file empty (scripts/libraries.mjs), so that they do not import Nest.
- */
+/** The Nest classes that `@app/wire` still exports for released code in a clone. New code imports `@app/wire/nest`. */
 export { WireClientProxy, type WireClientProxyOptions, WireRecord } from '../../../wire/src/nest/wire-client-proxy.js';
 export { WireContext } from '../../../wire/src/nest/wire-context.js';
 export { WireExceptionFilter } from '../../../wire/src/nest/wire-exception-filter.js';

@@ -1,10 +1,10 @@
 /** Provides one `CircuitRegistry` to a Nest application and stops it on shutdown. The gateway uses it for its services. */
 import { Module, type DynamicModule, type OnApplicationShutdown } from '@nestjs/common';
 import { systemClock, type Clock } from '@app/time';
-import { CircuitRegistry, type CircuitMaker, type CircuitPolicies } from './circuit-registry.js';
-import type { CircuitStatistics } from './circuit.js';
-import { opossumCircuit } from './opossum-circuit.js';
-import { ownCircuit } from './own-circuit.js';
+import { CircuitRegistry, type CircuitMaker, type CircuitPolicies } from '../circuit-registry.js';
+import type { CircuitStatistics } from '../circuit.js';
+import { opossumCircuit } from '../opossum-circuit.js';
+import { ownCircuit } from '../own-circuit.js';
 
 export interface CircuitModuleOptions {
   readonly policies: CircuitPolicies;

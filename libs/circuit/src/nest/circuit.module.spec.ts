@@ -3,8 +3,8 @@ import { Test } from '@nestjs/testing';
 import { SimClock } from '@app/time';
 import { describe, expect, it, vi } from 'vitest';
 import { CircuitModule, type CircuitModuleOptions } from './circuit.module.js';
-import { CircuitRegistry } from './circuit-registry.js';
-import { SMALL_POLICY, begin } from './testing/circuit-scene.js';
+import { CircuitRegistry } from '../circuit-registry.js';
+import { SMALL_POLICY, begin } from '../testing/circuit-scene.js';
 
 @Injectable()
 class FilmsService {

@@ -1,0 +1,2 @@
+/** `@triptych-queue/triptych/nest/testing`: tests of Nest modules. It needs @nestjs/testing. */
+export { aFilm, marbles } from '@app/services/testing';

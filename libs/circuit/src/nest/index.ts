@@ -1,0 +1,1 @@
+export { CircuitModule, type CircuitModuleOptions } from './circuit.module.js';
