@@ -188,7 +188,7 @@ describe('a favorites-service', () => {
     expect(await ended).toEqual({ code: 0, signal: null, err: '' });
   });
 
-  // Only Linux has prlimit. store-process.spec.ts tests the same with a simulated failure.
+  // Only Linux has prlimit. store-node.module.spec.ts tests the same with a simulated failure.
   it.skipIf(spawnSync('prlimit', ['--version']).error !== undefined)(
     'refuses writes and says so when its disk is full, and restarts with everything it acknowledged',
     async () => {

@@ -1,40 +1,46 @@
 /**
- * Makes a `StoreNode` injectable in a Nest application. In a wire microservice, the module also handles the client messages that
- * have plain msgpack payloads. A node started by `startNode` handles all messages itself (node-messages.ts).
+ * Runs a store node as a Nest microservice. `forRoot` and `forRootAsync` take the options of `startNode`.
+ *
+ *     const app = await NestFactory.createMicroservice<AsyncMicroserviceOptions>(StoreModule.forRoot(options), {
+ *       inject: [StoreTransport],
+ *       useFactory: (strategy: StoreTransport) => ({ strategy }),
+ *     });
+ *     await app.listen();
+ *
+ * A hybrid application passes the same object to `connectMicroservice`. The transport depends on the node, so it cannot listen
+ * before the storage is open. Closing the application drains the node, and then closes the storage.
  */
-import { assert, PATTERNS } from '@app/contracts';
-import type { WireHandler } from '@app/wire';
-import { WireContext } from '@app/wire/nest';
-import { Controller, Inject, Module, type DynamicModule } from '@nestjs/common';
-import { Ctx, MessagePattern, Payload } from '@nestjs/microservices';
-import type { Observable } from 'rxjs';
+import { ConfigurableModuleBuilder, type DynamicModule, Module } from '@nestjs/common';
+import { ServedBackups } from '../adapters/served-backups.js';
 import { StoreNode } from '../node/store-node.js';
-import { handlePlainMessages } from '../server/node-messages.js';
+import { type CreatedNode, createNode, type StartNodeOptions } from '../server/create-node.js';
+import { BackupController } from './backup.controller.js';
+import { StoreTransport } from './store-transport.js';
+import { StoreController } from './store.controller.js';
+import { RUNNING_NODE } from './tokens.js';
 
-@Controller()
-class StoreController {
-  readonly #handlers = new Map<string, WireHandler>();
+const OPTIONS = Symbol('OPTIONS');
 
-  constructor(@Inject(StoreNode) node: StoreNode) {
-    handlePlainMessages({ handle: (pattern, handler) => this.#handlers.set(pattern, handler) }, node);
-  }
+const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<StartNodeOptions>({ optionsInjectionToken: OPTIONS })
+  .setClassMethodName('forRoot')
+  .setExtras({}, (definition) => ({
+    ...definition,
+    controllers: [BackupController],
+    providers: [
+      ...(definition.providers ?? []),
+      { provide: RUNNING_NODE, inject: [OPTIONS], useFactory: createNode },
+      { provide: StoreNode, inject: [RUNNING_NODE], useFactory: ({ node }: CreatedNode) => node },
+      { provide: ServedBackups, inject: [RUNNING_NODE], useFactory: ({ backups }: CreatedNode) => backups },
+      StoreTransport,
+    ],
+    exports: [RUNNING_NODE, StoreNode, StoreTransport],
+  }))
+  .build();
 
-  @MessagePattern([PATTERNS.prepareAll, PATTERNS.commitAll, PATTERNS.count, PATTERNS.scan, PATTERNS.watch, PATTERNS.ring])
-  answer(@Payload() payload: unknown, @Ctx() wire: WireContext): Observable<unknown> {
-    const handler = this.#handlers.get(wire.getPattern());
-    assert(handler !== undefined, 'every pattern of this controller must have a handler');
-    return handler(payload, wire.call, wire.peer, wire.demand);
-  }
-}
-
-@Module({})
-export class StoreModule {
+@Module({ controllers: [StoreController] })
+export class StoreModule extends ConfigurableModuleClass {
+  /** Provides a node that the caller starts and stops, and serves `StoreController` on the application's own `WireTransport`. */
   static forNode(node: StoreNode): DynamicModule {
-    return {
-      module: StoreModule,
-      controllers: [StoreController],
-      providers: [{ provide: StoreNode, useValue: node }],
-      exports: [StoreNode],
-    };
+    return { module: StoreModule, providers: [{ provide: StoreNode, useValue: node }], exports: [StoreNode] };
   }
 }

@@ -1,13 +1,12 @@
 /**
- * A store node's wire message handlers. Each returns the node's Observable, so the work stops when the caller cancels. Handlers
- * are registered directly with the server, because Nest's dispatch costs 15 to 25 microseconds per message. No pipe, guard or
- * interceptor sees these messages; the node validates them itself.
+ * A store node's wire message handlers. Each returns the node's Observable, so the work stops when the caller cancels.
+ *
+ * The hot messages are always registered directly with the server, because Nest's dispatch costs 15 to 25 microseconds per
+ * message. In a Nest microservice, the controllers in ../nest handle the other messages.
  */
 import { of, type Observable } from 'rxjs';
 import {
-  BACKUP_ROLE,
   PATTERNS,
-  TriptychError,
   type AddAllRequest,
   type CallContext,
   type CommitAllRequest,
@@ -16,19 +15,20 @@ import {
   type ScanRequest,
   type WatchRequest,
 } from '@app/contracts';
-import type { Peer, WireHandler, WireServer } from '@app/wire';
+import type { Peer, WireServer } from '@app/wire';
 import { decodePeerRequest, encodePeerReply } from '../adapters/peer-messages.js';
 import type { ServedBackups } from '../adapters/served-backups.js';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
 import type { StoreNode } from '../node/store-node.js';
 import type { PeerReply } from '../ports/transport.js';
+import { checkRole } from './check-role.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
 import { ofKnownTable } from './requested-table.js';
 
-/** Registers the hot-path messages, which have their own binary codecs. */
-export function handlePackedMessages(
+/** Registers the messages of ordinary reads and writes. All except `get` have their own binary codecs. */
+export function handleHotMessages(
   server: Pick<WireServer, 'handle'>,
-  node: Pick<StoreNode, 'list' | 'prepare' | 'commit' | 'peer' | 'hasTable'>,
+  node: Pick<StoreNode, 'list' | 'get' | 'prepare' | 'commit' | 'peer' | 'hasTable'>,
   counts: PeerMessageCounts,
 ): void {
   server.handle(
@@ -36,6 +36,7 @@ export function handlePackedMessages(
     (payload, context) => node.list(ofKnownTable(node, LIST.decodeRequest(payload)), context),
     LIST.encodeReply,
   );
+  server.handle(PATTERNS.get, (request, context) => node.get(ofKnownTable(node, request as GetRequest), context));
   server.handle(
     PATTERNS.prepare,
     (payload, context) => node.prepare(ofKnownTable(node, PREPARE.decodeRequest(payload)), context),
@@ -47,9 +48,6 @@ export function handlePackedMessages(
     COMMIT.encodeReply,
   );
   const answerPeer = (payload: unknown, context: CallContext, peer: Peer): Observable<PeerReply> => {
-    // With TLS, the role is verified against the peer's certificate.
-    if (peer.role !== 'store')
-      throw new TriptychError('ACCESS_DENIED', 'Only store nodes may send this message.', { role: peer.role });
     const request = decodePeerRequest(payload);
     counts.count(peer.name, request.kind);
     return node.peer(request, context);
@@ -57,39 +55,27 @@ export function handlePackedMessages(
   server.handle(PATTERNS.peer, answerPeer, encodePeerReply);
 }
 
-export function handleBackupMessages(server: Pick<WireServer, 'handle'>, backups: Pick<ServedBackups, 'answer'>): void {
-  server.handle(PATTERNS.backup, (payload, _context, peer) => {
-    // With TLS, the role is verified against the peer's certificate.
-    if (peer.role !== BACKUP_ROLE)
-      throw new TriptychError('ACCESS_DENIED', 'Only backup processes may send this message.', { role: peer.role });
-    return backups.answer(payload);
-  });
-}
-
-/**
- * Wraps a server. Handlers that are registered through the wrapper reject requests from backup processes. Only the ring request
- * is exempt.
- */
-export function closedToBackups(server: Pick<WireServer, 'handle'>): Pick<WireServer, 'handle'> {
-  const closed: Pick<WireServer, 'handle'> = {
+/** Wraps a server, so that the handlers that are registered through the wrapper check the caller's role first. */
+export function checkingRoles(server: Pick<WireServer, 'handle'>): Pick<WireServer, 'handle'> {
+  return {
     handle(pattern, handler, encode) {
-      if (pattern === PATTERNS.ring) return server.handle(pattern, handler, encode);
-      const answer: typeof handler = (payload, context, peer, demand) => {
-        if (peer.role === BACKUP_ROLE)
-          throw new TriptychError('ACCESS_DENIED', 'Backup processes may not send this message.', { role: peer.role });
+      const checked: typeof handler = (payload, context, peer, demand) => {
+        checkRole(pattern, peer);
         return handler(payload, context, peer, demand);
       };
-      return server.handle(pattern, answer, encode);
+      return server.handle(pattern, checked, encode);
     },
   };
-  return closed;
 }
 
-type PlainNode = Pick<StoreNode, 'get' | 'prepareAll' | 'commitAll' | 'count' | 'scan' | 'watch' | 'ring' | 'hasTable'>;
+type PlainNode = Pick<StoreNode, 'prepareAll' | 'commitAll' | 'count' | 'scan' | 'watch' | 'ring' | 'hasTable'>;
 
-/** Registers the remaining client messages, which use msgpack. */
-export function handlePlainMessages(server: { handle(pattern: string, handler: WireHandler): unknown }, node: PlainNode): void {
-  server.handle(PATTERNS.get, (request, context) => node.get(ofKnownTable(node, request as GetRequest), context));
+/** Registers the remaining messages for a node that runs without Nest. */
+export function handleOtherMessages(
+  server: Pick<WireServer, 'handle'>,
+  node: PlainNode,
+  backups: Pick<ServedBackups, 'answer'>,
+): void {
   server.handle(PATTERNS.prepareAll, (request, context) =>
     node.prepareAll(ofKnownTable(node, request as AddAllRequest), context),
   );
@@ -102,4 +88,5 @@ export function handlePlainMessages(server: { handle(pattern: string, handler: W
     node.watch(ofKnownTable(node, request as WatchRequest), context, demand),
   );
   server.handle(PATTERNS.ring, () => of(node.ring()));
+  server.handle(PATTERNS.backup, (request) => backups.answer(request));
 }

@@ -21,7 +21,7 @@ import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
 import { decodeClientReply, encodeClientRequest } from '../core/codec/client-messages.js';
 import type { PeerReply, PeerRequest } from '../ports/transport.js';
 import { addNotes, type Noted } from '../testing/noted-messages.js';
-import { handlePackedMessages } from './node-messages.js';
+import { handleHotMessages } from './node-messages.js';
 import { PeerMessageCounts } from './peer-message-counts.js';
 
 let removeNotes: () => void;
@@ -79,8 +79,8 @@ async function served(maxVersion: number): Promise<{ heard: (string | undefined)
         request,
         request.kind === 'apply' ? { hlc: 1, kind: 'applied' } : { hlc: 1, kind: 'digest', vote: true, digest: seen },
       ),
-  } as unknown as Parameters<typeof handlePackedMessages>[1];
-  handlePackedMessages(server, node, new PeerMessageCounts());
+  } as unknown as Parameters<typeof handleHotMessages>[1];
+  handleHotMessages(server, node, new PeerMessageCounts());
   const port = await firstValueFrom(server.listen({ host: HOST, port: 0 }));
   cleanups.push(() => server.close());
   return { heard, member: { node: b1, zone: zoneId('b'), region: 'local', host: HOST, port, weight: 1 } };

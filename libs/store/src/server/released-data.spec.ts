@@ -10,7 +10,8 @@ import { fileURLToPath } from 'node:url';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { FILM_TABLES, type Item } from '@app/contracts';
-import { startNode, type RunningNode } from './start-node.js';
+import type { RunningNode } from './create-node.js';
+import { startNode } from './start-node.js';
 
 interface ReleasedRow {
   readonly table: string;

@@ -12,7 +12,8 @@ import { tlsNetwork, WireClient, type WireReport } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { processIdentity } from '../adapters/process-identity.js';
-import { startNode, type ClusterMember, type RunningNode, type StartNodeOptions } from './start-node.js';
+import type { ClusterMember, RunningNode, StartNodeOptions } from './create-node.js';
+import { startNode } from './start-node.js';
 
 const HOST = '127.0.0.1';
 const TABLES = [{ name: 'notes', siblings: 'latest', maxItemsPerRow: 100 }] as const;

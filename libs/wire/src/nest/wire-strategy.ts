@@ -16,6 +16,11 @@ export interface WireTransportOptions extends WireServerOptions {
   readonly drainGraceMs: number;
 }
 
+/** Runs the transport on a server that is not listening yet. */
+interface ExistingServerOptions extends Pick<WireTransportOptions, 'address' | 'drainGraceMs'> {
+  readonly server: WireServer;
+}
+
 /**
  * A response function with the caller's subscriber attached. Nest's hooks forward the function unchanged, so `send` can read the
  * subscriber from it.
@@ -30,9 +35,9 @@ export class WireTransport extends Server implements CustomTransportStrategy {
   readonly server: WireServer;
   #port: number | undefined;
 
-  constructor(private readonly options: WireTransportOptions) {
+  constructor(private readonly options: WireTransportOptions | ExistingServerOptions) {
     super();
-    this.server = new WireServer(options);
+    this.server = 'server' in options ? options.server : new WireServer(options);
     this.server.otherwise((pattern) => this.#nestHandler(pattern));
   }
 
@@ -48,6 +53,10 @@ export class WireTransport extends Server implements CustomTransportStrategy {
   }
 
   override listen(callback: (error?: unknown) => void): void {
+    // The server keeps statistics only for registered patterns. A handler that was added with `handle` takes precedence.
+    const registered = this.server.callsByPattern();
+    for (const pattern of this.messageHandlers.keys())
+      if (!registered.has(pattern)) this.server.handle(pattern, this.#nestHandler(pattern)!);
     this.server
       .listen(this.options.address)
       .subscribe({ next: (port) => (this.#port = port), error: callback, complete: () => callback() });

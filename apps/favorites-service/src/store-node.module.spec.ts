@@ -1,19 +1,30 @@
 /**
- * Tests the admin port of a store node, and how the node handles a disk failure. The node runs in this process, with real sockets
- * and a real disk.
+ * Tests the admin port of a store node, its lifecycle, and how it handles a disk failure. The node runs in this process, with real
+ * sockets and a real disk.
  */
+import 'reflect-metadata';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { StoreConfiguration } from '@app/environment';
 import { nodeId, PATTERNS, zoneId } from '@app/contracts';
+import { StoreNode } from '@app/store';
 import { openLmdbEngine } from '@app/store/adapters';
+import { RUNNING_NODE, StoreTransport } from '@app/store/module';
+import type { RunningNode } from '@app/store/server';
 import { systemClock } from '@app/time';
+import { Controller, Get, type INestApplicationContext } from '@nestjs/common';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
+import { Test } from '@nestjs/testing';
 import { pino } from 'pino';
+import request from 'supertest';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { FaultDisk } from '../../../libs/store/src/testing/fault-disk.js';
-import { startStoreProcess, type StoreProcess } from './store-process.js';
+import { AdminPort } from './admin/admin-port.js';
+import { NodeFaults } from './node/node-faults.js';
+import type { StoreNodeOptions } from './store-node-options.js';
+import { StoreNodeModule } from './store-node.module.js';
 import { HOST, ROW, storeClient, type StoreClient } from './testing/store-client.js';
 
 const TOKEN = 'a-token-of-at-least-thirty-two-characters';
@@ -21,7 +32,7 @@ const TOKEN = 'a-token-of-at-least-thirty-two-characters';
 let directory: string;
 let cleanups: (() => unknown)[];
 beforeEach(() => {
-  directory = mkdtempSync(path.join(tmpdir(), 'store-process-'));
+  directory = mkdtempSync(path.join(tmpdir(), 'store-node-'));
   cleanups = [];
 });
 afterEach(async () => {
@@ -55,38 +66,52 @@ function configurationOf(over: Partial<StoreConfiguration> = {}): StoreConfigura
   };
 }
 
-const open = (disk?: (disk: FaultDisk) => void) =>
-  openLmdbEngine({
-    directory: path.join(directory, 'data'),
-    clusterId: 'cluster-1',
-    nodeId: 'a1',
-    clock: systemClock,
-    wrapDisk: (inner) => {
-      const faulty = new FaultDisk(inner);
-      disk?.(faulty);
-      return faulty;
-    },
-  });
+function optionsOf(over: Partial<StoreConfiguration>, died: string[] = [], logged: string[] = []): StoreNodeOptions {
+  return {
+    configuration: configurationOf(over),
+    adminToken: TOKEN,
+    log: pino({}, { write: (line) => logged.push((JSON.parse(line) as { msg: string }).msg) }),
+    die: (why) => died.push(why),
+    release: null,
+    tracing: null,
+    signal: new AbortController().signal,
+  };
+}
+
+async function expectClosedCleanly(): Promise<void> {
+  const { dataDirectory, clusterId } = configurationOf();
+  const { engine, recovery } = openLmdbEngine({ directory: dataDirectory, clusterId, nodeId: 'a1', clock: systemClock });
+  await new Promise((resolve) => engine.close(resolve));
+  expect(recovery).toMatchObject({ isNew: false, cleanStop: true });
+}
+
+const portsOf = (app: INestApplicationContext) => ({
+  wire: app.get<RunningNode>(RUNNING_NODE).address.port,
+  admin: app.get(AdminPort).port,
+});
 
 interface Started extends StoreClient {
-  readonly store: StoreProcess;
+  readonly store: { readonly app: INestApplicationContext; readonly ports: ReturnType<typeof portsOf> };
   readonly disk: FaultDisk;
   readonly died: string[];
+  readonly logged: string[];
   readonly ask: (method: string, url: string, body?: unknown) => Promise<{ status: number; body: any }>;
 }
 
 async function started(over: Partial<StoreConfiguration> = {}): Promise<Started> {
   let disk!: FaultDisk;
   const died: string[] = [];
-  const opened = open((faulty) => (disk = faulty));
-  const store = await startStoreProcess({
-    configuration: configurationOf(over),
-    opened,
-    adminToken: TOKEN,
-    log: pino({ level: 'silent' }),
-    die: (why) => died.push(why),
-  });
-  cleanups.push(() => store.stop(0));
+  const logged: string[] = [];
+  const options = optionsOf(over, died, logged);
+  const { injectable } = new NodeFaults(options);
+  const module = await Test.createTestingModule({ imports: [StoreNodeModule.forRoot(options)] })
+    .overrideProvider(NodeFaults)
+    .useValue({ injectable, wrapDisk: (inner) => (disk = new FaultDisk(inner)) } satisfies NodeFaults)
+    .compile();
+  const app = module.createNestMicroservice({ strategy: module.get(StoreTransport) });
+  cleanups.push(() => app.close());
+  await app.listen();
+  const store = { app, ports: portsOf(app) };
   const client = storeClient(store.ports.wire);
   cleanups.push(() => client.wire.close());
   const ask: Started['ask'] = async (method, url, body) => {
@@ -100,7 +125,7 @@ async function started(over: Partial<StoreConfiguration> = {}): Promise<Started>
     async () => expect((await ask('GET', '/admin/state')).body.store.witness.standing).not.toBe('unknown'),
     10_000,
   );
-  return { store, disk, died, ...client, ask };
+  return { store, disk, died, logged, ...client, ask };
 }
 
 describe('the admin port of a store node', () => {
@@ -297,17 +322,67 @@ describe('a store node', () => {
     cleanups.push(() => taken.close());
     const { port } = taken.address() as AddressInfo;
     for (const ports of [{ wirePort: port }, { adminPort: port }]) {
-      const start = startStoreProcess({
-        configuration: configurationOf(ports),
-        opened: open(),
-        adminToken: TOKEN,
-        log: pino({ level: 'silent' }),
-        die: () => {},
-      });
-      await expect(start).rejects.toMatchObject({ code: 'EADDRINUSE', port });
+      const module = await Test.createTestingModule({ imports: [StoreNodeModule.forRoot(optionsOf(ports))] }).compile();
+      const app = module.createNestMicroservice({ strategy: module.get(StoreTransport) });
+      await expect(app.listen()).rejects.toMatchObject({ code: 'EADDRINUSE', port });
+      await app.close();
+      await expectClosedCleanly();
     }
-    const { engine, recovery } = open();
-    expect(recovery).toMatchObject({ isNew: false, cleanStop: true });
-    await new Promise((resolve) => engine.close(resolve));
+  });
+
+  it('finishes a write while it drains, keeps its admin port open until then, and closes its data last', async () => {
+    const node = await started();
+    await node.add('alien-1979');
+    await vi.waitFor(() => expect(node.logged).toContain('ready'), 10_000);
+    node.disk.hold();
+    const adding = node.add('heat-1995');
+    const state = async () => (await node.ask('GET', '/admin/state')).body;
+    await vi.waitFor(async () => expect((await state()).store.engine.pendingBatches).toBe(1), 10_000);
+    const { engine } = node.store.app.get<RunningNode>(RUNNING_NODE);
+    const admin = node.store.app.get(AdminPort);
+    const closeAdmin = admin.onApplicationShutdown.bind(admin);
+    const storageAfterAdmin: string[] = [];
+    admin.onApplicationShutdown = () => closeAdmin().then(() => void storageAfterAdmin.push(engine.state));
+    node.logged.length = 0;
+
+    const closing = node.store.app.close();
+    expect(await state()).toMatchObject({ draining: true, storage: { state: 'open' } });
+    node.disk.release();
+    await Promise.all([adding, closing]);
+    expect(storageAfterAdmin).toEqual(['open']);
+    // The monitor stops before the drain, so a planned stop does not look like a failure.
+    expect(node.logged.filter((message) => message.includes('ready'))).toEqual([]);
+    await expect(state()).rejects.toThrow('fetch failed');
+    await expectClosedCleanly();
+  });
+
+  it('runs inside a hybrid application, without listening to the events of the process', async () => {
+    @Controller()
+    class NameController {
+      constructor(private readonly node: StoreNode) {}
+
+      @Get()
+      name(): string {
+        return this.node.id;
+      }
+    }
+    const listeners = () => ['SIGTERM', 'SIGINT', 'disconnect'].map((event) => process.listenerCount(event));
+    const before = listeners();
+    const imports = [StoreNodeModule.forRootAsync({ useFactory: async () => optionsOf({}) })];
+    const module = await Test.createTestingModule({ imports, controllers: [NameController] }).compile();
+    const app = module.createNestApplication(new FastifyAdapter());
+    cleanups.push(() => app.close());
+    app.connectMicroservice({ strategy: app.get(StoreTransport) });
+    await app.startAllMicroservices();
+    await app.listen(0, HOST);
+    const client = storeClient(portsOf(app).wire);
+    cleanups.push(() => client.wire.close());
+
+    await request(app.getHttpServer()).get('/').expect(200, 'a1');
+    await client.add('alien-1979');
+    expect(await client.call(PATTERNS.ring, {})).toMatchObject({ members: [{ node: 'a1' }] });
+    expect(listeners()).toEqual(before);
+    await app.close();
+    await expectClosedCleanly();
   });
 });

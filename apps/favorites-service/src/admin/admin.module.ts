@@ -1,0 +1,9 @@
+import { Module } from '@nestjs/common';
+import { HealthModule } from '../health/health.module.js';
+import { NodeModule } from '../node/node.module.js';
+import { AdminPort } from './admin-port.js';
+import { MetricsPort } from './metrics-port.js';
+
+/** The two HTTP ports for operators. Both stay open while the node drains. */
+@Module({ imports: [NodeModule, HealthModule], providers: [MetricsPort, AdminPort] })
+export class AdminModule {}

@@ -1,0 +1,46 @@
+import { serveMetrics } from '@app/metrics';
+import { freeBytesIn } from '@app/store/adapters';
+import { RUNNING_NODE, StoreTransport } from '@app/store/module';
+import type { RunningNode } from '@app/store/server';
+import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
+import { HealthService } from '../health/health.service.js';
+import { NodeNetwork } from '../node/node-network.js';
+import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
+import { storeMetrics } from './store-metrics.js';
+
+/** Serves the metrics and health checks, if a port is configured for them. */
+@Injectable()
+export class MetricsPort implements OnApplicationShutdown {
+  #close: (() => void) | undefined;
+
+  constructor(
+    @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
+    @Inject(RUNNING_NODE) private readonly running: RunningNode,
+    private readonly network: NodeNetwork,
+    private readonly health: HealthService,
+    transport: StoreTransport,
+  ) {
+    const { configuration, log } = options;
+    const { metrics: address } = configuration;
+    if (address === undefined) return;
+    transport.onListening(() => {
+      this.#close = serveMetrics(address, { metrics: () => this.#metrics(), obstacle: () => health.notReadyReason(), log });
+    });
+  }
+
+  onApplicationShutdown(): void {
+    this.#close?.();
+  }
+
+  #metrics(): string {
+    const { configuration, release } = this.options;
+    const { nodeId: node, zone, clusterId, dataDirectory } = configuration;
+    return storeMetrics({
+      names: { role: 'store', node, zone, clusterId, release },
+      running: this.running,
+      freeBytes: () => freeBytesIn(dataDirectory),
+      tls: () => this.network.tls?.state() ?? null,
+      status: () => this.health.status(),
+    });
+  }
+}

@@ -1,0 +1,48 @@
+import type { ProcessMonitor, ProcessStatus } from '@app/metrics';
+import { RUNNING_NODE, StoreTransport } from '@app/store/module';
+import type { RunningNode } from '@app/store/server';
+import { systemClock } from '@app/time';
+import { Inject, Injectable } from '@nestjs/common';
+import { NodeFaults } from '../node/node-faults.js';
+import { NodeNetwork } from '../node/node-network.js';
+import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
+import { watchStorage } from './storage-watch.js';
+import { storeMonitor } from './store-monitor.js';
+
+/** Watches the node and its storage from when the node listens until it drains. Its methods require a node that has listened. */
+@Injectable()
+export class HealthService {
+  #monitor: ProcessMonitor;
+
+  constructor(
+    @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
+    @Inject(RUNNING_NODE) private readonly running: RunningNode,
+    private readonly network: NodeNetwork,
+    private readonly faults: NodeFaults,
+    private readonly transport: StoreTransport,
+  ) {
+    transport.onListening(() => this.#start());
+  }
+
+  status(): ProcessStatus {
+    return this.#monitor.status();
+  }
+
+  /** Returns null if the node is ready. */
+  notReadyReason(): string | null {
+    return this.#monitor.notReadyReason();
+  }
+
+  #start(): void {
+    const { running, options } = this;
+    const { configuration, log, die } = options;
+    const { tls: network, connections } = this.network;
+    this.#monitor = storeMonitor({ running, zone: configuration.zone, network, connections, log, clock: systemClock });
+    const isFull = (): boolean => this.faults.injectable?.disk?.isFull === true;
+    const unwatch = watchStorage({ engine: running.engine, directory: configuration.dataDirectory, isFull, log, die });
+    this.transport.onDraining(() => {
+      unwatch();
+      this.#monitor.stop();
+    });
+  }
+}

@@ -1,0 +1,34 @@
+import { InvariantViolation } from '@app/contracts';
+import { ConnectionLog } from '@app/logging';
+import { systemClock } from '@app/time';
+import { tlsNetwork, type TlsNetwork, type WireReport } from '@app/wire';
+import { Inject, Injectable } from '@nestjs/common';
+import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
+
+/** Loads the node's certificates, and logs the events of its connections. */
+@Injectable()
+export class NodeNetwork {
+  /** Null if TLS is off. */
+  readonly tls: TlsNetwork | null;
+  readonly connections: ConnectionLog;
+
+  constructor(@Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions) {
+    const { tls } = options.configuration;
+    this.tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });
+    this.connections = new ConnectionLog(options.log, systemClock);
+  }
+
+  report(report: WireReport): void {
+    const { log, die } = this.options;
+    const { name: peer, release } = report.peer;
+    if (report.kind === 'handler-failed') {
+      log.error({ err: report.error, pattern: report.pattern, traceId: report.traceId, peer }, 'handler failed');
+    } else {
+      log.debug({ code: report.error.code, why: report.error.message, peer, release }, report.kind);
+    }
+    this.connections.incoming(report);
+    // A node with a broken invariant could replicate corrupt state.
+    if (report.kind === 'handler-failed' && report.error instanceof InvariantViolation)
+      die('an invariant is broken', report.error);
+  }
+}

@@ -1,0 +1,21 @@
+import type { Tracing } from '@app/contracts';
+import type { StoreConfiguration } from '@app/environment';
+import type { Logger } from 'pino';
+
+/** Injects the `StoreNodeOptions`. */
+export const STORE_NODE_OPTIONS = Symbol('STORE_NODE_OPTIONS');
+
+/** The settings of a store node, and the parts that belong to the process in which it runs. */
+export interface StoreNodeOptions {
+  readonly configuration: StoreConfiguration;
+  readonly adminToken: string;
+  readonly log: Logger;
+  /** Called on a fatal error. It must exit the process immediately. */
+  readonly die: (why: string, error?: unknown) => void;
+  /** The running release, or null if it is unknown. */
+  readonly release: string | null;
+  /** Null if tracing is off. The caller stops it after closing the application. */
+  readonly tracing: Tracing | null;
+  /** Ends the warm-up early when it is aborted. */
+  readonly signal: AbortSignal;
+}

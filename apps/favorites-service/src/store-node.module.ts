@@ -1,0 +1,20 @@
+/**
+ * A store node with the film tables, its health checks and its admin port. The module does not read the environment, handle
+ * signals or exit the process, so it can share a process with other modules. Connect `StoreTransport` as main.ts does.
+ *
+ * Start: open the storage, warm up, listen for wire messages, and then open the metrics and admin ports.
+ * Shutdown: stop the health checks, drain, close the admin and metrics ports, and then close the storage.
+ */
+import { ConfigurableModuleBuilder, Global, Module } from '@nestjs/common';
+import { AdminModule } from './admin/admin.module.js';
+import { HealthModule } from './health/health.module.js';
+import { NodeModule } from './node/node.module.js';
+import { STORE_NODE_OPTIONS, type StoreNodeOptions } from './store-node-options.js';
+
+const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<StoreNodeOptions>({ optionsInjectionToken: STORE_NODE_OPTIONS })
+  .setClassMethodName('forRoot')
+  .build();
+
+@Global()
+@Module({ imports: [NodeModule, HealthModule, AdminModule], exports: [STORE_NODE_OPTIONS, NodeModule] })
+export class StoreNodeModule extends ConfigurableModuleClass {}

@@ -1,0 +1,13 @@
+import type { WireContext } from '@app/wire/nest';
+import { type CanActivate, type ExecutionContext, Injectable } from '@nestjs/common';
+import { checkRole } from '../server/check-role.js';
+
+/** Rejects a message with ACCESS_DENIED unless the caller's role may send it. */
+@Injectable()
+export class RoleGuard implements CanActivate {
+  canActivate(context: ExecutionContext): boolean {
+    const wire = context.switchToRpc().getContext<WireContext>();
+    checkRole(wire.getPattern(), wire.peer);
+    return true;
+  }
+}

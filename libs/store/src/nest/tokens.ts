@@ -1,0 +1,2 @@
+/** Injects the `RunningNode`. */
+export const RUNNING_NODE = Symbol('RUNNING_NODE');

@@ -1,0 +1,17 @@
+import { BACKUP_ROLE, PATTERNS, TriptychError } from '@app/contracts';
+import type { Peer } from '@app/wire';
+
+/**
+ * Checks that the caller's role may send a message. With TLS, the handshake has verified the role against the caller's
+ * certificate.
+ * @throws TriptychError ACCESS_DENIED
+ */
+export function checkRole(pattern: string, { role }: Peer): void {
+  if (role === BACKUP_ROLE) {
+    if (pattern !== PATTERNS.backup && pattern !== PATTERNS.ring)
+      throw denied('Backup processes may not send this message.', role);
+  } else if (pattern === PATTERNS.backup) throw denied('Only backup processes may send this message.', role);
+  else if (pattern === PATTERNS.peer && role !== 'store') throw denied('Only store nodes may send this message.', role);
+}
+
+const denied = (message: string, role: string): TriptychError => new TriptychError('ACCESS_DENIED', message, { role });

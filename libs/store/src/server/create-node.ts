@@ -1,0 +1,269 @@
+/**
+ * Assembles a store node from its storage, its connections to peers and its server. `startNode` runs the result without Nest, and
+ * `StoreModule` runs it as a Nest microservice.
+ */
+import { lastValueFrom } from 'rxjs';
+import {
+  type CallContext,
+  ID_PATTERN,
+  InvariantViolation,
+  nodeId,
+  type RingMember,
+  serviceContext,
+  type Tracing,
+  TriptychError,
+  zoneId,
+} from '@app/contracts';
+import { systemClock, systemRandom, type Clock } from '@app/time';
+import {
+  tcpNetwork,
+  WireServer,
+  type CallAccount,
+  type ConnectionEvent,
+  type LinkFaults,
+  type WireAddress,
+  type WireNetwork,
+  type WireReport,
+} from '@app/wire';
+import { openLmdbEngine } from '../adapters/lmdb-engine.js';
+import { processIdentity } from '../adapters/process-identity.js';
+import { readRestorePoint } from '../adapters/restore-point-file.js';
+import { ServedBackups } from '../adapters/served-backups.js';
+import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
+import { initialMembership } from '../core/membership/membership.js';
+import { checkLayout, type Survival } from '../core/ring/check-layout.js';
+import { digestKeyOf } from '../core/row/row-header.js';
+import type { TableSchema } from '../core/row/table-schema.js';
+import { ClusterView } from '../node/membership/cluster-view.js';
+import type { StoreNodeOptions } from '../node/node-parts.js';
+import { StoreNode } from '../node/store-node.js';
+import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
+import { checkingRoles, handleHotMessages } from './node-messages.js';
+import { PeerMessageCounts } from './peer-message-counts.js';
+
+export const DRAIN_GRACE_MS = 5_000;
+const CALL_TIMEOUT_MS = 5_000;
+const TABLE_NAME = /^[a-z-]{1,32}$/;
+
+export interface ClusterMember {
+  readonly zone: string;
+  readonly host: string;
+  readonly port: number;
+  /** The node's name, unique in the cluster. Defaults to the zone's name. */
+  readonly node?: string;
+  /** Defaults to 'local'. */
+  readonly region?: string;
+  /** The node's share of the rows relative to other members. Must be positive. Defaults to 1. */
+  readonly weight?: number;
+}
+
+export interface StartNodeOptions extends Partial<ClusterMember> {
+  readonly zone: string;
+  /** The node's data directory. Created if it does not exist. */
+  readonly directory: string;
+  /** Must be the same on every node and client of the cluster, except for tables marked `addedLater`. */
+  readonly tables: readonly TableSchema[];
+  /**
+   * The cluster's initial members, identical on every node. Defaults to this node alone. A node that is not in the list waits
+   * until an administrator adds it, by calling `node.members.change` on a member.
+   */
+  readonly members?: readonly ClusterMember[];
+  /**
+   * The address to listen on. Defaults to this node's entry in `members`. Without such an entry, the node listens on 127.0.0.1
+   * and any free port, which is only suitable for a single-node cluster.
+   */
+  readonly host?: string;
+  readonly port?: number;
+  /** The cluster's name. Nodes and clients with a different name are rejected. Defaults to 'store'. */
+  readonly clusterId?: string;
+  /** The build that this process runs, as reported to peers and clients. */
+  readonly release?: string;
+  /** Number of copies of each row, fixed at bootstrap. Defaults to 3, or to the number of members if that is lower. */
+  readonly replicationFactor?: number;
+  /**
+   * The loss (a zone, a node or nothing) after which every row must still have a quorum. It is checked at startup and on
+   * membership changes. Defaults to 'nothing'.
+   */
+  readonly survive?: Survival;
+  /** An engine that the caller has already opened, for example with custom settings or by `openOrSetAside`. `stop` closes it. */
+  readonly opened?: { readonly engine: StorageEngine; readonly recovery: Recovery };
+  readonly clock?: Clock;
+  /** Defaults to unencrypted TCP. Use `tlsNetwork` for TLS. */
+  readonly network?: WireNetwork;
+  readonly faults?: LinkFaults;
+  /** Records the calls of traced requests. */
+  readonly tracing?: Tracing;
+  /**
+   * Called for rejected peers, lost connections and failed handlers. By default, an InvariantViolation is rethrown as an uncaught
+   * exception, because the node must not continue after one, and everything else is ignored.
+   */
+  readonly report?: (report: WireReport) => void;
+  /** Called when a connection to a peer opens, fails or is closed. */
+  readonly onConnection?: (event: ConnectionEvent) => void;
+}
+
+export interface RunningNode {
+  readonly node: StoreNode;
+  readonly address: WireAddress;
+  readonly clusterId: string;
+  /** The backup and point in time from which the data directory was restored, or null if it was not restored. */
+  readonly restorePoint: string | null;
+  readonly engine: StorageEngine;
+  readonly recovery: Recovery;
+  readonly server: WireServer;
+  /** Creates the context for an in-process call. `timeoutMs` defaults to 5,000. */
+  readonly context: (timeoutMs?: number) => CallContext;
+  /** Requests received from peers, by peer and kind: `{ b1: { apply: 3 } }`. */
+  readonly peerMessages: () => Record<string, Record<string, number>>;
+  readonly peerCalls: () => CallAccount;
+  /** Tells clients to use other nodes, and waits up to `graceMs` for in-flight calls to finish. */
+  readonly drain: (graceMs?: number) => Promise<void>;
+  /** Drains the node, then closes everything. Resolves once the storage engine is closed. */
+  readonly stop: (graceMs?: number) => Promise<void>;
+}
+
+export interface CreatedNode extends RunningNode {
+  readonly backups: ServedBackups;
+  /** Records the port on which `server` listens. It differs from the configured port if that was 0. */
+  readonly setPort: (port: number) => void;
+}
+
+/**
+ * Returns a node whose server handles the hot messages, but is not listening yet. The node already connects to its peers, so the
+ * caller should listen without delay. Throws the same errors as `startNode`, except for a failure to listen.
+ */
+export async function createNode(options: StartNodeOptions): Promise<CreatedNode> {
+  const {
+    tables,
+    directory,
+    clusterId = 'store',
+    clock = systemClock,
+    network = tcpNetwork(),
+    faults,
+    report = throwInvariantViolation,
+  } = options;
+  const self = ringMemberOf(options);
+  const members = options.members?.map(ringMemberOf) ?? [self];
+  const own = members.find(({ node }) => node === self.node);
+  const { replicationFactor = Math.min(3, members.length), survive = 'nothing' } = options;
+  checkNames([clusterId, ...[self, ...members].flatMap(({ node, zone }) => [node, zone])], tables);
+  checkMembers(members, replicationFactor, survive);
+
+  const restorePoint = readRestorePoint(directory);
+  const settings = { cutsTail: tables.some(({ durability }) => durability === 'periodic') };
+  const { engine, recovery } = options.opened ?? openLmdbEngine({ directory, clusterId, nodeId: self.node, clock, settings });
+  const identity = {
+    ...processIdentity({ clusterId, name: self.node, role: 'store', tables, release: options.release }),
+    restorePoint,
+  };
+  const shared = { identity, network, clock, random: systemRandom, ...(faults && { faults }) };
+  const host = options.host ?? own?.host ?? self.host;
+  const port = options.port ?? own?.port ?? self.port;
+  const server = new WireServer({ ...shared, report, ...(options.tracing && { tracing: options.tracing }) });
+  // An automatically chosen port is not known until the server listens, so `setPort` updates both addresses.
+  const address = { host, port };
+  const onlyMember = { node: self.node, ...address };
+  const transport = new WirePeerTransport({
+    ...shared,
+    self: self.node,
+    members,
+    ...(options.onConnection && { onConnection: options.onConnection }),
+  });
+  const nodeOptions: StoreNodeOptions = {
+    view: new ClusterView(own ?? self, clusterId, replicationFactor, options.members === undefined ? [onlyMember] : members),
+    founding: own === undefined ? null : initialMembership(members, replicationFactor, survive),
+    seeds: members.map((member) => member.node),
+    // A node's configured address overrides the address that was recorded when the node joined.
+    onMembers: (all) => transport.reach([...all, ...members]),
+    engine,
+    transport,
+    clock,
+    random: systemRandom,
+    digestKey: digestKeyOf(clusterId),
+    recovery,
+    tables,
+  };
+  let node: StoreNode;
+  try {
+    node = new StoreNode(nodeOptions);
+  } catch (error) {
+    transport.close();
+    await closed(engine);
+    throw error;
+  }
+  const counts = new PeerMessageCounts();
+  handleHotMessages(checkingRoles(server), node, counts);
+  const backups = new ServedBackups({ node, engine, directory, clock });
+
+  const drain = once(async (graceMs = DRAIN_GRACE_MS) => {
+    const drained = lastValueFrom(server.drain(graceMs), { defaultValue: undefined });
+    // By now, clients have been told to use other nodes.
+    node.endWatches();
+    await drained;
+  });
+  const stop = once(async (graceMs) => {
+    await drain(graceMs);
+    backups.close();
+    node.farewell();
+    // The farewell messages are flushed at the end of this event loop turn.
+    await new Promise<void>((sent) => network.defer(sent));
+    node.stop();
+    transport.close();
+    await closed(engine);
+  });
+  return {
+    node,
+    address,
+    clusterId,
+    restorePoint: restorePoint ?? null,
+    engine,
+    recovery,
+    server,
+    context: (timeoutMs = CALL_TIMEOUT_MS) => serviceContext(self.node, clock.monotonicMs() + timeoutMs, 'write'),
+    peerMessages: () => counts.counts(),
+    peerCalls: () => transport.account(),
+    drain,
+    stop,
+    backups,
+    setPort: (bound) => void (address.port = onlyMember.port = bound),
+  };
+}
+
+function ringMemberOf(member: Pick<StartNodeOptions, keyof ClusterMember>): RingMember {
+  const { zone, node = zone, region = 'local', host = '127.0.0.1', port = 0, weight = 1 } = member;
+  return { node: nodeId(node), zone: zoneId(zone), region, host, port, weight };
+}
+
+function checkNames(names: readonly string[], tables: readonly TableSchema[]): void {
+  const name = names.find((text) => !ID_PATTERN.test(text));
+  if (name !== undefined)
+    throw invalid(`malformed name "${name}": cluster, node and zone names must be 1 to 128 characters from A-Z a-z 0-9 . _ ~ -`);
+  const table = tables.find(({ name: text }) => !TABLE_NAME.test(text));
+  if (table !== undefined) throw invalid(`malformed table name "${table.name}": expected 1 to 32 characters from a-z and -`);
+}
+
+function checkMembers(members: readonly RingMember[], replicationFactor: number, survive: Survival): void {
+  const layout = checkLayout(members, replicationFactor, survive);
+  if (!layout.ok) throw invalid(`this layout cannot hold the data: ${layout.reason}`);
+  const unreachable = members.length > 1 && members.find(({ port }) => port === 0);
+  if (unreachable) throw invalid(`node ${unreachable.node} needs a fixed port, so that the other members can reach it`);
+}
+
+const invalid = (message: string): TriptychError => new TriptychError('REQUEST_INVALID', message);
+
+/** Wraps `run` so that it runs only once. Later calls return the first call's promise. */
+function once(run: (graceMs?: number) => Promise<void>): (graceMs?: number) => Promise<void> {
+  let settled: Promise<void> | null = null;
+  return (graceMs) => (settled ??= run(graceMs));
+}
+
+const closed = (engine: StorageEngine): Promise<void> =>
+  new Promise((resolve, reject) => engine.close((error) => (error === undefined ? resolve() : reject(error))));
+
+function throwInvariantViolation(report: WireReport): void {
+  if (report.kind !== 'handler-failed' || !(report.error instanceof InvariantViolation)) return;
+  const { error } = report;
+  setImmediate(() => {
+    throw error;
+  });
+}
