@@ -47,6 +47,7 @@ async function writeCode() {
     makeAbsoluteExternalsRelative: false,
     // A module is loaded only if one of its exports is used. Otherwise, every index.ts would load Nest or Fastify.
     treeshake: { moduleSideEffects: (id) => id === 'reflect-metadata' },
+    transform: { inject: { 'Map.groupBy': [path.join(root, 'libs/published/src/group-by.ts'), 'groupBy'] } },
     plugins: [filesOfPrograms],
     // Swagger looks for optional packages, which are not installed.
     onLog: (level, log, show) => void (log.code === 'UNRESOLVED_IMPORT' || log.code === 'EVAL' || show(level, log)),

@@ -1,5 +1,5 @@
 export { saveMemoryWhenIdle } from './idle-memory.js';
-export { nodeVersionProblem } from './node-version.js';
+export { nodeVersionProblem, requireRecentNode } from './node-version.js';
 export { releaseIn } from './release.js';
 export { onStopSignals, STOP_SIGNALS } from './stop-signals.js';
 export { unlessAborted } from './unless-aborted.js';
