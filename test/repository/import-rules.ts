@@ -35,7 +35,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   'cassandra-driver': ['cassandra-store'],
   'cassandra-store': ['contracts', 'list-store', 'time'],
   certificates: ['contracts', 'files', 'terminal'],
-  circuit: ['contracts', 'time'],
+  circuit: ['contracts', 'http', 'time'],
   client: [],
   'cluster-admin': [
     'cassandra-store',
@@ -124,7 +124,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
     'terminal',
     'time',
   ],
-  published: ['circuit', 'contracts', 'list-store', 'services', 'store', 'store-client', 'time', 'wire'],
+  published: ['circuit', 'contracts', 'list-store', 'runtime', 'services', 'store', 'store-client', 'time', 'wire'],
   runtime: ['terminal'],
   services: ['circuit', 'contracts', 'films', 'list-store', 'time', 'wire'],
   settings: ['circuit', 'contracts', 'list-store', 'time'],

@@ -93,6 +93,18 @@ export const serviceRead: CircuitPolicy = Object.freeze({
   judge: judgeCoordinator,
 });
 
+/** For a dependency whose latency is unknown. It is the default of `CircuitModule`. */
+export const generalCall: CircuitPolicy = Object.freeze({
+  timeoutMs: 10_000,
+  timeoutUntil: 'end',
+  capacity: 1_000,
+  window: Object.freeze({ kind: 'time', durationMs: 30_000, bucketCount: 10 }),
+  volumeThreshold: 10,
+  failureRateThreshold: 0.5,
+  openMs: 5_000,
+  probeCount: 3,
+});
+
 /** @throws InvariantViolation if the policy is invalid, which is a programming error that surfaces at startup */
 export function assertPolicy(policy: CircuitPolicy): void {
   const { timeoutMs, openMs, capacity, volumeThreshold, probeCount, failureRateThreshold, window, slow } = policy;

@@ -16,10 +16,14 @@ export class CircuitRegistry {
   readonly transitions$: Observable<Transition> = this.#transitions.asObservable();
   #stopped = false;
 
-  /** @throws InvariantViolation if a policy is invalid, or a dependency's name contains a slash */
+  /**
+   * @param defaultPolicy the policy of dependencies that are missing from `policies`
+   * @throws InvariantViolation if a policy is invalid, or a dependency's name contains a slash
+   */
   constructor(
     private readonly policies: CircuitPolicies,
     private readonly make: CircuitMaker,
+    private readonly defaultPolicy?: CircuitPolicy,
   ) {
     for (const [dependency, policy] of Object.entries(policies)) {
       assert(!dependency.includes('/'), `a dependency's name must not contain a slash: ${dependency}`);
@@ -36,7 +40,7 @@ export class CircuitRegistry {
     const known = this.#circuits.get(name);
     if (known !== undefined) return known;
     assert(!this.#stopped, `no circuit ${name}: the registry has stopped`);
-    const policy = Object.hasOwn(this.policies, dependency) ? this.policies[dependency] : undefined;
+    const policy = Object.hasOwn(this.policies, dependency) ? this.policies[dependency] : this.defaultPolicy;
     assert(policy !== undefined, `no circuit policy for ${dependency}`);
     const circuit = this.make(name, policy);
     this.#circuits.set(name, circuit);

@@ -2,7 +2,7 @@ export type { CallOutcome, ErrorVerdict } from './call-outcome.js';
 export { judgeByErrorTable, judgeCoordinator } from './call-outcome.js';
 export type { WindowReading } from './call-window.js';
 export type { CallWindowPolicy, CircuitPolicy } from './circuit-policy.js';
-export { serviceRead, storeRead, storeWrite } from './circuit-policy.js';
+export { generalCall, serviceRead, storeRead, storeWrite } from './circuit-policy.js';
 export type { CircuitMaker, CircuitPolicies } from './circuit-registry.js';
 export { CircuitRegistry } from './circuit-registry.js';
 export { watchStatistics } from './circuit-statistics.js';

@@ -15,6 +15,7 @@ export {
   Collapser,
   ExtraLoadBudget,
   type ExtraLoadPolicy,
+  generalCall,
   type HedgePolicy,
   isProgrammingError,
   isTransient,

@@ -2,7 +2,8 @@ import { Injectable, Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { SimClock } from '@app/time';
 import { describe, expect, it, vi } from 'vitest';
-import { CircuitModule, type CircuitModuleOptions } from './circuit.module.js';
+import { CircuitModule, type CircuitModuleOptions } from './index.js';
+import { generalCall } from '../circuit-policy.js';
 import { CircuitRegistry } from '../circuit-registry.js';
 import { SMALL_POLICY, begin } from '../testing/circuit-scene.js';
 
@@ -43,6 +44,19 @@ describe('the Nest module', () => {
     const { diary } = begin(films);
     clock.advance(SMALL_POLICY.timeoutMs);
     expect(diary.lines).toEqual(['CIRCUIT_TIMEOUT']);
+    await app.close();
+  });
+
+  it('completes a partial policy, and keeps reading its getters', async () => {
+    let timeoutMs = 100;
+    const policy = {
+      get timeoutMs() {
+        return timeoutMs;
+      },
+    };
+    const { app, films } = await application({ policies: { films: policy } });
+    timeoutMs = 200;
+    expect(films.policy).toEqual({ ...generalCall, timeoutMs: 200 });
     await app.close();
   });
 

@@ -1,30 +1,27 @@
-/** Provides one `CircuitRegistry` to a Nest application and stops it on shutdown. The gateway uses it for its services. */
-import { Module, type DynamicModule, type OnApplicationShutdown } from '@nestjs/common';
-import { systemClock, type Clock } from '@app/time';
-import { CircuitRegistry, type CircuitMaker, type CircuitPolicies } from '../circuit-registry.js';
-import type { CircuitStatistics } from '../circuit.js';
+/** Provides the circuits of one Nest application to all of its modules, for `@Protect` and as a `CircuitRegistry`. */
+import { type DynamicModule, Global, Inject, Module, type OnApplicationShutdown } from '@nestjs/common';
+import { systemClock } from '@app/time';
+import { type CircuitPolicy, generalCall } from '../circuit-policy.js';
+import { type CircuitMaker, CircuitRegistry } from '../circuit-registry.js';
 import { opossumCircuit } from '../opossum-circuit.js';
 import { ownCircuit } from '../own-circuit.js';
+import { CIRCUIT_OPTIONS, type CircuitModuleOptions, ConfigurableModuleClass } from './circuit-options.js';
+import { HttpErrorsModule } from './http-errors.module.js';
+import { MethodProtections } from './method-protections.js';
 
-export interface CircuitModuleOptions {
-  readonly policies: CircuitPolicies;
-  readonly machine: CircuitStatistics['machine'];
-  /** Used only by the `own` machine. Defaults to the system clock. */
-  readonly clock?: Clock;
-}
+@Global()
+@Module({
+  imports: [HttpErrorsModule],
+  providers: [{ provide: CircuitRegistry, useFactory: registryOf, inject: [CIRCUIT_OPTIONS] }, MethodProtections],
+  exports: [CircuitRegistry, MethodProtections],
+})
+export class CircuitModule extends ConfigurableModuleClass implements OnApplicationShutdown {
+  constructor(@Inject(CircuitRegistry) private readonly registry: CircuitRegistry) {
+    super();
+  }
 
-@Module({})
-export class CircuitModule implements OnApplicationShutdown {
-  constructor(private readonly registry: CircuitRegistry) {}
-
-  static forRoot({ policies, machine, clock = systemClock }: CircuitModuleOptions): DynamicModule {
-    const make: CircuitMaker = machine === 'own' ? (name, policy) => ownCircuit(name, policy, clock) : opossumCircuit;
-    return {
-      module: CircuitModule,
-      global: true,
-      providers: [{ provide: CircuitRegistry, useFactory: () => new CircuitRegistry(policies, make) }],
-      exports: [CircuitRegistry],
-    };
+  static override forRoot(options: CircuitModuleOptions = {}): DynamicModule {
+    return super.forRoot(options);
   }
 
   /** Runs after the last response has been sent, because requests still need the circuits during a drain. */
@@ -32,3 +29,13 @@ export class CircuitModule implements OnApplicationShutdown {
     this.registry.stop();
   }
 }
+
+function registryOf({ policies = {}, machine = 'opossum', clock = systemClock }: CircuitModuleOptions): CircuitRegistry {
+  const make: CircuitMaker = machine === 'own' ? (name, policy) => ownCircuit(name, policy, clock) : opossumCircuit;
+  const completed = Object.entries(policies).map(([name, policy]) => [name, withDefaults(policy)]);
+  return new CircuitRegistry(Object.fromEntries(completed), make, generalCall);
+}
+
+/** Copies getters instead of their values, because a policy can use them to change its timeout at run time. */
+const withDefaults = (policy: Partial<CircuitPolicy>): CircuitPolicy =>
+  Object.defineProperties({ ...generalCall }, Object.getOwnPropertyDescriptors(policy));

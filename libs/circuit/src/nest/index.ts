@@ -1,1 +1,4 @@
-export { CircuitModule, type CircuitModuleOptions } from './circuit.module.js';
+export type { CircuitModuleOptions } from './circuit-options.js';
+export { CircuitModule } from './circuit.module.js';
+export { HttpErrorsModule } from './http-errors.module.js';
+export { AttemptSignal, Protect, type ProtectOptions } from './protect.decorator.js';

@@ -1,0 +1,75 @@
+/**
+ * Gives each TriptychError its HTTP status in any Nest application, and leaves the application's own filters in charge.
+ *
+ * An interceptor converts the errors of handlers and pipes to `HttpException`s, so that a catch-all filter responds with the right
+ * status. Guards and middleware run outside of interceptors, so a filter converts their errors if no other filter matches.
+ */
+import type { ServerResponse } from 'node:http';
+import {
+  type ArgumentsHost,
+  type CallHandler,
+  Catch,
+  type ExecutionContext,
+  HttpException,
+  Inject,
+  Logger,
+  Module,
+  type NestInterceptor,
+} from '@nestjs/common';
+import { ApplicationConfig, BaseExceptionFilter } from '@nestjs/core';
+import { TriptychError } from '@app/contracts';
+import { PROBLEMS } from '@app/http';
+import { catchError, type Observable, throwError } from 'rxjs';
+
+@Catch(TriptychError)
+class HttpErrors extends BaseExceptionFilter implements NestInterceptor {
+  constructor(@Inject(ApplicationConfig) config: ApplicationConfig) {
+    super();
+    // Nest adds APP_FILTER providers later, and prefers the filter that was added last. This filter is therefore the last resort.
+    config.addGlobalFilter(this);
+    config.addGlobalInterceptor(this);
+  }
+
+  intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
+    if (context.getType() !== 'http') return next.handle();
+    return next.handle().pipe(catchError((error: unknown) => throwError(() => asHttpException(error, context))));
+  }
+
+  override catch(error: TriptychError, host: ArgumentsHost): Observable<never> | void {
+    // oxlint-disable-next-line promise/valid-params -- this is not the method of a Promise
+    if (host.getType() === 'http') return super.catch(asHttpException(error, host), host);
+    // A filter cannot decline an error, so this repeats what Nest does without a filter.
+    new Logger('ExceptionsHandler').error(error);
+    if (host.getType() === 'rpc') return throwError(() => ({ status: 'error', message: 'Internal server error' }));
+    throw error;
+  }
+}
+
+@Module({ providers: [HttpErrors] })
+export class HttpErrorsModule {}
+
+/**
+ * Returns an `HttpException` that is also a TriptychError, so that filters for either class match it, and sets Retry-After. Other
+ * errors are returned unchanged. So are errors with the status 500, which Nest then logs.
+ */
+function asHttpException(error: unknown, host: ArgumentsHost): unknown {
+  if (!(error instanceof TriptychError) || error instanceof HttpException) return error;
+  const { name, message, code, details, applied, breaker, about } = error;
+  const { status, title } = PROBLEMS[code];
+  if (status === 500) return error;
+  const reply = host.switchToHttp().getResponse<ServerResponse & { raw?: ServerResponse }>();
+  const response = reply.raw ?? reply;
+  if ((status === 503 || status === 429) && !response.headersSent)
+    response.setHeader('Retry-After', Math.max(1, Math.ceil(Number(details['retryAfterMs'] ?? 0) / 1_000)));
+  // The message of a server error can name internal services and addresses.
+  const body = { statusCode: status, code, message: status < 500 ? message : title };
+  return Object.assign(new HttpException(body, status, { cause: error }), {
+    name,
+    message,
+    code,
+    details,
+    applied,
+    breaker,
+    about,
+  });
+}
