@@ -183,6 +183,7 @@ const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^opossum$/, /^libs\/circuit\/src\/opossum-circuit\.ts$/],
   [/^@opentelemetry\//, /^libs\/tracing\/src\/opentelemetry\//],
   [/^@(aws-sdk|smithy)\//, /^libs\/backup\/src\/storage\/s3\//],
+  [/^undici$/, /^libs\/services\/src\/transports\/adapters\//],
   [/^jose$/, /^apps\/gateway\/src\/access\/|^libs\/local-cluster\/src\/access\/local-issuer\.ts$/],
   [/^cassandra-driver$/, /^libs\/cassandra-driver\//],
   [/^lmdb$/, /^libs\/store\/src\/adapters\//],

@@ -14,7 +14,7 @@ const SIMULATED = [
   /^libs\/circuit\/src\/(?!opossum-circuit|circuit\.module)/,
   /^libs\/list-store\/src\//,
   /^libs\/store-client\/src\/(?!adapters\/)/,
-  /^libs\/services\/src\//,
+  /^libs\/services\/src\/(?!transports\/adapters\/)/,
   /^libs\/wire\/src\/(?!adapters\/|nest\/)/,
   /^libs\/client\/src\/core\//,
 ];

@@ -6,3 +6,12 @@ export { Film } from './films/film-view.js';
 export { Id } from './http/schemas.js';
 export { eachOrMissing, orMissing } from './services/or-missing.js';
 export type { RequestServices, UserServices } from './services/request-services.js';
+export {
+  type Addresses,
+  type HttpMapping,
+  type HttpOptions,
+  overClientProxy,
+  overHttp,
+  overWire,
+  type Transport,
+} from '@app/services';

@@ -1,2 +1,11 @@
-/** `@triptych-queue/triptych/nest/microservices`: services as Nest microservices. It needs @nestjs/microservices. */
-export { WireClientProxy, type WireClientProxyOptions, WireTransport, type WireTransportOptions } from '@app/wire/nest';
+/** `@triptych-queue/triptych/nest/microservices`: host a service as a Nest microservice (docs/extend/remote-services.md). */
+export { type CallContext, TriptychError } from '@app/contracts';
+export { ServiceExceptionFilter, ServiceTransport, type ServiceTransportOptions } from '@app/services/nest';
+export {
+  WireClientProxy,
+  type WireClientProxyOptions,
+  WireContext,
+  WireRecord,
+  WireTransport,
+  type WireTransportOptions,
+} from '@app/wire/nest';

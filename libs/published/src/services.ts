@@ -28,3 +28,12 @@ export {
   WireServer,
   type WireServerOptions,
 } from '@app/wire';
+export {
+  type Addresses,
+  type HttpMapping,
+  type HttpOptions,
+  overClientProxy,
+  overHttp,
+  overWire,
+  type Transport,
+} from '@app/services';

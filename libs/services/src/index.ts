@@ -63,6 +63,10 @@ export {
 } from './declaration/built-in-declarations.js';
 export { type MethodDeclaration, type MethodKind, read, stream, write } from './declaration/method-declaration.js';
 export { defineService, methodsOf, type ServiceDeclaration } from './declaration/service-declaration.js';
+export type { Addresses } from './transports/addresses.js';
+export type { HttpMapping } from './transports/http-mapping.js';
+export { type ClientProxyLike, overClientProxy } from './transports/over-client-proxy.js';
+export { type HttpOptions, overHttp } from './transports/over-http.js';
 export { overWire } from './transports/over-wire.js';
 export { type Connection, isTransport, type Transport, type TransportEnvironment } from './transports/transport.js';
 export * from '../../compat/src/renamed/services.js';

@@ -9,7 +9,7 @@
  * executed), or with WIRE_CONNECTION_LOST or WIRE_DEADLINE (outcome unknown). A write that fails with one of the last two has no
  * `pending`, because only the server had that value.
  *
- * Each client connects to one process. To use several, put each behind a circuit and choose between them.
+ * Each client connects to one process. To use several, see `overWire`.
  */
 import { catchError, map, type Observable } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';

@@ -25,6 +25,13 @@ export function envelopeOfFailure(error: unknown): ReplyEnvelope | null {
   return { failure: { code, message, details, pending, seen: seen ?? null } };
 }
 
+/** Returns whether a value has the exact form of an envelope. */
+export function isEnvelope(received: unknown): boolean {
+  if (typeof received !== 'object' || received === null) return false;
+  const { failure } = received as { readonly failure?: Partial<WireFailure> | null };
+  return ('reply' in received || failure?.pending !== undefined) && Object.keys(received).length === 1;
+}
+
 /**
  * Returns the reply in an envelope.
  * @throws TriptychError the enclosed failure, or WIRE_PROTOCOL if the value is not an envelope

@@ -1,13 +1,6 @@
 /**
- * Hosts a service for other processes, on a WireServer or as a Nest microservice:
- *
- *     const strategy = new WireTransport({ identity: processIdentity({ clusterId, name: 'films-a1', role: 'films' }), ... });
- *     serveService(filmsDeclaration, storedFilms(connection.store), strategy, systemClock);
- *     const app = await NestFactory.createMicroservice(AppModule, { strategy });
- *     await app.listen();
- *
- * examples/rows-service.ts is a complete process. Handlers are registered directly (`WireTransport.handle`), without decorators
- * or Nest's dispatch.
+ * Hosts a service for other processes, on a WireServer or a WireTransport. Handlers are registered directly, without Nest's
+ * dispatch. To use `@MessagePattern` handlers instead, see nest/service-transport.ts.
  *
  * The service's deadline is slightly earlier than its caller's, so that a last-moment reply, such as a write of unknown outcome,
  * still arrives. Requests are not authenticated; the handshake only guards against accidental connections from other clusters.
@@ -19,7 +12,7 @@ import type { Clock } from '@app/time';
 import type { WireHandler } from '@app/wire';
 import type { ServiceCall } from '../service.js';
 import { envelopeOfFailure, type ReplyEnvelope } from './reply-envelope.js';
-import type { ServiceDeclaration } from '../declaration/service-declaration.js';
+import { methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
 
 /** Implemented by WireServer and WireTransport. */
 export interface HandlerHost {
@@ -30,21 +23,17 @@ export interface HandlerHost {
 const REPLY_TIME_MS = 20;
 const REPLY_TIME_SHARE = 0.2;
 
-export function serveService<S>({ name, methods }: ServiceDeclaration<S>, service: S, server: HandlerHost, clock: Clock): void {
-  for (const method of Object.keys(methods) as (keyof S & string)[]) {
-    const call = (service[method] as ServiceCall<unknown, unknown>).bind(service);
-    const isStream = methods[method] === 'stream';
-    server.handle(`${name}.${method}`, (request, context, peer) => {
-      if (peer.role === BACKUP_ROLE)
-        throw new TriptychError('ACCESS_DENIED', 'Backup processes may not send this message.', { role: peer.role });
-      return inEnvelopes(
-        isStream ? call(request, context) : onlyReply(call(request, withTimeToReply(context, clock)), `${name}.${method}`),
-      );
-    });
+export function serveService<S>(declaration: ServiceDeclaration<S>, service: S, server: HandlerHost, clock: Clock): void {
+  for (const [method, { kind }] of methodsOf(declaration)) {
+    const pattern = `${declaration.name}.${method}`;
+    const call = (service[method as keyof S] as ServiceCall<unknown, unknown>).bind(service);
+    const handler: WireHandler = (request, context) =>
+      kind === 'stream' ? call(request, context) : onlyReply(call(request, withTimeToReply(context, clock)), pattern);
+    server.handle(pattern, inEnvelopes(handler));
   }
 }
 
-function withTimeToReply(context: CallContext, clock: Clock): CallContext {
+export function withTimeToReply(context: CallContext, clock: Clock): CallContext {
   const leftMs = context.deadlineMs - clock.monotonicMs();
   return { ...context, deadlineMs: context.deadlineMs - Math.max(0, Math.min(REPLY_TIME_MS, leftMs * REPLY_TIME_SHARE)) };
 }
@@ -56,13 +45,18 @@ const onlyReply = (answer$: Observable<unknown>, method: string): Observable<unk
     throwIfEmpty(() => new Error(`${method} completed without a reply`)),
   );
 
-function inEnvelopes(answer$: Observable<unknown>): Observable<ReplyEnvelope> {
-  return answer$.pipe(
-    map((reply) => ({ reply })),
-    catchError((error: unknown) => {
-      const envelope = envelopeOfFailure(error);
-      if (envelope === null) throw error;
-      return of(envelope);
-    }),
-  );
+/** Puts a handler's replies in envelopes, and rejects calls from backup processes. */
+export function inEnvelopes(handler: WireHandler): WireHandler<ReplyEnvelope> {
+  return (request, context, peer, demand) => {
+    if (peer.role === BACKUP_ROLE)
+      throw new TriptychError('ACCESS_DENIED', 'Backup processes may not send this message.', { role: peer.role });
+    return handler(request, context, peer, demand).pipe(
+      map((reply) => ({ reply })),
+      catchError((error: unknown) => {
+        const envelope = envelopeOfFailure(error);
+        if (envelope === null) throw error;
+        return of(envelope);
+      }),
+    );
+  };
 }

@@ -4,7 +4,7 @@
  */
 import type { CallContext } from '@app/contracts';
 import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices';
-import { filter, firstValueFrom, ignoreElements, lastValueFrom } from 'rxjs';
+import { filter, firstValueFrom, ignoreElements, lastValueFrom, type Observable } from 'rxjs';
 import { WireClient, type WireClientOptions } from '../wire-client.js';
 
 export class WireRecord {
@@ -40,6 +40,11 @@ export class WireClientProxy extends ClientProxy {
 
   override unwrap<T>(): T {
     return this.client as T;
+  }
+
+  /** Like `send` with a WireRecord, for callers that cannot import this module, such as `overClientProxy`. */
+  sendWithContext(pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
+    return this.client.call(pattern, payload, context);
   }
 
   protected override publish(packet: ReadPacket, callback: (packet: WritePacket) => void): () => void {

@@ -38,7 +38,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
   constructor(private readonly options: WireTransportOptions | ExistingServerOptions) {
     super();
     this.server = 'server' in options ? options.server : new WireServer(options);
-    this.server.otherwise((pattern) => this.#nestHandler(pattern));
+    this.server.otherwise((pattern) => this.nestHandler(pattern));
   }
 
   /** The bound port, available once `listen` has called back. */
@@ -56,10 +56,9 @@ export class WireTransport extends Server implements CustomTransportStrategy {
     // The server keeps statistics only for registered patterns. A handler that was added with `handle` takes precedence.
     const registered = this.server.callsByPattern();
     for (const pattern of this.messageHandlers.keys())
-      if (!registered.has(pattern)) this.server.handle(pattern, this.#nestHandler(pattern)!);
-    this.server
-      .listen(this.options.address)
-      .subscribe({ next: (port) => (this.#port = port), error: callback, complete: () => callback() });
+      this.server
+        .listen(this.options.address)
+        .subscribe({ next: (port) => (this.#port = port), error: callback, complete: () => callback() });
   }
 
   override close(): Promise<void> {
@@ -91,7 +90,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
     return subscription;
   }
 
-  #nestHandler(pattern: string): WireHandler | undefined {
+  protected nestHandler(pattern: string): WireHandler | undefined {
     const handler = this.getHandlerByPattern(pattern);
     if (handler === null) return undefined;
     return (payload, context, peer, demand) =>

@@ -1,0 +1,84 @@
+/** Keep-alive connections to one HTTP origin. undici is loaded with the first pool, so programs without HTTP services never load it. */
+import { from, mergeMap, Observable } from 'rxjs';
+import type { Dispatcher, Pool } from 'undici';
+import type { HttpHeaders } from '../http-headers.js';
+import type { MappedRequest } from '../http-mapping.js';
+import { serviceError } from '../service-errors.js';
+
+export interface HttpResponse {
+  readonly status: number;
+  /** Null if the body exceeds the maximum size. */
+  readonly body: Uint8Array | null;
+}
+
+const CONNECT_TIMEOUT_MS = 2_000;
+
+export class HttpPool {
+  readonly #pool: Promise<Pool>;
+
+  constructor(
+    private readonly service: string,
+    origin: string,
+    private readonly responseMaxBytes: number,
+  ) {
+    // The caller's deadline limits the time of a response, and the service's bulkhead limits the number of connections.
+    const options = { connectTimeout: CONNECT_TIMEOUT_MS, headersTimeout: 0, bodyTimeout: 0 };
+    this.#pool = import('undici').then(({ Pool }) => new Pool(origin, options));
+  }
+
+  /**
+   * Sends the request on subscription, and aborts it on unsubscription. Redirects are not followed. Fails with SERVICE_UNREACHABLE if
+   * nothing was sent, and otherwise with SERVICE_FAILED.
+   */
+  send(request: MappedRequest, headers: HttpHeaders): Observable<HttpResponse> {
+    return from(this.#pool).pipe(mergeMap((pool) => this.#dispatch(pool, { ...request, headers })));
+  }
+
+  /** Closes all connections. Calls in flight fail. */
+  static async closeAll(pools: readonly HttpPool[]): Promise<void> {
+    await Promise.all(pools.map(async (pool) => (await pool.#pool).destroy()));
+  }
+
+  #dispatch(pool: Pool, options: Dispatcher.DispatchOptions): Observable<HttpResponse> {
+    return new Observable((subscriber) => {
+      /** Set when the request is about to be written to a connection. */
+      let sending: Dispatcher.DispatchController | undefined;
+      let hasEnded = false;
+      let status = 0;
+      let bytes = 0;
+      const chunks: Buffer[] = [];
+      const abort = (): void => sending?.abort(new Error('The caller no longer needs the response.'));
+      const respond = (body: Uint8Array | null): void => {
+        subscriber.next({ status, body });
+        subscriber.complete();
+      };
+      pool.dispatch(options, {
+        onRequestStart: (controller) => {
+          sending = controller;
+          if (subscriber.closed) abort();
+        },
+        onResponseStart: (_, statusCode) => void (status = statusCode),
+        onResponseData: (_, chunk) => {
+          bytes += chunk.length;
+          if (bytes > this.responseMaxBytes) respond(null);
+          else chunks.push(chunk);
+        },
+        onResponseEnd: () => {
+          hasEnded = true;
+          respond(Buffer.concat(chunks));
+        },
+        onResponseError: (_, cause) => {
+          hasEnded = true;
+          subscriber.error(
+            sending === undefined
+              ? serviceError('SERVICE_UNREACHABLE', this.service, 'is not reachable', cause)
+              : serviceError('SERVICE_FAILED', this.service, 'did not send a complete response', cause),
+          );
+        },
+      });
+      return () => {
+        if (!hasEnded) abort();
+      };
+    });
+  }
+}
