@@ -23,7 +23,7 @@ export type AttemptEnd = 'responded' | 'failed' | 'abandoned' | 'unknown';
 export interface Attempt<Address> {
   readonly address: Address;
   /** Records the outcome. Only the first call has an effect. */
-  end(how: AttemptEnd): void;
+  readonly end: (how: AttemptEnd) => void;
 }
 
 interface AddressState<Address> {

@@ -151,19 +151,18 @@ describe.each(Object.keys(HOSTS) as Way[])('a service called %s', (way) => {
     expect([error.code, isUnavailable(error)]).toEqual(['ITEM_NOT_FOUND', false]);
   });
 
-  if (isNest)
-    it.each([
-      [new NotFoundException(), 'ITEM_NOT_FOUND'],
-      [new RpcException({ status: 400, message: 'bad' }), 'REQUEST_INVALID'],
-      [new RpcException({ statusCode: 403 }), 'ACCESS_DENIED'],
-      [new RpcException({ status: 503 }), 'SERVICE_FAILED'],
-      [new RpcException('text'), 'SERVICE_FAILED'],
-    ])('classifies a Nest exception by its status (%#)', async (exception, code) => {
-      serve = () => {
-        throw exception;
-      };
-      expect((await errorOf(ask())).code).toBe(code);
-    });
+  it.runIf(isNest).each([
+    [new NotFoundException(), 'ITEM_NOT_FOUND'],
+    [new RpcException({ status: 400, message: 'bad' }), 'REQUEST_INVALID'],
+    [new RpcException({ statusCode: 403 }), 'ACCESS_DENIED'],
+    [new RpcException({ status: 503 }), 'SERVICE_FAILED'],
+    [new RpcException('text'), 'SERVICE_FAILED'],
+  ])('classifies a Nest exception by its status (%#)', async (exception, code) => {
+    serve = () => {
+      throw exception;
+    };
+    expect((await errorOf(ask())).code).toBe(code);
+  });
 
   it('reports a failure, which counts against the circuit', async () => {
     serve = () => throwError(() => new Error('secret'));
@@ -172,54 +171,50 @@ describe.each(Object.keys(HOSTS) as Way[])('a service called %s', (way) => {
     if (isRemote) expect([error.applied, shownToDevices(error)]).toEqual(['unknown', expect.not.stringContaining('secret')]);
   });
 
-  if (carriesContext)
-    it('receives the remaining time and the trace id', async () => {
-      serve = (_, context) => of({ leftMs: context!.deadlineMs - systemClock.monotonicMs(), traceId: context!.traceId });
-      const leftMs = expect.toSatisfy((ms: number) => ms > 50_000 && ms <= 60_001);
-      expect(await lastValueFrom(ask({}, 60_000))).toEqual({ leftMs, traceId: 'trace-1' });
-    });
+  it.runIf(carriesContext)('receives the remaining time and the trace id', async () => {
+    serve = (_, context) => of({ leftMs: context!.deadlineMs - systemClock.monotonicMs(), traceId: context!.traceId });
+    const leftMs = expect.toSatisfy((ms: number) => ms > 50_000 && ms <= 60_001);
+    expect(await lastValueFrom(ask({}, 60_000))).toEqual({ leftMs, traceId: 'trace-1' });
+  });
 
-  if (carriesContext)
-    it('is cancelled when the caller leaves', async () => {
-      serve = hang;
-      const caller = ask().subscribe();
-      await until(() => running === 1);
-      caller.unsubscribe();
-      await until(() => running === 0);
-    });
+  it.runIf(carriesContext)('is cancelled when the caller leaves', async () => {
+    serve = hang;
+    const caller = ask().subscribe();
+    await until(() => running === 1);
+    caller.unsubscribe();
+    await until(() => running === 0);
+  });
 
   it('fails at the deadline, with an unknown outcome', async () => {
     serve = () => new Observable();
     expect(await errorOf(ask({}, 20))).toMatchObject({ code: expect.stringContaining('DEADLINE'), applied: 'unknown' });
   });
 
-  if (isNest)
-    it('streams values, and is unavailable for a method without a handler', async () => {
-      const more = defineService<Record<'listen' | 'absent', Probe['ask']>>('probe', { listen: 'stream', absent: 'write' });
-      const other = host.transport.connect(more, gatewayEnvironment());
-      onTestFinished(() => other.close());
-      expect(await lastValueFrom(other.service.listen({}, contextFor()).pipe(toArray()))).toEqual([1, 2, 3]);
-      const error = await errorOf(other.service.absent({}, contextFor()));
-      expect([error.applied, isTransient(error), error.message]).toEqual([
-        'no',
-        true,
-        expect.stringContaining('no handler for absent'),
-      ]);
-    });
+  it.runIf(isNest)('streams values, and is unavailable for a method without a handler', async () => {
+    const more = defineService<Record<'listen' | 'absent', Probe['ask']>>('probe', { listen: 'stream', absent: 'write' });
+    const other = host.transport.connect(more, gatewayEnvironment());
+    onTestFinished(() => other.close());
+    expect(await lastValueFrom(other.service.listen({}, contextFor()).pipe(toArray()))).toEqual([1, 2, 3]);
+    const error = await errorOf(other.service.absent({}, contextFor()));
+    expect([error.applied, isTransient(error), error.message]).toEqual([
+      'no',
+      true,
+      expect.stringContaining('no handler for absent'),
+    ]);
+  });
 
-  if (isRemote)
-    it('reports that a stopped host received nothing, without revealing its address', async () => {
-      const stopped = await HOSTS[way]();
-      await stopped.stop();
-      const other = stopped.transport.connect(declaration, gatewayEnvironment());
-      onTestFinished(() => other.close());
-      const error = await errorOf(other.service.ask({}, contextFor()));
-      expect([error.applied, isTransient(error), shownToDevices(error)]).toEqual([
-        'no',
-        true,
-        expect.not.stringContaining('127.0'),
-      ]);
-    });
+  it.runIf(isRemote)('reports that a stopped host received nothing, without revealing its address', async () => {
+    const stopped = await HOSTS[way]();
+    await stopped.stop();
+    const other = stopped.transport.connect(declaration, gatewayEnvironment());
+    onTestFinished(() => other.close());
+    const error = await errorOf(other.service.ask({}, contextFor()));
+    expect([error.applied, isTransient(error), shownToDevices(error)]).toEqual([
+      'no',
+      true,
+      expect.not.stringContaining('127.0'),
+    ]);
+  });
 });
 
 describe('a Nest microservice on ServiceTransport', () => {

@@ -56,9 +56,10 @@ export class WireTransport extends Server implements CustomTransportStrategy {
     // The server keeps statistics only for registered patterns. A handler that was added with `handle` takes precedence.
     const registered = this.server.callsByPattern();
     for (const pattern of this.messageHandlers.keys())
-      this.server
-        .listen(this.options.address)
-        .subscribe({ next: (port) => (this.#port = port), error: callback, complete: () => callback() });
+      if (!registered.has(pattern)) this.server.handle(pattern, this.nestHandler(pattern)!);
+    this.server
+      .listen(this.options.address)
+      .subscribe({ next: (port) => (this.#port = port), error: callback, complete: () => callback() });
   }
 
   override close(): Promise<void> {
