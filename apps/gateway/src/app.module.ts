@@ -2,7 +2,6 @@
 import { type DynamicModule, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { CircuitModule, CircuitRegistry } from '@app/circuit';
 import { AccessFailureLog } from './access/access-failures.js';
 import { RequestCounters } from './admin/request-counters.js';
 import type { Endpoint } from './endpoints/endpoint.js';
@@ -24,7 +23,6 @@ import { serveDocs } from './http/openapi.js';
 import { ProblemFilter } from './http/problem.filter.js';
 import type { Route } from './http/route.js';
 import { serveRoutes } from './http/serve-routes.js';
-import { circuitPolicies } from './services/dependencies.js';
 import { ServiceLayer } from './services/service-layer.js';
 
 const ROUTES = Symbol('Routes');
@@ -44,14 +42,17 @@ export class AppModule {
     ];
     return {
       module: AppModule,
-      imports: [
-        CircuitModule.forRoot({ policies: circuitPolicies(ports.settings), machine: ports.circuitMachine, clock: ports.clock }),
-      ],
       providers: [
         {
           provide: ServiceLayer,
-          useFactory: (circuits: CircuitRegistry) => new ServiceLayer(ports, circuits),
-          inject: [CircuitRegistry],
+          useFactory: () =>
+            new ServiceLayer({
+              ...ports,
+              name: ports.gatewayId,
+              circuitMachine: ports.circuitMachine ?? 'opossum',
+              tracing: ports.tracing ?? null,
+              wire: undefined as never,
+            }),
         },
         { provide: WarmUp, useFactory: (layer: ServiceLayer) => new WarmUp(layer, ports), inject: [ServiceLayer] },
         { provide: ROUTES, useFactory: routesOver, inject: [ServiceLayer, WarmUp] },
@@ -89,6 +90,7 @@ export async function createGateway(
   const routes = app.get<Route[]>(ROUTES);
   const server = adapter.getInstance();
   server.addHook('onClose', () => rejections.flush());
+  server.addHook('onClose', () => app.get(ServiceLayer).registry.close());
   serveRoutes(server, routes, filter);
   serveDocs(app, routes, ports.authenticator !== undefined);
   await app.init();

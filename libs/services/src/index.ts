@@ -61,12 +61,32 @@ export {
   rowsDeclaration,
   serviceDeclarations,
 } from './declaration/built-in-declarations.js';
-export { type MethodDeclaration, type MethodKind, read, stream, write } from './declaration/method-declaration.js';
-export { defineService, methodsOf, type ServiceDeclaration } from './declaration/service-declaration.js';
 export type { Addresses } from './transports/addresses.js';
 export type { HttpMapping } from './transports/http-mapping.js';
 export { type ClientProxyLike, overClientProxy } from './transports/over-client-proxy.js';
 export { type HttpOptions, overHttp } from './transports/over-http.js';
+export {
+  type MethodDeclaration,
+  type MethodKind,
+  read,
+  stream,
+  type WithFallback,
+  write,
+} from './declaration/method-declaration.js';
+export {
+  type Client,
+  type ClientCall,
+  defineService,
+  type Implementation,
+  methodsOf,
+  type ServiceDeclaration,
+} from './declaration/service-declaration.js';
+export type { ServicePolicy } from './declaration/service-policy.js';
+export { type ClientClass, clientOf } from './client/client-class.js';
+export type { ClientEnvironment } from './client/client-environment.js';
+export { optional } from './client/optional.js';
+export { isProvidedService, type ProvidedService, provideService } from './client/provided-service.js';
+export { type RegistryStatistics, ServiceRegistry, type ServiceStatistics } from './client/service-registry.js';
 export { overWire } from './transports/over-wire.js';
 export { type Connection, isTransport, type Transport, type TransportEnvironment } from './transports/transport.js';
 export * from '../../compat/src/renamed/services.js';

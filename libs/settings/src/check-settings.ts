@@ -1,6 +1,6 @@
 /** Rejects invalid or harmful changes before any process sees them. */
 import { type ConsistencyLevel, TriptychError } from '@app/contracts';
-import { definitionOf, DEFINITIONS, EXPERIMENT_EXPECTED, MIGRATION_DEFINITIONS } from './definitions.js';
+import { definitionOf, DEFINITIONS, PATTERNS_EXPECTED, MIGRATION_DEFINITIONS } from './definitions.js';
 import type { Levels } from './value-kinds.js';
 
 /** Values by setting name. Null unsets a setting. */
@@ -23,7 +23,7 @@ export function checkSettings(set: SettingTexts, copies: number, isMigration = f
     const definition = definitionOf(name);
     if (definition === undefined) {
       faults.push(
-        `unknown setting ${JSON.stringify(name.slice(0, 80))}: choose one of ${Object.keys(DEFINITIONS).join(', ')}, ${EXPERIMENT_EXPECTED}`,
+        `unknown setting ${JSON.stringify(name.slice(0, 80))}: choose one of ${Object.keys(DEFINITIONS).join(', ')}, ${PATTERNS_EXPECTED}`,
       );
       return [name, null];
     }

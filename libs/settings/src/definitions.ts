@@ -5,7 +5,7 @@
  * throughout, and reading a setting is an ordinary property access.
  */
 import { USER_TABLES, type UserTable } from '@app/contracts';
-import { choice, duration, type Levels, levels, percent, requestsPerSecond, type ValueKind } from './value-kinds.js';
+import { choice, count, duration, type Levels, levels, percent, requestsPerSecond, type ValueKind } from './value-kinds.js';
 
 /** The tables that hold users' lists. */
 export type ListTable = UserTable;
@@ -23,8 +23,19 @@ export interface Settings {
   readonly writeLevels: Readonly<Record<ListTable, Levels>>;
   /** The fraction of users in each experiment, 0 to 1. */
   readonly experiments: Readonly<Record<string, number>>;
+  /** Overrides of the declared policies, by service name. */
+  readonly services: Readonly<Record<string, ServiceSettings>>;
   /** The state of a migration between two storage engines. */
   readonly migration: MigrationSettings;
+}
+
+/** See `ServicePolicy` in libs/services. A field is present only if it is set. */
+export interface ServiceSettings {
+  readonly timeoutMs?: number;
+  readonly concurrency?: number;
+  readonly retry?: boolean;
+  readonly hedge?: boolean;
+  readonly isForcedOpen?: boolean;
 }
 
 /** See `MigrationPlan` in libs/migration for the meaning of each field. */
@@ -105,10 +116,27 @@ const EXPERIMENT = 'experiment.';
 const EXPERIMENT_NAME = /^experiment\.[a-z0-9][a-z0-9-]{0,63}$/;
 const experiment = define(percent(0, 100), 'The percentage of users who are included in the experiment.');
 
-export const EXPERIMENT_EXPECTED = 'or experiment.NAME with lowercase letters, digits and hyphens';
+/** The settings `service.NAME.FIELD`, by field. They are listed only while they are set. */
+const SERVICE_DEFINITIONS = {
+  timeout: define(duration(10, 60_000), 'The timeout for a call to the service; page-time does not scale it.'),
+  concurrency: define(count(10_000), 'The maximum number of concurrent calls from each gateway to the service.'),
+  retry: define(isOn, 'Whether failed calls to the service are retried.'),
+  hedge: define(isOn, 'Whether slow idempotent calls to the service get a second attempt.'),
+  circuit: define(
+    choice('open', 'auto'),
+    'Whether the circuit of the service is held open, so that callers use their fallbacks.',
+  ),
+} as const;
+const SERVICE_SETTING = new RegExp(`^service\\.([A-Za-z0-9][\\w.:-]{0,79})\\.(${Object.keys(SERVICE_DEFINITIONS).join('|')})$`);
+
+export const PATTERNS_EXPECTED =
+  `service.NAME.{${Object.keys(SERVICE_DEFINITIONS).join(',')}}, ` +
+  'or experiment.NAME with lowercase letters, digits and hyphens';
 
 export function definitionOf(name: string): Definition<unknown> | undefined {
   if (EXPERIMENT_NAME.test(name)) return experiment as Definition<unknown>;
+  const field = SERVICE_SETTING.exec(name)?.[2] as keyof typeof SERVICE_DEFINITIONS | undefined;
+  if (field !== undefined) return SERVICE_DEFINITIONS[field] as Definition<unknown>;
   const all: Readonly<Record<string, Definition<unknown>>> = { ...DEFINITIONS, ...MIGRATION_DEFINITIONS };
   return Object.hasOwn(all, name) ? all[name] : undefined;
 }
@@ -139,6 +167,22 @@ export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSetting
       .sort()
       .map((name) => [name.slice(EXPERIMENT.length), valueOf(name, experiment.kind) ?? 0]),
   );
+  const serviceSettings = (service: string): ServiceSettings => {
+    const { timeout, concurrency, circuit } = SERVICE_DEFINITIONS;
+    const is = (field: string, kind: ValueKind<string>, word: string): boolean | undefined => {
+      const value = valueOf(`service.${service}.${field}`, kind);
+      return value === undefined ? undefined : value === word;
+    };
+    const fields = {
+      timeoutMs: valueOf(`service.${service}.timeout`, timeout.kind),
+      concurrency: valueOf(`service.${service}.concurrency`, concurrency.kind),
+      retry: is('retry', isOn, 'on'),
+      hedge: is('hedge', isOn, 'on'),
+      isForcedOpen: is('circuit', circuit.kind, 'open'),
+    };
+    return Object.freeze(Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)));
+  };
+  const services = [...texts.keys()].flatMap((name) => SERVICE_SETTING.exec(name)?.[1] ?? []);
   return Object.freeze({
     requestTimeoutMs: valueOf('request-timeout', DEFINITIONS['request-timeout'].kind) ?? own.requestTimeoutMs,
     pageTime: valueOf('page-time', DEFINITIONS['page-time'].kind) ?? 1,
@@ -147,6 +191,7 @@ export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSetting
     readLevels: byTable('read-level'),
     writeLevels: byTable('write-level'),
     experiments: Object.freeze(experiments),
+    services: Object.freeze(Object.fromEntries(services.map((service) => [service, serviceSettings(service)]))),
     migration: Object.freeze({
       serving: valueOf('migration.serving', MIGRATION_DEFINITIONS['migration.serving'].kind) ?? null,
       writesBoth: valueOf('migration.writes-both', isOn) === 'on',

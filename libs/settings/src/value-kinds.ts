@@ -45,6 +45,15 @@ export function requestsPerSecond(most: number): ValueKind<number> {
   };
 }
 
+/** A whole number from 1 to `most`. */
+export function count(most: number): ValueKind<number> {
+  return {
+    expected: `a whole number from 1 to ${most}`,
+    read: (text) => (/^[1-9]\d{0,8}$/.test(text) && Number(text) <= most ? Number(text) : undefined),
+    write: String,
+  };
+}
+
 /** A percentage with at most two decimals, parsed as a fraction: 5% is 0.05. */
 export function percent(least: number, most: number): ValueKind<number> {
   return {

@@ -7,7 +7,7 @@ import { withDeadline } from '@app/circuit';
 import type { Cancel, Clock } from '@app/time';
 import type { GatewayPorts } from '../gateway-ports.js';
 import { CONSISTENCY_HEADER, PAGE_HEADERS, SESSION_TOKEN_HEADER } from '../http/documented-headers.js';
-import { callOf } from '../http/request-context.js';
+import { callOf, contextOf } from '../http/request-context.js';
 import type { Route } from '../http/route.js';
 import { setSessionToken } from '../http/session-token-header.js';
 import { servicesFor } from '../services/bound-services.js';
@@ -33,7 +33,7 @@ export function endpointRoute(endpoint: Endpoint, ports: GatewayPorts, layer: Se
         ports,
         timeLeftMs(request.headers['deadline-ms'], ports.settings.current.pageTime * deadlineMs),
       );
-      const services = servicesFor(layer, call);
+      const services = servicesFor(layer, contextOf(call, layer.ports.clock.monotonicMs()));
       return defer(() => endpoint.respond(services, given)).pipe(
         withDeadline(clock, call.context.deadlineMs),
         tap(() => setSessionToken(reply, services.session, call.context, ports.secrets)),

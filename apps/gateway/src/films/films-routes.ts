@@ -7,7 +7,7 @@ import type { GatewayPorts } from '../gateway-ports.js';
 import { requireAccess } from '../access/policy.js';
 import { servedBy } from '../http/consistency-header.js';
 import { ANSWER_HEADERS, CONSISTENCY_HEADER, SESSION_TOKEN_HEADER } from '../http/documented-headers.js';
-import { type Call, callOf } from '../http/request-context.js';
+import { type Call, callOf, contextOf } from '../http/request-context.js';
 import { defineRoute, type Route } from '../http/route.js';
 import { readItem } from '../http/row-item.js';
 import { readPage } from '../http/row-page.js';
@@ -27,7 +27,7 @@ export function filmsRoutes(ports: GatewayPorts, layer: ServiceLayer): Route[] {
 
   /** Returns the films in the order of `ids`, omitting any that are not in the catalog. */
   const filmsOf = (ids: readonly string[], call: Call, reply: FastifyReply): Observable<FilmsPage> =>
-    servicesFor(layer, call)
+    servicesFor(layer, contextOf(call, layer.ports.clock.monotonicMs()))
       .films(ids)
       .pipe(
         map((found) => {

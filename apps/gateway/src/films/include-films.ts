@@ -4,7 +4,7 @@
  */
 import { map, type Observable, switchMap } from 'rxjs';
 import { z } from 'zod';
-import type { Call } from '../http/request-context.js';
+import { type Call, contextOf } from '../http/request-context.js';
 import type { RowPage } from '../http/row-page.js';
 import { servicesFor } from '../services/bound-services.js';
 import { eachOrMissing } from '../services/or-missing.js';
@@ -33,7 +33,7 @@ export function includeFilms<T extends WithFilm>(
   layer: ServiceLayer,
   call: Call,
 ): Observable<{ readonly items: T[]; readonly degraded: boolean }> {
-  return servicesFor(layer, call)
+  return servicesFor(layer, contextOf(call, layer.ports.clock.monotonicMs()))
     .films(items.map(({ filmId }) => filmId))
     .pipe(
       eachOrMissing(items.length, null),

@@ -24,9 +24,12 @@ import {
 import { pause, withDeadline } from '@app/circuit';
 import { type CallContext, serviceContext, type TriptychError } from '@app/contracts';
 import { type SessionMemory, SessionToken } from '@app/list-store';
+import { rowsDeclaration } from '@app/services';
 import { DEFAULT_SETTINGS } from '@app/settings';
 import type { Clock } from '@app/time';
 import { home } from '../home/home.js';
+import { RequestContext } from '../request/request-context.js';
+import { RequestScope } from '../request/request-scope.js';
 import { servicesFor } from '../services/bound-services.js';
 import type { ServiceLayer } from '../services/service-layer.js';
 
@@ -78,7 +81,7 @@ export class WarmUp {
   }
 
   #readLists(): Observable<never> {
-    const { rows } = this.layer.ports.services;
+    const rows = this.layer.registry.unprotected(rowsDeclaration);
     return defer(() => rows.rows({ user: USER, limit: PAGE.rows }, this.#context(LIST_TIMEOUT_MS))).pipe(
       concatMap(({ rows: listed }) => from(listed)),
       concatMap(({ id }) =>
@@ -92,12 +95,11 @@ export class WarmUp {
   #makePages(): Observable<never> {
     return this.#repeatedly(() => {
       const session = SessionToken.begin(this.ports.sessionMemory);
-      const services = servicesFor(this.layer, {
-        context: this.#context(home.deadlineMs),
-        levels: {},
-        session,
-        settings: DEFAULT_SETTINGS,
-      });
+      const scope = new RequestScope({ levels: {}, session, settings: DEFAULT_SETTINGS });
+      const services = servicesFor(
+        this.layer,
+        new RequestContext(this.#context(home.deadlineMs), scope, this.ports.clock.monotonicMs()),
+      );
       return home.respond(services, { path: { userId: USER }, query: PAGE }).pipe(
         map(({ degraded }) => degraded.length === 0),
         catchError(() => of(false)),

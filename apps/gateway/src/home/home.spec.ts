@@ -22,6 +22,7 @@ const CATALOG: Film[] = [
 
 let fakes: FakeServices;
 let layer: ServiceLayer;
+const stateOf = (name: string) => layer.statistics().circuits.find(({ circuit }) => circuit === name)!.state;
 beforeEach(() => {
   fakes = new FakeServices();
   fakes.catalog(...CATALOG);
@@ -43,7 +44,7 @@ function ask(call: TestCall = {}, rows = 6, columns = 25) {
 /** The circuits' timers run out by themselves. */
 function expectNothingLeft(): void {
   expect(DEPENDENCIES.map((name) => fakes.calls(name).inFlight)).toEqual([0, 0, 0, 0, 0]);
-  expect(layer.protections.statistics().circuits.map(({ inFlight }) => inFlight)).toEqual([0, 0, 0, 0, 0]);
+  expect(layer.statistics().circuits.map(({ inFlight }) => inFlight)).toEqual([0, 0, 0, 0, 0]);
   fakes.clock.advance(120);
   expect(fakes.clock.pending).toBe(0);
 }
@@ -90,14 +91,14 @@ describe('the home page', () => {
     expect(new Set(cells.map(({ filmId }) => filmId)).size).toBe(150);
     expect(LOOKUPS.map((name) => fakes.calls(`${name}.lookup`).made)).toEqual([1, 1, 1, 1]);
     expect(fakes.calls('rows.films')).toMatchObject({ made: 6, inFlightMost: 6 });
-    expect(layer.films.statistics()).toEqual({ callers: 150, batches: 1, keys: 150 });
+    expect(layer.statistics().filmLookups).toEqual({ callers: 150, batches: 1, keys: 150 });
   });
 
   it('looks up a film in two rows once', () => {
     fakes.favorite('ada', 'g0-1');
     const { cells } = ask({}, 3);
     expect(cells.map(({ filmId }) => filmId).filter((id) => id === 'g0-2')).toHaveLength(2);
-    expect(layer.films.statistics().keys).toBe(new Set(cells.map(({ filmId }) => filmId)).size);
+    expect(layer.statistics().filmLookups.keys).toBe(new Set(cells.map(({ filmId }) => filmId)).size);
   });
 
   it('takes at most a tenth longer than its slowest path', () => {
@@ -142,7 +143,7 @@ describe('a degraded home page', () => {
 
   it.each(LOOKUPS)('does not wait for %s while their circuit is open', (name) => {
     fakes.failing(`${name}.lookup`, { error: new TriptychError('STORE_FAILED', 'ill') });
-    while (layer.protections.circuits.circuit(name).state === 'closed') ask();
+    while (stateOf(name) === 'closed') ask();
     const before = fakes.calls(`${name}.lookup`).made;
     const { page, tookMs } = ask();
     expect(page.degraded.map(({ part, cause }) => [part, cause])).toEqual([[PART_OF[name], 'CIRCUIT_OPEN']]);
@@ -290,7 +291,7 @@ describe('the deadline of a home page', () => {
   it('lets the circuit of a hanging service open, so that later pages do not wait', () => {
     fakes.hanging('bookmarks');
     let pages = 0;
-    while (layer.protections.circuits.circuit('bookmarks').state === 'closed') {
+    while (stateOf('bookmarks') === 'closed') {
       expect(++pages).toBeLessThan(30);
       ask();
     }
@@ -346,7 +347,7 @@ describe('a device that hangs up', () => {
     const leaving = page$().subscribe();
     fakes.clock.advance(50);
     leaving.unsubscribe();
-    for (const { totals } of layer.protections.statistics().circuits) expect([totals.failure, totals.timeout]).toEqual([0, 0]);
+    for (const { totals } of layer.statistics().circuits) expect([totals.failure, totals.timeout]).toEqual([0, 0]);
   });
 });
 

@@ -8,6 +8,8 @@ import type { SessionToken } from '@app/list-store';
 import type { ConsistencyOptions } from '@app/services';
 import type { Settings } from '@app/settings';
 import type { GatewayPorts } from '../gateway-ports.js';
+import { RequestContext } from '../request/request-context.js';
+import { RequestScope } from '../request/request-scope.js';
 import { isPrefetch } from './admission.js';
 import { levelsOf, type RequestedLevels } from './consistency-header.js';
 import { sessionOf } from './session-token-header.js';
@@ -28,6 +30,9 @@ export interface Call {
   /** A snapshot of the settings, which applies for the whole request. */
   readonly settings: Settings;
 }
+
+export const contextOf = (call: Call, nowMs: number): RequestContext =>
+  new RequestContext(call.context, new RequestScope(call), nowMs);
 
 /**
  * Returns the levels for a call on this row. The request takes precedence over the settings, and the settings over the table's

@@ -12,6 +12,7 @@ import { ServiceLayer } from './service-layer.js';
 
 let fakes: FakeServices;
 let layer: ServiceLayer;
+const stateOf = (name: string) => layer.statistics().circuits.find(({ circuit }) => circuit === name)!.state;
 beforeEach(() => {
   fakes = new FakeServices();
   fakes.catalog(aFilm('heat'), aFilm('alien'), aFilm('emma', { genre: 'Romantic Comedy' }));
@@ -239,7 +240,7 @@ describe('a device with a deadline too short for an answer', () => {
   it('opens the circuit if no caller gets an answer', () => {
     fakes.hanging('rows');
     for (let time = 0; time < 20; time++) fakes.outcome(request().by(0.25).user('ada').rows(3));
-    expect(layer.protections.circuits.circuit('rows').state).toBe('open');
+    expect(stateOf('rows')).toBe('open');
   });
 });
 
@@ -252,7 +253,7 @@ describe('a request that needs every zone', () => {
         const ada = request(levels).user('ada');
         expect(all<unknown>(ada.bookmark('heat'), ada.bookmarks(3)).error).toBeUndefined();
       }
-      expect(layer.protections.circuits.circuit('bookmarks').state).toBe('closed');
+      expect(stateOf('bookmarks')).toBe('closed');
     },
   );
 });
@@ -354,9 +355,9 @@ describe('a bug in a service', () => {
 
   it('makes rows missing from the page too, if it replies with something else', () => {
     const rowsOf = (reply: unknown) => {
-      const { ports, protections } = layer;
+      const { ports } = layer;
       const services = { ...ports.services, rows: { ...ports.services.rows, rows: () => of(reply) as Observable<never> } };
-      layer = new ServiceLayer({ ...ports, services }, protections.circuits);
+      layer = new ServiceLayer({ ...ports, services });
       return all(request().user('ada').rows(2).pipe(orMissing(null))).value?.[0];
     };
     for (const reply of [null, { rows: [] }, { rows: null, missing: [] }])

@@ -1,81 +1,104 @@
 /**
- * The services bound to one request. request-services.ts defines the interface, and request-state.ts holds the state.
- *
- * A user's lookups are batched within a request, but never across requests, because each result depends on the request's level,
- * session and principal. Concurrent requests for one user are rare anyway.
+ * The services bound to one request, as request-services.ts defines them. The protected clients do the batching, sharing and
+ * session handling. This file adds the reading of whole lists, and the last good results of the catalog and the rows.
  */
-import { catchError, defer, map, mergeMap, type Observable, of, tap, throwError } from 'rxjs';
-import { Collapser, isUnavailable, type LastAnswers, type Served, withDeadline, withFallback } from '@app/circuit';
-import { assert, type CallContext, ID_PATTERN, type RowKey, TriptychError, type ZoneId } from '@app/contracts';
+import { catchError, defer, map, type Observable, of, tap, throwError } from 'rxjs';
+import { isUnavailable, type LastAnswers, type Served, withDeadline, withFallback } from '@app/circuit';
+import { ID_PATTERN, InvariantViolation, type RowKey, TriptychError, type ZoneId } from '@app/contracts';
 import { ALL_FILMS, type Film, genreIdOf } from '@app/films';
 import type { SessionToken } from '@app/list-store';
 import {
   type Bookmark,
   BOOKMARKS,
+  bookmarksDeclaration,
+  type Client,
+  type ClientCall,
   type ConsistencyOptions,
   type Favorite,
+  favoritesDeclaration,
   favoritesRow,
+  filmsDeclaration,
   type LookupReply,
   marksRow,
   type PageReply,
   type PageRequest,
   type Rating,
   RATINGS,
+  ratingsDeclaration,
   readInPages,
-  type ServiceCall,
+  rowsDeclaration,
+  type ServiceDeclaration,
 } from '@app/services';
 import { experimentsOf, isInExperiment } from '@app/settings';
-import type { Call } from '../http/request-context.js';
-import { type DependencyName, lookupCollapsing } from './dependencies.js';
-import type { FilmRows, LatestBookmarks, RequestServices, UserServices } from './request-services.js';
-import { type Lookups, RequestState, type UserLookups } from './request-state.js';
+import { RequestContext } from '../request/request-context.js';
+import { RequestScope } from '../request/request-scope.js';
+import type { Log } from '../tokens.js';
+import type { BoundClient, FilmRows, LatestBookmarks, RequestServices, UserServices } from './request-services.js';
 import type { ServiceLayer } from './service-layer.js';
 
 /** Catalog data younger than this is reused without a call. The rows service does the same (catalog-lists.ts). */
 const CATALOG_AGE_MAX_MS = 60_000;
+const AT_ONE: ConsistencyOptions = { level: 'ONE' };
 
-export const servicesFor = (layer: ServiceLayer, call: Call): BoundServices =>
-  new BoundServices(layer, new RequestState(call, layer.ports), call.context);
+/** In a direct request, the services get their own scope, so that their calls are protected and leave the response headers alone. */
+export function servicesFor(layer: ServiceLayer, context: RequestContext): BoundServices {
+  const { scope, startMs } = context;
+  if (!scope.isDirect) return new BoundServices(layer, context, context);
+  const { levels, settings } = scope.terms;
+  const aside = new RequestContext(context, new RequestScope({ levels, settings, session: scope.session }), startMs);
+  return new BoundServices(layer, aside, aside);
+}
 
 export class BoundServices implements RequestServices {
   readonly zone: ZoneId;
 
+  /** @param whole the context with the deadline of the whole request */
   constructor(
-    private readonly layer: ServiceLayer,
-    private readonly state: RequestState,
-    readonly context: CallContext,
+    readonly layer: ServiceLayer,
+    readonly context: RequestContext,
+    private readonly whole: RequestContext,
   ) {
     this.zone = layer.ports.zone;
   }
 
+  /** The session, including what this request has seen. */
   get session(): SessionToken {
-    return this.state.session;
+    return this.context.scope.session;
+  }
+
+  get log(): Log {
+    const { log } = this.layer.ports;
+    const { traceId } = this.context;
+    const at = (level: keyof Log) => (fields: object, message: string) => log[level]({ ...fields, traceId }, message);
+    return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
   }
 
   by(share: number): BoundServices {
-    assert(share > 0 && share <= 1, `a share of the time must be in (0, 1], not ${share}`);
-    const { startMs, call } = this.state;
-    const deadlineMs = startMs + share * (call.context.deadlineMs - startMs);
-    return new BoundServices(this.layer, this.state, { ...this.context, deadlineMs });
+    return new BoundServices(this.layer, this.context.by(share), this.whole);
+  }
+
+  of<D extends ServiceDeclaration<unknown>>(declaration: D): BoundClient<Client<D>> {
+    const calls = Object.entries(this.layer.registry.client(declaration) as Record<string, ClientCall<unknown, unknown>>);
+    const bound = calls.map(([name, call]) => [name, (request: unknown) => call(request, this.context)]);
+    return Object.fromEntries(bound) as BoundClient<Client<D>>;
   }
 
   film(film: string): Observable<Served<Film | null>> {
-    const { films, lastFilms } = this.layer;
+    const { registry, lastFilms } = this.layer;
     if (!ID_PATTERN.test(film)) return throwError(() => noId(film));
-    return this.orLastAnswer(ALL_FILMS, `film/${film}`, film, lastFilms, () => films.load(film, this.state.call.context));
+    return this.orLastAnswer(ALL_FILMS, film, lastFilms, this.lookUpOne(registry.client(filmsDeclaration).lookup, AT_ONE, film));
   }
 
   films(films: readonly string[]): Observable<readonly Served<Film | null>[]> {
-    const { films: lookups, lastFilms } = this.layer;
+    const { registry, lastFilms } = this.layer;
     return defer(() => {
-      this.state.requireRead(ALL_FILMS);
-      // The batch is shared with other requests, and an invalid id would fail them too.
+      this.layer.requireAccess('read', ALL_FILMS, this.context);
       const invalid = films.find((film) => !ID_PATTERN.test(film));
       if (invalid !== undefined) throw noId(invalid);
       // Films missing from the catalog are looked up again: they may have been added.
       const known = films.map((film) => lastFilms.recent(film, CATALOG_AGE_MAX_MS)?.value ?? null);
       const asked = films.filter((_, at) => known[at] === null);
-      return lookups.loadAll(asked, this.context).pipe(
+      return this.lookUp(registry.client(filmsDeclaration).lookup, AT_ONE, asked).pipe(
         tap((found) => found.forEach((film, at) => lastFilms.remember(asked[at]!, film))),
         map((found) => found.map(fresh)),
         catchError((cause: unknown) => {
@@ -91,47 +114,70 @@ export class BoundServices implements RequestServices {
   }
 
   topRated(limit: number): Observable<Served<readonly Film[]>> {
-    const { films } = this.layer.ports.services;
-    return this.filmList(`top-rated/${limit}`, limit, (page) => films.topRated({ ...page, level: 'ONE' }, this.context));
+    const { topRated } = this.layer.registry.client(filmsDeclaration);
+    return this.filmList(`top-rated/${limit}`, limit, (page) => this.call(topRated, { ...page, level: 'ONE' }));
   }
 
   filmsOfGenre(genre: string, limit = Infinity): Observable<Served<readonly Film[]>> {
-    const { films } = this.layer.ports.services;
+    const films = this.layer.registry.client(filmsDeclaration);
     return defer(() => {
       // Cached by id, so that all spellings share an entry.
       const id = genreIdOf({ genre });
       if (id === null) return of(fresh([]));
-      return this.filmList(`genre.${id}/${limit}`, limit, (page) => films.page({ genre, ...page, level: 'ONE' }, this.context));
+      return this.filmList(`genre.${id}/${limit}`, limit, (page) => this.call(films.page, { genre, ...page, level: 'ONE' }));
     });
   }
 
   user(user: string): BoundUserServices {
-    return new BoundUserServices(user, this, this.layer, this.state);
+    return new BoundUserServices(user, this);
+  }
+
+  /** Calls a built-in service. A bug in the service becomes INTERNAL, so that it only degrades its part of a page. */
+  call<Request, Reply>(method: ClientCall<Request, Reply>, request: NoInfer<Request>, context = this.context): Observable<Reply> {
+    return method(request, context).pipe(
+      catchError((cause: unknown) => {
+        const isExplained = cause instanceof TriptychError && cause.code !== 'SERVICE_REPLY_INVALID';
+        if (isExplained || cause instanceof InvariantViolation) throw cause;
+        throw new TriptychError('INTERNAL', 'internal error', {}, { cause });
+      }),
+    );
+  }
+
+  lookUp<Fields, T>(
+    method: ClientCall<Fields & { readonly films: readonly string[] }, LookupReply<T>>,
+    fields: Fields,
+    films: readonly string[],
+    context = this.context,
+  ): Observable<readonly (T | null)[]> {
+    return films.length === 0 ? of([]) : this.call(method, { ...fields, films }, context).pipe(map(({ found }) => found));
+  }
+
+  /** The call has the deadline of the whole request, because a part of the page with more time may share it. */
+  lookUpOne<Fields, T>(
+    method: ClientCall<Fields & { readonly films: readonly string[] }, LookupReply<T>>,
+    fields: Fields,
+    film: string,
+  ): Observable<T | null> {
+    return this.lookUp(method, fields, [film], this.whole).pipe(
+      map(([found]) => found as T | null),
+      withDeadline(this.layer.ports.clock, this.context.deadlineMs),
+    );
   }
 
   /**
-   * Makes at most one call per key in a request, and shares the result. This instance's deadline applies even if the call was
-   * started with a later deadline.
-   */
-  shared<T>(key: string, call: () => Observable<T>): Observable<T> {
-    return this.state.cache.get(key, call).pipe(withDeadline(this.layer.ports.clock, this.context.deadlineMs));
-  }
-
-  /**
-   * Like `shared`, but if the call fails, falls back to the last result that any request received.
+   * If the call fails, falls back to the last result that any request received.
    * @param isComplete tests whether a result is complete. An incomplete result is cached only if there is no earlier result.
    */
   orLastAnswer<T>(
     row: RowKey,
-    cacheKey: string,
     key: string,
     last: LastAnswers<string, T>,
-    call: () => Observable<T>,
+    call$: Observable<T>,
     isComplete: (answer: T) => boolean = () => true,
   ): Observable<Served<T>> {
     return defer(() => {
-      this.state.requireRead(row);
-      return this.shared(cacheKey, call).pipe(
+      this.layer.requireAccess('read', row, this.context);
+      return call$.pipe(
         tap((answer) => (isComplete(answer) || last.last(key) === null) && last.remember(key, answer)),
         withFallback(() => last.recall(key)),
       );
@@ -144,201 +190,125 @@ export class BoundServices implements RequestServices {
     page: (request: PageRequest) => Observable<PageReply<Film>>,
   ): Observable<Served<readonly Film[]>> {
     const { layer, context } = this;
-    const films = (): Observable<readonly Film[]> =>
-      readInPages(limit, (request) => layer.protected$('films', () => page(request), context));
     return defer(() => {
-      this.state.requireRead(ALL_FILMS);
+      layer.requireAccess('read', ALL_FILMS, context);
       const recent = layer.lastFilmLists.recent(key, CATALOG_AGE_MAX_MS);
       // Do not reuse an empty list, which means that the catalog had not been loaded yet.
       return recent !== null && recent.value.length > 0
         ? of(fresh(recent.value))
-        : this.orLastAnswer(ALL_FILMS, key, key, layer.lastFilmLists, films);
+        : this.orLastAnswer(ALL_FILMS, key, layer.lastFilmLists, readInPages(limit, page));
     });
   }
 }
 
 class BoundUserServices implements UserServices {
-  readonly #favorites: RowKey;
-  readonly #bookmarks: RowKey;
-  readonly #ratings: RowKey;
+  readonly #favorites: Client<typeof favoritesDeclaration>;
+  readonly #bookmarks: Client<typeof bookmarksDeclaration>;
+  readonly #ratings: Client<typeof ratingsDeclaration>;
 
   constructor(
     private readonly user: string,
     private readonly services: BoundServices,
-    private readonly layer: ServiceLayer,
-    private readonly state: RequestState,
   ) {
-    this.#favorites = favoritesRow(user);
-    this.#bookmarks = marksRow(BOOKMARKS, user);
-    this.#ratings = marksRow(RATINGS, user);
+    const { registry } = services.layer;
+    this.#favorites = registry.client(favoritesDeclaration);
+    this.#bookmarks = registry.client(bookmarksDeclaration);
+    this.#ratings = registry.client(ratingsDeclaration);
   }
 
   isInExperiment(name: string): boolean {
-    return isInExperiment(this.state.call.settings.experiments, name, this.user);
+    return isInExperiment(this.services.context.scope.terms.settings.experiments, name, this.user);
   }
 
   /** Passes the user's experiments to hosted services, which decide what to show. */
   #experiments(): { readonly experiments?: readonly string[] } {
-    const experiments = experimentsOf(this.state.call.settings.experiments, this.user);
+    const experiments = experimentsOf(this.services.context.scope.terms.settings.experiments, this.user);
     return experiments.length === 0 ? {} : { experiments };
   }
 
   isFavorite(film: string): Observable<Served<boolean>> {
-    return this.lookup(this.#favorites, film, ({ favorites }) => favorites).pipe(map((favorite) => fresh(favorite !== null)));
+    return this.services.lookUpOne(this.#favorites.lookup, { user: this.user }, film).pipe(map((found) => fresh(found !== null)));
   }
 
   bookmark(film: string): Observable<Served<Bookmark | null>> {
-    return this.lookup(this.#bookmarks, film, ({ bookmarks }) => bookmarks).pipe(map(fresh));
+    return this.services.lookUpOne(this.#bookmarks.lookup, { user: this.user }, film).pipe(map(fresh));
   }
 
   rating(film: string): Observable<Served<Rating | null>> {
-    return this.lookup(this.#ratings, film, ({ ratings }) => ratings).pipe(map(fresh));
+    return this.services.lookUpOne(this.#ratings.lookup, { user: this.user }, film).pipe(map(fresh));
   }
 
   areFavorites(films: readonly string[]): Observable<readonly Served<boolean>[]> {
-    return this.lookupAll(this.#favorites, films, ({ favorites }) => favorites).pipe(
-      map((found) => found.map((favorite) => fresh(favorite !== null))),
-    );
+    return this.services
+      .lookUp(this.#favorites.lookup, { user: this.user }, films)
+      .pipe(map((found) => found.map((favorite) => fresh(favorite !== null))));
   }
 
   bookmarksOf(films: readonly string[]): Observable<readonly Served<Bookmark | null>[]> {
-    return this.lookupAll(this.#bookmarks, films, ({ bookmarks }) => bookmarks).pipe(map((found) => found.map(fresh)));
+    return this.services.lookUp(this.#bookmarks.lookup, { user: this.user }, films).pipe(map((found) => found.map(fresh)));
   }
 
   ratingsOf(films: readonly string[]): Observable<readonly Served<Rating | null>[]> {
-    return this.lookupAll(this.#ratings, films, ({ ratings }) => ratings).pipe(map((found) => found.map(fresh)));
+    return this.services.lookUp(this.#ratings.lookup, { user: this.user }, films).pipe(map((found) => found.map(fresh)));
   }
 
   favorites(limit: number): Observable<Served<readonly Favorite[]>> {
-    return this.list('favorites', this.#favorites, limit, (request, context) =>
-      this.layer.ports.services.favorites.page(request, context),
-    );
+    return this.list(this.#favorites.page, favoritesRow(this.user), limit);
   }
 
   bookmarks(limit: number): Observable<Served<readonly Bookmark[]>> {
-    return this.list('bookmarks', this.#bookmarks, limit, (request, context) =>
-      this.layer.ports.services.bookmarks.page(request, context),
-    );
+    return this.list(this.#bookmarks.page, marksRow(BOOKMARKS, this.user), limit);
   }
 
   latestBookmarks(limit: number): Observable<Served<LatestBookmarks>> {
-    const { user, state, services, layer } = this;
-    const row = this.#bookmarks;
-    const page = () =>
-      layer.ports.services.bookmarks.page({ user, limit, fromEnd: true, ...state.consistencyOf(row) }, services.context);
-    return defer(() => {
-      state.requireRead(row);
-      const call = () => layer.protected$('bookmarks', page, services.context, state.levelsOf(row)).pipe(state.recordSeen(row));
-      return services.shared(`${row.table}/${user}/latest/${limit}`, call).pipe(
-        map(({ items, next, hasEarlier }) => {
-          // A service that ignores `fromEnd` returns the first page. That page has the latest bookmarks only if it is the whole
-          // list.
-          const isWhole = next === null && !hasEarlier;
-          const isInOrder = isWhole || hasEarlier !== undefined;
-          return fresh({ bookmarks: isInOrder ? items.toSorted(latestFirst) : [], hasEarlier: !isWhole });
-        }),
-      );
-    });
-  }
-
-  ratings(limit: number): Observable<Served<readonly Rating[]>> {
-    return this.list('ratings', this.#ratings, limit, (request, context) =>
-      this.layer.ports.services.ratings.page(request, context),
+    return this.services.call(this.#bookmarks.page, { user: this.user, limit, fromEnd: true }).pipe(
+      map(({ items, next, hasEarlier }) => {
+        // A service that ignores `fromEnd` returns the first page. That page has the latest bookmarks only if it is the whole
+        // list.
+        const isWhole = next === null && !hasEarlier;
+        const isInOrder = isWhole || hasEarlier !== undefined;
+        return fresh({ bookmarks: isInOrder ? items.toSorted(latestFirst) : [], hasEarlier: !isWhole });
+      }),
     );
   }
 
-  /** The rows of the home page are derived from the user's favorites, so reading them requires access to the favorites. */
+  ratings(limit: number): Observable<Served<readonly Rating[]>> {
+    return this.list(this.#ratings.page, marksRow(RATINGS, this.user), limit);
+  }
+
   rows(limit: number): Observable<Served<FilmRows>> {
-    const { user, services, layer } = this;
-    const key = `${user}/rows/${limit}`;
-    // Copy both fields now, which throws if either is not a list. An error here counts as a bug in the service, whereas a later
-    // error would fail the whole page.
-    const call = () =>
-      layer.ports.services.rows
-        .rows({ user, limit, ...this.#experiments() }, services.context)
-        .pipe(map(({ rows, missing }) => ({ rows: [...rows], missing: [...missing] })));
+    const { user, services } = this;
+    const { registry, lastRows } = services.layer;
+    const rows$ = services.call(registry.client(rowsDeclaration).rows, { user, limit, ...this.#experiments() });
     return services.orLastAnswer(
-      this.#favorites,
-      key,
-      key,
-      layer.lastRows,
-      () => layer.protected$('rows', call, services.context),
+      favoritesRow(user),
+      `${user}/rows/${limit}`,
+      lastRows,
+      rows$,
       ({ missing }) => missing.length === 0,
     );
   }
 
   rowFilms(row: string, limit: number): Observable<Served<readonly string[]>> {
-    const { user, services, layer } = this;
-    const key = `${user}/row/${row}/${limit}`;
-    const call = () =>
-      layer.ports.services.rows
-        .films({ user, row, limit, ...this.#experiments() }, services.context)
-        .pipe(map(({ films }) => films.filter((film) => ID_PATTERN.test(film))));
-    return services.orLastAnswer(this.#favorites, key, key, layer.lastRowFilms, () =>
-      layer.protected$('rows', call, services.context),
-    );
-  }
-
-  private lookup<T>(row: RowKey, film: string, of: (lookups: UserLookups) => Lookups<T>): Observable<T | null> {
-    const { state, services, user } = this;
-    return defer(() => {
-      state.requireRead(row);
-      const lookups = of(state.lookupsOf(user, () => this.makeLookups()));
-      return services.shared(`${row.table}/${user}/${film}`, () => lookups.load(film, state.call.context));
-    });
-  }
-
-  private lookupAll<T>(
-    row: RowKey,
-    films: readonly string[],
-    of: (lookups: UserLookups) => Lookups<T>,
-  ): Observable<readonly (T | null)[]> {
-    const { state, services, user } = this;
-    return defer(() => {
-      state.requireRead(row);
-      return of(state.lookupsOf(user, () => this.makeLookups())).loadAll(films, services.context);
-    });
-  }
-
-  private makeLookups(): UserLookups {
-    const { favorites, bookmarks, ratings } = this.layer.ports.services;
-    return {
-      favorites: this.collapsed('favorites', this.#favorites, (request, context) => favorites.lookup(request, context)),
-      bookmarks: this.collapsed('bookmarks', this.#bookmarks, (request, context) => bookmarks.lookup(request, context)),
-      ratings: this.collapsed('ratings', this.#ratings, (request, context) => ratings.lookup(request, context)),
-    };
-  }
-
-  private collapsed<T>(
-    name: DependencyName,
-    row: RowKey,
-    lookup: ServiceCall<ConsistencyOptions & { readonly user: string; readonly films: readonly string[] }, LookupReply<T>>,
-  ): Lookups<T> {
-    const { state, layer, user } = this;
-    return new Collapser(lookupCollapsing, layer.ports.clock, (films, context) => {
-      const call = () => lookup({ user, films, ...state.consistencyOf(row) }, context);
-      return layer.protected$(name, call, context, state.levelsOf(row)).pipe(
-        state.recordSeen(row),
-        mergeMap(({ found }) => found.map((value, at) => ({ key: films[at]!, value }))),
-      );
-    });
+    const { user, services } = this;
+    const { registry, lastRowFilms } = services.layer;
+    const films$ = services
+      .call(registry.client(rowsDeclaration).films, { user, row, limit, ...this.#experiments() })
+      .pipe(map(({ films }) => films.filter((film) => ID_PATTERN.test(film))));
+    return services.orLastAnswer(favoritesRow(user), `${user}/row/${row}/${limit}`, lastRowFilms, films$);
   }
 
   private list<T>(
-    name: DependencyName,
+    page: ClientCall<PageRequest & { readonly user: string }, PageReply<T>>,
     row: RowKey,
     limit: number,
-    page: ServiceCall<PageRequest & { readonly user: string }, PageReply<T>>,
   ): Observable<Served<readonly T[]>> {
-    const { state, services, layer, user } = this;
+    const { services, user } = this;
     const read = (request: PageRequest): Observable<PageReply<T>> => {
-      const call = () => page({ user, ...request, ...consistencyOfPage(state.consistencyOf(row), request) }, services.context);
-      return layer.protected$(name, call, services.context, state.levelsOf(row)).pipe(state.recordSeen(row));
+      const levels = request.after && levelsOfLaterPage(services.context.scope.consistencyOf('read', row));
+      return services.call(page, { user, ...request, ...levels });
     };
-    return defer(() => {
-      state.requireRead(row);
-      return services.shared(`${row.table}/${user}/list/${limit}`, () => readInPages(limit, read)).pipe(map(fresh));
-    });
+    return readInPages(limit, read).pipe(map(fresh));
   }
 }
 
@@ -346,10 +316,10 @@ class BoundUserServices implements UserServices {
  * Only the first page can be linearizable. Later pages are read at QUORUM, and the session ensures that they are at least as
  * recent as the first.
  */
-function consistencyOfPage({ level, fallback, seen }: ConsistencyOptions, { after }: PageRequest): ConsistencyOptions {
+function levelsOfLaterPage({ level, fallback }: ConsistencyOptions): ConsistencyOptions {
   const orQuorum = (asked: ConsistencyOptions['level']): ConsistencyOptions['level'] =>
-    after !== undefined && asked === 'LINEARIZABLE' ? 'QUORUM' : asked;
-  return { level: orQuorum(level), fallback: orQuorum(fallback), seen };
+    asked === 'LINEARIZABLE' ? 'QUORUM' : asked;
+  return { level: orQuorum(level), fallback: orQuorum(fallback) };
 }
 
 export const latestFirst = (a: Bookmark, b: Bookmark): number => (a.at > b.at ? -1 : a.at < b.at ? 1 : 0);

@@ -11,7 +11,13 @@ import type { Observable } from 'rxjs';
 import type { Served } from '@app/circuit';
 import type { CallContext, ZoneId } from '@app/contracts';
 import type { Film } from '@app/films';
-import type { Bookmark, Favorite, FilmRow, Rating } from '@app/services';
+import type { Bookmark, Client, ClientCall, Favorite, FilmRow, Rating, ServiceDeclaration } from '@app/services';
+import type { Log } from '../tokens.js';
+
+/** A protected client whose methods take no context. */
+export type BoundClient<C> = {
+  readonly [M in keyof C]: C[M] extends ClientCall<infer Request, infer Reply> ? (request: Request) => Observable<Reply> : never;
+};
 
 /**
  * Unless a cached result is available, every method can fail with the service's read errors (INTERNAL for a bug in the service),
@@ -22,14 +28,22 @@ export interface RequestServices {
   /** Deadline, trace id, priority and principal of the request, for other calls made on its behalf. */
   readonly context: CallContext;
   readonly zone: ZoneId;
+  /** Writes to the gateway's log, and adds the request's trace id to each line. */
+  readonly log: Log;
 
   /**
    * Returns the same services with an earlier deadline, so that a slow first stage of calls cannot use up the time of the second
-   * stage. Concurrent reads of the same list share one call even if their deadlines differ. That call has the deadline of the
-   * first read.
+   * stage. Concurrent reads of the same list share one call even if their deadlines differ.
    * @param share a fraction of the request's time, counted from its start, in (0, 1]
    */
   by(share: number): RequestServices;
+
+  /**
+   * Returns the client of a declared service, bound to this request. Writes to the built-in services get the request's session
+   * and retry tokens: `services.of(favoritesDeclaration).add({ user, film })`.
+   * @throws InvariantViolation if no service has the declaration's name
+   */
+  of<D extends ServiceDeclaration<unknown>>(declaration: D): BoundClient<Client<D>>;
 
   /** Emits null if the film is not in the catalog. */
   film(film: string): Observable<Served<Film | null>>;

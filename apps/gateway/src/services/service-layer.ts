@@ -1,42 +1,43 @@
 /**
- * The parts of the service layer that all requests share: circuits and bulkheads (dependencies.ts), batched film lookups, and the
- * last good results, which are served while a dependency is down. Film lookups can be batched across requests because films are
- * the same for all users. bound-services.ts binds the layer to a request.
- *
- * A call passes through these wrappers, outermost first: the fallback to the last good result, the request cache, the collapser
- * that batches lookups, and `protect`. See docs/extend/circuits.md.
+ * The parts of the service layer that all requests share: the protected clients, and the last good results of the catalog and the
+ * rows, which are served while those services are down. bound-services.ts binds the layer to a request.
  */
-import { catchError, defer, mergeMap, type Observable } from 'rxjs';
-import { type ErrorLog, refusalOf } from '@app/http';
-import { type CircuitRegistry, Collapser, LastAnswers, protect } from '@app/circuit';
-import { type AccessPolicy, type CallContext, InvariantViolation, type ZoneId } from '@app/contracts';
+import { type CircuitStatistics, LastAnswers, opossumCircuit, ownCircuit } from '@app/circuit';
+import type { AccessPolicy, RowKey } from '@app/contracts';
 import type { Film } from '@app/films';
 import type { SessionMemory } from '@app/list-store';
-import type { Services } from '@app/services';
-import type { Clock, Random } from '@app/time';
+import {
+  type ClientEnvironment,
+  type RegistryStatistics,
+  type ScopedContext,
+  serviceDeclarations,
+  ServiceRegistry,
+  type Services,
+  type ServiceStatistics,
+} from '@app/services';
+import { requireAccess } from '../access/policy.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import type { FilmIndex } from '../catalog/film-index.js';
-import type { RequestedLevels } from '../http/consistency-header.js';
-import { type DependencyName, lookupCollapsing, ServiceProtections } from './dependencies.js';
+import type { Log } from '../tokens.js';
 import type { FilmRows } from './request-services.js';
 
-export interface ServiceLayerPorts {
-  readonly services: Services;
+export interface ServiceLayerPorts extends Omit<ClientEnvironment, 'makeCircuit' | 'requireAccess' | 'log'> {
+  /** The implementations of the built-in services, each an object or a `Transport`. */
+  readonly services: Readonly<Record<keyof Services, object>>;
+  /** Implementations that take the place of the registered ones, by service name. */
+  readonly replacements?: Readonly<Record<string, object | undefined>>;
+  readonly circuitMachine: CircuitStatistics['machine'];
+  readonly accessPolicy: AccessPolicy;
   readonly filmIndex?: FilmIndex;
   readonly sessionMemory?: SessionMemory;
-  readonly zone: ZoneId;
-  readonly accessPolicy: AccessPolicy;
-  readonly clock: Clock;
-  readonly random: Random;
-  /** Logs bugs in services, which do not fail the page. */
-  readonly log: ErrorLog;
+  readonly log: Log;
 }
 
 const HOUR_MS = 3_600_000;
+const ALLOWED_ROWS = {};
 
 export class ServiceLayer {
-  readonly protections: ServiceProtections;
-  readonly films: Collapser<string, Film | null>;
+  readonly registry: ServiceRegistry;
   /** For searches and genres. */
   readonly catalog: CatalogReader;
   readonly lastFilms: LastAnswers<string, Film | null>;
@@ -44,23 +45,20 @@ export class ServiceLayer {
   readonly lastRows: LastAnswers<string, FilmRows>;
   readonly lastRowFilms: LastAnswers<string, readonly string[]>;
 
-  constructor(
-    readonly ports: ServiceLayerPorts,
-    circuits: CircuitRegistry,
-  ) {
-    const { clock, random, services } = ports;
-    this.catalog = new CatalogReader(services.films, clock, ports.sessionMemory, ports.filmIndex);
-    this.protections = new ServiceProtections(circuits, clock, random);
-    this.films = new Collapser<string, Film | null>(
-      lookupCollapsing,
-      clock,
-      (films, context) =>
-        this.protected$('films', () => services.films.lookup({ films, level: 'ONE' }, context), context).pipe(
-          mergeMap(({ found }) => found.map((value, at) => ({ key: films[at]!, value }))),
-        ),
-      // All principals share a batch. Each request's access has already been checked.
-      () => 'everybody',
+  constructor(readonly ports: ServiceLayerPorts) {
+    const { clock, services } = ports;
+    this.registry = new ServiceRegistry(
+      {
+        ...ports,
+        makeCircuit: ports.circuitMachine === 'own' ? (name, policy) => ownCircuit(name, policy, clock) : opossumCircuit,
+        requireAccess: (action, row, context) => this.requireAccess(action, row, context),
+      },
+      ports.replacements,
     );
+    for (const declaration of Object.values(serviceDeclarations))
+      this.registry.register(declaration, services[declaration.name as keyof Services]);
+    const films = this.registry.unprotected(serviceDeclarations.films);
+    this.catalog = new CatalogReader(films, clock, ports.sessionMemory, ports.filmIndex);
     this.lastFilms = new LastAnswers({ entriesMax: 10_000, ageMaxMs: HOUR_MS }, clock);
     this.lastFilmLists = new LastAnswers({ entriesMax: 100, ageMaxMs: HOUR_MS }, clock);
     this.lastRows = new LastAnswers({ entriesMax: 5_000, ageMaxMs: HOUR_MS }, clock);
@@ -69,26 +67,22 @@ export class ServiceLayer {
   }
 
   /**
-   * Calls a dependency through its circuit. The call must be idempotent, because it may be retried. A bug in the service becomes
-   * INTERNAL, and is logged with the call's trace id.
-   * @param levels see `protectionOf`
+   * Consults the access policy, once per row in a request that makes several calls.
+   * @throws ACCESS_DENIED
    */
-  protected$<T>(name: DependencyName, call: () => Observable<T>, context: CallContext, levels?: RequestedLevels): Observable<T> {
-    return protect(defer(call), this.protections.protectionOf(name, levels), {
-      idempotent: true,
-      deadlineMs: context.deadlineMs,
-    }).pipe(
-      catchError((thrown: unknown) => {
-        if (thrown instanceof InvariantViolation) throw thrown;
-        const { error } = refusalOf(thrown);
-        if (error.code === 'INTERNAL')
-          this.ports.log.error({ traceId: context.traceId, err: thrown }, `a call to ${name} failed unexpectedly`);
-        throw error;
-      }),
-    );
+  requireAccess(action: 'read' | 'write', row: RowKey, context: ScopedContext): void {
+    const { scope, principal } = context;
+    if (scope === undefined || scope.isDirect) return requireAccess(this.ports.accessPolicy, action, row, context);
+    const allowed = scope.valueFor(ALLOWED_ROWS, () => new Set<string>());
+    const key = `${action} ${row.table}/${row.row} ${principal.kind}/${principal.name}`;
+    if (allowed.has(key)) return;
+    requireAccess(this.ports.accessPolicy, action, row, context);
+    allowed.add(key);
   }
 
-  statistics() {
-    return { ...this.protections.statistics(), filmLookups: this.films.statistics() };
+  statistics(): RegistryStatistics & { readonly filmLookups: ServiceStatistics['batches'][string] } {
+    const statistics = this.registry.statistics();
+    const films = statistics.services.find(({ service }) => service === 'films')!;
+    return { ...statistics, filmLookups: films.batches['lookup']! };
   }
 }

@@ -1,6 +1,4 @@
 /** Builds an endpoint's services from the fakes in @app/services/testing, with the real circuits, collapsers and caches. */
-import type { ErrorLog } from '@app/http';
-import { CircuitRegistry, ownCircuit } from '@app/circuit';
 import { type AccessPolicy, type ConsistencyLevel, zoneId } from '@app/contracts';
 import { SessionToken } from '@app/list-store';
 import { countingSessionMemory } from '@app/list-store/testing';
@@ -8,19 +6,34 @@ import type { FakeServices } from '@app/services/testing';
 import { DEFAULT_SETTINGS } from '@app/settings';
 import { type Clock, SeededRandom } from '@app/time';
 import { allowEverything } from '../access/policy.js';
+import { RequestContext } from '../request/request-context.js';
+import { RequestScope } from '../request/request-scope.js';
 import { type BoundServices, servicesFor } from '../services/bound-services.js';
-import { CIRCUIT_POLICIES } from '../services/dependencies.js';
 import { ServiceLayer } from '../services/service-layer.js';
+import type { Log } from '../tokens.js';
+
+const ignore = (): void => {};
 
 /** Creates a service layer. Requests that use the same layer share its circuits and cached results. */
 export function serviceLayerOver(
-  fakes: FakeServices<Clock>,
+  { services, clock }: FakeServices<Clock>,
   accessPolicy: AccessPolicy = allowEverything,
-  log: ErrorLog = { error: () => {} },
+  log: Partial<Log> = {},
 ): ServiceLayer {
-  const { services, clock } = fakes;
-  const circuits = new CircuitRegistry(CIRCUIT_POLICIES, (name, policy) => ownCircuit(name, policy, clock));
-  return new ServiceLayer({ services, zone: zoneId('zone-a'), accessPolicy, clock, random: new SeededRandom(1), log }, circuits);
+  return new ServiceLayer({
+    name: 'test',
+    zone: zoneId('zone-a'),
+    services,
+    accessPolicy,
+    clock,
+    random: new SeededRandom(1),
+    circuitMachine: 'own',
+    settings: { current: DEFAULT_SETTINGS },
+    log: { debug: ignore, info: ignore, warn: ignore, error: ignore, ...log },
+    tracing: null,
+    // Fakes open no connections.
+    wire: undefined as never,
+  });
 }
 
 export interface TestCall {
@@ -39,10 +52,6 @@ export function requestServices(
   layer = serviceLayerOver(fakes),
   { timeoutMs = 300, session = SessionToken.begin(countingSessionMemory), experiments = {}, ...levels }: TestCall = {},
 ): BoundServices {
-  return servicesFor(layer, {
-    context: fakes.context(timeoutMs),
-    session,
-    levels,
-    settings: { ...DEFAULT_SETTINGS, experiments },
-  });
+  const scope = new RequestScope({ session, levels, settings: { ...DEFAULT_SETTINGS, experiments } });
+  return servicesFor(layer, new RequestContext(fakes.context(timeoutMs), scope, fakes.clock.monotonicMs()));
 }

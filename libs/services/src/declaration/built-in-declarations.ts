@@ -1,32 +1,95 @@
-/** The declarations of the five built-in services. */
-import type { BookmarksService, RatingsService } from '../film-marks.js';
+/**
+ * The declarations of the five built-in services.
+ *
+ * The timeouts are chosen for a 300 ms page that makes its calls in three consecutive stages (docs/extend/endpoints.md). A
+ * hanging call must time out before the page abandons it, or the circuit would never count the failure. Each timeout is therefore
+ * shorter than the minimum time that the page allows for that stage. Hedging is left to the store client, which can choose
+ * another replica.
+ */
+import { z } from 'zod';
+import { ID_PATTERN, type RowKey } from '@app/contracts';
+import { ALL_FILMS, type Film, genreRow, TOP_RATED } from '@app/films';
+import type { BookmarksService, FilmMarks, RatingsService } from '../film-marks.js';
 import type { FavoritesService } from '../favorites-service.js';
-import type { FilmsService } from '../films-service.js';
-import type { RowsService } from '../rows-service.js';
+import type { FilmsLookup, FilmsService } from '../films-service.js';
+import type { FilmRow, RowsService } from '../rows-service.js';
+import { LOOKUP_MAX, type LookupReply } from '../service.js';
 import type { Services } from '../services.js';
+import { favoritesRow } from '../stored/stored-favorites.js';
+import { BOOKMARKS, marksRow, RATINGS } from '../stored/stored-marks.js';
+import { read, stream, write } from './method-declaration.js';
 import { defineService, type ServiceDeclaration } from './service-declaration.js';
+import type { ServicePolicy } from './service-policy.js';
 
-export const favoritesDeclaration = defineService<FavoritesService>('favorites', {
-  page: 'read',
-  lookup: 'read',
-  add: 'write',
-  remove: 'write',
-  move: 'write',
-  count: 'read',
-  watch: 'stream',
-});
+const LOOKUPS: ServicePolicy = { timeoutMs: 120, slowMs: 100, hedge: false };
+/** The policy for the first two stages, which read the rows and then their films. Each stage has a quarter of the page's time. */
+const ROW_CALLS: ServicePolicy = { timeoutMs: 70, slowMs: 60, hedge: false };
 
-export const filmsDeclaration = defineService<FilmsService>('films', { lookup: 'read', page: 'read', topRated: 'read' });
+const batch = { keys: 'films', values: 'found', keysMax: LOOKUP_MAX } as const;
+const item = ({ film }: { readonly film: string }): string => film;
+const favoritesOf = ({ user }: { readonly user: string }): RowKey => favoritesRow(user);
 
-const MARKS = { set: 'write', remove: 'write', lookup: 'read', page: 'read' } as const;
-export const bookmarksDeclaration = defineService<BookmarksService>('bookmarks', MARKS);
-export const ratingsDeclaration = defineService<RatingsService>('ratings', MARKS);
+export const favoritesDeclaration = defineService<FavoritesService>(
+  'favorites',
+  {
+    page: read({ row: favoritesOf }),
+    lookup: read({ row: favoritesOf, batch }),
+    add: write({ row: favoritesOf, item }),
+    remove: write({ row: favoritesOf, item }),
+    move: write({ row: favoritesOf, item }),
+    count: read({ access: () => ALL_FILMS }),
+    watch: stream({ access: favoritesOf }),
+  },
+  LOOKUPS,
+);
 
-export const rowsDeclaration = defineService<RowsService>('rows', { rows: 'read', films: 'read' });
+export const filmsDeclaration = defineService<FilmsService>(
+  'films',
+  {
+    lookup: read<FilmsLookup, LookupReply<Film>, unknown>({
+      // A batch is shared with other requests, and an invalid id would fail them too.
+      request: z.looseObject({ films: z.array(z.string().regex(ID_PATTERN, 'must be a valid film id')).readonly() }),
+      row: () => ALL_FILMS,
+      public: true,
+      batch,
+    }),
+    page: read({ row: ({ genre }) => (genre === undefined ? ALL_FILMS : genreRow(genre)), public: true }),
+    topRated: read({ row: () => TOP_RATED, public: true }),
+  },
+  LOOKUPS,
+);
+
+function marksDeclaration<Mark>(table: string): ServiceDeclaration<FilmMarks<Mark, number>> {
+  const row = ({ user }: { readonly user: string }): RowKey => marksRow({ table }, user);
+  return defineService<FilmMarks<Mark, number>>(
+    table,
+    { set: write({ row, item }), remove: write({ row, item }), lookup: read({ row, batch }), page: read({ row }) },
+    LOOKUPS,
+  );
+}
+
+export const bookmarksDeclaration: ServiceDeclaration<BookmarksService> = marksDeclaration(BOOKMARKS.table);
+export const ratingsDeclaration: ServiceDeclaration<RatingsService> = marksDeclaration(RATINGS.table);
+
+/**
+ * The rows are derived from the user's favorites, so reading them requires access to the favorites. The schemas check only for
+ * lists, because a page skips invalid entries and shows the rest.
+ */
+export const rowsDeclaration = defineService<RowsService>(
+  'rows',
+  {
+    rows: read({
+      access: favoritesOf,
+      reply: z.object({ rows: z.array(z.custom<FilmRow>()), missing: z.array(z.custom<string>()) }),
+    }),
+    films: read({ access: favoritesOf, reply: z.object({ films: z.array(z.custom<string>()) }) }),
+  },
+  ROW_CALLS,
+);
 
 export const serviceDeclarations: { readonly [Name in keyof Services]: ServiceDeclaration<Services[Name]> } = {
-  favorites: favoritesDeclaration,
   films: filmsDeclaration,
+  favorites: favoritesDeclaration,
   bookmarks: bookmarksDeclaration,
   ratings: ratingsDeclaration,
   rows: rowsDeclaration,

@@ -6,46 +6,90 @@ import type { HttpMapping } from '../transports/http-mapping.js';
 /** Reads and writes have one reply, and reads may be retried. A stream runs until unsubscribed. */
 export type MethodKind = 'read' | 'write' | 'stream';
 
-export interface MethodOptions<Request, Reply> {
+/**
+ * `Request` and `Reply` are the output types of the schemas. A caller passes the input type of `request`, and an implementation
+ * returns the input type of `reply`.
+ */
+export interface MethodOptions<Request, Reply, RequestInput = Request, ReplyInput = Reply> {
   /** Validates each request before it is sent. An invalid request fails with REQUEST_INVALID. */
-  readonly request?: z.ZodType<Request>;
-  /** Validates each reply, whichever way the service is implemented. */
-  readonly reply?: z.ZodType<Reply>;
+  readonly request?: z.ZodType<Request, RequestInput>;
+  /** Validates each reply, whichever way the service is implemented. An invalid reply fails with SERVICE_REPLY_INVALID. */
+  readonly reply?: z.ZodType<Reply, ReplyInput>;
   /** The route to call if the service is implemented by `overHttp`, such as `GET /films/{film}/similar`. */
-  readonly http?: HttpMapping<Request>;
+  readonly http?: HttpMapping<NoInfer<Request>>;
   /** The stored row that a request concerns. Calls then get the access check, consistency level and session of that row. */
-  readonly row?: (request: Request) => RowKey;
+  readonly row?: (request: NoInfer<Request>) => RowKey;
+  /** Like `row`, but calls get only the access check. */
+  readonly access?: (request: NoInfer<Request>) => RowKey;
 }
 
-export interface ReadOptions<Request, Reply> extends MethodOptions<Request, Reply> {
+export interface ReadOptions<Request, Reply, RequestInput = Request, ReplyInput = Reply> extends MethodOptions<
+  Request,
+  Reply,
+  RequestInput,
+  ReplyInput
+> {
   /**
    * Merges concurrent calls into one. `keys` names the request's array of keys, and `values` names the reply's array, which has one
-   * value per key in the same order. Only calls whose other request fields are equal are merged.
+   * value per key in the same order. Only calls whose other request fields are equal are merged. `keysMax` defaults to 50.
    */
-  readonly batch?: { readonly keys: keyof Request & string; readonly values: keyof Reply & string; readonly keysMax?: number };
+  readonly batch?: {
+    readonly keys: NoInfer<keyof Request & string>;
+    readonly values: NoInfer<keyof Reply & string>;
+    readonly keysMax?: number;
+  };
   /** The reply to use if the service is unavailable: computed from the request, or the `'last'` good reply to the same request. */
-  readonly fallback?: 'last' | ((request: Request) => Reply);
+  readonly fallback?: 'last' | ((request: Request) => NoInfer<Reply>);
+  /**
+   * Whether the reply is the same for every caller. Batches and `'last'` replies are then shared between requests and
+   * principals, and calls do not use the request's session or consistency level. Default: false.
+   */
+  readonly public?: boolean;
 }
 
-export interface WriteOptions<Request, Reply> extends MethodOptions<Request, Reply> {
+export interface WriteOptions<Request, Reply, RequestInput = Request, ReplyInput = Reply> extends MethodOptions<
+  Request,
+  Reply,
+  RequestInput,
+  ReplyInput
+> {
   /** Whether repeating a call is harmless, which allows retries and hedging. Default: false. */
   readonly idempotent?: boolean;
   /** The item that a request writes in `row`. Calls then get retry tokens. */
-  readonly item?: (request: Request) => string;
+  readonly item?: (request: NoInfer<Request>) => string;
 }
 
-export interface MethodDeclaration<Request = any, Reply = any> extends ReadOptions<Request, Reply>, WriteOptions<Request, Reply> {
+export interface MethodDeclaration<Request = any, Reply = any, RequestInput = Request, ReplyInput = Reply>
+  extends ReadOptions<Request, Reply, RequestInput, ReplyInput>, WriteOptions<Request, Reply, RequestInput, ReplyInput> {
   readonly kind: MethodKind;
 }
 
-export function read<Request, Reply>(options: ReadOptions<Request, Reply>): MethodDeclaration<Request, Reply> {
-  return { ...options, kind: 'read', idempotent: true };
+/** Marks a method whose client emits `Served` replies. */
+export interface WithFallback {
+  readonly hasFallback: true;
 }
 
-export function write<Request, Reply>(options: WriteOptions<Request, Reply>): MethodDeclaration<Request, Reply> {
+/** Declares a method that changes nothing, and can therefore be retried, hedged and shared. */
+export function read<Request, Reply, RequestInput = Request, ReplyInput = Reply>(
+  options: ReadOptions<Request, Reply, RequestInput, ReplyInput> & { readonly fallback?: undefined },
+): MethodDeclaration<Request, Reply, RequestInput, ReplyInput>;
+export function read<Request, Reply, RequestInput = Request, ReplyInput = Reply>(
+  options: ReadOptions<Request, Reply, RequestInput, ReplyInput>,
+): MethodDeclaration<Request, Reply, RequestInput, ReplyInput> & WithFallback;
+export function read(options: ReadOptions<any, any>): MethodDeclaration {
+  return { ...options, kind: 'read', idempotent: true, ...(options.fallback !== undefined && { hasFallback: true }) };
+}
+
+/** Declares a method that changes something. */
+export function write<Request, Reply, RequestInput = Request, ReplyInput = Reply>(
+  options: WriteOptions<Request, Reply, RequestInput, ReplyInput>,
+): MethodDeclaration<Request, Reply, RequestInput, ReplyInput> {
   return { ...options, kind: 'write' };
 }
 
-export function stream<Request, Reply>(options: MethodOptions<Request, Reply>): MethodDeclaration<Request, Reply> {
+/** Declares a method that emits any number of replies. */
+export function stream<Request, Reply, RequestInput = Request, ReplyInput = Reply>(
+  options: MethodOptions<Request, Reply, RequestInput, ReplyInput>,
+): MethodDeclaration<Request, Reply, RequestInput, ReplyInput> {
   return { ...options, kind: 'stream' };
 }

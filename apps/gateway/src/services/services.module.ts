@@ -1,0 +1,174 @@
+/** Provides the protected clients of the built-in services, and of the services that other modules add with `forFeature`. */
+import {
+  type DynamicModule,
+  type FactoryProvider,
+  Global,
+  Inject,
+  type InjectionToken,
+  Module,
+  type ModuleMetadata,
+  type OnApplicationShutdown,
+  type Provider,
+  type Type,
+} from '@nestjs/common';
+import type { CircuitStatistics } from '@app/circuit';
+import type { AccessPolicy, Tracing } from '@app/contracts';
+import {
+  genreLookup,
+  type GenreOf,
+  type Implementation,
+  type ServiceDeclaration,
+  ServiceRegistry,
+  type Services,
+  storedFilms,
+  type Transport,
+} from '@app/services';
+import { LiveSettings } from '@app/settings';
+import type { Clock, Random } from '@app/time';
+import { CatalogReader } from '../catalog/catalog-reader.js';
+import { FilmIndex } from '../catalog/film-index.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '../tokens.js';
+import { BUILT_IN_SERVICES } from './built-in-services.js';
+import { ServiceLayer } from './service-layer.js';
+import { storedServices } from './stored-services.js';
+
+/** A `GenreOf`, which finds the genre that is stored with a new favorite. */
+export const GENRE_OF = Symbol.for('triptych.genre-of');
+const STORED_SERVICES = Symbol('stored services');
+
+type Declaration = ServiceDeclaration<unknown>;
+type Source<D> = NoInfer<Implementation<D>> | Transport;
+
+/** A Nest provider whose value implements `service`. The value is an object in this process, or a `Transport`. */
+export type ServiceProvider<D extends Declaration = Declaration> = {
+  /** A class that extends `clientOf(declaration)`. */
+  readonly service: { readonly declaration: D } & (new (client: never) => unknown);
+  /** The modules that export the dependencies of the implementation. */
+  readonly imports?: ModuleMetadata['imports'];
+} & (
+  | { readonly useClass: Type<Source<D>> }
+  | { readonly useValue: Source<D> }
+  | { readonly useFactory: (...injected: any[]) => Source<D> | Promise<Source<D>>; readonly inject?: FactoryProvider['inject'] }
+  | { readonly useExisting: InjectionToken }
+);
+
+/** Returns the token of a service's implementation. A test that overrides this token keeps the circuit and the fallbacks. */
+export function implementationOf({ declaration }: { readonly declaration: Declaration }): symbol {
+  return Symbol.for(`triptych.implementation.${declaration.name}`);
+}
+
+const genreOfProvider: Provider = {
+  provide: GENRE_OF,
+  inject: [FilmIndex, StoreConnection, CLOCK],
+  // The index comes first, so that most adds need no extra call to the store.
+  useFactory(index: FilmIndex, { store }: StoreConnection, clock: Clock): GenreOf {
+    const { genreOf } = genreLookup(storedFilms(store), clock);
+    return (film, context) => {
+      const indexed = index.genreOf(film);
+      return indexed === undefined ? genreOf(film, context) : indexed;
+    };
+  },
+};
+
+const layerProvider: Provider = {
+  provide: ServiceLayer,
+  inject: [
+    ProcessName,
+    StoreConnection,
+    LiveSettings,
+    FilmIndex,
+    CLOCK,
+    RANDOM,
+    LOG,
+    TRACING,
+    ACCESS_POLICY,
+    CIRCUIT_MACHINE,
+    ...BUILT_IN_SERVICES.map(implementationOf),
+  ],
+  useFactory(
+    { name, zone }: ProcessName,
+    { wire, sessionMemory, replacements }: StoreConnection,
+    settings: LiveSettings,
+    filmIndex: FilmIndex,
+    clock: Clock,
+    random: Random,
+    log: Log,
+    tracing: Tracing | null,
+    accessPolicy: AccessPolicy,
+    circuitMachine: CircuitStatistics['machine'],
+    ...[films, favorites, bookmarks, ratings, rows]: [object, object, object, object, object]
+  ): ServiceLayer {
+    const process = { name, zone, wire, settings, clock, random, log, tracing, accessPolicy, circuitMachine };
+    const services = { films, favorites, bookmarks, ratings, rows };
+    return new ServiceLayer({ ...process, services, replacements, sessionMemory, filmIndex });
+  },
+};
+
+const builtInProviders: Provider[] = BUILT_IN_SERVICES.flatMap((service) => [
+  {
+    provide: implementationOf(service),
+    inject: [STORED_SERVICES],
+    useFactory: (stored: Services) => stored[service.declaration.name as keyof Services],
+  },
+  {
+    provide: service,
+    inject: [ServiceRegistry],
+    useFactory: (registry: ServiceRegistry) => new service(registry.client<Declaration>(service.declaration) as never),
+  },
+]);
+
+/** Holds the providers of one `forFeature` call. */
+@Module({})
+class ServicesFeatureModule {}
+
+@Global()
+@Module({
+  providers: [
+    { provide: FilmIndex, useFactory: () => new FilmIndex() },
+    genreOfProvider,
+    {
+      provide: STORED_SERVICES,
+      inject: [StoreConnection, ProcessName, CLOCK, GENRE_OF],
+      useFactory: ({ store }: StoreConnection, { zone }: ProcessName, clock: Clock, genreOf: GenreOf) =>
+        storedServices(store, zone, clock, genreOf),
+    },
+    layerProvider,
+    { provide: ServiceRegistry, inject: [ServiceLayer], useFactory: ({ registry }: ServiceLayer) => registry },
+    { provide: CatalogReader, inject: [ServiceLayer], useFactory: ({ catalog }: ServiceLayer) => catalog },
+    ...builtInProviders,
+  ],
+  exports: [ServiceRegistry, ServiceLayer, FilmIndex, CatalogReader, ...BUILT_IN_SERVICES],
+})
+export class ServicesModule implements OnApplicationShutdown {
+  constructor(@Inject(ServiceRegistry) private readonly registry: ServiceRegistry) {}
+
+  /**
+   * Registers services. Their clients can be injected in every module, so register each service once. Startup fails if two services
+   * have the same name.
+   */
+  static forFeature<const Declarations extends readonly Declaration[]>(
+    ...services: { readonly [At in keyof Declarations]: ServiceProvider<Declarations[At]> }
+  ): DynamicModule {
+    return {
+      module: ServicesFeatureModule,
+      global: true,
+      imports: services.flatMap(({ imports = [] }) => imports),
+      providers: services.flatMap(({ service, imports: _, ...provider }): Provider[] => [
+        { ...provider, provide: implementationOf(service) } as Provider,
+        {
+          provide: service,
+          inject: [ServiceRegistry, implementationOf(service)],
+          useFactory: (registry: ServiceRegistry, implementation: object) =>
+            new service(registry.register(service.declaration, implementation) as never),
+        },
+      ]),
+      exports: services.map(({ service }) => service),
+    };
+  }
+
+  /** Runs after the last response has been sent, because requests still need the services during a drain. */
+  onApplicationShutdown(): Promise<void> {
+    return this.registry.close();
+  }
+}

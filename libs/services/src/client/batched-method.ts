@@ -1,0 +1,66 @@
+/**
+ * Merges the concurrent calls of a method. Calls are merged only within a request, because each reply depends on the request's
+ * level, session and principal. The calls of a public method are also merged across requests.
+ */
+import { map, mergeMap, type Observable } from 'rxjs';
+import { Collapser, type CollapseStatistics, pageLookups } from '@app/circuit';
+import type { CallContext } from '@app/contracts';
+import type { MethodDeclaration } from '../declaration/method-declaration.js';
+import { unscoped } from './call-contexts.js';
+import type { ScopedContext } from './call-scope.js';
+import { callerOf, keyOf, type Step } from './call-steps.js';
+import type { ClientEnvironment } from './client-environment.js';
+
+type Fields = Readonly<Record<string, any>>;
+
+/** The collapser passes only a context to the batch call, so the context also carries the request's other fields. */
+interface BatchContext extends ScopedContext {
+  readonly group: string;
+  readonly others: Fields;
+}
+
+const REQUEST_NUMBER = {};
+let requests = 0;
+
+export class BatchedMethod {
+  readonly #collapser: Collapser<string, { readonly reply: Fields; readonly at: number }>;
+  readonly #batch: NonNullable<MethodDeclaration['batch']>;
+
+  constructor(
+    private readonly method: MethodDeclaration,
+    { clock, name }: ClientEnvironment,
+    private readonly next: Step,
+  ) {
+    const { keys: field, keysMax = pageLookups.keysMax } = (this.#batch = method.batch!);
+    const send = (keys: readonly string[], merged: CallContext) => {
+      const { others, scope, priority } = merged as BatchContext;
+      const principal = method.public ? ({ kind: 'service', name } as const) : merged.principal;
+      return next({ ...others, [field]: keys }, { ...unscoped(merged, priority), principal, scope }).pipe(
+        mergeMap((reply: Fields) => keys.map((key, at) => ({ key, value: { reply, at } }))),
+      );
+    };
+    this.#collapser = new Collapser({ ...pageLookups, keysMax }, clock, send, (context) => (context as BatchContext).group);
+  }
+
+  call(request: Fields, context: ScopedContext): Observable<Fields> {
+    const { keys: field, values } = this.#batch;
+    const { [field]: keys, ...others } = request;
+    if (keys.length === 0) return this.next(request, context);
+    const group = `${this.#sharerOf(context)} ${keyOf(others)}`;
+    const joined: BatchContext = { ...unscoped(context, context.priority), scope: context.scope, group, others };
+    return this.#collapser
+      .loadAll(keys, joined)
+      .pipe(map((found) => ({ ...found[0]!.reply, [values]: found.map(({ reply, at }) => reply[values][at]) })));
+  }
+
+  statistics(): CollapseStatistics {
+    return this.#collapser.statistics();
+  }
+
+  /** Calls outside a request never share a batch with a request, because their timeouts differ. */
+  #sharerOf(context: ScopedContext): string {
+    const { scope } = context;
+    if (this.method.public) return scope === undefined ? 'process' : 'requests';
+    return `${scope?.valueFor(REQUEST_NUMBER, () => ++requests) ?? 'process'} ${callerOf(context)}`;
+  }
+}

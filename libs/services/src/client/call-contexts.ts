@@ -1,0 +1,37 @@
+/** Derives the contexts that a client passes on. */
+import type { CallContext, Priority } from '@app/contracts';
+import type { CallScope, ScopedContext } from './call-scope.js';
+import type { ClientEnvironment } from './client-environment.js';
+
+/** Copies a context without its scope. */
+export function unscoped({ deadlineMs, traceId, span, principal }: CallContext, priority: Priority): CallContext {
+  return span === undefined ? { deadlineMs, traceId, priority, principal } : { deadlineMs, traceId, span, priority, principal };
+}
+
+/** Returns the context of a call that the process makes for itself, such as in a scheduled job. */
+export function processContext({ name, clock, random }: ClientEnvironment, timeoutMs: number): CallContext {
+  return {
+    deadlineMs: clock.monotonicMs() + timeoutMs,
+    traceId: Buffer.from(random.bytes(16)).toString('hex'),
+    priority: 'read',
+    principal: { kind: 'service', name },
+  };
+}
+
+/**
+ * Returns the context of a protected call. If the request is direct, its response describes only its direct call, so further
+ * reads use its session but are not recorded.
+ */
+export function indirect(context: ScopedContext): ScopedContext {
+  const { scope } = context;
+  if (scope?.isDirect !== true) return context;
+  const aside: CallScope = {
+    isDirect: false,
+    consistencyOf: (action, row) => scope.consistencyOf(action, row),
+    pendingOf: () => undefined,
+    recordReply: () => {},
+    recordFailure: () => {},
+    valueFor: (key, create) => scope.valueFor(key, create),
+  };
+  return { ...unscoped(context, context.priority), scope: aside };
+}

@@ -1,0 +1,25 @@
+import type { CircuitMaker } from '@app/circuit';
+import type { RowKey, Tracing } from '@app/contracts';
+import type { PolicyOverrides } from '../declaration/service-policy.js';
+import type { TransportEnvironment } from '../transports/transport.js';
+import type { ScopedContext } from './call-scope.js';
+
+/** The parts of a process that its protected clients use. */
+export interface ClientEnvironment extends TransportEnvironment {
+  /** The name of this process. It is the principal of the calls that are not made for one caller. */
+  readonly name: string;
+  readonly makeCircuit: CircuitMaker;
+  /** The run-time settings. Each change replaces `current`. */
+  readonly settings: {
+    readonly current: {
+      readonly requestTimeoutMs: number;
+      readonly pageTime: number;
+      readonly services: Readonly<Record<string, PolicyOverrides>>;
+    };
+  };
+  /** @throws ACCESS_DENIED */
+  readonly requireAccess: (action: 'read' | 'write', row: RowKey, context: ScopedContext) => void;
+  readonly log: { error(fields: { readonly traceId: string; readonly err: unknown }, message: string): void };
+  /** Null if tracing is off. */
+  readonly tracing: Tracing | null;
+}

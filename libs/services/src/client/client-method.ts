@@ -1,0 +1,168 @@
+/**
+ * One method of a protected client. A call passes through these steps, outermost first: request validation, access check,
+ * fallback, sharing within the request, batching, span, `ServiceProtection`, reply validation and session. docs/extend/circuits.md
+ * explains the order.
+ */
+import { defer, from, isObservable, map, type Observable, take, throwIfEmpty } from 'rxjs';
+import { type CollapseStatistics, withDeadline } from '@app/circuit';
+import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
+import type { MethodDeclaration } from '../declaration/method-declaration.js';
+import type { ConsistencyOptions } from '../service.js';
+import { BatchedMethod } from './batched-method.js';
+import { indirect, processContext, unscoped } from './call-contexts.js';
+import type { CallScope, ScopedContext } from './call-scope.js';
+import { fallingBack, inSession, invalidating, logging, parsed, sharing, type Step, traced } from './call-steps.js';
+import type { ClientEnvironment } from './client-environment.js';
+import type { ServiceProtection } from './service-protection.js';
+
+/**
+ * The deadline of a write, as a fraction of the circuit's timeout. If the implementation writes to the store, that write then
+ * ends by itself and reports its retry token. The circuit still counts the call as a timeout, which it does from 0.95.
+ */
+const WRITE_TIME_SHARE = 0.97;
+
+export interface ProtectedService {
+  readonly name: string;
+  readonly implementation: Readonly<Record<string, (request: unknown, context: CallContext) => unknown>>;
+  readonly protection: ServiceProtection;
+}
+
+export class ClientMethod {
+  /** Cumulative number of replies that came from the fallback. */
+  fallbacks = 0;
+  readonly #pattern: string;
+  readonly #action: 'read' | 'write';
+  /** Defined if the method reads or writes the store. */
+  readonly #rowOf: ((request: unknown) => RowKey) | undefined;
+  readonly #batches: BatchedMethod | undefined;
+  readonly #steps: Step;
+
+  constructor(
+    private readonly service: ProtectedService,
+    private readonly name: string,
+    private readonly method: MethodDeclaration,
+    private readonly environment: ClientEnvironment,
+  ) {
+    const { clock, log, tracing } = environment;
+    this.#pattern = `${service.name}.${name}`;
+    this.#action = method.kind === 'write' ? 'write' : 'read';
+    this.#rowOf = method.row ?? method.access;
+    let steps = logging(service.name, log, (request, context) => this.#protect(request, context));
+    if (tracing !== null) steps = traced(service.name, name, tracing, steps);
+    const batches = (this.#batches = method.batch && new BatchedMethod(method, environment, steps));
+    if (batches) steps = (request, context) => batches.call(request, context);
+    if (method.kind === 'read') steps = sharing(this.#pattern, clock, steps);
+    if (method.kind === 'write') steps = invalidating(steps);
+    if (method.fallback) steps = fallingBack(method, clock, () => this.fallbacks++, steps);
+    this.#steps = steps;
+  }
+
+  /** Cold; unsubscribing cancels a read. */
+  call(request: any, given?: ScopedContext): Observable<unknown> {
+    const { method, environment } = this;
+    if (given?.scope?.isDirect === true && this.#rowOf !== undefined && method.fallback === undefined)
+      return this.#callDirectly(request, given, given.scope);
+    return defer(() => {
+      const context = given === undefined ? processContext(environment, this.#defaultTimeoutMs()) : indirect(given);
+      const valid = method.request
+        ? parsed(method.request, request, 'REQUEST_INVALID', `the request to ${this.#pattern}`)
+        : request;
+      if (this.#rowOf !== undefined) this.#allowedRow(valid, context);
+      return this.#steps(valid, context);
+    });
+  }
+
+  /** Returns undefined if the method is not batched. */
+  batchStatistics(): CollapseStatistics | undefined {
+    return this.#batches?.statistics();
+  }
+
+  /** This is the hot path of the REST API. The implementation gets no scope, so that its own calls are not direct. */
+  #callDirectly(request: any, context: CallContext, scope: CallScope): Observable<unknown> {
+    const row = (): RowKey => this.#allowedRow(request, context);
+    const send = (sent: unknown): Observable<any> => this.#invoke(sent, unscoped(context, this.#priorityOf(context)));
+    if (this.method.row !== undefined && this.method.kind !== 'stream') return inSession(this.method, row, scope, request, send);
+    return defer(() => {
+      row();
+      return send(request);
+    });
+  }
+
+  #protect(request: any, context: ScopedContext): Observable<unknown> {
+    const { protection } = this.service;
+    const { kind, idempotent, row } = this.method;
+    const { deadlineMs, scope } = context;
+    const terms = { deadlineMs, idempotent };
+    const attempt$ = defer(() => this.#attempt(request, context));
+    if (kind === 'stream') return protection.unlessForcedOpen(attempt$);
+    // A timeout would discard the retry token of a store write. The store client has its own circuits and meets the deadline.
+    if (kind === 'write' && row !== undefined) return attempt$;
+    if (this.#rowOf === undefined) return protection.protect(attempt$, terms);
+    // The timeouts of stored services are meant for pages, not for jobs.
+    if (scope === undefined) return attempt$.pipe(withDeadline(this.environment.clock, deadlineMs));
+    // Such a read is as slow as the slowest zone even if the service is healthy.
+    if (this.#needsEveryZone(request, scope)) return protection.limit(attempt$, terms);
+    return protection.protectEachAttempt(attempt$, terms);
+  }
+
+  #attempt(request: any, context: ScopedContext): Observable<unknown> {
+    const { method } = this;
+    const { kind, row, reply, batch } = method;
+    const scope = method.public || kind === 'stream' ? undefined : context.scope;
+    const passed: ScopedContext = { ...unscoped(context, this.#priorityOf(context)), deadlineMs: this.#deadlineOf(context) };
+    // A service in this process makes its own calls within the request. A store needs no scope.
+    const send = (sent: unknown): Observable<any> => this.#invoke(sent, scope && !this.#rowOf ? { ...passed, scope } : passed);
+    let reply$: Observable<any> = scope && row ? inSession(method, () => row(request), scope, request, send) : send(request);
+    if (kind !== 'stream' && this.#rowOf === undefined) {
+      const missing = (): Error => new TriptychError('SERVICE_REPLY_INVALID', `${this.#pattern} completed without a reply`);
+      reply$ = reply$.pipe(take(1), throwIfEmpty(missing));
+    }
+    if (!reply && !batch) return reply$;
+    return reply$.pipe(map((value) => this.#validReply(request, value)));
+  }
+
+  #validReply(request: any, value: unknown): unknown {
+    const { reply: schema, batch } = this.method;
+    const what = `the reply of ${this.#pattern}`;
+    const reply: any = schema ? parsed(schema, value, 'SERVICE_REPLY_INVALID', what) : value;
+    if (batch && reply?.[batch.values]?.length !== request[batch.keys].length)
+      throw new TriptychError('SERVICE_REPLY_INVALID', `${what} is invalid: ${batch.values}: expected one value for each key`);
+    return reply;
+  }
+
+  #invoke(request: unknown, context: CallContext): Observable<unknown> {
+    const result = this.service.implementation[this.name]!(request, context);
+    return isObservable(result) ? result : from(Promise.resolve(result));
+  }
+
+  #allowedRow(request: unknown, context: CallContext): RowKey {
+    const row = this.#rowOf!(request);
+    this.environment.requireAccess(this.#action, row, context);
+    return row;
+  }
+
+  #needsEveryZone(request: ConsistencyOptions, scope: CallScope): boolean {
+    const { row, public: isPublic } = this.method;
+    if (row === undefined) return false;
+    const { level, fallback } = isPublic || request.level !== undefined ? request : scope.consistencyOf('read', row(request));
+    return [level, fallback].some((asked) => asked === 'ALL' || asked === 'LINEARIZABLE');
+  }
+
+  #priorityOf({ priority }: CallContext): CallContext['priority'] {
+    return this.#action === 'write' ? 'write' : priority;
+  }
+
+  #deadlineOf({ deadlineMs }: CallContext): number {
+    if (this.#action !== 'write' || this.#rowOf !== undefined) return deadlineMs;
+    return Math.min(
+      deadlineMs,
+      this.environment.clock.monotonicMs() + WRITE_TIME_SHARE * this.service.protection.policy.timeoutMs,
+    );
+  }
+
+  /** Longer than the circuit's timeout, so that a hanging service opens its circuit. */
+  #defaultTimeoutMs(): number {
+    if (this.method.kind === 'stream') return Infinity;
+    return Math.max(this.environment.settings.current.requestTimeoutMs, 2 * this.service.protection.policy.timeoutMs);
+  }
+}

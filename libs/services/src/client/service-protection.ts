@@ -1,0 +1,155 @@
+/**
+ * The circuit, bulkhead, retries and hedges of one service. Each service has its own, so that a failing service affects only its
+ * own data. The policy is read for each call, so a change of the settings applies immediately.
+ */
+import { catchError, map, type Observable, of, throwError } from 'rxjs';
+import {
+  briefRetry,
+  Bulkhead,
+  type BulkheadStatistics,
+  type CallTerms,
+  type Circuit,
+  type CircuitPolicy,
+  type CircuitStatistics,
+  type ExtraLoadBudget,
+  protect,
+  type Protection,
+  serviceRead,
+  shortLine,
+} from '@app/circuit';
+import { TriptychError } from '@app/contracts';
+import type { PolicyOverrides, ServicePolicy } from '../declaration/service-policy.js';
+import type { ClientEnvironment } from './client-environment.js';
+
+/** Leaves a 300 ms page a third of its time for the calls before and after this one. */
+const TIMEOUT_MS = 200;
+/** Low, so that the circuit of a hanging service opens even at a few calls per second. */
+const VOLUME_THRESHOLD = 10;
+
+export type PolicyInForce = Required<PolicyOverrides>;
+
+export class ServiceProtection {
+  readonly #circuit: Circuit;
+  readonly #bulkhead: Bulkhead;
+  #cached: { readonly settings: object; readonly policy: PolicyInForce } | undefined;
+  #forcedRejections = 0;
+
+  /** @throws InvariantViolation if the policy is invalid */
+  constructor(
+    private readonly name: string,
+    private readonly declared: ServicePolicy,
+    private readonly budget: ExtraLoadBudget,
+    private readonly environment: ClientEnvironment,
+  ) {
+    const current = (): PolicyInForce => this.policy;
+    this.#circuit = environment.makeCircuit(name, circuitPolicy(declared, current));
+    const bulkheadPolicy = {
+      ...shortLine,
+      get capacity(): number {
+        return current().concurrency;
+      },
+    };
+    this.#bulkhead = new Bulkhead(name, bulkheadPolicy, environment.clock);
+  }
+
+  get policy(): PolicyInForce {
+    const settings = this.environment.settings.current;
+    if (this.#cached?.settings !== settings) {
+      const { timeoutMs = TIMEOUT_MS, concurrency = shortLine.capacity, retry = true, hedge = true } = this.declared;
+      const declared = { timeoutMs: settings.pageTime * timeoutMs, concurrency, retry, hedge, isForcedOpen: false };
+      this.#cached = { settings, policy: { ...declared, ...settings.services[this.name] } };
+    }
+    return this.#cached.policy;
+  }
+
+  /** Protects a call whose timeout covers all of its attempts, so that a fallback arrives within that time. */
+  protect<T>(call$: Observable<T>, terms: CallTerms): Observable<T> {
+    const { clock } = this.environment;
+    // A timeout travels as a value, so that it ends the hedged attempt too and is not retried.
+    const attempt$ = protect(call$, { clock, circuit: this.#circuit, bulkhead: this.#bulkhead }).pipe(
+      catchError((error: unknown) => (isTimeout(error) ? of(new TimedOut(error)) : throwError(() => error))),
+    );
+    return this.unlessForcedOpen(protect(attempt$, { clock, extraLoad: this.#extraLoad() }, terms)).pipe(
+      map((reply) => {
+        if (reply instanceof TimedOut) throw reply.error;
+        return reply;
+      }),
+    );
+  }
+
+  /** Protects a read of the store. The timeout applies to each attempt, because another replica may be faster. */
+  protectEachAttempt<T>(call$: Observable<T>, terms: CallTerms): Observable<T> {
+    const { clock } = this.environment;
+    const protection = { clock, circuit: this.#circuit, bulkhead: this.#bulkhead, extraLoad: this.#extraLoad() };
+    return this.unlessForcedOpen(protect(call$, protection, terms));
+  }
+
+  /** Applies only the bulkhead and the deadline. */
+  limit<T>(call$: Observable<T>, terms: CallTerms): Observable<T> {
+    return this.unlessForcedOpen(protect(call$, { clock: this.environment.clock, bulkhead: this.#bulkhead }, terms));
+  }
+
+  /** Returns `call$`, or a CIRCUIT_OPEN error if an operator has opened the circuit. */
+  unlessForcedOpen<T>(call$: Observable<T>): Observable<T> {
+    if (!this.policy.isForcedOpen) return call$;
+    const { name } = this;
+    const details = { circuit: name, state: 'open', retryAfterMs: this.#circuit.policy.openMs };
+    return throwError(() => {
+      this.#forcedRejections++;
+      return new TriptychError('CIRCUIT_OPEN', `circuit ${name} is held open by the setting service.${name}.circuit`, details);
+    });
+  }
+
+  statistics(): { readonly circuit: CircuitStatistics; readonly bulkhead: BulkheadStatistics } {
+    const { state, totals, ...others } = this.#circuit.statistics();
+    return {
+      circuit: {
+        ...others,
+        state: this.policy.isForcedOpen ? 'open' : state,
+        totals: { ...totals, rejected: totals.rejected + this.#forcedRejections },
+      },
+      bulkhead: this.#bulkhead.statistics(),
+    };
+  }
+
+  stop(): void {
+    this.#circuit.stop();
+  }
+
+  #extraLoad(): NonNullable<Protection['extraLoad']> {
+    const { timeoutMs, retry, hedge } = this.policy;
+    return {
+      budget: this.budget,
+      random: this.environment.random,
+      retry: retry ? briefRetry : undefined,
+      hedge: hedge ? { delayMs: timeoutMs / 2 } : undefined,
+    };
+  }
+}
+
+class TimedOut {
+  constructor(readonly error: unknown) {}
+}
+
+const isTimeout = (error: unknown): boolean => error instanceof TriptychError && error.code === 'CIRCUIT_TIMEOUT';
+
+function circuitPolicy(declared: ServicePolicy, current: () => PolicyInForce): CircuitPolicy {
+  const { timeoutMs = TIMEOUT_MS, slowMs, openMs = serviceRead.openMs } = declared;
+  const slow = (callMs: number): CircuitPolicy['slow'] => ({
+    rateThreshold: 0.5,
+    get callMs(): number {
+      return (callMs * current().timeoutMs) / timeoutMs;
+    },
+  });
+  return {
+    ...serviceRead,
+    volumeThreshold: VOLUME_THRESHOLD,
+    openMs,
+    slow: slowMs === undefined ? undefined : slow(slowMs),
+    // The bulkhead limits the concurrency.
+    capacity: Number.MAX_SAFE_INTEGER,
+    get timeoutMs(): number {
+      return current().timeoutMs;
+    },
+  };
+}

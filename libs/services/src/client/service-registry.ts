@@ -1,0 +1,131 @@
+/**
+ * Turns declarations and implementations into protected clients. All services share one budget for retries and hedges. Services
+ * are identified by name, because an endpoint file has its own copy of each declaration.
+ */
+import {
+  type BulkheadStatistics,
+  type CircuitStatistics,
+  type CollapseStatistics,
+  ExtraLoadBudget,
+  type ExtraLoadStatistics,
+  tenPercentMore,
+} from '@app/circuit';
+import { assert, type CallContext } from '@app/contracts';
+import { type Client, methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
+import { isTransport } from '../transports/transport.js';
+import type { ClientEnvironment } from './client-environment.js';
+import { ClientMethod, type ProtectedService } from './client-method.js';
+import { type PolicyInForce, ServiceProtection } from './service-protection.js';
+
+export interface ServiceStatistics {
+  readonly service: string;
+  /** The name of the transport, or `local` for an implementation in this process. */
+  readonly transport: string;
+  readonly policy: PolicyInForce;
+  readonly bulkhead: BulkheadStatistics;
+  /** Cumulative number of replies that came from a declared fallback. */
+  readonly fallbacks: number;
+  /** The counts of each batched method. */
+  readonly batches: Readonly<Record<string, CollapseStatistics>>;
+}
+
+export interface RegistryStatistics {
+  /** One circuit for each service, in the same order as `services`. */
+  readonly circuits: readonly CircuitStatistics[];
+  readonly extraLoad: ExtraLoadStatistics;
+  readonly services: readonly ServiceStatistics[];
+}
+
+interface Registered extends ProtectedService {
+  readonly transport: string;
+  readonly methods: readonly (readonly [string, ClientMethod])[];
+  readonly client: object;
+}
+
+export class ServiceRegistry {
+  readonly #services = new Map<string, Registered>();
+  readonly #budget = new ExtraLoadBudget(tenPercentMore);
+  readonly #connections: { close(): void | Promise<void> }[] = [];
+
+  /** @param replacements implementations, by service name, that take the place of the registered ones */
+  constructor(
+    private readonly environment: ClientEnvironment,
+    private readonly replacements: Readonly<Record<string, object | undefined>> = {},
+  ) {}
+
+  /**
+   * Adds a service, and returns its protected client.
+   * @param provided an object that has the service's methods, or a `Transport`
+   * @throws InvariantViolation if the name is taken, a method is missing, or the policy is invalid
+   */
+  register<D extends ServiceDeclaration<unknown>>(declaration: D, provided: object): Client<D> {
+    const { name, policy = {} } = declaration;
+    assert(!this.#services.has(name), `two services are named ${JSON.stringify(name)}; register each once, under its own name`);
+    const source = (Object.hasOwn(this.replacements, name) ? this.replacements[name] : undefined) ?? provided;
+    assert(typeof source === 'object' && source !== null, `the service ${name} has no implementation`);
+    const implementation = this.#connect(declaration, source) as ProtectedService['implementation'];
+    const service = { name, implementation, protection: new ServiceProtection(name, policy, this.#budget, this.environment) };
+    const methods = methodsOf(declaration).map(([key, method]) => {
+      assert(typeof implementation[key] === 'function', `the implementation of the service ${name} lacks the method ${key}`);
+      return [key, new ClientMethod(service, key, method, this.environment)] as const;
+    });
+    const client = Object.fromEntries(
+      methods.map(([key, method]) => [key, (request: unknown, context?: CallContext) => method.call(request, context)]),
+    );
+    this.#services.set(name, { ...service, transport: isTransport(source) ? source.transport : 'local', methods, client });
+    return client as Client<D>;
+  }
+
+  /** @throws InvariantViolation if the service is not registered */
+  client<D extends ServiceDeclaration<unknown>>({ name }: D): Client<D> {
+    return this.#registered(name).client as Client<D>;
+  }
+
+  /** Returns the implementation without protection or access checks. Throws like `client`. */
+  unprotected<S>({ name }: ServiceDeclaration<S>): S {
+    return this.#registered(name).implementation as S;
+  }
+
+  statistics(): RegistryStatistics {
+    const all = [...this.#services.values()].map(({ name, transport, protection, methods }) => {
+      const { circuit, bulkhead } = protection.statistics();
+      const fallbacks = methods.reduce((sum, [, method]) => sum + method.fallbacks, 0);
+      const batches = methods.flatMap(([key, method]) => {
+        const counts = method.batchStatistics();
+        return counts === undefined ? [] : [[key, counts] as const];
+      });
+      const { policy } = protection;
+      return {
+        circuit,
+        service: { service: name, transport, policy, bulkhead, fallbacks, batches: Object.fromEntries(batches) },
+      };
+    });
+    return {
+      circuits: all.map(({ circuit }) => circuit),
+      extraLoad: this.#budget.statistics(),
+      services: all.map(({ service }) => service),
+    };
+  }
+
+  /** Stops the circuits and closes the transports. */
+  async close(): Promise<void> {
+    for (const { protection } of this.#services.values()) protection.stop();
+    await Promise.all(this.#connections.splice(0).map(async (connection) => connection.close()));
+  }
+
+  #connect(declaration: ServiceDeclaration<unknown>, source: object): unknown {
+    if (!isTransport(source)) return source;
+    const connection = source.connect(declaration, this.environment);
+    this.#connections.push(connection);
+    return connection.service;
+  }
+
+  #registered(name: string): Registered {
+    const service = this.#services.get(name);
+    assert(
+      service !== undefined,
+      `the service ${name} is not registered; use ServicesModule.forFeature or export provideService`,
+    );
+    return service;
+  }
+}
