@@ -1,25 +1,16 @@
-/**
- * Writes the package's libraries and their type declarations to dist/libraries before packing.
- *
- * The code is bundled once, as CommonJS, and each ES module only re-exports it. A process therefore has one copy of every class
- * and injection token, however it loads the libraries. Unlike an ES module, CommonJS also loads under Jest, and loads even if an
- * older Node or Nest lacks an export that only one feature needs.
- */
+/** Writes the package's libraries and their type declarations to dist/libraries before packing. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import path from 'node:path';
-import { rolldown } from 'rolldown';
+import { bundleLibraries, chunkNameOf, packageOf } from './library-bundle.mjs';
 import { LIBRARY_SOURCES } from './library-sources.mjs';
-import { LAZY_IMPORTS } from './programs.mjs';
 import { root } from './setup.mjs';
 
 const folder = path.join(root, 'dist/libraries');
 const readJson = (file) => JSON.parse(readFileSync(path.join(root, file), 'utf8'));
 const { dependencies, peerDependencies, peerDependenciesMeta } = readJson('package.json');
-const packageOf = (specifier) => /^(@[^/]+\/)?[^/]*/.exec(specifier)[0];
-const isDeclared = (specifier) => Object.hasOwn({ ...dependencies, ...peerDependencies }, packageOf(specifier));
-const isAlwaysInstalled = (specifier) => isDeclared(specifier) && !Object.hasOwn(peerDependenciesMeta, packageOf(specifier));
+const ALWAYS_INSTALLED = Object.keys({ ...dependencies, ...peerDependencies }).filter((name) => !peerDependenciesMeta[name]);
 const importPath = (from, to) => path.relative(path.dirname(from), to).replace(/^(?!\.)/, './');
 
 function write(file, text) {
@@ -27,45 +18,12 @@ function write(file, text) {
   writeFileSync(file, text);
 }
 
-/** Makes the libraries use files of the programs: the large optional bundles, and the pages beside the gateway. */
-const filesOfPrograms = {
-  name: 'files-of-programs',
-  resolveId: (id) => (Object.hasOwn(LAZY_IMPORTS, id) ? { id: `../../apps/${LAZY_IMPORTS[id]}.js`, external: true } : null),
-  transform: {
-    filter: { id: /\/apps\/gateway\/src\//, code: 'import.meta.dirname' },
-    handler: (code) => code.replaceAll('import.meta.dirname', '`${__dirname}/../../apps/gateway`'),
-  },
-};
-
+/** Each library's two entry files only re-export its chunk. */
 async function writeCode() {
-  const bundle = await rolldown({
-    cwd: root,
-    input: Object.fromEntries(Object.entries(LIBRARY_SOURCES).map(([name, source]) => [name.replace('/', '-'), source])),
-    platform: 'node',
-    tsconfig: path.join(root, 'tsconfig.json'),
-    external: (id) => isDeclared(id) || packageOf(id) === 'swagger-ui-dist',
-    makeAbsoluteExternalsRelative: false,
-    // A module is loaded only if one of its exports is used. Otherwise, every index.ts would load Nest or Fastify.
-    treeshake: { moduleSideEffects: (id) => id === 'reflect-metadata' },
-    transform: { inject: { 'Map.groupBy': [path.join(root, 'libs/published/src/group-by.ts'), 'groupBy'] } },
-    plugins: [filesOfPrograms],
-    // Swagger looks for optional packages, which are not installed.
-    onLog: (level, log, show) => void (log.code === 'UNRESOLVED_IMPORT' || log.code === 'EVAL' || show(level, log)),
-  });
-  // Like the programs, all chunks are three levels below the root, so `import.meta.url` leads to the same data files.
-  const { output } = await bundle.write({
-    dir: path.join(folder, 'bundle'),
-    format: 'cjs',
-    entryFileNames: '[name].cjs',
-    chunkFileNames: 'shared-[name].cjs',
-    strict: true,
-    keepNames: true,
-    comments: { jsdoc: false },
-    // Jest supports `import()` only with an experimental flag.
-    dynamicImportInCjs: false,
-  });
+  const output = await bundleLibraries();
+  for (const { fileName, code } of output) write(path.join(folder, 'bundle', fileName), code);
   for (const name of Object.keys(LIBRARY_SOURCES)) {
-    const { fileName, exports } = output.find((chunk) => chunk.isEntry && chunk.name === name.replace('/', '-'));
+    const { fileName, exports } = output.find((chunk) => chunk.isEntry && chunk.name === chunkNameOf(name));
     const at = path.join(folder, name);
     const code = importPath(at, path.join(folder, 'bundle', fileName));
     write(`${at}.cjs`, `module.exports = require('${code}');\n`);
@@ -113,7 +71,7 @@ function writeTypes() {
       const text = line.replace(SPECIFIER, (specifier) => {
         const isAlias = Object.hasOwn(paths, specifier);
         if (!isAlias && !specifier.startsWith('.')) {
-          mayBeMissing ||= !isBuiltin(specifier) && !isAlwaysInstalled(specifier);
+          mayBeMissing ||= !isBuiltin(specifier) && !ALWAYS_INSTALLED.includes(packageOf(specifier));
           return specifier;
         }
         const target = isAlias ? moduleOf(paths[specifier][0]) : path.join(path.dirname(module), specifier);

@@ -6,13 +6,15 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ClusterRecord } from '../../libs/cluster-admin/src/cluster-file.js';
 import { isSelected } from '../support/rotation.js';
-import { installPackage, type InstalledPackage } from '../support/installed-package.js';
+import { lacksNode20, NODE_20 } from '../support/node-20.js';
+import { compileAsUser, installPackage, type InstalledPackage } from '../support/installed-package.js';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
 
 const INSTALL_MS = 60_000;
 const START_MS = 90_000;
 const NAME = '@triptych-queue/triptych';
+const WITHOUT_NEST = ['client', 'store', 'circuit', 'services', 'gateway', 'gateway/testing'].map((name) => `${NAME}/${name}`);
 
 /** The first example of a library in docs/extend/libraries.md. */
 const exampleOf = (library: string): string =>
@@ -22,11 +24,13 @@ let installed: InstalledPackage;
 beforeAll(async () => void (installed = await installPackage()));
 afterAll(() => installed?.remove());
 
-it('installs fast, without telemetry, and leaves the Node of the project alone', async () => {
+it('installs fast, without telemetry or Nest, and leaves the Node of the project alone', async () => {
   expect(installed.installMs).toBeLessThan(INSTALL_MS);
   const packages = path.join(installed.project, 'node_modules');
   expect(readdirSync(path.join(packages, '.bin'))).toContain('triptych');
-  expect(['.bin/node', 'node', '@scarf'].filter((name) => existsSync(path.join(packages, name)))).toEqual([]);
+  expect(
+    ['.bin/node', 'node', '@scarf', '@nestjs', 'reflect-metadata'].filter((name) => existsSync(path.join(packages, name))),
+  ).toEqual([]);
   const files = readdirSync(path.join(packages, NAME));
   expect(files.sort()).toEqual([
     'CHANGELOG.md',
@@ -58,17 +62,40 @@ it('fetches the Node of its programs with the first command, and only then', asy
 it.each([
   ['Store', 'milk: two litres\n'],
   ['Circuit', 'films: closed > open\n'],
-])(
-  'has the library %s: its example in docs/extend/libraries.md compiles and runs, and an older Node is told what it needs',
-  async (library, printed) => {
-    installed.write(`${library}.ts`, exampleOf(library));
-    await installed.compile(`${library}.ts`);
-    expect(await installed.run(process.execPath, `${library}.js`)).toBe(printed);
-    const [major] = (await installed.run('node', '--version')).slice(1).split('.');
-    if (Number(major) < 24)
-      await expect(installed.run('node', `${library}.js`)).rejects.toThrow(/needs Node 24 or newer, and this is Node \d/);
-  },
-);
+])('has the library %s: its example in docs/extend/libraries.md compiles and runs', async (library, printed) => {
+  installed.write(`${library}.ts`, exampleOf(library));
+  await installed.compile(`${library}.ts`);
+  expect(await installed.run(process.execPath, `${library}.js`)).toBe(printed);
+});
+
+it.skipIf(lacksNode20())('runs the circuit library on Node 20, and says that a store node needs a newer version', async () => {
+  expect(await installed.run(NODE_20, 'Circuit.js')).toBe('films: closed > open\n');
+  await expect(installed.run(NODE_20, 'Store.js')).rejects.toThrow(/needs Node 24 or newer, and this is Node 20/);
+});
+
+it('has libraries that need no Nest, with the same objects in CommonJS and ESM', async () => {
+  installed.write(
+    'both.js',
+    `import assert from 'node:assert';
+    import { createRequire } from 'node:module';
+    for (const name of ${JSON.stringify(WITHOUT_NEST)}) {
+      const [imported, required] = [await import(name), createRequire(import.meta.url)(name)];
+      assert.deepEqual(Object.keys(imported).sort(), Object.keys(required).sort());
+      if (!name.endsWith('/client')) for (const key in required) assert.strictEqual(imported[key], required[key]);
+    }`,
+  );
+  expect(await installed.run('node', 'both.js')).toBe('');
+});
+
+it.each([
+  ['node10', 'commonjs', 'ts'],
+  ['nodenext', 'nodenext', 'cts'],
+  ['bundler', 'preserve', 'ts'],
+])('has types for those libraries under moduleResolution %s', async (resolution, module, extension) => {
+  const file = `${resolution}.${extension}`;
+  installed.write(file, WITHOUT_NEST.map((name, index) => `export * as library${index} from '${name}';\n`).join(''));
+  expect(await compileAsUser(installed, '--noEmit', '--module', module, '--moduleResolution', resolution, file)).toBe('');
+});
 
 it.runIf(isSelected('test/e2e/install.long-spec.ts'))('installs the same from a git URL', async () => {
   const fromGit = await installPackage('git');

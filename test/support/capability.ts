@@ -13,7 +13,8 @@ export type Capability =
   | 'systemd'
   | 's3'
   | 'cassandra'
-  | 'debian';
+  | 'debian'
+  | 'node20';
 
 /**
  * Returns whether a capability is missing, for `describe.skipIf(lacks('loop', reason))`.

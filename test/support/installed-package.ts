@@ -33,56 +33,97 @@ export interface InstalledPackage {
  */
 export async function installPackage(from: 'file' | 'git' = 'file'): Promise<InstalledPackage> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-installed-'));
-  const env = userEnvironment(path.join(directory, 'cache'));
-  const run = async (cwd: string, command: string, words: readonly string[]) => {
-    const { stdout, stderr } = await promisify(execFile)(command, words, { cwd, env, maxBuffer: 64 * 1024 * 1024 });
-    return stdout + stderr;
-  };
   try {
-    if (from === 'file') await run(ROOT, 'npm', ['pack', '--pack-destination', directory, '--loglevel=error']);
-    const file = readdirSync(directory).find((name) => name.endsWith('.tgz'));
-    const source = file === undefined ? ['--allow-git=root', `git+file://${ROOT}`] : [path.join(directory, file)];
-    const project = mkdtempSync(path.join(directory, 'project-'));
-    const write = (name: string, text: string) => writeFileSync(path.join(project, name), text);
-    write('package.json', '{ "type": "module" }');
-    const beganMs = performance.now();
-    await run(project, 'npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', ...source]);
-    return {
-      project,
-      installMs: performance.now() - beganMs,
-      run: (command, ...words) => run(project, command, words),
-      start: (more, command, ...words) =>
-        spawn(command, words, { cwd: project, env: { ...env, ...more }, detached: true, stdio: ['ignore', 'pipe', 'inherit'] }),
-      write,
-      async compile(name) {
-        const compiler = path.join(ROOT, 'node_modules/typescript-7/bin/tsc');
-        const types = ['--types', 'node', '--typeRoots', path.join(ROOT, 'node_modules/@types')];
-        const options = [
-          '--strict',
-          '--exactOptionalPropertyTypes',
-          '--noUncheckedIndexedAccess',
-          '--target',
-          'es2023',
-          '--module',
-          'nodenext',
-          ...types,
-        ];
-        await promisify(execFile)(process.execPath, [compiler, ...options, name], { cwd: project }).catch(
-          (error: { stdout: string }) => {
-            throw new Error(error.stdout);
-          },
-        );
-      },
-      remove: () => rmSync(directory, { recursive: true, force: true }),
-    };
+    const source = from === 'file' ? [await packInto(directory)] : ['--allow-git=root', `git+file://${ROOT}`];
+    return await installProject(directory, 'module', source);
   } catch (error) {
     rmSync(directory, { recursive: true, force: true });
     throw error;
   }
 }
 
+/** Runs `npm pack`, and returns the path of the tarball. */
+export async function packInto(directory: string): Promise<string> {
+  await runIn(ROOT, userEnvironment(directory), 'npm', ['pack', '--pack-destination', directory, '--loglevel=error']);
+  return path.join(
+    directory,
+    readdirSync(directory).find((name) => name.endsWith('.tgz'))!,
+  );
+}
+
+/**
+ * Creates a project in `directory`. Its `remove` deletes the whole directory.
+ * @param packages the arguments of `npm install`
+ */
+export async function installProject(
+  directory: string,
+  type: 'module' | 'commonjs',
+  packages: readonly string[],
+): Promise<InstalledPackage> {
+  const env = userEnvironment(directory);
+  const project = mkdtempSync(path.join(directory, 'project-'));
+  const write = (name: string, text: string) => writeFileSync(path.join(project, name), text);
+  write('package.json', JSON.stringify({ type }));
+  const beganMs = performance.now();
+  await runIn(project, env, 'npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', ...packages]);
+  return {
+    project,
+    installMs: performance.now() - beganMs,
+    run: (command, ...words) => runIn(project, env, command, words),
+    start: (more, command, ...words) =>
+      spawn(command, words, { cwd: project, env: { ...env, ...more }, detached: true, stdio: ['ignore', 'pipe', 'inherit'] }),
+    write,
+    async compile(name) {
+      const compiler = path.join(ROOT, 'node_modules/typescript-7/bin/tsc');
+      const types = ['--types', 'node', '--typeRoots', path.join(ROOT, 'node_modules/@types')];
+      const options = [
+        '--strict',
+        '--exactOptionalPropertyTypes',
+        '--noUncheckedIndexedAccess',
+        '--target',
+        'es2023',
+        '--module',
+        'nodenext',
+        ...types,
+      ];
+      await promisify(execFile)(process.execPath, [compiler, ...options, name], { cwd: project }).catch(
+        (error: { stdout: string }) => {
+          throw new Error(error.stdout);
+        },
+      );
+    },
+    remove: () => rmSync(directory, { recursive: true, force: true }),
+  };
+}
+
+/** Runs TypeScript 6, which still has every `moduleResolution`. It checks the libraries' declarations too, unless told not to. */
+export function compileAsUser(installed: InstalledPackage, ...args: string[]): Promise<string> {
+  const compiler = path.join(ROOT, 'node_modules/typescript/bin/tsc');
+  const types = ['--types', 'node', '--typeRoots', path.join(ROOT, 'node_modules/@types')];
+  return installed.run(
+    process.execPath,
+    compiler,
+    '--strict',
+    '--target',
+    'es2023',
+    '--ignoreDeprecations',
+    '6.0',
+    ...types,
+    ...args,
+  );
+}
+
+async function runIn(cwd: string, env: NodeJS.ProcessEnv, command: string, words: readonly string[]): Promise<string> {
+  const { stdout, stderr } = await promisify(execFile)(command, words, { cwd, env, maxBuffer: 64 * 1024 * 1024 }).catch(
+    (error: Error & { stdout: string }) => {
+      throw new Error(error.message + error.stdout, { cause: error });
+    },
+  );
+  return stdout + stderr;
+}
+
 /** Returns the environment of a user's shell, without the variables that npm and vitest added. */
-function userEnvironment(cache: string): NodeJS.ProcessEnv {
+function userEnvironment(directory: string): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = {};
   for (const [name, value] of Object.entries(process.env))
     if (!/^(npm_(?!config_registry)|NODE_|VITEST|TRIPTYCH_)/.test(name)) env[name] = value;
@@ -93,6 +134,6 @@ function userEnvironment(cache: string): NodeJS.ProcessEnv {
     PATH: process.env['PATH']!.split(path.delimiter)
       .filter((folder) => !isOurs(folder))
       .join(path.delimiter),
-    TRIPTYCH_CACHE: cache,
+    TRIPTYCH_CACHE: path.join(directory, 'cache'),
   };
 }

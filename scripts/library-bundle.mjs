@@ -1,0 +1,57 @@
+/**
+ * Bundles the code of the package's libraries once, as CommonJS. A process therefore has one copy of every class and injection
+ * token, however it loads the libraries. Unlike an ES module, CommonJS also loads under Jest, and loads even if an older Node or
+ * Nest lacks an export that only one feature needs.
+ */
+import path from 'node:path';
+import { rolldown } from 'rolldown';
+import manifest from '../package.json' with { type: 'json' };
+import { LIBRARY_SOURCES } from './library-sources.mjs';
+import { LAZY_IMPORTS } from './programs.mjs';
+import { root } from './setup.mjs';
+
+/** Packages that are not bundled. swagger-ui-dist is never loaded, because the gateway has its own copy of the pages. */
+const EXTERNAL = new Set([...Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }), 'swagger-ui-dist']);
+
+export const packageOf = (specifier) => /^(@[^/]+\/)?[^/]*/.exec(specifier)[0];
+export const chunkNameOf = (library) => library.replace('/', '-');
+
+/** Makes the libraries use files of the programs: the large optional bundles, and the pages beside the gateway. */
+const filesOfPrograms = {
+  name: 'files-of-programs',
+  resolveId: (id) => (Object.hasOwn(LAZY_IMPORTS, id) ? { id: `../../apps/${LAZY_IMPORTS[id]}.js`, external: true } : null),
+  transform: {
+    filter: { id: /\/apps\/gateway\/src\//, code: 'import.meta.dirname' },
+    handler: (code) => code.replaceAll('import.meta.dirname', '`${__dirname}/../../apps/gateway`'),
+  },
+};
+
+/** Returns the chunks, in memory. They belong in dist/libraries/bundle. */
+export async function bundleLibraries() {
+  const bundle = await rolldown({
+    cwd: root,
+    input: Object.fromEntries(Object.entries(LIBRARY_SOURCES).map(([name, source]) => [chunkNameOf(name), source])),
+    platform: 'node',
+    tsconfig: path.join(root, 'tsconfig.json'),
+    external: (id) => EXTERNAL.has(packageOf(id)),
+    makeAbsoluteExternalsRelative: false,
+    // A module is loaded only if one of its exports is used. Otherwise, every index.ts would load Nest or Fastify.
+    treeshake: { moduleSideEffects: (id) => id === 'reflect-metadata' },
+    transform: { inject: { 'Map.groupBy': [path.join(root, 'libs/published/src/group-by.ts'), 'groupBy'] } },
+    plugins: [filesOfPrograms],
+    // Swagger looks for optional packages, which are not installed.
+    onLog: (level, log, show) => void (log.code === 'UNRESOLVED_IMPORT' || log.code === 'EVAL' || show(level, log)),
+  });
+  // Like the programs, all chunks are three levels below the root, so `import.meta.url` leads to the same data files.
+  const { output } = await bundle.generate({
+    format: 'cjs',
+    entryFileNames: '[name].cjs',
+    chunkFileNames: 'shared-[name].cjs',
+    strict: true,
+    keepNames: true,
+    comments: { jsdoc: false },
+    // Jest supports `import()` only with an experimental flag.
+    dynamicImportInCjs: false,
+  });
+  return output;
+}
