@@ -10,6 +10,7 @@ import {
   definitionOf,
   DEFINITIONS,
   MIGRATION_DEFINITIONS,
+  SERVICE_DEFINITIONS,
   ownTextOf,
 } from '../../libs/settings/src/definitions.js';
 
@@ -72,7 +73,11 @@ export function configurationPage(): string {
     OTHER_VARIABLES,
     '## Runtime settings\n',
     'These settings apply to all gateways. [Change them](../operate/settings.md) with `triptych settings` or the admin API.\n',
-    table(headings, [...Object.keys(DEFINITIONS).map((name) => settingRow(name, settingDefault(name))), experimentRow()]),
+    table(headings, [
+      ...Object.keys(DEFINITIONS).map((name) => settingRow(name, settingDefault(name))),
+      ...serviceRows(),
+      experimentRow(),
+    ]),
     'Only `triptych migrate` changes the following settings, because the order of the steps matters.\n',
     table(
       headings,
@@ -113,6 +118,11 @@ function settingRow(name: string, byDefault: string): string[] {
   const { kind, about } = definitionOf(name)!;
   return [`\`${name}\``, byDefault, kind.expected, about];
 }
+
+const serviceRows = (): string[][] =>
+  Object.keys(SERVICE_DEFINITIONS).map((field) =>
+    settingRow(`service.NAME.${field}`, field === 'circuit' ? '`auto`' : 'as declared'),
+  );
 
 const experimentRow = (): string[] => settingRow('experiment.name', '`0%`').with(0, '`experiment.NAME`');
 

@@ -81,7 +81,10 @@ const MARKS: Readonly<Record<ConsoleCircuit['state'], string>> = { closed: '●'
 
 export function circuitTable({ circuits }: ConsoleState): JSX.Element {
   const gateways = [...new Set(circuits.map(({ gateway }) => gateway))].sort();
-  const names = [...new Set(circuits.map(({ circuit }) => circuit))].sort();
+  // Services come before the circuits of store nodes, whose names contain a slash.
+  const names = [...new Set(circuits.map(({ circuit }) => circuit))]
+    .sort()
+    .sort((a, b) => Number(a.includes('/')) - Number(b.includes('/')));
   const shown = (gateway: string, name: string) => {
     const state = circuits.find((one) => one.gateway === gateway && one.circuit === name)?.state;
     return h(

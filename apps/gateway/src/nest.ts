@@ -11,3 +11,22 @@ export {
   overWire,
   type Transport,
 } from '@app/services';
+export type { Served } from '@app/circuit';
+export {
+  type ClientCall,
+  type ClientClass,
+  clientOf,
+  defineService,
+  optional,
+  type ServiceDeclaration,
+  type Client,
+  type Implementation,
+  type MethodDeclaration,
+  read,
+  type ServicePolicy,
+  stream,
+  type WithFallback,
+  write,
+} from '@app/services';
+export { BookmarksService, FavoritesService, FilmsService, RatingsService, RowsService } from './services/built-in-services.js';
+export { implementationOf, type ServiceProvider, ServicesModule } from './services/services.module.js';

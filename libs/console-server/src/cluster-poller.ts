@@ -6,7 +6,7 @@ import type { ConsoleList, HeldRow, ReplicaRow, RingMember } from '@app/contract
 import { tokenOf, TokenRing } from '@app/store';
 import type { Clock } from '@app/time';
 import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
-import type { GatewayState, ClusterSnapshot, StoreState } from './process-states.js';
+import type { Circuits, GatewayState, ClusterSnapshot, StoreState } from './process-states.js';
 
 /** The timeout is needed because a paused process accepts connections but never responds. */
 const RESPONSE_TIMEOUT_MS = 800;
@@ -24,7 +24,14 @@ export class ClusterPoller {
   ) {}
 
   async poll(): Promise<ClusterSnapshot> {
-    const [gateways, stores] = await Promise.all([this.#states<GatewayState>('gateway'), this.#states<StoreState>('store')]);
+    const [states, services, stores] = await Promise.all([
+      this.#states<GatewayState>('gateway', 'state'),
+      this.#states<Circuits>('gateway', 'services'),
+      this.#states<StoreState>('store', 'state'),
+    ]);
+    const gateways = Object.fromEntries(
+      Object.entries(states).map(([name, state]) => [name, { ...state, services: services[name] }]),
+    );
     return { atMs: this.clock.wallMs(), monotonicMs: this.clock.monotonicMs(), gateways, stores };
   }
 
@@ -50,9 +57,9 @@ export class ClusterPoller {
     return { node, zone, row };
   }
 
-  async #states<T>(role: ProcessRecord['role']): Promise<Record<string, T>> {
+  async #states<T>(role: ProcessRecord['role'], path: string): Promise<Record<string, T>> {
     const states = await Promise.all(
-      this.#running(role).map(async (process) => [process.name, await this.#get<T>(process, 'state')] as const),
+      this.#running(role).map(async (process) => [process.name, await this.#get<T>(process, path)] as const),
     );
     return Object.fromEntries(states.flatMap(([name, state]) => (state === null ? [] : [[name, state]])));
   }

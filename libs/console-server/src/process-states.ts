@@ -9,7 +9,13 @@ export interface GatewayState {
     readonly abandoned: number;
   };
   readonly latencies: Readonly<Record<string, LatencyCounts>>;
-  readonly store: { readonly circuits: readonly { readonly circuit: string; readonly state: ConsoleCircuit['state'] }[] };
+  readonly store: Circuits;
+  /** From `GET /admin/services`. Absent if that request failed. */
+  readonly services?: Circuits;
+}
+
+export interface Circuits {
+  readonly circuits: readonly { readonly circuit: string; readonly state: ConsoleCircuit['state'] }[];
 }
 
 export interface StoreState {
@@ -76,8 +82,8 @@ export function nodeReport({ storage, store, peers }: StoreState): NodeTold {
 }
 
 export function circuitsOf(gateways: ClusterSnapshot['gateways']): ConsoleCircuit[] {
-  return Object.entries(gateways).flatMap(([gateway, { store }]) =>
-    store.circuits.map(({ circuit, state }) => ({ gateway, circuit, state })),
+  return Object.entries(gateways).flatMap(([gateway, { store, services }]) =>
+    [...(services?.circuits ?? []), ...store.circuits].map(({ circuit, state }) => ({ gateway, circuit, state })),
   );
 }
 

@@ -79,7 +79,7 @@ export interface NodeTold {
 
 export interface ConsoleCircuit {
   readonly gateway: string;
-  /** The dependency and its instance, such as `store-read/a1`. */
+  /** A service, such as `films`, or a dependency and its instance, such as `store-read/a1`. */
   readonly circuit: string;
   readonly state: 'closed' | 'open' | 'half-open';
 }

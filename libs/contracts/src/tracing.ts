@@ -6,8 +6,9 @@ export interface Tracing {
   /**
    * Starts a span, or returns null if the request is not sampled.
    * @param parent the trace and the caller's span. Without a span, the request starts here and is subject to sampling.
+   * @param kind `client` for a call that this process makes. Default: `server`.
    */
-  readonly begin: (parent: TraceParent) => Span | null;
+  readonly begin: (parent: TraceParent, kind?: 'server' | 'client') => Span | null;
   /** Flushes the recorded spans. Settles within seconds, even if the collector is unreachable. */
   readonly stop: () => Promise<void>;
 }

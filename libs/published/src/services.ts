@@ -37,3 +37,19 @@ export {
   overWire,
   type Transport,
 } from '@app/services';
+export {
+  type Client,
+  type Implementation,
+  type MethodDeclaration,
+  read,
+  type ServicePolicy,
+  stream,
+  type WithFallback,
+  write,
+  type ClientCall,
+  type ClientClass,
+  clientOf,
+  optional,
+  type ProvidedService,
+  provideService,
+} from '@app/services';

@@ -117,7 +117,7 @@ const EXPERIMENT_NAME = /^experiment\.[a-z0-9][a-z0-9-]{0,63}$/;
 const experiment = define(percent(0, 100), 'The percentage of users who are included in the experiment.');
 
 /** The settings `service.NAME.FIELD`, by field. They are listed only while they are set. */
-const SERVICE_DEFINITIONS = {
+export const SERVICE_DEFINITIONS = {
   timeout: define(duration(10, 60_000), 'The timeout for a call to the service; page-time does not scale it.'),
   concurrency: define(count(10_000), 'The maximum number of concurrent calls from each gateway to the service.'),
   retry: define(isOn, 'Whether failed calls to the service are retried.'),

@@ -17,6 +17,7 @@ import type { ServiceLayer } from '../services/service-layer.js';
 import type { AchievedLevels } from './achieved-levels.js';
 import { type MigrationFigures, migrationMetrics } from './migration-metrics.js';
 import type { RequestCounters } from './request-counters.js';
+import { serviceMetrics } from './service-metrics.js';
 
 export interface GatewayFigures {
   readonly names: ProcessNames;
@@ -59,15 +60,9 @@ export function gatewayMetrics({
   answers(text, levels);
   refusals(text, admission);
   const { nodes, attempts, circuits } = store();
-  const { circuits: ofServices, extraLoad } = services.statistics();
+  const ofServices = services.statistics();
+  serviceMetrics(text, ofServices);
   text
-    .counter('triptych_service_calls_total', 'Calls that pages made to their services.', extraLoad.calls)
-    .counter('triptych_service_retries_total', 'Service calls that were retried.', extraLoad.retries)
-    .counter(
-      'triptych_service_retries_refused_total',
-      'Service calls that were not retried because the retry budget was exhausted.',
-      extraLoad.refused,
-    )
     .gauge(
       'triptych_store_node_reachable',
       'Whether the gateway can reach the store node.',
@@ -86,7 +81,7 @@ export function gatewayMetrics({
       'Writes that ended with an unknown outcome. Clients retry them with a retry token.',
       attempts.uncertainWrites,
     );
-  circuitMetrics(text, [...ofServices, ...circuits]);
+  circuitMetrics(text, [...ofServices.circuits, ...circuits]);
   tlsMetrics(text, tls());
   if (problems) problemMetrics(text, problems());
   if (migration) migrationMetrics(text, migration);

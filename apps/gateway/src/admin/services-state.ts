@@ -5,7 +5,9 @@ export function servicesState(services: ServiceLayer): AdminRoute {
   return {
     method: 'GET',
     path: 'services',
-    description: 'Returns the statistics of the service layer: circuit states, retries, hedged calls and collapsed lookups.',
+    description:
+      'Returns the statistics of the service layer: circuit states, retries, hedged calls and collapsed lookups. ' +
+      '`services` lists the transport, the policy in effect, the concurrency, the fallbacks and the batches of each service.',
     handle: () => services.statistics(),
   };
 }

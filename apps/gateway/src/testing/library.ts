@@ -1,3 +1,4 @@
 /** `@triptych-queue/triptych/gateway/testing`: virtual-time endpoint tests for any runner (docs/extend/endpoints.md). */
-export { aFilm, failingByCode, FakeServices, marbles, type ServiceMarbles } from '@app/services/testing';
+export { aFilm, failingByCode, type FakeImplementation } from '@app/services/testing';
+export { FakeServices, marbles, type ServiceMarbles } from './fake-clients.js';
 export { requestServices, type TestCall } from './request-services.js';

@@ -1,5 +1,5 @@
 /** Builds an endpoint's services from the fakes in @app/services/testing, with the real circuits, collapsers and caches. */
-import { type AccessPolicy, type ConsistencyLevel, zoneId } from '@app/contracts';
+import { type AccessPolicy, type ConsistencyLevel, type Principal, zoneId } from '@app/contracts';
 import { SessionToken } from '@app/list-store';
 import { countingSessionMemory } from '@app/list-store/testing';
 import type { FakeServices } from '@app/services/testing';
@@ -12,15 +12,17 @@ import { type BoundServices, servicesFor } from '../services/bound-services.js';
 import { ServiceLayer } from '../services/service-layer.js';
 import type { Log } from '../tokens.js';
 
+const DEVICE: Principal = { kind: 'device', name: 'test' };
 const ignore = (): void => {};
 
 /** Creates a service layer. Requests that use the same layer share its circuits and cached results. */
 export function serviceLayerOver(
-  { services, clock }: FakeServices<Clock>,
+  fakes: FakeServices<Clock>,
   accessPolicy: AccessPolicy = allowEverything,
   log: Partial<Log> = {},
 ): ServiceLayer {
-  return new ServiceLayer({
+  const { services, clock } = fakes;
+  const layer = new ServiceLayer({
     name: 'test',
     zone: zoneId('zone-a'),
     services,
@@ -34,11 +36,16 @@ export function serviceLayerOver(
     // Fakes open no connections.
     wire: undefined as never,
   });
+  for (const declaration of fakes.declarations)
+    if (!layer.registry.has(declaration)) layer.registry.register(declaration, fakes.implementation(declaration) as object);
+  return layer;
 }
 
 export interface TestCall {
   /** The request's timeout. Default: 300 ms. */
   readonly timeoutMs?: number;
+  /** Default: the device `test`. */
+  readonly principal?: Principal;
   readonly session?: SessionToken;
   readonly level?: ConsistencyLevel;
   readonly fallback?: ConsistencyLevel;
@@ -46,12 +53,23 @@ export interface TestCall {
   readonly experiments?: Readonly<Record<string, number>>;
 }
 
-/** Returns the services for a request that starts now. */
-export function requestServices(
-  fakes: FakeServices<Clock>,
-  layer = serviceLayerOver(fakes),
-  { timeoutMs = 300, session = SessionToken.begin(countingSessionMemory), experiments = {}, ...levels }: TestCall = {},
-): BoundServices {
+/** Returns the context of a request that starts now. */
+export function requestContext(
+  clock: Clock,
+  {
+    timeoutMs = 300,
+    session = SessionToken.begin(countingSessionMemory),
+    experiments = {},
+    principal = DEVICE,
+    ...levels
+  }: TestCall,
+): RequestContext {
+  const nowMs = clock.monotonicMs();
   const scope = new RequestScope({ session, levels, settings: { ...DEFAULT_SETTINGS, experiments } });
-  return servicesFor(layer, new RequestContext(fakes.context(timeoutMs), scope, fakes.clock.monotonicMs()));
+  return new RequestContext({ deadlineMs: nowMs + timeoutMs, traceId: 'test', priority: 'read', principal }, scope, nowMs);
+}
+
+/** Returns the services for a request that starts now. */
+export function requestServices(fakes: FakeServices<Clock>, layer = serviceLayerOver(fakes), call: TestCall = {}): BoundServices {
+  return servicesFor(layer, requestContext(fakes.clock, call));
 }

@@ -157,7 +157,7 @@ export function traced(service: string, method: string, tracing: Tracing, next: 
   return (request, context) =>
     defer(() => {
       const { traceId, span: parent, scope, priority } = context;
-      const span = parent === undefined ? null : tracing.begin({ traceId, span: parent });
+      const span = parent === undefined ? null : tracing.begin({ traceId, span: parent }, 'client');
       if (span === null) return next(request, context);
       const attributes: Record<string, string> = { 'rpc.service': service, 'rpc.method': method };
       let isFailed = false;

@@ -76,6 +76,10 @@ export class ServiceRegistry {
     return client as Client<D>;
   }
 
+  has({ name }: ServiceDeclaration<unknown>): boolean {
+    return this.#services.has(name);
+  }
+
   /** @throws InvariantViolation if the service is not registered */
   client<D extends ServiceDeclaration<unknown>>({ name }: D): Client<D> {
     return this.#registered(name).client as Client<D>;

@@ -7,6 +7,8 @@
  *     fakes.favorite('ada', 'heat-1995');
  *     fakes.rate('ada', 'heat-1995', 5);
  *
+ *     fakes.host(recommendations, { similar: () => ({ films: ['alien-1979'] }) });
+ *
  *     fakes.slow('films', 50);                                // every catalog call takes 50 ms
  *     fakes.slow('films.lookup', 200, { key: 'alien-1979' }); // lookups of this film take 200 ms
  *     fakes.failing('ratings');                               // fails with STORE_QUORUM_UNAVAILABLE, or a custom error
@@ -20,21 +22,32 @@
  * deadline. Like a service in another process, `fakes.services.rows` is not affected by the rules for favorites and films. To
  * test the whole chain, build `storedRows` from `fakes.services`. See marbles.ts for marble diagrams.
  */
-import { Observable, Subscription } from 'rxjs';
+import { defer, isObservable, Observable, of, Subscription } from 'rxjs';
 import { assert, type CallContext, TriptychError } from '@app/contracts';
 import type { MemoryListStore } from '@app/list-store/testing';
 import type { Film } from '@app/films';
 import { type Clock, SimClock } from '@app/time';
+import { serviceDeclarations } from '../declaration/built-in-declarations.js';
+import { methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
 import type { ServiceCall } from '../service.js';
 import type { Services } from '../services.js';
 import { loadFilms, memoryServices } from './memory-services.js';
 
 type ServiceName = keyof Services;
-/** A service (`films`) or one of its methods (`films.lookup`). */
-export type Target = { [S in ServiceName]: S | `${S}.${keyof Services[S] & string}` }[ServiceName];
+/** A built-in or hosted service (`films`), or one of its methods (`films.lookup`). */
+export type Target = { [S in ServiceName]: S | `${S}.${keyof Services[S] & string}` }[ServiceName] | (string & {});
+
+/** The methods that a test needs. A Promise does not run in virtual time, so return the reply itself or an Observable. */
+export type FakeImplementation<S> = {
+  readonly [M in keyof S]?: S[M] extends ServiceCall<infer Request, infer Reply>
+    ? (request: Request, context: CallContext) => Reply | Observable<Reply> | Promise<Reply>
+    : never;
+};
+
+type Methods = Readonly<Record<string, ((request: unknown, context: CallContext) => unknown) | undefined>>;
 
 export interface When {
-  /** Only calls whose request contains this user, film, row or genre. */
+  /** Only calls whose request has this value, such as a user or a film, in a field or in an array field. */
   readonly key?: string;
 }
 
@@ -73,6 +86,8 @@ export class FakeServices<C extends Clock = SimClock> {
   readonly clock: C;
   /** Services without rules, used to fill the store. */
   readonly #plain: Services;
+  readonly #declarations = new Map<string, ServiceDeclaration<unknown>>();
+  readonly #implementations = new Map<string, Methods>();
   #rules: Rule[] = [];
   readonly #counts = new Map<string, Counter>();
 
@@ -82,9 +97,33 @@ export class FakeServices<C extends Clock = SimClock> {
     const { store, ...services } = memoryServices(this.clock);
     this.store = store;
     this.#plain = services;
-    this.services = Object.fromEntries(
-      Object.entries(services).map(([name, service]) => [name, this.#scripted(name as ServiceName, service)]),
-    ) as unknown as Services;
+    const builtIn = Object.values<ServiceDeclaration<unknown>>(serviceDeclarations);
+    for (const declaration of builtIn) this.host(declaration, services[declaration.name as ServiceName]);
+    this.services = Object.fromEntries(builtIn.map((one) => [one.name, this.implementation(one)])) as unknown as Services;
+  }
+
+  // --- services ---
+
+  /** Adds a declared service, or replaces the methods of a service. Rules and counts then apply to it. */
+  host<S>(declaration: ServiceDeclaration<S>, implementation: NoInfer<FakeImplementation<S>>): this {
+    this.#declarations.set(declaration.name, declaration);
+    this.#implementations.set(declaration.name, implementation as Methods);
+    return this;
+  }
+
+  /** The built-in and the hosted services. */
+  get declarations(): readonly ServiceDeclaration<unknown>[] {
+    return [...this.#declarations.values()];
+  }
+
+  /** Returns a service with its rules and counts, but without protection. Use it to override a provider in a Nest test. */
+  implementation<S>(declaration: ServiceDeclaration<S>): S {
+    const name = this.#known(declaration.name);
+    const methods = methodsOf(declaration).map(([key, { kind }]) => [
+      key,
+      (request: unknown, context: CallContext) => this.#call(name, key, kind === 'stream', request, context),
+    ]);
+    return Object.fromEntries(methods) as S;
   }
 
   // --- data ---
@@ -116,16 +155,16 @@ export class FakeServices<C extends Clock = SimClock> {
     return this.#rule({ ...when, target, afterMs, ends: 'answer' });
   }
 
-  /** Fails, by default immediately with STORE_QUORUM_UNAVAILABLE. */
+  /** Makes calls fail, by default immediately: with STORE_QUORUM_UNAVAILABLE if the service is built in, or else SERVICE_FAILED. */
   failing(
     target: Target,
     { error, afterMs = 0, ...when }: When & { readonly error?: Error; readonly afterMs?: number } = {},
   ): this {
-    const tooFewReplicas = new TriptychError('STORE_QUORUM_UNAVAILABLE', `${target} fails as the test asked`, {
-      needed: 2,
-      alive: 1,
-    });
-    return this.#rule({ ...when, target, afterMs, ends: error ?? tooFewReplicas });
+    const message = `${target} fails as the test asked`;
+    const byDefault = Object.hasOwn(serviceDeclarations, target.split('.')[0]!)
+      ? new TriptychError('STORE_QUORUM_UNAVAILABLE', message, { needed: 2, alive: 1 })
+      : new TriptychError('SERVICE_FAILED', message);
+    return this.#rule({ ...when, target, afterMs, ends: error ?? byDefault });
   }
 
   /** Makes calls hang, so that each caller gets DEADLINE_EXCEEDED at its deadline. */
@@ -170,12 +209,13 @@ export class FakeServices<C extends Clock = SimClock> {
   }
 
   calls(target: Target): CallCount {
-    return this.#counter(target).read();
+    return this.#counter(this.#known(target)).read();
   }
 
   // --- internals ---
 
   #rule(rule: Rule): this {
+    this.#known(rule.target);
     this.#rules.push(rule);
     return this;
   }
@@ -192,22 +232,24 @@ export class FakeServices<C extends Clock = SimClock> {
     return counter;
   }
 
-  #scripted(name: ServiceName, service: object): object {
-    return Object.fromEntries(
-      Object.entries(service as Record<string, ServiceCall<object, unknown>>).map(([method, call]) => [
-        method,
-        (request: object, context: CallContext) => this.#call(name, `${name}.${method}` as Target, call, request, context),
-      ]),
-    );
+  /** A misspelled target would otherwise make a test pass without the fault that it describes. */
+  #known(target: Target): Target {
+    const targets = [...this.#declarations.values()].flatMap(({ name, methods }) => [
+      name,
+      ...Object.keys(methods).map((method) => `${name}.${method}`),
+    ]);
+    assert(targets.includes(target), `${target} is not a service or method of these fakes; call host() first`);
+    return target;
   }
 
-  #call(
-    name: ServiceName,
-    method: Target,
-    call: ServiceCall<object, unknown>,
-    request: object,
-    context: CallContext,
-  ): Observable<unknown> {
+  #call(name: string, key: string, isStream: boolean, request: unknown, context: CallContext): Observable<unknown> {
+    const method = `${name}.${key}`;
+    const call$ = defer(() => {
+      const implementation = this.#implementations.get(name)!;
+      assert(implementation[key] !== undefined, `the fake of ${name} lacks the method ${key}`);
+      const reply = implementation[key](request, context);
+      return isObservable(reply) || reply instanceof Promise ? reply : of(reply);
+    });
     const counters = [this.#counter(name), this.#counter(method)];
     return new Observable((subscriber) => {
       const rule = this.#rules.findLast(
@@ -226,8 +268,12 @@ export class FakeServices<C extends Clock = SimClock> {
       };
       const answer = (): void => {
         work.add(
-          call(request, context).subscribe({
-            next: (value) => subscriber.next(value),
+          call$.subscribe({
+            next: (value) => {
+              // A client may unsubscribe as soon as it has the only reply.
+              if (!isStream) end = 'answered';
+              subscriber.next(value);
+            },
             error: fail,
             complete: () => {
               end = 'answered';
@@ -280,13 +326,7 @@ class Counter {
   }
 }
 
-function namedIn(request: object, key: string): boolean {
-  const { user, film, films, row, genre } = request as {
-    user?: string;
-    film?: string;
-    films?: readonly string[];
-    row?: string;
-    genre?: string;
-  };
-  return [user, film, row, genre].includes(key) || (films?.includes(key) ?? false);
-}
+const namedIn = (request: unknown, key: string): boolean =>
+  Object.values(Object(request) as object)
+    .flat()
+    .includes(key);

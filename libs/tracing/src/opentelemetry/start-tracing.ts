@@ -55,9 +55,9 @@ export function startTracing(
   });
   const tracer = provider.getTracer('triptych');
 
-  const begin = (parent: TraceParent): Span | null => {
+  const begin = (parent: TraceParent, kind: 'server' | 'client' = 'server'): Span | null => {
     nextTraceId = parent.traceId;
-    const span = tracer.startSpan('request', { kind: SpanKind.SERVER }, contextOf(parent));
+    const span = tracer.startSpan('request', { kind: kind === 'client' ? SpanKind.CLIENT : SpanKind.SERVER }, contextOf(parent));
     if (!span.isRecording()) return null;
     return {
       id: span.spanContext().spanId,
