@@ -11,14 +11,12 @@ import 'reflect-metadata';
 import { readFileSync } from 'node:fs';
 import { answerHelp } from '@app/terminal';
 import { TriptychError } from '@app/contracts';
-import { rowsDeclaration, serveService, type RowsService } from '@app/services';
-import { processIdentity } from '@app/store';
-import { systemClock } from '@app/time';
-import { tcpNetwork } from '@app/wire';
-import { WireTransport } from '@app/wire/nest';
-import { Injectable, Module } from '@nestjs/common';
+import type { RowFilmsRequest, RowsRequest, RowsService } from '@app/services';
+import { ServiceExceptionFilter, ServiceTransport } from '@app/services/nest';
+import { Controller, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import { defer, of } from 'rxjs';
+import { MessagePattern, Payload } from '@nestjs/microservices';
+import { of } from 'rxjs';
 
 answerHelp(
   'Usage: [TRIPTYCH_DATA=.triptych] [PORT=4100] npm run example:service\nServes the rows of the home page for a local cluster.',
@@ -30,32 +28,28 @@ const HOLIDAYS = {
   films: ['die-hard-1988', 'home-alone-1990', 'elf-2003', 'love-actually-2003'],
 };
 
-@Injectable()
-class HolidayRows implements RowsService {
-  readonly rows: RowsService['rows'] = ({ limit }) => of({ rows: [HOLIDAYS].slice(0, limit), missing: [] });
+@Controller()
+class HolidayRowsController implements RowsService {
+  @MessagePattern('rows.rows')
+  rows(@Payload() { limit }: RowsRequest): ReturnType<RowsService['rows']> {
+    return of({ rows: [HOLIDAYS].slice(0, limit), missing: [] });
+  }
 
-  readonly films: RowsService['films'] = ({ row, limit }) =>
-    defer(() => {
-      if (row !== HOLIDAYS.id) throw new TriptychError('ITEM_NOT_FOUND', 'there is no such row', { row });
-      return of({ films: HOLIDAYS.films.slice(0, limit) });
-    });
+  @MessagePattern('rows.films')
+  films(@Payload() { row, limit }: RowFilmsRequest): ReturnType<RowsService['films']> {
+    if (row !== HOLIDAYS.id) throw new TriptychError('ITEM_NOT_FOUND', 'there is no such row', { row });
+    return of({ films: HOLIDAYS.films.slice(0, limit) });
+  }
 }
 
-@Module({ providers: [HolidayRows] })
+@Module({ controllers: [HolidayRowsController] })
 class HolidayModule {}
 
 const { TRIPTYCH_DATA = '.triptych', PORT = '4100' } = process.env;
 const { clusterId } = JSON.parse(readFileSync(`${TRIPTYCH_DATA}/cluster.json`, 'utf8')) as { clusterId: string };
-const strategy = new WireTransport({
-  address: { host: '127.0.0.1', port: Number(PORT) },
-  identity: processIdentity({ clusterId, name: 'holiday-rows', role: 'rows' }),
-  network: tcpNetwork(),
-  clock: systemClock,
-  drainGraceMs: 1_000,
-  report: ({ kind, error }) => kind !== 'connection-lost' && console.error(kind, error),
-});
-const app = await NestFactory.createMicroservice(HolidayModule, { strategy, logger: false });
-serveService(rowsDeclaration, app.get(HolidayRows), strategy, systemClock);
+const strategy = new ServiceTransport({ clusterId, name: 'holiday-rows', port: Number(PORT) });
+const app = await NestFactory.createMicroservice(HolidayModule, { strategy, logger: ['warn', 'error'] });
+app.useGlobalFilters(new ServiceExceptionFilter());
 app.enableShutdownHooks();
 await app.listen();
 console.log(`serving rows on port ${strategy.port}`);

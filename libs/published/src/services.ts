@@ -1,4 +1,4 @@
-/** `@triptych-queue/triptych/services`: host a custom service, or call a hosted one (docs/extend/services.md). */
+/** `@triptych-queue/triptych/services`: host a custom service, or call a hosted one (docs/extend/remote-services.md). */
 export { type CallContext, TriptychError } from '@app/contracts';
 export {
   type BookmarksService,

@@ -19,6 +19,7 @@ export class ServiceExceptionFilter extends BaseRpcExceptionFilter {
         host.switchToRpc().getContext() instanceof WireContext ? error : { name, code, message, details },
       );
     }
+    // oxlint-disable-next-line promise/valid-params -- This is the filter's method, not a promise's.
     if (!isHttpClientError(error)) return super.catch(error, host);
     const exception = error as HttpException;
     return throwError(() => ({ statusCode: exception.getStatus(), message: exception.message }));

@@ -5,7 +5,7 @@ import { Controller, Module, NotFoundException } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { ClientTCP, Ctx, MessagePattern, Payload, RpcException, Transport as NestTransport } from '@nestjs/microservices';
 import { defer, firstValueFrom, lastValueFrom, Observable, of, throwError, toArray } from 'rxjs';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { isTransient, isUnavailable, withDeadline } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
 import { systemClock } from '@app/time';
@@ -114,7 +114,7 @@ const errorOf = (call$: Observable<unknown>): Promise<any> =>
     (error: unknown) => error,
   );
 const shownToDevices = ({ message, details }: TriptychError): string => JSON.stringify([message, details]);
-const until = (condition: () => boolean): Promise<boolean> => vi.waitUntil(condition, { interval: 2, timeout: 4_000 });
+const SOON = { interval: 2, timeout: 4_000 };
 
 describe.each(Object.keys(HOSTS) as Way[])('a service called %s', (way) => {
   const isRemote = way !== 'in this process';
@@ -180,9 +180,9 @@ describe.each(Object.keys(HOSTS) as Way[])('a service called %s', (way) => {
   it.runIf(carriesContext)('is cancelled when the caller leaves', async () => {
     serve = hang;
     const caller = ask().subscribe();
-    await until(() => running === 1);
+    await expect.poll(() => running, SOON).toBe(1);
     caller.unsubscribe();
-    await until(() => running === 0);
+    await expect.poll(() => running, SOON).toBe(0);
   });
 
   it('fails at the deadline, with an unknown outcome', async () => {
