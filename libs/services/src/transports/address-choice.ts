@@ -3,7 +3,7 @@
  *
  * An address is avoided after it fails, or after several calls in a row were abandoned without a response. The second rule detects
  * an address that hangs, because timeouts and hedges are outside the transport and only unsubscribe. After a while, one call probes
- * the address, and any response restores it. An avoided address is still used if no other is left, because rejecting calls is the
+ * the address, and any response restores it. If all addresses are avoided, they take turns, because rejecting calls is the
  * circuit's job.
  *
  * Source: Envoy's zone-aware routing, least-request balancing and outlier detection.
@@ -14,6 +14,8 @@ import type { Located } from './addresses.js';
 /** How long an address is avoided. The time doubles with each probe. */
 const AVOID_MIN_MS = 1_000;
 const AVOID_MAX_MS = 8_000;
+/** Time alone would make every call a probe if calls are rare, including each trial call of a half-open circuit. */
+const RESPONSES_BETWEEN_PROBES = 10;
 const ABANDONED_MAX = 3;
 /** A call that is abandoned sooner says nothing about the address. */
 const ABANDONED_AFTER_MS = 10;
@@ -35,11 +37,13 @@ interface AddressState<Address> {
   /** 0 while the address is healthy. */
   avoidMs: number;
   avoidedUntilMs: number;
+  avoidedUntilResponse: number;
 }
 
 export class AddressChoice<Address> {
   readonly #states: readonly AddressState<Address>[];
   #turn = 0;
+  #responses = 0;
 
   constructor(
     addresses: readonly Located<Address>[],
@@ -53,7 +57,8 @@ export class AddressChoice<Address> {
       lastTurn: 0,
       abandonedInARow: 0,
       avoidMs: 0,
-      avoidedUntilMs: -Infinity,
+      avoidedUntilMs: 0,
+      avoidedUntilResponse: 0,
     }));
   }
 
@@ -64,20 +69,15 @@ export class AddressChoice<Address> {
    */
   begin(excluded: ReadonlySet<Address>, tried: ReadonlySet<Address>): Attempt<Address> {
     const beganMs = this.clock.monotonicMs();
-    const rankOf = ({ address, avoidedUntilMs, avoidMs, isInOtherZone, inFlight, lastTurn }: AddressState<Address>): number[] => {
-      const isAvoided = beganMs < avoidedUntilMs;
-      return [
-        +excluded.has(address),
-        +isAvoided,
-        +tried.has(address),
-        isAvoided ? avoidMs : 0,
-        +isInOtherZone,
-        inFlight,
-        lastTurn,
-      ];
+    const rankOf = (state: AddressState<Address>): number[] => {
+      const { address, isInOtherZone, inFlight, lastTurn } = state;
+      const order = this.#isAvoided(state, beganMs)
+        ? [1, +tried.has(address), lastTurn]
+        : [0, +tried.has(address), +isInOtherZone, inFlight, lastTurn];
+      return [+excluded.has(address), ...order];
     };
     const state = this.#states.reduce((best, other) => (isBefore(rankOf(other), rankOf(best)) ? other : best));
-    const isProbe = state.avoidMs > 0 && beganMs >= state.avoidedUntilMs;
+    const isProbe = state.avoidMs > 0 && !this.#isAvoided(state, beganMs);
     if (isProbe) this.#avoid(state, Math.min(2 * state.avoidMs, AVOID_MAX_MS));
     state.inFlight++;
     state.lastTurn = ++this.#turn;
@@ -91,12 +91,16 @@ export class AddressChoice<Address> {
     };
   }
 
+  #isAvoided({ avoidMs, avoidedUntilMs, avoidedUntilResponse }: AddressState<Address>, nowMs: number): boolean {
+    return avoidMs > 0 && (nowMs < avoidedUntilMs || this.#responses < avoidedUntilResponse);
+  }
+
   #record(state: AddressState<Address>, how: AttemptEnd, tookMs: number): void {
     state.inFlight--;
     const hasHung = how === 'abandoned' && tookMs >= ABANDONED_AFTER_MS;
     if (how === 'responded') {
       state.abandonedInARow = state.avoidMs = 0;
-      state.avoidedUntilMs = -Infinity;
+      this.#responses++;
     } else if (how === 'failed' || (hasHung && ++state.abandonedInARow >= ABANDONED_MAX)) {
       this.#avoid(state, Math.max(state.avoidMs, AVOID_MIN_MS));
     }
@@ -105,6 +109,7 @@ export class AddressChoice<Address> {
   #avoid(state: AddressState<Address>, forMs: number): void {
     state.avoidMs = forMs;
     state.avoidedUntilMs = this.clock.monotonicMs() + forMs;
+    state.avoidedUntilResponse = this.#responses + RESPONSES_BETWEEN_PROBES;
   }
 }
 

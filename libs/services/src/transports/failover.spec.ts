@@ -75,7 +75,7 @@ describe('the choice of address', () => {
     const probedAt: number[] = [];
     for (let second = 0; second < 24; second++, clock.advance(1_000)) {
       called = [];
-      expect(runMany(2, ask)).toEqual(['b1', 'b1']);
+      expect(new Set(runMany(10, ask))).toEqual(new Set(['b1']));
       probedAt.push(...called.filter((name) => name === 'a1').map(() => second));
     }
     expect(probedAt).toEqual([0, 1, 3, 7, 15, 23]);
@@ -88,10 +88,28 @@ describe('the choice of address', () => {
     const { change } = serviceOn('a1', 'b1');
     behavior.a1 = NEVER;
     expect(runMany(5, change)).toEqual(['CIRCUIT_TIMEOUT', 'CIRCUIT_TIMEOUT', 'CIRCUIT_TIMEOUT', 'b1', 'b1']);
+    runMany(10, change);
     clock.advance(1_000);
     called = [];
     for (let call = 0; call < 3; call++) change({}, contextFor(1_000, clock)).subscribe();
     expect(called).toEqual(['a1', 'b1', 'b1']);
+  });
+
+  it('probes a hanging address with few calls, even if calls are rare', () => {
+    const { change } = serviceOn('a1', 'b1');
+    behavior.a1 = NEVER;
+    runMany(3, change);
+    called = [];
+    for (let call = 0; call < 22; call++, clock.advance(60_000)) run(change);
+    expect(called.flatMap((name, at) => (name === 'a1' ? [at] : []))).toEqual([10, 21]);
+  });
+
+  it('finds the address that has recovered if all are avoided', () => {
+    const { ask, change } = serviceOn('a1', 'b1');
+    behavior = { a1: failing('SERVICE_FAILED'), b1: failing('SERVICE_FAILED') };
+    run(ask);
+    behavior = { a1: NEVER };
+    expect(runMany(3, change)).toEqual(['CIRCUIT_TIMEOUT', 'b1', 'b1']);
   });
 
   it('ignores callers that leave immediately, occasional timeouts, silent streams and mistakes', () => {
@@ -110,7 +128,7 @@ describe('the choice of address', () => {
   it('does not restore an address because of a request that was never sent', () => {
     const { ask } = serviceOn('a1', 'b1');
     behavior.a1 = failing('SERVICE_FAILED');
-    run(ask);
+    runMany(10, ask);
     clock.advance(1_000);
     expect(run(ask, 'invalid')).toBe('REQUEST_INVALID');
     called = [];
