@@ -36,3 +36,4 @@ export {
   type ProvidedService,
   provideService,
 } from '@app/services';
+export { defineList, type ListEntry } from '@app/services';

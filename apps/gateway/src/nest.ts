@@ -30,3 +30,11 @@ export {
 } from '@app/services';
 export { BookmarksService, FavoritesService, FilmsService, RatingsService, RowsService } from './services/built-in-services.js';
 export { implementationOf, type ServiceProvider, ServicesModule } from './services/services.module.js';
+export {
+  defineList,
+  type ListDeclaration,
+  type ListEntry,
+  type ListEvent,
+  type MapService,
+  type SetService,
+} from '@app/services';

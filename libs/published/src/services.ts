@@ -3,7 +3,13 @@ export { type CallContext, TriptychError } from '@app/contracts';
 export {
   type BookmarksService,
   bookmarksDeclaration,
+  defineList,
   defineService,
+  type ListDeclaration,
+  type ListEntry,
+  type ListEvent,
+  type MapService,
+  type SetService,
   type FavoritesService,
   favoritesDeclaration,
   type FilmsService,

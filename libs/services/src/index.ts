@@ -23,6 +23,9 @@ export type {
   RatingsService,
 } from './film-marks.js';
 export type { FilmsLookup, FilmsPageRequest, FilmsService } from './films-service.js';
+export { defineList, isListDeclaration, type ListDeclaration, listRow } from './lists/list-declaration.js';
+export type { ListEntry, ListEvent, MapService, PlacedEntry, SetService } from './lists/list-service.js';
+export { storedList } from './lists/stored-list.js';
 export { readInPages } from './read-in-pages.js';
 export type { FilmRow, RowFilmsRequest, RowsRequest, RowsService } from './rows-service.js';
 export {

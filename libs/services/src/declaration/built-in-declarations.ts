@@ -21,7 +21,7 @@ import { read, stream, write } from './method-declaration.js';
 import { defineService, type ServiceDeclaration } from './service-declaration.js';
 import type { ServicePolicy } from './service-policy.js';
 
-const LOOKUPS: ServicePolicy = { timeoutMs: 120, slowMs: 100, hedge: false };
+export const LOOKUPS: ServicePolicy = { timeoutMs: 120, slowMs: 100, hedge: false };
 /** The policy for the first two stages, which read the rows and then their films. Each stage has a quarter of the page's time. */
 const ROW_CALLS: ServicePolicy = { timeoutMs: 70, slowMs: 60, hedge: false };
 

@@ -121,9 +121,10 @@ function intentOf(operation: Operation): unknown {
   return kind === 'add' ? [kind, placement, decodeAddedFrom(operation.value).device] : [kind, placement];
 }
 
-function rejectOwnNeighbour(film: string, placement: Placement | undefined): void {
+/** @throws TriptychError REQUEST_INVALID */
+export function rejectOwnNeighbour(item: string, placement: Placement | undefined, what = 'a film'): void {
   if (typeof placement !== 'object') return;
   const neighbour = 'before' in placement ? placement.before : placement.after;
-  if (neighbour !== film) return;
-  throw new TriptychError('REQUEST_INVALID', 'position: a film cannot be placed next to itself', { neighbour });
+  if (neighbour !== item) return;
+  throw new TriptychError('REQUEST_INVALID', `position: ${what} cannot be placed next to itself`, { neighbour });
 }

@@ -1,0 +1,66 @@
+/** Declares a per-user list. The result is a declared service, which stored-list.ts implements. */
+import type { z } from 'zod';
+import { assert, DECLARED_LIST_TABLES, LIST_NAME_PATTERN, listRowPrefix, type RowKey } from '@app/contracts';
+import { LOOKUPS, serviceDeclarations } from '../declaration/built-in-declarations.js';
+import { read, stream, write } from '../declaration/method-declaration.js';
+import { defineService, type ServiceDeclaration } from '../declaration/service-declaration.js';
+import { LOOKUP_MAX } from '../service.js';
+import type { ListWrite, MapService, SetService } from './list-service.js';
+
+export interface ListOptions {
+  readonly kind: 'set' | 'map';
+  readonly value?: z.ZodType;
+}
+
+export interface ListDeclaration<S = unknown> extends ServiceDeclaration<S> {
+  readonly list: ListOptions;
+}
+
+/** The built-in services, and the other built-in routes under `/v1/users/:userId`. */
+const TAKEN = [...Object.keys(serviceDeclarations), 'continue-watching', 'home'];
+
+/**
+ * Declares a list that every user has. The name and the kind identify the stored data, so changing either starts an empty list.
+ * @param name 1 to 40 characters of a-z, 0-9 and -, starting with a letter
+ * @throws InvariantViolation if the name is malformed or built in, or if a map has no value schema
+ */
+export function defineList(name: string, options: { readonly kind: 'set' }): ListDeclaration<SetService<null, undefined>>;
+export function defineList<Value, Input>(
+  name: string,
+  options: { readonly kind: 'set'; readonly value: z.ZodType<Value, Input> },
+): ListDeclaration<SetService<Value, Input>>;
+export function defineList<Value, Input>(
+  name: string,
+  options: { readonly kind: 'map'; readonly value: z.ZodType<Value, Input> },
+): ListDeclaration<MapService<Value, Input>>;
+export function defineList(name: string, list: ListOptions): ListDeclaration {
+  const { kind, value } = list;
+  const quoted = JSON.stringify(name);
+  assert(LIST_NAME_PATTERN.test(name), `the list name ${quoted} must be 1 to 40 characters of a-z 0-9 -, starting with a letter`);
+  assert(!TAKEN.includes(name), `the list name ${quoted} is taken by a built-in service or route; choose another name`);
+  assert(
+    kind === 'set' || (kind === 'map' && value !== undefined),
+    `the list ${name} must be a set, or a map with a value schema`,
+  );
+  const row = ({ user }: { readonly user: string }): RowKey => listRow({ name, list }, user);
+  const writeItem = write<ListWrite, unknown>({ row, item: ({ item }) => item });
+  const methods = {
+    page: read<{ readonly user: string }, unknown>({ row }),
+    lookup: read<any, any>({ row, batch: { keys: 'items', values: 'found', keysMax: LOOKUP_MAX } }),
+    ...(kind === 'set' ? { add: writeItem, move: writeItem } : { set: writeItem }),
+    remove: writeItem,
+    watch: stream<{ readonly user: string }, unknown>({ access: row }),
+  };
+  return { ...defineService<unknown>(name, methods, LOOKUPS), list };
+}
+
+export const listRow = ({ name, list }: Pick<ListDeclaration, 'name' | 'list'>, user: string): RowKey => ({
+  table: DECLARED_LIST_TABLES[list.kind],
+  row: listRowPrefix(user) + name,
+});
+
+/** Tests by shape, because an endpoint file has its own copy of this library. */
+export function isListDeclaration(value: unknown): value is ListDeclaration {
+  const { name, list } = Object(value) as Partial<ListDeclaration>;
+  return typeof name === 'string' && (list?.kind === 'set' || list?.kind === 'map');
+}

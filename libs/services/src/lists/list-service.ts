@@ -1,0 +1,69 @@
+/** The methods of a declared list. `Value` is the output type of the list's schema, and `Input` is its input type. */
+import type { Placement } from '@app/contracts';
+import type { PendingWrite } from '@app/list-store';
+import type { FavoritesWatch } from '../favorites-service.js';
+import type { ConsistencyOptions, LookupReply, PageReply, PageRequest, ReplyMetadata, ServiceCall } from '../service.js';
+
+export interface ListEntry<Value> {
+  readonly item: string;
+  /** Null if the list has no value schema, or if the stored value no longer fits the schema. */
+  readonly value: Value | null;
+  /** When the value was written: ISO 8601, UTC, with milliseconds. */
+  readonly writtenAt: string;
+}
+
+/** An entry with its position. Sort the list by `position` and then `item`, comparing both as ASCII. */
+export interface PlacedEntry<Value> extends ListEntry<Value> {
+  readonly position: string;
+}
+
+/** `added` replaces the entry if the subscriber already has it. `moved` changes only the position. */
+export type ListChange<Value> =
+  | { readonly kind: 'added' | 'moved'; readonly entry: PlacedEntry<Value> }
+  | { readonly kind: 'removed'; readonly item: string };
+
+/** Only the first event may have no changes: it confirms that the subscription works. */
+export type ListEvent<Value> =
+  | { readonly kind: 'list'; readonly entries: readonly PlacedEntry<Value>[]; readonly seen: Uint8Array }
+  | { readonly kind: 'changes'; readonly changes: readonly ListChange<Value>[]; readonly seen: Uint8Array };
+
+/** `pending` resumes or supersedes an earlier write of unknown outcome: `WriteRequest.pending`. */
+export interface ListWrite extends ConsistencyOptions {
+  readonly user: string;
+  readonly item: string;
+  readonly pending?: PendingWrite;
+}
+
+export type EntryReply<Value> = ReplyMetadata & { readonly entry: ListEntry<Value> };
+
+/** `value` may be omitted only if the schema allows that. */
+type WithValue<Input> = undefined extends Input ? { readonly value?: Input } : { readonly value: Input };
+
+/**
+ * Calls fail with the errors of `ListStore`, with REQUEST_INVALID for a malformed id or a value that does not fit the schema, and
+ * with STORE_VALUE_TOO_LARGE. A failed write may carry the fields of `WriteFailure`.
+ */
+export interface ListService<Value> {
+  readonly page: ServiceCall<PageRequest & { readonly user: string }, PageReply<ListEntry<Value>>>;
+  readonly lookup: ServiceCall<
+    ConsistencyOptions & { readonly user: string; readonly items: readonly string[] },
+    LookupReply<ListEntry<Value>>
+  >;
+  /** Succeeds if the item is not in the list. */
+  readonly remove: ServiceCall<ListWrite, ReplyMetadata>;
+  /** Streams the changes to the list, made through any gateway, until unsubscribed. See `ListStore.watch`. */
+  readonly watch: ServiceCall<FavoritesWatch, ListEvent<Value>>;
+}
+
+/** An ordered set, like favorites. If an add and a removal are concurrent, the add wins. */
+export interface SetService<Value, Input = Value> extends ListService<Value> {
+  /** By default, a new item goes last. An existing item keeps its value, and also its position unless one is given. */
+  readonly add: ServiceCall<ListWrite & WithValue<Input> & { readonly position?: Placement }, EntryReply<Value>>;
+  readonly move: ServiceCall<ListWrite & { readonly position: Placement }, EntryReply<Value>>;
+}
+
+/** A map, like ratings. Its entries are ordered by when each item was first set. */
+export interface MapService<Value, Input = Value> extends ListService<Value> {
+  /** Replaces any earlier value. If two values are set concurrently, the one with the later timestamp wins. */
+  readonly set: ServiceCall<ListWrite & WithValue<Input>, EntryReply<Value>>;
+}

@@ -1,0 +1,41 @@
+/** Encodes the values of a declared list. Format: version 1, then the output of the list's schema as JSON. */
+import { z } from 'zod';
+import { TriptychError } from '@app/contracts';
+import { parsed } from '../client/call-steps.js';
+import type { ListDeclaration } from './list-declaration.js';
+
+/** Maximum size of a value as JSON, in bytes. A retry token holds up to three values, and an event holds a whole list. */
+export const LIST_VALUE_MAX_BYTES = 1024;
+
+const VERSION = 1;
+const NO_VALUE = z.undefined({ error: 'this list has no values' });
+
+/** @throws TriptychError REQUEST_INVALID, STORE_VALUE_TOO_LARGE, or INTERNAL if the schema cannot read back its own output */
+export function encodeValue(declaration: ListDeclaration, input: unknown): Uint8Array {
+  const { name, list } = declaration;
+  const json = jsonOf(parsed(list.value ?? NO_VALUE, input, 'REQUEST_INVALID', `the value for ${name}`));
+  const size = Buffer.byteLength(json);
+  if (size > LIST_VALUE_MAX_BYTES) {
+    const message = `the value for ${name} has ${size} bytes as JSON, but the limit is ${LIST_VALUE_MAX_BYTES}`;
+    throw new TriptychError('STORE_VALUE_TOO_LARGE', message, { max: LIST_VALUE_MAX_BYTES });
+  }
+  const bytes = Buffer.from(String.fromCharCode(VERSION) + json);
+  if (jsonOf(decodeValue(declaration, bytes)) === json) return bytes;
+  throw new TriptychError(
+    'INTERNAL',
+    `the value schema of ${name} must accept its own output as JSON, unchanged; check its dates and transforms`,
+  );
+}
+
+/** Returns null if the value is unreadable or does not fit the schema, so that the item itself is still listed. */
+export function decodeValue({ list }: ListDeclaration, bytes: Uint8Array): unknown {
+  if (list.value === undefined || bytes[0] !== VERSION) return null;
+  try {
+    const json = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8', 1);
+    return list.value.safeParse(JSON.parse(json)).data ?? null;
+  } catch {
+    return null;
+  }
+}
+
+const jsonOf = (value: unknown): string => JSON.stringify(value ?? null);

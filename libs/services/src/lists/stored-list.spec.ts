@@ -1,0 +1,143 @@
+import { type Observable, throwError } from 'rxjs';
+import { describe, expect, expectTypeOf, it } from 'vitest';
+import { z } from 'zod';
+import { TriptychError } from '@app/contracts';
+import type { ListStore, WriteFailure } from '@app/list-store';
+import { FakeServices, type Outcome } from '../testing/fake-services.js';
+import { defineList, type ListDeclaration } from './list-declaration.js';
+import type { ListEvent } from './list-service.js';
+import { storedList } from './stored-list.js';
+
+const hidden = defineList('hidden', { kind: 'set', value: z.object({ reason: z.string() }) });
+const notes = defineList('notes', { kind: 'map', value: z.string() });
+const user = 'ann';
+
+function world() {
+  const fakes = new FakeServices();
+  const context = fakes.context(10_000);
+  const open = <S>(list: ListDeclaration<S>): S => storedList(list, fakes.store, fakes.clock);
+  const run = <T>(call$: Observable<T>): Outcome<T> => fakes.outcome(call$);
+  return { fakes, context, open, run };
+}
+
+describe('defineList', () => {
+  it.each(['', 'Hidden', 'a:b', 'a/b', '1st', 'x'.repeat(41)])('rejects the name %j', (name) => {
+    expect(() => defineList(name, { kind: 'set' })).toThrow('must be 1 to 40 characters');
+  });
+
+  it.each(['favorites', 'films', 'rows', 'home', 'continue-watching'])('rejects the built-in name %s', (name) => {
+    expect(() => defineList(name, { kind: 'set' })).toThrow('is taken by a built-in service or route');
+  });
+
+  it('rejects a map without values', () => {
+    // @ts-expect-error
+    expect(() => defineList('notes', { kind: 'map' })).toThrow('a map with a value schema');
+  });
+});
+
+it('a set keeps its order and the first value of each item', () => {
+  const { context, open, run } = world();
+  const list = open(hidden);
+  for (const item of ['a', 'b', 'c']) run(list.add({ user, item, value: { reason: 'first' } }, context));
+  const { entry } = run(list.add({ user, item: 'b', value: { reason: 'second' }, position: 'first' }, context)).value!;
+  expectTypeOf(entry.value).toEqualTypeOf<{ reason: string } | null>();
+  expect(entry).toMatchObject({ item: 'b', value: { reason: 'first' } });
+  run(list.move({ user, item: 'c', position: { before: 'a' } }, context));
+  run(list.remove({ user, item: 'a' }, context));
+  expect(run(list.page({ user, limit: 5 }, context)).value!.items.map(({ item }) => item)).toEqual(['b', 'c']);
+  expect(run(list.lookup({ user, items: ['a', 'b'] }, context)).value!.found).toEqual([null, entry]);
+  expect(run(list.lookup({ user, items: [] }, context)).value!.found).toEqual([]);
+});
+
+it('a map keeps the last value, and streams each change', () => {
+  const { fakes, context, open, run } = world();
+  const list = open(notes);
+  run(list.set({ user, item: 'a', value: 'one' }, context));
+  const events: ListEvent<string>[] = [];
+  list.watch({ user }, context).subscribe((event) => events.push(event));
+  run(list.set({ user, item: 'a', value: 'two' }, context));
+  fakes.clock.advance(100);
+  run(list.remove({ user, item: 'a' }, context));
+  fakes.clock.advance(100);
+  expect(events).toMatchObject([
+    { kind: 'list', entries: [{ item: 'a', value: 'one' }] },
+    { changes: [{ kind: 'added', entry: { item: 'a', value: 'two' } }] },
+    { changes: [{ kind: 'removed', item: 'a' }] },
+  ]);
+});
+
+it('lists and users do not share items', () => {
+  const { context, open, run } = world();
+  const [seen, liked] = [open(defineList('seen', { kind: 'set' })), open(defineList('liked', { kind: 'set' }))];
+  run(seen.add({ user, item: 'a' }, context));
+  const pages = [
+    seen.page({ user, limit: 5 }, context),
+    seen.page({ user: 'bob', limit: 5 }, context),
+    liked.page({ user, limit: 5 }, context),
+  ];
+  expect(pages.map((page$) => run(page$).value!.items)).toMatchObject([[{ item: 'a', value: null }], [], []]);
+});
+
+it('rejects invalid ids and values, and stores nothing', () => {
+  const { context, open, run } = world();
+  const list = open(notes);
+  const failureOf = (request: object) => run(list.set({ user, item: 'a', value: '', ...request }, context)).error;
+  expect(failureOf({ user: 'ann:x' })).toMatchObject({ code: 'REQUEST_INVALID', message: expect.stringMatching(/^user: /) });
+  expect(failureOf({ item: '' })).toMatchObject({ code: 'REQUEST_INVALID', message: expect.stringMatching(/^item: /) });
+  expect(failureOf({ value: 7 })).toMatchObject({ code: 'REQUEST_INVALID' });
+  expect(failureOf({ value: `${'é'.repeat(511)}x` })).toMatchObject({
+    code: 'STORE_VALUE_TOO_LARGE',
+    message: 'the value for notes has 1025 bytes as JSON, but the limit is 1024',
+  });
+  expect(run(list.page({ user, limit: 5 }, context)).value!.items).toEqual([]);
+  expect(failureOf({ value: 'é'.repeat(511) })).toBeUndefined();
+});
+
+it.each([
+  ['a date', z.date(), new Date(0)],
+  ['a transform that changes its own output', z.number().transform((n) => n + 1), 1],
+])('rejects a write that it could not read back: %s', (_, schema, value) => {
+  const { context, open, run } = world();
+  const list = open(defineList('odd', { kind: 'map', value: schema as z.ZodType }));
+  expect(run(list.set({ user, item: 'a', value }, context)).error?.message).toContain('must accept its own output');
+});
+
+it('still lists an item whose value no longer fits the schema, and keeps that value', () => {
+  const { context, open, run } = world();
+  run(open(hidden).add({ user, item: 'a', value: { reason: 'seen' } }, context));
+  const read = (value: z.ZodType) =>
+    run(open(defineList('hidden', { kind: 'set', value })).page({ user, limit: 5 }, context)).value!.items;
+  expect(read(z.object({ reason: z.number() }))).toMatchObject([{ item: 'a', value: null }]);
+  expect(read(z.object({ reason: z.string(), weight: z.number().default(1) }))).toMatchObject([
+    { value: { reason: 'seen', weight: 1 } },
+  ]);
+});
+
+it('a retried add does not bring back an item that was removed since', () => {
+  const { fakes, context, open, run } = world();
+  const list = open(hidden);
+  const add = { user, item: 'a', value: { reason: 'seen' } };
+  fakes.store.loseNextReply(true);
+  const { pending } = run(list.add(add, context)).error as WriteFailure;
+  run(list.remove({ user, item: 'a' }, context));
+  expect(run(list.add({ ...add, pending: pending! }, context)).error).toBeUndefined();
+  expect(run(list.page({ user, limit: 5 }, context)).value!.items).toEqual([]);
+});
+
+it.each([
+  { activeAfterMs: 500, timeoutMs: 2_000, outcome: { value: { items: [] }, tookMs: 600 } },
+  { activeAfterMs: Infinity, timeoutMs: 2_000, outcome: { error: { code: 'STORE_TABLE_UNKNOWN' }, tookMs: 1_200 } },
+  { activeAfterMs: 500, timeoutMs: 300, outcome: { error: { code: 'STORE_TABLE_UNKNOWN' }, tookMs: 0 } },
+])(
+  'waits briefly for the table: active after $activeAfterMs ms, timeout $timeoutMs ms',
+  ({ activeAfterMs, timeoutMs, outcome }) => {
+    const { fakes, run } = world();
+    const activeAtMs = fakes.clock.monotonicMs() + activeAfterMs;
+    const list: ListStore['list'] = (...call) =>
+      fakes.clock.monotonicMs() < activeAtMs
+        ? throwError(() => new TriptychError('STORE_TABLE_UNKNOWN', 'not active'))
+        : fakes.store.list(...call);
+    const service = storedList(notes, { list } as ListStore, fakes.clock);
+    expect(run(service.page({ user, limit: 5 }, fakes.context(timeoutMs)))).toMatchObject(outcome);
+  },
+);
