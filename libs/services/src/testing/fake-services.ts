@@ -6,6 +6,7 @@
  *     fakes.catalog(aFilm('heat-1995', { title: 'Heat', director: 'Michael Mann' }), aFilm('alien-1979'));
  *     fakes.favorite('ada', 'heat-1995');
  *     fakes.rate('ada', 'heat-1995', 5);
+ *     fakes.list(notInterested, { user: 'ada', item: 'alien-1979' });
  *
  *     fakes.host(recommendations, { similar: () => ({ films: ['alien-1979'] }) });
  *
@@ -29,6 +30,8 @@ import type { Film } from '@app/films';
 import { type Clock, SimClock } from '@app/time';
 import { serviceDeclarations } from '../declaration/built-in-declarations.js';
 import { methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
+import type { ListDeclaration } from '../lists/list-declaration.js';
+import { storedList } from '../lists/stored-list.js';
 import type { ServiceCall } from '../service.js';
 import type { Services } from '../services.js';
 import { loadFilms, memoryServices } from './memory-services.js';
@@ -43,6 +46,13 @@ export type FakeImplementation<S> = {
     ? (request: Request, context: CallContext) => Reply | Observable<Reply> | Promise<Reply>
     : never;
 };
+
+/** The request that writes an entry of a declared list. */
+type NewEntry<S> = S extends
+  | { readonly add: ServiceCall<infer Request, unknown> }
+  | { readonly set: ServiceCall<infer Request, unknown> }
+  ? Request
+  : never;
 
 type Methods = Readonly<Record<string, ((request: unknown, context: CallContext) => unknown) | undefined>>;
 
@@ -148,6 +158,13 @@ export class FakeServices<C extends Clock = SimClock> {
     return this;
   }
 
+  /** Hosts a declared list, and adds entries to it. Errors are those of a write. */
+  list<S>(declaration: ListDeclaration<S>, ...entries: readonly NoInfer<NewEntry<S>>[]): this {
+    const service = storedList(declaration, this.store, this.clock) as Record<string, ServiceCall<unknown, unknown>>;
+    for (const entry of entries) this.#now((service['add'] ?? service['set']!)(entry, this.context()));
+    return this.host<unknown>(declaration, service);
+  }
+
   // --- behavior ---
 
   /** Delays each reply by `afterMs`. */
@@ -222,7 +239,9 @@ export class FakeServices<C extends Clock = SimClock> {
 
   #now(call$: Observable<unknown>): void {
     let isDone = false;
-    call$.subscribe({ complete: () => (isDone = true) });
+    let failure: unknown;
+    call$.subscribe({ complete: () => (isDone = true), error: (error: unknown) => (failure = error) });
+    if (failure !== undefined) throw failure;
     assert(isDone, 'a store in memory answers synchronously');
   }
 
