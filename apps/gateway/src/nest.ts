@@ -38,3 +38,26 @@ export {
   type MapService,
   type SetService,
 } from '@app/services';
+export { BookmarksModule } from './bookmarks/bookmarks.module.js';
+export { CONFIGURATION, type GatewayModuleOptions, LOGGER } from './configuration/gateway-options.js';
+export { defineEndpoint, type Endpoint } from './endpoints/endpoint.js';
+export { EndpointsModule } from './endpoints/endpoints.module.js';
+export { EVENTS_OPERATION, LastEventId, RowEvents, type RowFeed } from './events/row-events.js';
+export { FavoritesModule } from './favorites/favorites.module.js';
+export { FilmDetails, FilmDetailsModule } from './films/film-details.js';
+export { Film } from './films/film-view.js';
+export { FilmsModule } from './films/films.module.js';
+export { type GatewayFeatures, GatewayModule } from './gateway.module.js';
+export { HomeModule } from './home/home.module.js';
+export { Id, NextCursor, Page } from './http/schemas.js';
+export { createGateway } from './process/create-gateway.js';
+export { runGateway } from './process/run-gateway.js';
+export { RatingsModule } from './ratings/ratings.module.js';
+export { Context } from './request/context.decorator.js';
+export { Operation, type OperationOptions } from './request/operation.js';
+export { Pages } from './request/pages.js';
+export { RequestContext } from './request/request-context.js';
+export { StoreConnection } from './store/store-connection.js';
+export { TriptychModule } from './store/triptych.module.js';
+export type { TriptychModuleOptions } from './store/triptych-options.js';
+export { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from './tokens.js';

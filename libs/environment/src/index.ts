@@ -15,4 +15,4 @@ export { PROCESS_VARIABLES } from './process-variables.js';
 export { ConfigurationError, type Environment } from './read-environment.js';
 export { TLS_MODES, type TlsMode } from './tls-variables.js';
 export { backupConfiguration, migrateConfiguration, type MigrateConfiguration } from './tool-configuration.js';
-export { type Address, type LogLevel, readTime, textOfAddresses, TIME_EXPECTED } from './values.js';
+export { type Address, type LogLevel, readAddresses, readTime, textOfAddresses, TIME_EXPECTED } from './values.js';

@@ -43,7 +43,8 @@ export async function withConnection<T>(options: ConnectOptions, use: (connectio
   const { cluster, directory, build, reportsAs, signal } = options;
   const configuration: MigrateConfiguration = migrateConfiguration(cluster.variables());
   const release = releaseIn(build);
-  const settings = new LiveSettings(undefined, () => engine.migration?.settingsChanged());
+  const settings = new LiveSettings();
+  settings.versions$.subscribe(() => engine.migration?.settingsChanged());
   // The gateways already warn about Cassandra's configuration.
   const ports = { network: cluster.network(), ...(release !== null && { release }), warn: () => {} };
   const engine: ConfiguredEngine = configuredEngine(configuration, ports, settings, reportsAs);

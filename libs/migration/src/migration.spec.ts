@@ -164,7 +164,8 @@ it('a command that starts follows the latest step, although the store that serve
   const { clock, random, sides } = migration;
   migration.serve('new');
   migration.run(migration.steps().apply({ writesBoth: false }));
-  const settings = new LiveSettings(undefined, () => command.settingsChanged());
+  const settings = new LiveSettings();
+  settings.versions$.subscribe(() => command.settingsChanged());
   const command: MigratingStore = new MigratingStore({ gateway: 'migrate', sides, settings, clock, random, isReporting: false });
   const ports = { store: command.unheld, clock };
   migration.run(readSettings(settings, ports));

@@ -1,4 +1,5 @@
 /** One process's view of the settings: its local values, overridden by the changes that it has read from the store. */
+import { type Observable, Subject } from 'rxjs';
 import type { RowEvent } from '@app/list-store';
 import { DEFAULT_SETTINGS, type OwnSettings, type Settings, settingsFrom } from './definitions.js';
 import { completeVersion, decodeChange, forgettable, inForce, inOrder, type StoredChange } from './settings-history.js';
@@ -8,12 +9,11 @@ export class LiveSettings {
   current: Settings;
   #changes: readonly StoredChange[] = [];
   #version: number | null = null;
+  readonly #versions = new Subject<number>();
+  /** Emits each new version. Hot. */
+  readonly versions$: Observable<number> = this.#versions.asObservable();
 
-  /** @param onChange called with each new version */
-  constructor(
-    readonly own: OwnSettings = DEFAULT_SETTINGS,
-    private readonly onChange: (version: number) => void = () => {},
-  ) {
+  constructor(readonly own: OwnSettings = DEFAULT_SETTINGS) {
     this.current = settingsFrom(new Map(), own);
   }
 
@@ -45,6 +45,6 @@ export class LiveSettings {
     const before = this.#version;
     this.#version = completeVersion(this.#changes);
     this.current = settingsFrom(new Map([...inForce(this.#changes)].map(([name, { text }]) => [name, text])), this.own);
-    if (this.#version !== before) this.onChange(this.#version);
+    if (this.#version !== before) this.#versions.next(this.#version);
   }
 }

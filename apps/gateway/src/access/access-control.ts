@@ -1,34 +1,37 @@
-import { type AccessPolicy, TriptychError } from '@app/contracts';
+import type { OnApplicationShutdown } from '@nestjs/common';
+import { TriptychError } from '@app/contracts';
 import { type GatewayConfiguration, isLoopback } from '@app/environment';
 import type { Clock } from '@app/time';
 import type { Logger } from 'pino';
 import type { Authenticator } from './caller.js';
 import { KeyRing } from './key-ring.js';
 import { keySource } from './key-sources.js';
-import { ownLists } from './policy.js';
 import { TokenAuthenticator } from './token-authenticator.js';
 
-export interface AccessControl {
-  readonly authenticator: Authenticator;
-  readonly accessPolicy: AccessPolicy;
+export abstract class AccessControl {
+  /** Undefined if access control is off. */
+  abstract readonly authenticator: Authenticator | undefined;
   /** Returns the reason why tokens cannot be verified at the moment, or null. */
-  obstacle(): TriptychError | null;
-  stop(): void;
+  abstract obstacle(): TriptychError | null;
 }
 
 /** Rejects with a one-line Error if the keys are unusable. An unreachable key URL is retried in the background instead. */
 export async function startAccessControl(
-  { keys, userClaim, rolesClaim, ...rules }: NonNullable<GatewayConfiguration['auth']>,
+  { auth, host }: Pick<GatewayConfiguration, 'auth' | 'host'>,
   clock: Clock,
   log: Logger,
-): Promise<AccessControl> {
+): Promise<AccessControl & Partial<OnApplicationShutdown>> {
+  if (auth === null) {
+    warnOfOpenDoor(host, log);
+    return { authenticator: undefined, obstacle: () => null };
+  }
+  const { keys, userClaim, rolesClaim, ...rules } = auth;
   const keyRing = new KeyRing(keySource(keys, 'TRIPTYCH_AUTH_KEYS'), clock, log);
   await keyRing.start();
   return {
     authenticator: new TokenAuthenticator(keyRing, { ...rules, user: userClaim, roles: rolesClaim }, clock),
-    accessPolicy: ownLists,
     obstacle: () => (keyRing.current === null ? noKeys() : null),
-    stop: () => keyRing.stop(),
+    onApplicationShutdown: () => keyRing.stop(),
   };
 }
 

@@ -1,5 +1,5 @@
 /**
- * Authenticates each request before it reaches a route. Every route requires a token unless it is listed here, so new routes are
+ * Authenticates each request before it reaches a route. Every route requires a token unless it is a health check or the documentation, so new routes are
  * protected by default.
  *
  * Access to rows is decided by the access policy (policy.ts). In addition, this file checks that the caller may act for the user
@@ -8,22 +8,17 @@
 import type { FastifyReply, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify';
 import { TriptychError } from '@app/contracts';
 import { preparedProblem, refusalOf, sendRefusal } from '../http/refusal.js';
+import { isPublic } from '../http/routed-path.js';
 import type { Authenticator, Caller } from './caller.js';
 import type { FairUse } from './fair-use.js';
 import { mayActFor } from './policy.js';
 import { ME } from './user-ids.js';
 
-/** Public routes: the health checks and the API documentation, which contain no user data. */
-const OPEN = /^\/(?:health|docs)(?:\/|$)/;
-
-/** @param route a Fastify route pattern, such as `/v1/films/:filmId` */
-export const needsToken = (route: string): boolean => !OPEN.test(route);
-
 type Done = (error?: Error) => void;
 
 /** Adds authentication to a route, unless the route is public. Call it when Fastify registers the route. */
 export function lock(route: RouteOptions, authenticator: Authenticator, fairUse: FairUse): void {
-  if (!needsToken(route.url)) return;
+  if (isPublic(route.url)) return;
   const decide: onRequestHookHandler = (request, reply, done) => authenticate(authenticator, fairUse, request, reply, done);
   route.onRequest = [...[route.onRequest ?? []].flat(), decide];
 }

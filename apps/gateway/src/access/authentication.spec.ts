@@ -12,7 +12,7 @@ import { EventListener } from '../testing/event-listener.js';
 import { AUDIENCE, IdentityProvider, ISSUER, RULES } from '../testing/identity-provider.js';
 import { type Reply, testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
-import { startAccessControl, warnOfOpenDoor } from './access-control.js';
+import { AccessControl, startAccessControl, warnOfOpenDoor } from './access-control.js';
 import { KeyRing, KeysUnreachable } from './key-ring.js';
 import { keySource } from './key-sources.js';
 
@@ -145,7 +145,7 @@ describe('a locked gateway', () => {
   });
 
   it('checks a token once, and then knows it', async () => {
-    const { authenticator } = gateway.ports;
+    const { authenticator } = gateway.app.get(AccessControl);
     const authorization = `Bearer ${await provider.tokenFor('ann')}`;
     expect(authenticator!.identify(authorization)).toBeInstanceOf(Promise);
     expect(authenticator!.recall(authorization)).toBeNull();
@@ -336,7 +336,8 @@ describe('TRIPTYCH_AUTH_KEYS', () => {
   const file = path.join(directory, 'keys.json');
   afterEach(() => rmSync(file, { force: true }));
 
-  const start = (keys: string): Promise<unknown> => startAccessControl({ ...settings, keys }, clock, silent);
+  const start = (keys: string): Promise<unknown> =>
+    startAccessControl({ host: '127.0.0.1', auth: { ...settings, keys } }, clock, silent);
   const privateKey = { kty: 'EC', crv: 'P-256', kid: 'mine', x: 'x', y: 'y', d: 'd' };
 
   it.each([
@@ -353,14 +354,14 @@ describe('TRIPTYCH_AUTH_KEYS', () => {
   it('may be a file, which is read again when it changes', async () => {
     writeFileSync(file, provider.keySet);
     const pending = clock.pending;
-    const access = await startAccessControl({ ...settings, keys: file }, clock, silent);
+    const access = await startAccessControl({ host: '127.0.0.1', auth: { ...settings, keys: file } }, clock, silent);
     await provider.addKey('k2');
     const authorization = `Bearer ${await provider.tokenFor('ann')}`;
-    await expect(access.authenticator.identify(authorization)).rejects.toMatchObject({ code: 'GATEWAY_STARTING' });
+    await expect(access.authenticator!.identify(authorization)).rejects.toMatchObject({ code: 'GATEWAY_STARTING' });
     writeFileSync(file, provider.keySet);
     clock.advance(5_000);
-    await expect(access.authenticator.identify(authorization)).resolves.toMatchObject({ principal: { name: 'ann' } });
-    access.stop();
+    await expect(access.authenticator!.identify(authorization)).resolves.toMatchObject({ principal: { name: 'ann' } });
+    access.onApplicationShutdown!();
     expect(clock.pending).toBe(pending);
   });
 

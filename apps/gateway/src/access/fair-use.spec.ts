@@ -112,7 +112,11 @@ it('an address has one limit, however the path is written', async () => {
 });
 
 it('an address that asks too much is refused before its token is looked at', async () => {
-  gateway = await testGateway({ ...knownCallers(), settings: limitedTo({ addressLimit: 1 }), addressHeader: 'x-forwarded-for' });
+  gateway = await testGateway({
+    ...knownCallers(),
+    settings: limitedTo({ addressLimit: 1 }),
+    environment: { TRIPTYCH_ADDRESS_HEADER: 'x-forwarded-for' },
+  });
   const url = await gateway.listen();
   const statusOf = async (address: string, authorization = '', path = '/v1/users/ann/favorites'): Promise<number> =>
     (await fetch(url + path, { headers: { authorization, 'x-forwarded-for': address } })).status;

@@ -7,11 +7,17 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isIPv6 } from 'node:net';
 import { type Principal, TriptychError } from '@app/contracts';
 import type { Settings } from '@app/settings';
-import type { GatewayPorts } from '../gateway-ports.js';
+import type { Clock } from '@app/time';
 import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, refusalOf } from '../http/refusal.js';
 import { CallerLimits } from './caller-limits.js';
 
-export interface FairUsePorts extends Pick<GatewayPorts, 'clock' | 'addressHeader'> {
+export interface FairUsePorts {
+  readonly clock: Clock;
+  /**
+   * The lowercase name of the header in which a load balancer passes the client's address. If the header lists several addresses,
+   * only the last is used, because clients can forge the others.
+   */
+  readonly addressHeader?: string | undefined;
   /** Without access control, callers have no user id, so only the address limit applies. */
   readonly settings: { readonly current: Pick<Settings, 'userLimit' | 'addressLimit'> };
 }

@@ -27,9 +27,9 @@ export function* ownersOf({ caller, params, headers }: Request): Generator<strin
 }
 
 /** Calls `open` with each possible owner, and returns the first result. Throws the last error if every call throws. */
-export function openFor<T>(request: Request, open: (owner: string) => T): T {
+export function openFor<T>(owners: Iterable<string>, open: (owner: string) => T): T {
   let refusal: unknown;
-  for (const owner of ownersOf(request)) {
+  for (const owner of owners) {
     try {
       return open(owner);
     } catch (error) {

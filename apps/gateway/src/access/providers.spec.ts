@@ -10,6 +10,7 @@ import { pino } from 'pino';
 import { gatewayConfiguration } from '@app/environment';
 import { SimClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { ownLists } from './policy.js';
 import { EventListener } from '../testing/event-listener.js';
 import { AUDIENCE, IdentityProvider, ISSUER } from '../testing/identity-provider.js';
 import { type Reply, testGateway, type TestGateway } from '../testing/test-gateway.js';
@@ -54,13 +55,13 @@ afterEach(async () => {
 /** @param settings environment variables, named without the prefix TRIPTYCH_AUTH_ */
 async function start(settings: Settings = {}): Promise<void> {
   const all = Object.entries({ KEYS: path.join(directory, 'keys.json'), ISSUER, AUDIENCE, ...settings });
-  const { auth } = gatewayConfiguration({
+  const configuration = gatewayConfiguration({
     ...GATEWAY,
     ...Object.fromEntries(all.map(([name, value]) => [`TRIPTYCH_AUTH_${name}`, value])),
   });
-  const access = await startAccessControl(auth!, clock, pino({ level: 'silent' }));
-  access.stop();
-  gateway = await testGateway({ clock, authenticator: access.authenticator, accessPolicy: access.accessPolicy });
+  const access = await startAccessControl(configuration, clock, pino({ level: 'silent' }));
+  access.onApplicationShutdown!();
+  gateway = await testGateway({ clock, authenticator: access.authenticator, accessPolicy: ownLists });
 }
 
 const ask = (token: string, url: string, method = 'GET', headers = {}): Promise<Reply> =>

@@ -1,16 +1,22 @@
-import { TriptychError } from '@app/contracts';
+import { TriptychError, zoneId } from '@app/contracts';
+import { LiveSettings } from '@app/settings';
 import { expect, it } from 'vitest';
+import { Readiness } from '../health/readiness.js';
 import { testGateway } from '../testing/test-gateway.js';
 import { adminState } from './admin-state.js';
 
 it("the admin state has the gateway's identity, readiness, requests served and store connection", async () => {
-  const gateway = await testGateway({
-    obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'),
-    storeState: () => ({ epoch: 7, circuits: { a1: 'open' } }),
-  });
+  const gateway = await testGateway({ obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few') });
   const url = await gateway.listen();
   for (const path of ['/v1/users/ada/favorites', '/nowhere', '/nowhere']) await (await fetch(url + path)).text();
-  expect(adminState(gateway.ports, gateway.drain, gateway.counters, gateway.admission).handle(undefined, {})).toEqual({
+  const route = adminState({
+    ...gateway,
+    process: { name: 'gateway-a', zone: zoneId('zone-a'), release: '0.1.0-5f1c09a' },
+    connection: { state: () => ({ epoch: 7, circuits: { a1: 'open' } }) as never, tlsState: () => null },
+    settings: new LiveSettings(),
+    readiness: gateway.app.get(Readiness),
+  });
+  expect(route.handle(undefined, {})).toEqual({
     gateway: 'gateway-a',
     release: '0.1.0-5f1c09a',
     tls: null,

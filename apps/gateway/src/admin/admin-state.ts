@@ -1,17 +1,34 @@
 import type { AdminRoute } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
-import type { GatewayPorts } from '../gateway-ports.js';
+import type { LiveSettings } from '@app/settings';
+import type { Readiness } from '../health/readiness.js';
 import type { Admission } from '../http/admission.js';
 import type { Drain } from '../http/drain.js';
+import type { ClusterConnection } from '../store/cluster-connection.js';
+import type { ProcessName } from '../tokens.js';
 import type { RequestCounters } from './request-counters.js';
 
-export function adminState(
-  { gatewayId, release, zone, obstacle, storeState, tlsState, settings }: GatewayPorts,
-  drain: Drain,
-  counters: RequestCounters,
-  admission: Admission,
-  monitor?: Pick<ProcessMonitor, 'status'>,
-): AdminRoute {
+export interface GatewayParts {
+  readonly process: ProcessName;
+  readonly connection: Pick<ClusterConnection, 'state' | 'tlsState'>;
+  readonly settings: LiveSettings;
+  readonly readiness: Readiness;
+  readonly drain: Drain;
+  readonly counters: RequestCounters;
+  readonly admission: Admission;
+  readonly monitor?: Pick<ProcessMonitor, 'status'>;
+}
+
+export function adminState({
+  process,
+  connection,
+  settings,
+  readiness,
+  drain,
+  counters,
+  admission,
+  monitor,
+}: GatewayParts): AdminRoute {
   return {
     method: 'GET',
     path: 'state',
@@ -22,19 +39,19 @@ export function adminState(
       'queues and rejections) and `store.circuits`. With Cassandra, it also includes `store.warning` and ' +
       '`store.commitLogSync`.',
     handle: () => ({
-      gateway: gatewayId,
-      release,
-      zone,
-      tls: tlsState?.() ?? null,
+      gateway: process.name,
+      release: process.release,
+      zone: process.zone,
+      tls: connection.tlsState(),
       draining: drain.begun,
       /** Null until the settings have been read. */
       settingsVersion: settings.version,
-      obstacle: obstacle()?.code ?? null,
+      obstacle: readiness.obstacle()?.code ?? null,
       ...monitor?.status(),
       requests: counters.counts(),
       latencies: counters.latencies(),
       admission: admission.state(),
-      store: storeState(),
+      store: connection.state(),
     }),
   };
 }

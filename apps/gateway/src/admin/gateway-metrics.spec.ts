@@ -2,13 +2,13 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { nodeId, TriptychError, zoneId } from '@app/contracts';
 import { NOT_MIGRATING } from '@app/migration';
 import { LatencyHistogram } from '@app/time';
+import { ServiceLayer } from '../services/service-layer.js';
 import { lacks } from '../../../../test/support/capability.js';
 import { NO_PROMETHEUS, promtool } from '../../../../test/support/prometheus.js';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { AchievedLevels } from './achieved-levels.js';
 import { gatewayMetrics, type GatewayFigures } from './gateway-metrics.js';
 
-const levels = new AchievedLevels();
 const shadow = { done: 3, failed: 1, skipped: 0, different: 2, latencies: new LatencyHistogram() };
 shadow.latencies.record(7);
 const totals = { success: 5, failure: 1, timeout: 0, mistake: 0, cancelled: 2, rejected: 0 };
@@ -33,21 +33,21 @@ const store: GatewayFigures['store'] = () => ({
 let gateway: TestGateway;
 let url: string;
 beforeEach(async () => {
-  gateway = await testGateway({ levels });
+  gateway = await testGateway();
   url = await gateway.listen();
 });
 afterEach(() => gateway.close());
 
 function metrics(): string {
-  const { counters, admission, services } = gateway;
+  const { counters, admission, app } = gateway;
   const names = { role: 'gateway', node: 'gateway-a', zone: 'zone-a', clusterId: 'c', release: null };
   return gatewayMetrics({
     names,
     isReady: () => true,
     counters,
-    levels,
+    levels: app.get(AchievedLevels),
     admission,
-    services,
+    services: app.get(ServiceLayer),
     store,
     settings: { version: 7 },
     migration: { plan: { ...NOT_MIGRATING, serving: 'new' }, shadow: { reads: shadow, writes: shadow } },
@@ -100,8 +100,8 @@ describe('the metrics of a gateway', () => {
     for (const repaired of [true, false]) counted.count({ level: 'QUORUM', fallback: false, replicas, repaired, hedged: false });
     counted.count({ level: 'ONE', fallback: true, replicas: [nodeId('a1')], repaired: false, hedged: true });
     counted.count({ level: 'ONE', fallback: false });
-    levels.byLevel.clear();
-    for (const [level, counts] of counted.byLevel) levels.byLevel.set(level, counts);
+    gateway.app.get(AchievedLevels).byLevel.clear();
+    for (const [level, counts] of counted.byLevel) gateway.app.get(AchievedLevels).byLevel.set(level, counts);
     const text = metrics();
     expect(text).toContain('triptych_answers_total{level="quorum",replicas="2",fallback="no"} 2\n');
     expect(text).toContain('triptych_answers_total{level="one",replicas="1",fallback="yes"} 1\n');
@@ -111,7 +111,7 @@ describe('the metrics of a gateway', () => {
   });
 
   it('count the level of every answer about a list', async () => {
-    levels.byLevel.clear();
+    gateway.app.get(AchievedLevels).byLevel.clear();
     await ask('/v1/users/ann/favorites/alien-1979', 'PUT');
     await ask('/v1/users/ann/favorites');
     const answers = [...metrics().matchAll(/^triptych_answers_total\{.*\} (\d+)$/gm)].map(([, count]) => Number(count));

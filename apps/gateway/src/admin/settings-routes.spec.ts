@@ -4,7 +4,7 @@ import { DEFAULT_SETTINGS, followSettings, LiveSettings } from '@app/settings';
 import { SeededRandom } from '@app/time';
 import type { Subscription } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FirstSettings } from '../health/first-settings.js';
+import { FirstSettings } from '../store/first-settings.js';
 import { askOverTime, testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { settingsRoutes } from './settings-routes.js';
 

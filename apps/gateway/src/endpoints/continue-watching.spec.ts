@@ -22,7 +22,7 @@ function ask(limit = 10) {
   const { value, error, tookMs } = fakes.outcome(
     continueWatching.respond(requestServices(fakes, layer), { path: { userId: 'ada' }, query: { limit } }),
   );
-  const answer = value && continueWatching.output.parse(value);
+  const answer = value && continueWatching.output!.parse(value);
   return { answer, films: answer?.items.map(({ filmId }) => filmId), error: error?.code, tookMs };
 }
 

@@ -4,6 +4,7 @@ import { type CallContext, InvariantViolation, TriptychError } from '@app/contra
 import { map, mergeMap, NEVER, Observable, of } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { ServiceLayer } from '../services/service-layer.js';
 import { Id } from '../http/schemas.js';
 import { servicesState } from '../admin/services-state.js';
 import { orMissing } from '../services/or-missing.js';
@@ -118,7 +119,7 @@ describe('an endpoint', () => {
     const gateway = await gatewayWith([seeing(heard)]);
     gateway.clock.advance(1_000);
     const reply = await answered(gateway);
-    expect(heard).toEqual([
+    expect(JSON.parse(JSON.stringify(heard))).toEqual([
       {
         traceId: reply.headers['trace-id'],
         deadlineMs: 1_300,
@@ -132,9 +133,9 @@ describe('an endpoint', () => {
     const asked: unknown[] = [];
     const heard: CallContext[] = [];
     const plain = await testGateway();
-    const { favorites } = plain.ports.services;
+    const { favorites } = plain.services;
     const services = {
-      ...plain.ports.services,
+      ...plain.services,
       favorites: {
         ...favorites,
         lookup: (request: any, context: any) => (asked.push(request), favorites.lookup(request, context)),
@@ -199,7 +200,7 @@ describe('an endpoint', () => {
         );
       },
     });
-    const { services } = (await gatewayWith([])).ports;
+    const { services } = await gatewayWith([]);
     const gateway = await gatewayWith([page], { services: { ...services, ratings: { ...services.ratings, page: () => NEVER } } });
     expect(await askOverTime(gateway, '/v1/users/ada/partial')).toMatchObject({
       status: 200,
@@ -272,7 +273,7 @@ describe('an endpoint', () => {
   it('shows in the admin state: circuits, extra load, combined lookups', async () => {
     const gateway = await gatewayWith([seeing([])]);
     expect((await answered(gateway)).status).toBe(200);
-    const state: any = servicesState(gateway.services).handle(undefined, {});
+    const state: any = servicesState(gateway.app.get(ServiceLayer)).handle(undefined, {});
     expect(state.circuits.map(({ circuit, state: now, totals }: any) => [circuit, now, totals.success])).toEqual([
       ['films', 'closed', 0],
       ['favorites', 'closed', 1],

@@ -24,7 +24,7 @@ function ask(filmId: string, limit = 10) {
   const { value, error, tookMs } = fakes.outcome(
     similarFilms.respond(requestServices(fakes, layer), { path: { filmId }, query: { limit } }),
   );
-  const answer = value && similarFilms.output.parse(value);
+  const answer = value && similarFilms.output!.parse(value);
   return { films: answer?.items.map(({ id }) => id), degraded: answer?.degraded, error: error?.code, tookMs };
 }
 

@@ -1,6 +1,6 @@
 /** Schemas of the events of a favorites list, for the OpenAPI description. The data of `unavailable` is the Problem schema. */
 import { z } from 'zod';
-import { FilmsDegraded } from '../films/include-films.js';
+import { FilmsDegraded } from '../films/film-details.js';
 import { Id } from '../http/schemas.js';
 import { Favorite } from './favorite-view.js';
 

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { Favorite as StoredFavorite } from '@app/services';
 import { GenreFilter } from '../films/film-view.js';
-import { FilmsDegraded, Include, IncludedFilm } from '../films/include-films.js';
+import { FilmsDegraded, Include, IncludedFilm } from '../films/film-details.js';
 import { Id, NextCursor, Page } from '../http/schemas.js';
 
 export const DEVICE_MAX_LENGTH = 128;
@@ -20,12 +20,6 @@ export const Position = z
     error: 'must be "first", "last", {"before": film} or {"after": film}',
   })
   .describe('Where to put the film. A film named in `before` or `after` must be in the list.');
-
-export const FavoritePath = z.strictObject({ userId: Id, filmId: Id });
-export type FavoritePath = z.output<typeof FavoritePath>;
-
-export const ListPath = z.strictObject({ userId: Id });
-export type ListPath = z.output<typeof ListPath>;
 
 export const ListQuery = Page.extend({
   include: Include,
@@ -63,24 +57,3 @@ export type FavoritesPage = z.output<typeof FavoritesPage>;
 export function viewOf({ film, addedAt, addedFrom }: StoredFavorite): Favorite {
   return { filmId: film, addedAt, addedFrom };
 }
-
-/**
- * Serializes a page that has no film data, with the same output as JSON.stringify. JSON.stringify takes twice as long for 20
- * favorites, because it is slow on strings that were built by concatenation, such as the dates. This function relies on two
- * facts: ids and cursors need no escaping, and adjacent favorites usually share `addedFrom`.
- */
-export function pageJson({ items, nextCursor }: FavoritesPage): string {
-  let list = '';
-  for (const { filmId, addedAt, addedFrom } of items) {
-    if (addedFrom !== lastFrom) {
-      lastFrom = addedFrom;
-      lastEnd = `","addedFrom":${JSON.stringify(addedFrom)}}`;
-    }
-    list += (list === '' ? '{"filmId":"' : ',{"filmId":"') + filmId + '","addedAt":"' + addedAt + lastEnd;
-  }
-  return `{"items":[${list}],"nextCursor":${nextCursor === null ? 'null' : `"${nextCursor}"`}}`;
-}
-
-/** The last `addedFrom` and its JSON. */
-let lastFrom: AddedFrom | null = null;
-let lastEnd = '';

@@ -1,25 +1,19 @@
 /** Converts changes to a list into client events, optionally with film data. */
 import { concatMap, from, map, type Observable, reduce } from 'rxjs';
 import { type FavoritesEvent, LOOKUP_MAX, type PlacedFavorite } from '@app/services';
-import { includeFilms } from '../films/include-films.js';
-import type { Step } from '../http/event-stream.js';
-import type { Call } from '../http/request-context.js';
-import type { ServiceLayer } from '../services/service-layer.js';
+import type { Step } from '../events/event-stream.js';
+import type { ClientEvents } from '../events/row-events.js';
+import type { FilmDetails } from '../films/film-details.js';
+import type { RequestContext } from '../request/request-context.js';
 import type { PlacedFavorite as PlacedView } from './event-views.js';
 import { viewOf } from './favorite-view.js';
 
-export interface ListEvents {
-  readonly events: Step['events'];
-  /** True if films are missing because the catalog was not available. */
-  readonly degraded: boolean;
-}
-
-export function eventsOf(event: FavoritesEvent): ListEvents {
+export function eventsOf(event: FavoritesEvent): ClientEvents {
   return { events: eventsWith(event, placedView), degraded: false };
 }
 
 /** Adds film data one batch at a time, so that a long list does not delay other clients. Cold. Errors: ACCESS_DENIED. */
-export function eventsWithFilms(event: FavoritesEvent, layer: ServiceLayer, call: Call): Observable<ListEvents> {
+export function eventsWithFilms(event: FavoritesEvent, details: FilmDetails, context: RequestContext): Observable<ClientEvents> {
   const favorites =
     event.kind === 'list'
       ? event.favorites
@@ -29,7 +23,7 @@ export function eventsWithFilms(event: FavoritesEvent, layer: ServiceLayer, call
     views.slice(part * LOOKUP_MAX, (part + 1) * LOOKUP_MAX),
   );
   return from(parts).pipe(
-    concatMap((part) => includeFilms(part, layer, call)),
+    concatMap((part) => details.of(part, context)),
     reduce((all, { items, degraded }) => ({ items: all.items.concat(items), degraded: all.degraded || degraded }), {
       items: [] as PlacedView[],
       degraded: false,

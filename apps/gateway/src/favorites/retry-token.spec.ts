@@ -39,7 +39,7 @@ describe('Retry-Token', () => {
 
   it('works at another gateway; the zone stays that of the first one', async () => {
     const here = await gatewayOf();
-    const there = await gatewayOf({ store: here.store, zone: zoneId('zone-b'), gatewayId: 'gateway-b' });
+    const there = await gatewayOf({ store: here.store, environment: { TRIPTYCH_ZONE: 'zone-b', TRIPTYCH_NODE_ID: 'gateway-b' } });
     const token = await uncertain(here, false, 'PUT', { device: 'tv', position: 'first' });
     const again = await there.ask('PUT', URL, { body: { device: 'tv', position: 'first' }, headers: { 'retry-token': token } });
     expect(again.body.addedFrom).toEqual({ zone: 'zone-a', device: 'tv' });

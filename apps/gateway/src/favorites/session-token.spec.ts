@@ -56,7 +56,7 @@ describe('Session-Token', () => {
       expect(reply.headers['cache-control']).toBe('no-store');
       here.token = reply.headers['session-token'];
     }
-    const there = new Device(await gatewayOf({ store: here.gateway.store, gatewayId: 'gateway-b' }));
+    const there = new Device(await gatewayOf({ store: here.gateway.store, environment: { TRIPTYCH_NODE_ID: 'gateway-b' } }));
     there.token = here.token;
     expect((await there.ask('GET', LIST, { consistency: 'session' })).status).toBe(200);
   });

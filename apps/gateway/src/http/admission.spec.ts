@@ -4,12 +4,11 @@ import { gatewayAdmission, gatewayLimit } from '@app/circuit';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { createGateway } from '../app.module.js';
 import { defineEndpoint, type Endpoint } from '../endpoints/endpoint.js';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
-import { Admission, type GatewayAdmissionPolicy, isPrefetch, defaultAdmission } from './admission.js';
-import { EVENT_STREAM_POLICY } from './event-stream.js';
+import { type GatewayAdmissionPolicy, isPrefetch, defaultAdmission } from './admission.js';
+import { EVENT_STREAM_POLICY } from '../events/event-stream.js';
 
 let gateway: TestGateway;
 let port: number;
@@ -31,12 +30,8 @@ const NARROW: GatewayAdmissionPolicy = {
 };
 
 async function open(policy: Partial<GatewayAdmissionPolicy> = {}, endpoints?: readonly Endpoint[]): Promise<void> {
-  gateway = await testGateway();
-  await gateway.close();
+  gateway = await testGateway({ admission: { ...NARROW, ...policy }, endpoints });
   gateway.store.delayMs = 1_000;
-  const admission = new Admission(gateway.ports, { ...NARROW, ...policy });
-  const { app, counters } = await createGateway(gateway.ports, gateway.drain, admission, endpoints);
-  gateway = { ...gateway, app, counters, admission, close: () => app.close() };
   port = Number(new URL(await listening()).port);
 }
 const listening = async (): Promise<string> => {
@@ -239,7 +234,7 @@ describe('an overloaded gateway', () => {
     await until(() => state().inFlight === 1);
     for (let i = 0; i < 2; i++) device(READ);
     await until(() => state().lines.read.waiting === 2);
-    const others = [device('GET /health/live'), device('GET /docs/json'), device('GET /nowhere')];
+    const others = [device('GET /health/live'), device('GET /docs/json'), device('GET /health/unknown')];
     await until(() => others.every((other) => status(other) > 0));
     expect(others.map(status)).toEqual([200, 200, 404]);
   });

@@ -23,11 +23,12 @@ import {
   type VisitEnd,
 } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
+import { acceptsEvents } from '@app/http';
 import type { Settings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { EventLoopLag } from './event-loop-lag.js';
 import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, refusalOf, sendRefusal } from './refusal.js';
-import { routedPath } from './routed-path.js';
+import { isPublic, routedPath } from './routed-path.js';
 
 export interface GatewayAdmissionPolicy {
   readonly queue: AdmissionPolicy;
@@ -48,8 +49,7 @@ export const defaultAdmission: GatewayAdmissionPolicy = Object.freeze({
   retryAfterSeconds: Object.freeze([1, 3] as const),
 });
 
-const LIMITED = '/v1/';
-/** POST routes are read-only (see endpoint.ts). */
+/** The priority is chosen before the route is known. POST counts as a read, because it is used for long queries. */
 const READS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'POST']);
 
 type RefusalReason = AdmissionRefusal | 'late' | 'streams';
@@ -74,10 +74,6 @@ declare module 'fastify' {
     /** Monotonic time at which the headers arrived, updated when the body arrives. The deadline is counted from this time. */
     arrivedMs: number;
   }
-  interface FastifyContextConfig {
-    /** The route's timeout, if it is shorter than the general request timeout. */
-    readonly deadlineMs?: number;
-  }
 }
 
 export class Admission {
@@ -101,13 +97,13 @@ export class Admission {
     this.#problems = { write: problemsOf('write'), read: problemsOf('read'), prefetch: problemsOf('prefetch') };
   }
 
-  /** Adds admission control to a route that uses the store; ignores other routes. Call it when Fastify registers the route. */
+  /** Adds admission control to a route, unless it is a health check or the documentation. Call it when Fastify registers the route. */
   guard(route: RouteOptions): void {
-    if (!route.url.startsWith(LIMITED)) return;
+    if (isPublic(route.url)) return;
     const isStream = route.url.endsWith('/events');
     const { settings } = this.ports;
     const atBody = (request: FastifyRequest, reply: FastifyReply, done: () => void): void => {
-      const priority = priorityOfHead(request.raw);
+      const priority = priorityOf(request.raw);
       request.arrivedMs = this.ports.clock.monotonicMs();
       const timeMs = timeLimitOf(route, settings.current);
       const patienceMs = timeoutMsOf(request, timeMs);
@@ -119,18 +115,18 @@ export class Admission {
       });
       const { raw } = reply;
       raw.on('close', () => visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, patienceMs < timeMs) : 'left'));
-      if (isStream) this.#followStream(reply, visit);
+      if (isStream || acceptsEvents(request.headers)) this.#followStream(reply, visit);
     };
     route.preValidation = [...[route.preValidation ?? []].flat(), atBody];
   }
 
   isLimited({ url = '' }: IncomingMessage): boolean {
-    return url.startsWith(LIMITED) || routedPath(url).startsWith(LIMITED);
+    return url.startsWith('/v1/') || !isPublic(routedPath(url));
   }
 
   /** Checks a limited request using only its headers. Returns null if it may proceed. */
   refusalAtHead(request: IncomingMessage): Refusal | null {
-    const priority = priorityOfHead(request);
+    const priority = priorityOf(request);
     const why = this.#refusalReason(priority, isEventStream(request));
     return why === null ? null : this.#refusal(priority, why, request);
   }
@@ -198,7 +194,7 @@ function refusalError(priority: AdmissionPriority, why: RefusalReason): Triptych
   return new TriptychError('GATEWAY_OVERLOADED', DETAILS[why], { priority, why });
 }
 
-function priorityOfHead(request: IncomingMessage): AdmissionPriority {
+export function priorityOf(request: IncomingMessage): AdmissionPriority {
   if (!READS.has(request.method!)) return 'write';
   return isPrefetch(request) ? 'prefetch' : 'read';
 }
@@ -213,7 +209,7 @@ function visitEndOf(status: number, isImpatient: boolean): VisitEnd {
 }
 
 const timeLimitOf = ({ config }: RouteOptions, { requestTimeoutMs, pageTime }: TimeSettings): number =>
-  config?.deadlineMs === undefined ? requestTimeoutMs : pageTime * config.deadlineMs;
+  config?.operation?.deadlineMs === undefined ? requestTimeoutMs : pageTime * config.operation.deadlineMs;
 
 /** Returns the client's timeout or `timeMs`, whichever is shorter. The route validates the header later. */
 function timeoutMsOf({ headers }: FastifyRequest, timeMs: number): number {

@@ -10,6 +10,7 @@ import { lastValueFrom } from 'rxjs';
 import { FILM_TABLES, TriptychError } from '@app/contracts';
 import { catalogRows, readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { CatalogReader } from '../catalog/catalog-reader.js';
 import { EventListener } from '../testing/event-listener.js';
 import { knownCallers } from '../testing/known-callers.js';
 import { type AskOptions, type Reply, testGateway, type TestGateway } from '../testing/test-gateway.js';
@@ -101,7 +102,7 @@ beforeAll(async () => {
     }
   }
 });
-beforeAll(() => void gateway.services.catalog.following$.subscribe());
+beforeAll(() => void gateway.app.get(CatalogReader).following$.subscribe());
 afterAll(() => gateway.close());
 
 /** Lets virtual time pass while the gateway works. */

@@ -15,7 +15,7 @@ const endpoints = [
 ];
 
 let gateway: TestGateway;
-beforeAll(async () => void (gateway = await testGateway({ endpoints, corsOrigins: ['https://tv.example'] })));
+beforeAll(async () => void (gateway = await testGateway({ endpoints, environment: { TRIPTYCH_CORS: 'https://tv.example' } })));
 afterAll(() => gateway.close());
 
 async function ask(url: string, encodings: string, method: 'GET' | 'HEAD' = 'GET') {

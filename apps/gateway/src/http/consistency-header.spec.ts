@@ -4,7 +4,7 @@ import { nodeId, zoneId } from '@app/contracts';
 import { consistencyAchieved, servedBy } from './consistency-header.js';
 
 it('the headers of an answer leave out what the store cannot know of it', () => {
-  const gateway = { zone: 'zone-a', gatewayId: 'gateway-a' };
+  const gateway = { zone: 'zone-a', name: 'gateway-a' };
   const known = { level: 'QUORUM', fallback: true } as const;
   expect([consistencyAchieved(known), servedBy(gateway, known)]).toEqual([
     'quorum; fallback=yes',

@@ -53,10 +53,7 @@ function part(name: string, value: string | number | boolean | undefined): strin
 }
 
 /** @param achieved omitted if no coordinator responded, in which case the header names only the gateway */
-export function servedBy(
-  { zone, gatewayId }: { readonly zone: string; readonly gatewayId: string },
-  achieved?: Achieved,
-): string {
-  const gateway = `zone=${zone}; gateway=${gatewayId}`;
+export function servedBy({ zone, name }: { readonly zone: string; readonly name: string }, achieved?: Achieved): string {
+  const gateway = `zone=${zone}; gateway=${name}`;
   return achieved?.node === undefined ? gateway : `${gateway}; node=${achieved.node}`;
 }

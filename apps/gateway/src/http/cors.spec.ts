@@ -12,7 +12,7 @@ const LIST = '/v1/users/ada/favorites';
 
 let gateway: TestGateway;
 let url: string;
-async function gatewayWith(options: TestGatewayOptions = { corsOrigins: [ORIGIN] }): Promise<void> {
+async function gatewayWith(options: TestGatewayOptions = { environment: { TRIPTYCH_CORS: ORIGIN } }): Promise<void> {
   gateway = await testGateway(options);
   url = await gateway.listen();
 }
@@ -90,7 +90,10 @@ describe('a page of an allowed origin', () => {
     expect([stream.status, stream.headers]).toMatchObject([200, READABLE]);
     stream.disconnect();
     await gateway.close();
-    await gatewayWith({ corsOrigins: [ORIGIN], obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'x') });
+    await gatewayWith({
+      environment: { TRIPTYCH_CORS: ORIGIN },
+      obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'x'),
+    });
     const { status, headers } = await ask('GET', `${LIST}/events`, { accept: 'text/event-stream' });
     expect([status, headers]).toMatchObject([200, READABLE]);
   });

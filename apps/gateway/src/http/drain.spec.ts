@@ -2,28 +2,22 @@ import { Agent, get } from 'node:http';
 import { type AddressInfo, connect, type Server } from 'node:net';
 import { systemClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createGateway } from '../app.module.js';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
 import { Drain } from './drain.js';
-import { listen } from './listening-sockets.js';
+import { Listener } from './listener.js';
 
 let gateway: TestGateway;
 let port: number;
 let drain: Drain;
-let extraServers: readonly Server[];
 let drainedAfterMs: number | null;
 const agent = new Agent({ keepAlive: true });
 
 beforeEach(async () => {
-  gateway = await testGateway();
-  await gateway.close();
   // Sockets need real time, so the drain uses the system clock with short timeouts. The store stays in virtual time.
   drain = new Drain(systemClock, { graceMs: 100, timeoutMs: 1500 });
-  const { app, counters } = await createGateway(gateway.ports, drain);
-  gateway = { ...gateway, app, counters, close: () => app.close() };
-  extraServers = await listen(app, { host: '127.0.0.1', port: 0 });
-  port = (app.getHttpServer().address() as AddressInfo).port;
+  gateway = await testGateway({ drain });
+  port = await gateway.app.get(Listener).listen(gateway.app, { host: '127.0.0.1', port: 0 });
   drainedAfterMs = null;
 });
 afterEach(async () => {
@@ -33,7 +27,10 @@ afterEach(async () => {
 
 function begin(): void {
   const beganMs = performance.now();
-  drain.begin(gateway.app.getHttpServer(), () => (drainedAfterMs = performance.now() - beganMs), extraServers);
+  void gateway.app
+    .get(Listener)
+    .drain()
+    .then(() => (drainedAfterMs = performance.now() - beganMs));
 }
 
 function ask(path: string): Promise<{ status: number; connection: string | undefined }> {

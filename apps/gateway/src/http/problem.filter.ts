@@ -1,17 +1,43 @@
 /** Converts every failure, including Nest's own exceptions, into a problem response (see @app/http). */
-import { type ArgumentsHost, Catch, type ExceptionFilter, HttpException } from '@nestjs/common';
+import {
+  type ArgumentsHost,
+  Catch,
+  type ExceptionFilter,
+  HttpException,
+  Inject,
+  type OnApplicationShutdown,
+} from '@nestjs/common';
+import { ApplicationConfig } from '@nestjs/core';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { type ErrorLog, readRestBeforeClosing, refuse } from '@app/http';
-import { TriptychError } from '@app/contracts';
-import type { AccessFailureLog } from '../access/access-failures.js';
+import { readRestBeforeClosing, refuse } from '@app/http';
+import { type ErrorCode, TriptychError } from '@app/contracts';
+import type { Clock } from '@app/time';
+import { AccessFailureLog } from '../access/access-failures.js';
+import { RejectionLog } from '../monitor/rejection-log.js';
+import { CLOCK, LOG, type Log } from '../tokens.js';
 import { echoRetryToken } from './retry-token-header.js';
 
+/** The codes of the HTTP exceptions that controllers and guards throw. Other statuses get the framework's codes. */
+const CODES: Readonly<Record<number, ErrorCode>> = {
+  403: 'ACCESS_DENIED',
+  404: 'ITEM_NOT_FOUND',
+  429: 'TOO_MANY_REQUESTS',
+  502: 'SERVICE_FAILED',
+  503: 'SERVICE_FAILED',
+  504: 'DEADLINE_EXCEEDED',
+};
+
 @Catch()
-export class ProblemFilter implements ExceptionFilter {
-  constructor(
-    private readonly log: ErrorLog,
-    private readonly rejections: AccessFailureLog,
-  ) {}
+export class ProblemFilter implements ExceptionFilter, OnApplicationShutdown {
+  readonly #rejections: RejectionLog;
+  readonly #accessFailures: AccessFailureLog;
+
+  constructor(@Inject(LOG) log: Log, @Inject(CLOCK) clock: Clock, application: ApplicationConfig) {
+    this.#rejections = new RejectionLog(log, clock);
+    this.#accessFailures = new AccessFailureLog(log, clock);
+    // Nest tries the last filter first. APP_FILTER providers are added after this one, so they take precedence in any module.
+    application.addGlobalFilter(this);
+  }
 
   catch(thrown: unknown, host: ArgumentsHost): void {
     const http = host.switchToHttp();
@@ -19,9 +45,11 @@ export class ProblemFilter implements ExceptionFilter {
   }
 
   refuse(thrown: unknown, request: FastifyRequest, reply: FastifyReply): void {
-    this.rejections.record(thrown, request);
-    const isTokenWrong = thrown instanceof TriptychError && thrown.code === 'RETRY_TOKEN_INVALID';
-    if (!isTokenWrong && !reply.sent && !reply.hasHeader('retry-token')) void reply.headers(echoRetryToken(request));
+    const error = thrown instanceof HttpException && !request.is404 ? errorOf(thrown) : thrown;
+    const code = error instanceof TriptychError ? error.code : null;
+    this.#accessFailures.record(error, request);
+    if (code !== 'RETRY_TOKEN_INVALID' && !reply.sent) void reply.headers(echoRetryToken(request));
+    if ((code === 'CIRCUIT_OPEN' || code === 'CIRCUIT_SATURATED') && !reply.sent) void reply.header('retry-after', '1');
     if (!request.raw.complete && !reply.sent) {
       // Keep the connection open until the rest of the body is read. If the body is too large, Fastify would otherwise close the
       // connection while the client is still sending.
@@ -29,6 +57,20 @@ export class ProblemFilter implements ExceptionFilter {
       readRestBeforeClosing(request.raw, reply.raw);
       request.raw.resume();
     }
-    refuse(thrown, request, reply, this.log, thrown instanceof HttpException ? thrown.getStatus() : undefined);
+    refuse(error, request, reply, this.#rejections, thrown instanceof HttpException ? thrown.getStatus() : undefined);
   }
+
+  onApplicationShutdown(): void {
+    this.#rejections.flush();
+    this.#accessFailures.flush();
+  }
+}
+
+function errorOf(exception: HttpException): unknown {
+  const status = exception.getStatus();
+  const code = CODES[status] ?? (status >= 500 ? 'INTERNAL' : null);
+  // Nest's ValidationPipe lists its findings in the response, not in the message.
+  const { message: findings } = exception.getResponse() as { readonly message?: unknown };
+  if (status === 400 && Array.isArray(findings)) return new TriptychError('REQUEST_INVALID', findings.join('; '));
+  return code === null ? exception : new TriptychError(code, exception.message, {}, { cause: exception });
 }

@@ -113,7 +113,7 @@ it('a client that wants its connection closed reads the 413 too, and is not rese
 });
 
 it('an idle connection stays open for the time that is set, which clients are told', async () => {
-  const patient = await testGateway({ keepAliveMs: 620_000 });
+  const patient = await testGateway({ environment: { TRIPTYCH_KEEP_ALIVE_MS: '620000' } });
   const { headers } = await fetch(`${await patient.listen()}/health/live`);
   expect(headers.get('keep-alive')).toBe('timeout=620');
   await patient.close();

@@ -1,8 +1,9 @@
 /** Logs one line per request if the log level is debug. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { GatewayPorts } from '../gateway-ports.js';
+import type { Logger } from 'pino';
+import type { Clock } from '@app/time';
 
-export function logRequest({ id, method, url }: FastifyRequest, reply: FastifyReply, { clock, log }: GatewayPorts): void {
+export function logRequest({ id, method, url }: FastifyRequest, reply: FastifyReply, clock: Clock, log: Logger): void {
   if (!log.isLevelEnabled('debug')) return;
   const beganMs = clock.monotonicMs();
   reply.raw.once('close', () => {

@@ -1,38 +1,25 @@
 /**
  * The `Retry-Token` header is returned when the outcome of a write is unknown. The client sends it with the retry, to any
- * gateway. libs/list-store defines the token.
+ * gateway. If a request makes several writes, the header has one token for each, separated by commas. libs/list-store defines the
+ * token.
  */
 import type { IncomingMessage } from 'node:http';
-import type { FastifyReply, FastifyRequest } from 'fastify';
-import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
-import { openRetryToken, type PendingWrite, type SealSecret, sealRetryToken, type WriteFailure } from '@app/list-store';
-import { openFor } from '../access/owners.js';
+import type { FastifyRequest } from 'fastify';
+import { openRetryToken, type PendingWrite, type SealSecret, sealRetryToken } from '@app/list-store';
+import { openFor, ownersOf } from '../access/owners.js';
 
-/** @throws RETRY_TOKEN_INVALID if the token is invalid, or belongs to another row or item */
-export function pendingOf(
-  request: FastifyRequest,
-  { table, row, item }: RowKey & { readonly item: string },
-  secrets: readonly SealSecret[],
-): PendingWrite | undefined {
-  const token = request.headers['retry-token'];
-  if (!token) return undefined;
-  const pending = openFor(request, (owner) => openRetryToken(String(token), owner, secrets));
-  if (pending.table === table && pending.row === row && pending.item === item) return pending;
-  throw new TriptychError('RETRY_TOKEN_INVALID', 'the retry token belongs to another user or film');
+/** @throws RETRY_TOKEN_INVALID */
+export function openRetryTokens(request: FastifyRequest, secrets: readonly SealSecret[]): PendingWrite[] {
+  const header = request.headers['retry-token'];
+  if (!header) return [];
+  return String(header)
+    .split(',')
+    .map((token) => openFor(ownersOf(request), (owner) => openRetryToken(token.trim(), owner, secrets)));
 }
 
-/** Any thrown value; only a `WriteFailure` has these fields. */
-export type Failure = Partial<WriteFailure> | null | undefined;
-
-/** Adds the retry token to the reply. Call it before the error filter sends the response. */
-export function setRetryToken(
-  reply: FastifyReply,
-  failure: Failure,
-  { principal }: CallContext,
-  secrets: readonly SealSecret[],
-): void {
-  const token = failure?.pending === undefined ? null : sealRetryToken(failure.pending, principal.name, secrets);
-  if (token !== null) void reply.header('retry-token', token);
+/** Returns the value of the header, which is empty if there is no token. A write that is too large for a token is left out. */
+export function sealRetryTokens(writes: readonly PendingWrite[], owner: string, secrets: readonly SealSecret[]): string {
+  return writes.flatMap((write) => sealRetryToken(write, owner, secrets) ?? []).join(',');
 }
 
 /**

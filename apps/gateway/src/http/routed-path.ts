@@ -17,3 +17,11 @@ export function routedPath(url: string): string {
     return path;
   }
 }
+
+const PUBLIC = /^\/(?:health|docs)(?:\/|$)/;
+
+/**
+ * Tests for the health checks and the API documentation. They contain no user data, and need neither a token nor admission.
+ * @param route a path, or a Fastify route pattern such as `/v1/films/:filmId`
+ */
+export const isPublic = (route: string): boolean => PUBLIC.test(route);

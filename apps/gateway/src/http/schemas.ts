@@ -1,7 +1,7 @@
 /** Schemas that several routes share. */
 import { z } from 'zod';
 import { ID_PATTERN } from '@app/contracts';
-import { CURSOR_MAX_LENGTH } from './cursor.js';
+import { CURSOR_MAX_LENGTH } from '../request/cursor.js';
 
 /** Makes strict schemas list the known keys in their errors. The default zod message names only the unknown key. */
 z.config({
@@ -24,3 +24,9 @@ export const Page = z.strictObject({
 export type Page = z.output<typeof Page>;
 
 export const NextCursor = z.string().nullable().describe('Pass it as `cursor` to get the next page. Null on the last page.');
+
+export const UserPath = z.strictObject({ userId: Id });
+export type UserPath = z.output<typeof UserPath>;
+
+export const UserFilmPath = z.strictObject({ userId: Id, filmId: Id });
+export type UserFilmPath = z.output<typeof UserFilmPath>;

@@ -1,39 +1,32 @@
 import type { CircuitState, CircuitStatistics } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
-import { SimClock } from '@app/time';
 import { expect, it, onTestFinished } from 'vitest';
-import { recordedLog } from '../../../../libs/logging/src/testing/recorded-log.js';
 import { RouteCounter } from '../admin/request-counters.js';
 import { testGateway } from '../testing/test-gateway.js';
 import { gatewayObservations, type GatewaySnapshot } from './gateway-observations.js';
-import { RejectionLog } from './rejection-log.js';
 
 it('rejected requests are logged by cause, without ids from their path; successes and health checks are not', async () => {
-  const { log, lines } = recordedLog();
-  const errorLog = new RejectionLog(log, new SimClock());
-  const gateway = await testGateway({ errorLog, obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few') });
-  onTestFinished(() => gateway.close());
+  const gateway = await testGateway({ obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few') });
   const film = '/v1/users/ann/favorites/heat-1995';
   expect((await gateway.ask('PUT', film)).status).toBeLessThan(300);
   await gateway.ask('GET', '/health/ready');
   for (let count = 0; count < 5; count++) await gateway.ask('PUT', film, { headers: { consistency: 'most' } });
-  errorLog.flush();
+  await gateway.close();
   const cause = { code: 'LEVEL_UNKNOWN', status: 400, reason: expect.any(String) };
-  const rejection = { level: 'info', msg: 'request rejected', method: 'PUT', ...cause };
-  expect(lines).toMatchObject([
+  const rejection = { level: 30, msg: 'request rejected', method: 'PUT', ...cause };
+  expect(gateway.rejections).toMatchObject([
     { ...rejection, count: 1 },
     { ...rejection, count: 4 },
   ]);
-  expect(JSON.stringify(lines)).not.toContain('heat-1995');
+  expect(JSON.stringify(gateway.rejections)).not.toContain('heat-1995');
 });
 
 it('the query string of an unknown path is not logged, because it may contain a token', async () => {
-  const { log, lines } = recordedLog();
-  const gateway = await testGateway({ errorLog: new RejectionLog(log, new SimClock()) });
+  const gateway = await testGateway();
   onTestFinished(() => gateway.close());
   await gateway.ask('GET', '/v1/favourites/events?access_token=secret');
-  expect(lines).toMatchObject([{ status: 404 }]);
-  expect(JSON.stringify(lines)).not.toContain('secret');
+  expect(gateway.rejections).toMatchObject([{ status: 404 }]);
+  expect(JSON.stringify(gateway.rejections)).not.toContain('secret');
 });
 
 const line = (waited: number) => ({ waiting: 0, admitted: 0, refused: { 'line-full': 0, waited, deadline: 0 } });

@@ -1,23 +1,31 @@
+import type { INestApplication } from '@nestjs/common';
 import type { Logger } from 'pino';
-import type { RunningGateway } from './start-gateway.js';
+import type { Drain } from '../http/drain.js';
 
 /**
  * Stops the gateway and exits on SIGTERM, on SIGINT, or when the supervisor disconnects.
  * @param drainNoticeMs how long the gateway keeps serving after the first SIGTERM, while it reports that it is not ready
  */
-export function stopOnSignals(gateway: RunningGateway, drainNoticeMs: number, log: Logger): void {
-  const { drain } = gateway;
+export function stopOnSignals(app: INestApplication, drain: Drain, drainNoticeMs: number, log: Logger): void {
+  let isStopping = false;
   const stop = (why: string): void => {
-    if (drain.begun) return;
+    if (isStopping) return;
+    isStopping = true;
     log.info({ why }, 'draining');
-    void gateway.stop().then(() => {
-      log.info('stopped');
-      process.exit(0);
-    });
+    app.close().then(
+      () => {
+        log.info('stopped');
+        process.exit(0);
+      },
+      (error: unknown) => {
+        log.fatal({ err: error }, 'shutdown failed');
+        process.exit(1);
+      },
+    );
   };
   process.once('SIGTERM', () => {
     process.once('SIGTERM', () => stop('a second SIGTERM'));
-    if (drainNoticeMs === 0 || drain.begun) return stop('SIGTERM');
+    if (drainNoticeMs === 0 || isStopping) return stop('SIGTERM');
     log.info({ drainNoticeMs }, 'reporting not ready, still serving');
     const cancelNotice = drain.announce(drainNoticeMs, () => stop('SIGTERM'));
     drain.onBegin(cancelNotice);

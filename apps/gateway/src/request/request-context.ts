@@ -41,4 +41,10 @@ export class RequestContext implements ScopedContext {
       endMs,
     );
   }
+
+  /** Leaves out the scope, so that a logged context contains no session data. */
+  toJSON(): CallContext {
+    const { deadlineMs, traceId, span, priority, principal } = this;
+    return { deadlineMs, traceId, span, priority, principal };
+  }
 }

@@ -1,4 +1,4 @@
-/** Tracks the session and the writes of one request. response-headers.ts reports them to the client. */
+/** Tracks the session and the writes of one request. request-contexts.ts reports them to the client. */
 import { type RowKey, TriptychError } from '@app/contracts';
 import type { Achieved, PendingWrite, SessionToken, WriteFailure } from '@app/list-store';
 import type { CallScope, ConsistencyOptions, ReplyMetadata } from '@app/services';
@@ -20,7 +20,11 @@ export interface RequestTerms {
    * @throws RETRY_TOKEN_INVALID
    */
   readonly retries?: () => readonly PendingWrite[];
+  /** Lists the callers for which the request's tokens and cursors may have been sealed (owners.ts). */
+  readonly owners?: () => Iterable<string>;
 }
+
+const NONE: readonly PendingWrite[] = [];
 
 export class RequestScope implements CallScope {
   readonly isDirect: boolean;
@@ -31,7 +35,7 @@ export class RequestScope implements CallScope {
   /** Whether the client needs the session even if the request fails. */
   isSessionNeeded = false;
   /** The writes whose outcome is unknown. */
-  readonly uncertain: PendingWrite[] = [];
+  #uncertain: readonly PendingWrite[] = NONE;
   #retries: readonly PendingWrite[] | undefined;
   /** The merged `seen` of each row. The last reply to arrive may be older than the others. */
   #seen: Map<string, Uint8Array> | undefined;
@@ -51,9 +55,9 @@ export class RequestScope implements CallScope {
   }
 
   /** A request with several writes may carry tokens for only some of them. A direct request has one write, which must match. */
-  pendingOf({ table, row }: RowKey, item: string): PendingWrite | undefined {
+  pendingOf(row: RowKey, item: string): PendingWrite | undefined {
     const retries = (this.#retries ??= this.terms.retries?.() ?? []);
-    const pending = retries.find((retry) => retry.table === table && retry.row === row && retry.item === item);
+    const pending = retries.find((retry) => isOf(retry, row, item));
     if (pending === undefined && retries.length > 0 && this.isDirect)
       throw new TriptychError('RETRY_TOKEN_INVALID', 'the retry token belongs to another user or film');
     return pending;
@@ -69,10 +73,24 @@ export class RequestScope implements CallScope {
 
   recordFailure(row: RowKey, error: unknown): void {
     const { seen, pending } = (error ?? {}) as Partial<WriteFailure>;
-    if (pending !== undefined) this.uncertain.push(pending);
+    if (pending !== undefined) this.#uncertain = [...this.#uncertain, pending];
     if (seen === undefined) return;
     this.isSessionNeeded = true;
     this.#see(row, seen);
+  }
+
+  /**
+   * Returns the writes that a retry of this request must resume: those with an unknown outcome, and those that the client sent for
+   * other items. The list is empty if no write of this request has an unknown outcome.
+   */
+  retriesToSend(): readonly PendingWrite[] {
+    const uncertain = this.#uncertain;
+    if (uncertain.length === 0) return NONE;
+    return [...uncertain, ...(this.#retries ?? []).filter((retry) => !uncertain.some((write) => isOf(write, retry, retry.item)))];
+  }
+
+  owners(): Iterable<string> {
+    return this.terms.owners?.() ?? [];
   }
 
   valueFor<T>(key: object, create: () => T): T {
@@ -95,3 +113,6 @@ export class RequestScope implements CallScope {
     return merged;
   }
 }
+
+const isOf = (write: PendingWrite, { table, row }: RowKey, item: string): boolean =>
+  write.table === table && write.row === row && write.item === item;

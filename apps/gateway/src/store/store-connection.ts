@@ -12,5 +12,5 @@ export abstract class StoreConnection {
   /** Replacements for built-in services: those that `TRIPTYCH_SERVICES` names, or fakes in a test. */
   abstract readonly replacements: { readonly [Name in keyof Services]?: Services[Name] | Transport };
   /** Returns the reason why lists cannot be served, such as an unknown ring or no reachable quorum, or null if they can. */
-  abstract obstacle(): TriptychError | null;
+  abstract readonly obstacle: () => TriptychError | null;
 }

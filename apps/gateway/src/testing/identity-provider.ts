@@ -13,7 +13,7 @@ import type { Clock } from '@app/time';
 import { KeyRing, type KeySource } from '../access/key-ring.js';
 import { ownLists } from '../access/policy.js';
 import { TokenAuthenticator } from '../access/token-authenticator.js';
-import type { GatewayPorts } from '../gateway-ports.js';
+import type { TestGatewayOptions } from './test-gateway.js';
 
 export const ISSUER = 'https://id.example/';
 export const AUDIENCE = 'triptych';
@@ -92,8 +92,8 @@ export class IdentityProvider {
       .sign(this.#keys.get(this.#newest)!);
   }
 
-  /** Returns the ports that enable access control with this provider's keys. */
-  async lock(): Promise<Pick<GatewayPorts, 'authenticator' | 'accessPolicy'>> {
+  /** Returns the options that enable access control with this provider's keys. */
+  async lock(): Promise<Pick<TestGatewayOptions, 'authenticator' | 'accessPolicy'>> {
     const keyRing = new KeyRing(this.source, this.clock, pino({ level: 'silent' }));
     await keyRing.start();
     return { authenticator: new TokenAuthenticator(keyRing, RULES, this.clock), accessPolicy: ownLists };

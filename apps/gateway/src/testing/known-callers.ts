@@ -2,9 +2,9 @@
 import { type Principal, TriptychError } from '@app/contracts';
 import type { Authenticator, Caller } from '../access/caller.js';
 import { ownLists } from '../access/policy.js';
-import type { GatewayPorts } from '../gateway-ports.js';
+import type { TestGatewayOptions } from './test-gateway.js';
 
-export function knownCallers(expiresAtMs = Infinity): Required<Pick<GatewayPorts, 'authenticator' | 'accessPolicy'>> {
+export function knownCallers(expiresAtMs = Infinity): Required<Pick<TestGatewayOptions, 'authenticator' | 'accessPolicy'>> {
   const callerIn = (authorization: string): Caller => {
     const [name = '', kind = 'device'] = authorization.split(' ');
     return { principal: { kind: kind as Principal['kind'], name }, expiresAtMs };

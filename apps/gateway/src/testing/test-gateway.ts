@@ -1,19 +1,30 @@
 /** A complete gateway over an in-memory store in virtual time. Opens a socket only if a test asks for it. */
 import type { AddressInfo } from 'node:net';
-import { pino } from 'pino';
+import type { ModuleMetadata } from '@nestjs/common';
+import type { NestFastifyApplication } from '@nestjs/platform-fastify';
+import { Test } from '@nestjs/testing';
+import { type Logger, pino } from 'pino';
 import { of } from 'rxjs';
-import { zoneId } from '@app/contracts';
+import { type AccessPolicy, type Tracing, type TriptychError, zoneId } from '@app/contracts';
+import type { SealSecret, SessionMemory } from '@app/list-store';
 import { countingSessionMemory, MemoryListStore } from '@app/list-store/testing';
-import type { GenreOf } from '@app/services';
+import type { GenreOf, Services } from '@app/services';
 import { LiveSettings } from '@app/settings';
-import { SeededRandom, SimClock } from '@app/time';
-import { createGateway, type Gateway } from '../app.module.js';
-import type { Endpoint } from '../endpoints/endpoint.js';
-import type { GatewayPorts } from '../gateway-ports.js';
+import { type Clock, SeededRandom, SimClock } from '@app/time';
+import { AccessControl } from '../access/access-control.js';
+import type { Authenticator } from '../access/caller.js';
 import { allowEverything } from '../access/policy.js';
+import { RequestCounters } from '../admin/request-counters.js';
+import { LOGGER, SECRETS } from '../configuration/gateway-options.js';
+import type { Endpoint } from '../endpoints/endpoint.js';
+import { EndpointsModule } from '../endpoints/endpoints.module.js';
+import { GatewayModule } from '../gateway.module.js';
+import { HomeModule } from '../home/home.module.js';
+import { Admission, type GatewayAdmissionPolicy } from '../http/admission.js';
+import { Drain } from '../http/drain.js';
 import { storedServices } from '../services/stored-services.js';
-
-export const SECRETS = [{ id: 'k1', key: Buffer.from('a cluster secret of 32 bytes ...') }];
+import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, RANDOM, TRACING } from '../tokens.js';
+import { memoryConnection, startInMemory, TEST_SECRETS } from './create-test-gateway.js';
 
 export interface Reply {
   readonly status: number;
@@ -22,11 +33,18 @@ export interface Reply {
   readonly body: any;
 }
 
-export interface TestGateway extends Gateway {
-  readonly ports: GatewayPorts;
+export interface TestGateway {
+  readonly app: NestFastifyApplication;
+  readonly drain: Drain;
+  readonly counters: RequestCounters;
+  readonly admission: Admission;
+  /** The implementations of the built-in services. */
+  readonly services: Services;
   readonly clock: SimClock;
   readonly store: MemoryListStore;
-  /** The parsed log lines. */
+  /** The parsed log lines about rejected requests. */
+  readonly rejections: Record<string, any>[];
+  /** The other log lines. */
   readonly logged: Record<string, any>[];
   ask(method: string, url: string, options?: AskOptions): Promise<Reply>;
   /** Listens on a loopback port and returns the URL. */
@@ -40,60 +58,81 @@ export interface AskOptions {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-export interface TestGatewayOptions extends Partial<GatewayPorts> {
+/** Values that replace the gateway's providers. */
+export interface TestGatewayOptions extends Pick<ModuleMetadata, 'imports' | 'controllers' | 'providers'> {
   /** Default: a new, empty store. */
   readonly store?: MemoryListStore;
   /** Genre of added films. Default: none, so an add is a single call to the store. */
   readonly genreOf?: GenreOf;
   /** Default: the built-in endpoints. */
   readonly endpoints?: readonly Endpoint[];
+  readonly services?: Services;
+  readonly obstacle?: () => TriptychError | null;
+  readonly authenticator?: Authenticator;
+  readonly accessPolicy?: AccessPolicy;
+  readonly admission?: GatewayAdmissionPolicy;
+  readonly drain?: Drain;
+  readonly circuitMachine?: 'own' | 'opossum';
+  readonly settings?: Pick<LiveSettings, 'current' | 'version'>;
+  readonly secrets?: readonly SealSecret[];
+  readonly sessionMemory?: SessionMemory;
+  readonly tracing?: Tracing;
+  readonly clock?: Clock;
+  readonly log?: Logger;
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
-export async function testGateway({
-  genreOf = () => of(null),
-  endpoints,
-  store: shared,
-  ...over
-}: TestGatewayOptions = {}): Promise<TestGateway> {
-  const clock = over.clock instanceof SimClock ? over.clock : new SimClock();
-  const store = shared ?? new MemoryListStore(clock);
+export async function testGateway(options: TestGatewayOptions = {}): Promise<TestGateway> {
+  const { genreOf = () => of(null), obstacle = () => null, settings = new LiveSettings(), authenticator, environment } = options;
+  const { imports = [], controllers = [], providers = [], sessionMemory = countingSessionMemory } = options;
+  const clock = options.clock instanceof SimClock ? options.clock : new SimClock();
+  const store = options.store ?? new MemoryListStore(clock);
+  const services = options.services ?? storedServices(store, zoneId(environment?.['TRIPTYCH_ZONE'] ?? 'zone-a'), clock, genreOf);
   const logged: Record<string, any>[] = [];
-  const ports: GatewayPorts = {
-    gatewayId: 'gateway-a',
-    release: '0.1.0-5f1c09a',
-    zone: zoneId('zone-a'),
-    services: storedServices(store, over.zone ?? zoneId('zone-a'), clock, genreOf),
-    sessionMemory: countingSessionMemory,
-    circuitMachine: 'own',
-    obstacle: () => null,
-    storeState: () => ({ epoch: 1 }),
-    corsOrigins: [],
-    accessPolicy: allowEverything,
-    secrets: SECRETS,
-    clock,
-    random: new SeededRandom(1),
-    log: pino({ level: 'info' }, { write: (line) => void logged.push(JSON.parse(line)) }),
-    settings: new LiveSettings(),
-    keepAliveMs: 72_000,
-    ...over,
-  };
-  const gateway = await createGateway(ports, undefined, undefined, endpoints);
+  const rejections: typeof logged = [];
+  const write = (line: string): void => void (line.includes('"request rejected"') ? rejections : logged).push(JSON.parse(line));
+  const time = { clock: options.clock ?? clock, random: new SeededRandom(1) };
+  const [drain, admission] = [options.drain ?? new Drain(time.clock), new Admission({ ...time, settings }, options.admission)];
+  const values = [
+    [CLOCK, time.clock],
+    [RANDOM, time.random],
+    [LOGGER, options.log ?? pino({ level: 'info' }, { write })],
+    [TRACING, options.tracing ?? null],
+    [ACCESS_POLICY, options.accessPolicy ?? allowEverything],
+    [CIRCUIT_MACHINE, options.circuitMachine ?? 'own'],
+    [AccessControl, { authenticator, obstacle: () => null }],
+    [LiveSettings, settings],
+    [Admission, admission],
+    [Drain, drain],
+    [SECRETS, options.secrets ?? TEST_SECRETS],
+  ];
+  const builder = Test.createTestingModule({
+    imports: [GatewayModule.forRoot({ environment: {} }), ...imports],
+    controllers,
+    providers,
+  });
+  for (const [token, value] of values) builder.overrideProvider(token).useValue(value);
+  if (options.endpoints !== undefined)
+    builder.overrideModule(HomeModule).useModule(EndpointsModule.forFeature(...options.endpoints));
+  const app = await startInMemory(
+    builder,
+    { ...memoryConnection(store), replacements: services, obstacle, sessionMemory },
+    environment,
+    undefined,
+  );
   return {
-    ...gateway,
-    ports,
-    clock,
-    store,
-    logged,
+    ...{ app, drain, admission, services, clock, store, logged, rejections },
+    counters: app.get(RequestCounters),
     async listen() {
-      await gateway.app.listen(0, '127.0.0.1');
-      return `http://127.0.0.1:${(gateway.app.getHttpServer().address() as AddressInfo).port}`;
+      await app.listen(0, '127.0.0.1');
+      return `http://127.0.0.1:${(app.getHttpServer().address() as AddressInfo).port}`;
     },
-    close: () => gateway.app.close(),
+    close: () => app.close(),
     async ask(method, url, { body, headers = {} } = {}) {
       const payload =
         body === undefined ? {} : { payload: typeof body === 'string' || Buffer.isBuffer(body) ? body : JSON.stringify(body) };
       const type = body === undefined ? {} : { 'content-type': 'application/json' };
-      const reply = await gateway.app.inject({ method: method as 'GET', url, headers: { ...type, ...headers }, ...payload });
+      const reply = await app.inject({ method: method as 'GET', url, headers: { ...type, ...headers }, ...payload });
       const json = reply.body !== '' && /json/.test(String(reply.headers['content-type']));
       return {
         status: reply.statusCode,

@@ -57,7 +57,8 @@ export class SimulatedMigration {
   ): RunningGateway {
     const { clock, random } = this;
     const link = new Link(clock);
-    const settings = new LiveSettings(undefined, () => migrating.settingsChanged());
+    const settings = new LiveSettings();
+    settings.versions$.subscribe(() => migrating.settingsChanged());
     const migrating: MigratingStore = new MigratingStore({
       gateway,
       sides: { old: link.through(sides.old), new: link.through(sides.new) },

@@ -1,0 +1,100 @@
+import { Inject, Injectable, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
+import type { Logger } from 'pino';
+import { ADMIN_HOST, type AdminRoute, adminServer, adminToken, faultRoutes, loopDelayRoute } from '@app/admin-api';
+import type { GatewayConfiguration } from '@app/environment';
+import type { SealSecret } from '@app/list-store';
+import { type ProcessMonitor, serveMetrics } from '@app/metrics';
+import { LiveSettings } from '@app/settings';
+import type { Clock, Random } from '@app/time';
+import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from '../configuration/gateway-options.js';
+import { Readiness } from '../health/readiness.js';
+import { Admission } from '../http/admission.js';
+import { Drain } from '../http/drain.js';
+import { gatewayMonitor } from '../monitor/gateway-monitor.js';
+import { ServiceLayer } from '../services/service-layer.js';
+import type { ClusterConnection } from '../store/cluster-connection.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { CLOCK, ProcessName, RANDOM } from '../tokens.js';
+import { AchievedLevels } from './achieved-levels.js';
+import { adminState } from './admin-state.js';
+import { gatewayMetrics } from './gateway-metrics.js';
+import { RequestCounters } from './request-counters.js';
+import { servicesState } from './services-state.js';
+import { settingsRoutes } from './settings-routes.js';
+
+/** Runs the interfaces for operators: the health monitor, the admin API and the metrics endpoint. */
+@Injectable()
+export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
+  #stop = async (): Promise<void> => {};
+
+  constructor(
+    @Inject(CONFIGURATION) private readonly configuration: GatewayConfiguration,
+    @Inject(GATEWAY_OPTIONS) private readonly options: GatewayModuleOptions,
+    @Inject(StoreConnection) private readonly connection: ClusterConnection,
+    @Inject(SECRETS) private readonly secrets: readonly SealSecret[],
+    @Inject(CLOCK) private readonly clock: Clock,
+    @Inject(RANDOM) private readonly random: Random,
+    @Inject(LOGGER) private readonly log: Logger,
+    private readonly process: ProcessName,
+    private readonly settings: LiveSettings,
+    private readonly services: ServiceLayer,
+    private readonly readiness: Readiness,
+    private readonly admission: Admission,
+    private readonly counters: RequestCounters,
+    private readonly levels: AchievedLevels,
+    private readonly drain: Drain,
+  ) {}
+
+  async onModuleInit(): Promise<void> {
+    const { configuration, connection, secrets, clock, random, log, services, admission, counters } = this;
+    const token = adminToken(configuration.adminTokenFile);
+    if (connection.faults !== null) log.warn('faults can be injected through the admin port: do not use this in production');
+    const notReadyReason = (): string | null => this.readiness.notReadyReason()?.message ?? null;
+    const monitor = gatewayMonitor({ connection, secrets, clock, random, log, services, admission, counters, notReadyReason });
+    const admin = adminServer(this.#adminRoutes(monitor), { token, random, log });
+    await admin.listen({ host: ADMIN_HOST, port: configuration.adminPort });
+    const metrics = (): string => this.#metrics(monitor);
+    const stopMetrics = configuration.metrics && serveMetrics(configuration.metrics, { metrics, obstacle: notReadyReason, log });
+    this.#stop = async () => {
+      monitor.stop();
+      stopMetrics?.();
+      await admin.close();
+    };
+  }
+
+  onApplicationShutdown(): Promise<void> {
+    return this.#stop();
+  }
+
+  #adminRoutes(monitor: ProcessMonitor): AdminRoute[] {
+    const { connection, settings, readiness, drain, counters, admission, clock, random } = this;
+    const { engine, faults } = connection;
+    const store = engine.migration?.unheld ?? engine.store;
+    const copies = this.configuration.replicationFactor;
+    return [
+      adminState({ process: this.process, connection, settings, readiness, drain, counters, admission, monitor }),
+      servicesState(this.services),
+      loopDelayRoute(),
+      ...settingsRoutes(settings, this.options.environment ?? process.env, { store, clock, random, copies }),
+      ...faultRoutes(faults && { links: faults }, this.log, clock),
+    ];
+  }
+
+  #metrics(monitor: ProcessMonitor): string {
+    const { connection, counters, levels, admission, services, settings } = this;
+    const { name: node, zone, release } = this.process;
+    return gatewayMetrics({
+      names: { role: 'gateway', node, zone, clusterId: this.configuration.clusterId, release },
+      isReady: () => this.readiness.notReadyReason() === null,
+      counters,
+      levels,
+      admission,
+      services,
+      store: () => connection.state(),
+      tls: () => connection.tlsState(),
+      problems: () => monitor.status().problems,
+      settings,
+      migration: connection.engine.migration,
+    });
+  }
+}

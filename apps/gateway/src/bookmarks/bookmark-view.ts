@@ -1,0 +1,23 @@
+/** Schemas of bookmarks in the REST API. */
+import { z } from 'zod';
+import { type Bookmark as StoredBookmark, BOOKMARKS } from '@app/services';
+import { FilmsDegraded, IncludedFilm } from '../films/film-details.js';
+import { Id, NextCursor } from '../http/schemas.js';
+
+const SecondsWatched = z.int().min(BOOKMARKS.min).max(BOOKMARKS.max).describe('Seconds of the film watched.');
+
+export const SetBookmark = z.strictObject({ secondsWatched: SecondsWatched }).meta({ id: 'SetBookmark' });
+export type SetBookmark = z.output<typeof SetBookmark>;
+
+const At = z.iso.datetime({ precision: 3 }).describe('When the bookmark was set.');
+export const Bookmark = z
+  .strictObject({ filmId: Id, secondsWatched: SecondsWatched, at: At, film: IncludedFilm })
+  .meta({ id: 'Bookmark' });
+export type Bookmark = z.output<typeof Bookmark>;
+
+export const BookmarksPage = z
+  .strictObject({ items: z.array(Bookmark), nextCursor: NextCursor, degraded: FilmsDegraded })
+  .meta({ id: 'BookmarksPage' });
+export type BookmarksPage = z.output<typeof BookmarksPage>;
+
+export const viewOf = ({ film, secondsWatched, at }: StoredBookmark): Bookmark => ({ filmId: film, secondsWatched, at });

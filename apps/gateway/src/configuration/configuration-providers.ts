@@ -1,0 +1,49 @@
+/** Derives the configuration, the logger, the secrets and the options of the store connection from the environment. */
+import type { FactoryProvider, Provider } from '@nestjs/common';
+import type { Logger } from 'pino';
+import { clusterSecrets } from '@app/admin-api';
+import { type GatewayConfiguration, gatewayConfiguration } from '@app/environment';
+import { createLogger, SummarizedLog } from '@app/logging';
+import { releaseIn } from '@app/runtime';
+import { systemClock } from '@app/time';
+import { tracingOf } from '@app/tracing';
+import { allowEverything, ownLists } from '../access/policy.js';
+import type { TriptychModuleOptions } from '../store/triptych-options.js';
+import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from './gateway-options.js';
+import { buildDirectory } from './package-files.js';
+
+export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
+  {
+    provide: CONFIGURATION,
+    inject: [GATEWAY_OPTIONS],
+    useFactory: ({ environment = process.env }: GatewayModuleOptions) => gatewayConfiguration(environment),
+  },
+  {
+    provide: LOGGER,
+    inject: [CONFIGURATION],
+    useFactory: ({ nodeId, zone, logLevel }: GatewayConfiguration) =>
+      createLogger({ role: 'gateway', node: nodeId, zone }, logLevel),
+  },
+  { provide: SECRETS, inject: [CONFIGURATION], useFactory: ({ secretFile }: GatewayConfiguration) => clusterSecrets(secretFile) },
+];
+
+export const TRIPTYCH_OPTIONS_FACTORY: Omit<FactoryProvider<TriptychModuleOptions>, 'provide'> = {
+  inject: [CONFIGURATION, LOGGER, GATEWAY_OPTIONS],
+  async useFactory(configuration: GatewayConfiguration, log: Logger, { environment = process.env }: GatewayModuleOptions) {
+    const { nodeId, zone, auth, limits } = configuration;
+    const build = buildDirectory();
+    const release = build === null ? null : releaseIn(build);
+    const problems = new SummarizedLog(log, systemClock);
+    return {
+      ...configuration,
+      name: nodeId,
+      release,
+      log,
+      tracing: await tracingOf({ role: 'gateway', node: nodeId, zone, release }, environment, { log, problems }),
+      accessPolicy: auth === null ? allowEverything : ownLists,
+      defaultSettings: { userLimit: limits.perUser, addressLimit: limits.perAddress ?? Infinity },
+      // A gateway listens before it is ready, and reports its readiness at /health/ready.
+      connectTimeoutMs: 0,
+    };
+  },
+};

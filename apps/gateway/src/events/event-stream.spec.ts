@@ -1,0 +1,208 @@
+import { EventEmitter, once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { concat, NEVER, Observable, of, Subject } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { SeededRandom, SimClock, systemClock } from '@app/time';
+import { Drain } from '../http/drain.js';
+import { EventStream, type EventStreamPolicy, type Step } from './event-stream.js';
+
+const POLICY: EventStreamPolicy = {
+  heartbeatMs: 15_000,
+  bufferBytes: 100,
+  stalledMs: 30_000,
+  headDelayMs: 250,
+  retryMs: [500, 1_500],
+};
+
+/** A response whose socket accepts as much as the test reads. */
+class FakeResponse extends EventEmitter {
+  writableLength = 0;
+  text = '';
+  isEnded = false;
+  isDestroyed = false;
+  reads = true;
+  /** Timeout of the socket, ms; 0 for none. */
+  timeoutMs = 0;
+  hasHead = false;
+
+  writeHead(): void {
+    this.hasHead = true;
+  }
+  setTimeout(timeoutMs: number): void {
+    this.timeoutMs = timeoutMs;
+  }
+  write(text: string): void {
+    this.text += text;
+    if (!this.reads) this.writableLength += text.length;
+  }
+  read(): void {
+    this.reads = true;
+    this.writableLength = 0;
+    this.emit('drain');
+  }
+  end(): void {
+    this.isEnded = true;
+    this.emit('close');
+  }
+  destroy(): void {
+    this.isDestroyed = true;
+    this.emit('close');
+  }
+}
+
+class Scene {
+  readonly clock = new SimClock();
+  readonly drain = new Drain(this.clock);
+  readonly steps = new Subject<Step>();
+  readonly refused: unknown[] = [];
+  feeds = 0;
+  openFeeds = 0;
+
+  open(random = new SeededRandom(1)): FakeResponse {
+    const response = new FakeResponse();
+    const feed = () =>
+      new Observable<Step>((subscriber) => {
+        this.feeds++;
+        this.openFeeds++;
+        subscriber.add(() => this.openFeeds--);
+        subscriber.add(this.steps.subscribe(subscriber));
+      });
+    new EventStream(response as unknown as ServerResponse, { clock: this.clock, random, drain: this.drain, feed }, POLICY)
+      .start(() => ({}))
+      .catch((error: unknown) => this.refused.push(error));
+    return response;
+  }
+}
+
+const step = (...films: string[]): Step => ({
+  events: films.map((film) => ({ event: 'added', data: { film } })),
+  id: `id-${films.at(-1)}`,
+});
+
+describe('an event stream', () => {
+  it('writes events in standard format; only the last event of a step has an id to resume from', () => {
+    const scene = new Scene();
+    const response = scene.open();
+    const added = (film: string): string => `event: added\ndata: {"film":"${film}"}\n\n`;
+    scene.steps.next(step('a', 'b', 'c'));
+    scene.steps.next(step('d'));
+    scene.steps.next({ events: [{ event: 'list', data: [] }], id: null });
+    expect(response.text.replace(/^retry: \d+\n\n/, '')).toBe(
+      `id: 0\n${added('a')}${added('b')}id: id-c\n${added('c')}id: id-d\n${added('d')}id: 0\nevent: list\ndata: []\n\n`,
+    );
+  });
+
+  it("unsubscribes while the device's buffer is full, and resumes after it has read", () => {
+    const scene = new Scene();
+    const response = scene.open();
+    response.reads = false;
+    for (let film = 0; film < 1_000; film++) scene.steps.next(step(`film-${film}`));
+    expect(scene.openFeeds).toBe(0);
+    expect(response.writableLength).toBeLessThan(POLICY.bufferBytes + 100);
+    scene.clock.advance(29_000);
+    expect(response.text).not.toContain('\n:');
+    expect(response.timeoutMs).toBe(POLICY.stalledMs);
+    response.read();
+    expect([scene.feeds, scene.openFeeds, response.timeoutMs]).toEqual([2, 1, 0]);
+  });
+
+  it.each([
+    ['reads nothing is disconnected after the timeout', 0, 800, 'closed'],
+    // Reading takes five seconds in total. The timeout allows for a one-second pause on a busy machine.
+    ['reads slowly gets the whole list', 20, 3_000, 'all read'],
+  ])('over a real socket, a device that %s', async (_, pauseMs, stalledMs, end) => {
+    const bytes = 16_000_000;
+    const feed = (): Observable<Step> => concat(of({ events: [{ event: 'list', data: 'x'.repeat(bytes) }], id: 'one' }), NEVER);
+    const ports = { clock: systemClock, random: new SeededRandom(1), drain: new Drain(systemClock), feed };
+    const server = createServer(
+      (_request, response) => void new EventStream(response, ports, { ...POLICY, stalledMs }).start(() => ({})),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const device = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    const closed = new Promise<string>((resolve) =>
+      server.on('connection', (socket) => socket.on('close', () => resolve('closed'))),
+    );
+    const read = new Promise<string>((resolve) => {
+      let left = bytes;
+      if (pauseMs > 0) {
+        device.on('data', (text) => {
+          if ((left -= text.length) <= 0) resolve('all read');
+          device.pause();
+          setTimeout(() => device.resume(), pauseMs);
+        });
+      }
+    });
+    device.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
+    expect(await Promise.race([closed, read])).toBe(end);
+    device.destroy();
+    server.closeAllConnections();
+    server.close();
+  });
+
+  it('sends headers with the first event or shortly after; an earlier failure rejects', () => {
+    const scene = new Scene();
+    const [one, two] = [scene.open(), scene.open()];
+    expect([one.hasHead, two.hasHead]).toEqual([false, false]);
+    scene.steps.next({ events: [], id: 'nothing new' });
+    expect([one.hasHead, one.text]).toEqual([true, expect.stringMatching(/^retry: \d+\n\n$/)]);
+    const late = scene.open();
+    scene.clock.advance(249);
+    expect(late.hasHead).toBe(false);
+    scene.clock.advance(1);
+    expect(late.hasHead).toBe(true);
+  });
+
+  it('rejects with the error if the feed fails before the headers, and leaves nothing behind', async () => {
+    const scene = new Scene();
+    const response = scene.open();
+    const error = new Error('too many listen already');
+    scene.steps.error(error);
+    await Promise.resolve();
+    await Promise.resolve();
+    expect([scene.refused, response.hasHead, response.isEnded, scene.clock.pending]).toEqual([[error], false, false, 0]);
+  });
+
+  it('ends cleanly when its feed ends and when the gateway drains', () => {
+    const [failed, drained] = [new Scene(), new Scene()];
+    const one = failed.open();
+    failed.clock.advance(POLICY.headDelayMs);
+    failed.steps.error(new Error('whatever'));
+    const two = drained.open();
+    drained.drain.begin(createServer(), () => {});
+    const late = drained.open();
+    expect([one.isEnded, two.isEnded, late.isEnded]).toEqual([true, true, true]);
+    expect([failed.openFeeds, drained.openFeeds, failed.clock.pending]).toEqual([0, 0, 0]);
+  });
+
+  it('gives devices different reconnect delays', () => {
+    const scene = new Scene();
+    const random = new SeededRandom(4);
+    const open = Array.from({ length: 100 }, () => scene.open(random));
+    scene.clock.advance(POLICY.headDelayMs);
+    const pauses = open.map(({ text }) => Number(/^retry: (\d+)/.exec(text)![1]));
+    expect(Math.min(...pauses)).toBeGreaterThanOrEqual(500);
+    expect(Math.max(...pauses)).toBeLessThanOrEqual(1_500);
+    expect(new Set(pauses).size).toBeGreaterThan(50);
+  });
+
+  it('leaves no feed, timer or listener behind after 10,000 devices that connect, stall, read and leave at random', () => {
+    const scene = new Scene();
+    const random = new SeededRandom(5);
+    const open: FakeResponse[] = [];
+    for (let device = 0; device < 10_000; device++) {
+      const response = scene.open(random);
+      response.reads = random.fraction() < 0.7;
+      open.push(response);
+      if (random.fraction() < 0.3) scene.steps.next(step('x'.repeat(random.below(200))));
+      if (random.fraction() < 0.05) scene.clock.advance(random.below(20_000));
+      if (random.fraction() < 0.2) random.pick(open).read();
+      while (open.length > 60 || (open.length > 0 && random.fraction() < 0.45))
+        open.splice(random.below(open.length), 1)[0]!.emit('close');
+    }
+    expect(scene.openFeeds).toBeGreaterThan(0);
+    expect(scene.drain.listenerCount).toBeGreaterThan(0);
+    for (const response of open) response.emit('close');
+    expect([scene.openFeeds, scene.clock.pending, scene.drain.listenerCount, scene.steps.observed]).toEqual([0, 0, 0, false]);
+  });
+});

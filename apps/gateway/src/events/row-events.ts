@@ -1,0 +1,181 @@
+/** Streams the changes to a row as server-sent events. A client can resume the stream on any gateway. */
+import type { OutgoingHttpHeaders } from 'node:http';
+import { Inject, Injectable } from '@nestjs/common';
+import type { ParameterObject } from '@nestjs/swagger';
+import type { FastifyReply } from 'fastify';
+import { concatMap, defaultIfEmpty, defer, ignoreElements, map, type Observable, of, throwError } from 'rxjs';
+import { z } from 'zod';
+import type { AccessPolicy, RowKey } from '@app/contracts';
+import { acceptsEvents, EVENT_STREAM_HEADERS } from '@app/http';
+import type { SealSecret } from '@app/list-store';
+import { LiveSettings } from '@app/settings';
+import type { Clock, Random } from '@app/time';
+import { AccessControl } from '../access/access-control.js';
+import { requireAccess } from '../access/policy.js';
+import { SECRETS } from '../configuration/gateway-options.js';
+import { Readiness } from '../health/readiness.js';
+import { Drain } from '../http/drain.js';
+import { SESSION_TOKEN_HEADER } from '../openapi/documented-headers.js';
+import type { OperationOptions } from '../request/operation.js';
+import { RequestContext } from '../request/request-context.js';
+import { RequestScope } from '../request/request-scope.js';
+import { ACCESS_POLICY, CLOCK, LOG, type Log, RANDOM } from '../tokens.js';
+import { EVENT_ID_MAX_LENGTH, openEventId, sealEventId } from './event-id.js';
+import { EventStream, type Step } from './event-stream.js';
+import { Turns } from './turns.js';
+import { endWithUnavailable } from './unavailable-event.js';
+
+/** A longer list is prepared in its own turn of the event loop, because that takes about 2 ms per thousand items. */
+const LONG_LIST = 500;
+/** How long a stream stays open after a degraded event. The client then reconnects and receives the missing data. */
+const DEGRADED_MS = 10_000;
+/**
+ * A stream is closed after a random time in this range. The client must then reconnect and have its token verified again, in case
+ * the signing key was revoked. The time is random so that clients that connected together after a restart do not all reconnect
+ * together.
+ */
+const CHECKED_AFTER_MS = [480_000, 600_000] as const;
+
+export const LastEventId = z
+  .string()
+  .max(EVENT_ID_MAX_LENGTH)
+  .optional()
+  .describe('Same as the `Last-Event-ID` header, for clients that cannot set headers.');
+
+const LAST_EVENT_ID_HEADER: ParameterObject = {
+  name: 'Last-Event-ID',
+  in: 'header',
+  required: false,
+  description: 'Id of the last event received, from any gateway.',
+  schema: { type: 'string', maxLength: EVENT_ID_MAX_LENGTH },
+};
+
+/** The `@Operation` options that all event streams share. */
+export const EVENTS_OPERATION = {
+  headers: [SESSION_TOKEN_HEADER, LAST_EVENT_ID_HEADER],
+  output: z.string(),
+  success: {
+    description:
+      'The stream stays open until the client disconnects or the gateway stops. ' +
+      'With access control, it closes after at most ten minutes.',
+  },
+  direct: true,
+} as const satisfies Partial<OperationOptions>;
+
+export interface ClientEvents {
+  readonly events: Step['events'];
+  /** True if data is missing because another service was not available. */
+  readonly degraded: boolean;
+}
+
+export interface RowFeed<E extends { readonly seen: Uint8Array }> {
+  readonly row: RowKey;
+  /** The `lastEventId` of the query. The header takes precedence. */
+  readonly lastEventId: string | undefined;
+  /** Watches the row after the state `seen`, starting with a state that is at least as recent as `atLeast`. */
+  watch(from: { readonly seen?: Uint8Array; readonly atLeast?: Uint8Array }, context: RequestContext): Observable<E>;
+  /** Returns the number of items in an event that contains the whole list, or 0. */
+  lengthOf(event: E): number;
+  /** Converts an event of the row. `context` has a new deadline for each event. */
+  eventsOf(event: E, context: RequestContext): Observable<ClientEvents>;
+}
+
+@Injectable()
+export class RowEvents {
+  readonly #turns: Turns;
+
+  constructor(
+    @Inject(CLOCK) private readonly clock: Clock,
+    @Inject(RANDOM) private readonly random: Random,
+    @Inject(LOG) private readonly log: Log,
+    @Inject(SECRETS) private readonly secrets: readonly SealSecret[],
+    @Inject(ACCESS_POLICY) private readonly accessPolicy: AccessPolicy,
+    private readonly access: AccessControl,
+    private readonly settings: LiveSettings,
+    private readonly readiness: Readiness,
+    private readonly drain: Drain,
+  ) {
+    this.#turns = new Turns(clock);
+  }
+
+  /**
+   * Writes the stream to `reply`. Cold; emits once when the stream ends. Unsubscribing ends the watch.
+   * @throws ACCESS_DENIED
+   */
+  serve<E extends { readonly seen: Uint8Array }>(
+    feed: RowFeed<E>,
+    context: RequestContext,
+    reply: FastifyReply,
+  ): Observable<null> {
+    const { clock, random, drain } = this;
+    const { request } = reply;
+    requireAccess(this.accessPolicy, 'read', feed.row, context);
+    const takeOver = (): OutgoingHttpHeaders => {
+      reply.hijack();
+      return reply.getHeaders() as OutgoingHttpHeaders;
+    };
+    if (request.method === 'HEAD') {
+      reply.raw.writeHead(200, { ...takeOver(), ...EVENT_STREAM_HEADERS }).end();
+      return of(null);
+    }
+    const header = request.headers['last-event-id'];
+    const lastId = typeof header === 'string' && header !== '' ? header : feed.lastEventId;
+    // Readiness is checked only when the stream starts. After that, the store client keeps the stream alive through short failures.
+    const obstacle = this.readiness.obstacle();
+    const steps$ =
+      obstacle === null ? this.#stepsOf(feed, this.#lastSeenOf(lastId, feed.row, context), context) : throwError(() => obstacle);
+    const feed$ = acceptsEvents(request.headers) ? steps$.pipe(endWithUnavailable(request.id, this.log)) : steps$;
+    const [least, most] = CHECKED_AFTER_MS;
+    const checkedInMs = this.access.authenticator === undefined ? Infinity : least + random.fraction() * (most - least);
+    const endsInMs = Math.min(request.caller.expiresAtMs - clock.wallMs(), checkedInMs);
+    return defer(() => new EventStream(reply.raw, { clock, random, drain, feed: () => feed$, endsInMs }).start(takeOver)).pipe(
+      ignoreElements(),
+      defaultIfEmpty(null),
+    );
+  }
+
+  /** Returns the state of the row that the client last received, or undefined if it is unknown or belongs to another caller. */
+  #lastSeenOf(lastId: string | undefined, row: RowKey, { scope }: RequestContext): Uint8Array | undefined {
+    if (lastId === undefined) return undefined;
+    for (const owner of scope.owners()) {
+      const seen = openEventId(lastId, row, owner, this.secrets);
+      if (seen !== undefined) return seen;
+    }
+    return undefined;
+  }
+
+  /** Returns the stream's steps, which are groups of events. Each new subscription resumes after the last step emitted. */
+  #stepsOf<E extends { readonly seen: Uint8Array }>(
+    feed: RowFeed<E>,
+    lastSeen: Uint8Array | undefined,
+    context: RequestContext,
+  ): Observable<Step> {
+    const { row } = feed;
+    const atLeast = context.scope.session.seenOf(row);
+    let seen = lastSeen;
+    let isDegraded = false;
+    return defer(() => feed.watch({ ...(seen && { seen }), ...(atLeast && { atLeast }) }, this.#renewed(context, Infinity))).pipe(
+      concatMap((event) => (feed.lengthOf(event) > LONG_LIST ? this.#turns.next$().pipe(map(() => event)) : of(event))),
+      concatMap((event) =>
+        feed.eventsOf(event, this.#renewed(context, this.settings.current.requestTimeoutMs)).pipe(
+          map(({ events, degraded }) => {
+            seen = Uint8Array.from(event.seen);
+            isDegraded ||= degraded;
+            if (isDegraded) return { events, id: null, endsInMs: DEGRADED_MS };
+            return { events, id: sealEventId(seen, row, context.principal.name, this.secrets) };
+          }),
+        ),
+      ),
+    );
+  }
+
+  /** A stream outlives its request's deadline, and must not keep results in the request's cache. */
+  #renewed({ traceId, span, priority, principal, scope }: RequestContext, timeoutMs: number): RequestContext {
+    const nowMs = this.clock.monotonicMs();
+    return new RequestContext(
+      { deadlineMs: nowMs + timeoutMs, traceId, span, priority, principal },
+      new RequestScope(scope.terms),
+      nowMs,
+    );
+  }
+}

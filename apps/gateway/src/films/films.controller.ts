@@ -1,0 +1,64 @@
+import { Controller, Get, Param, Query } from '@nestjs/common';
+import { map, type Observable } from 'rxjs';
+import { CONSISTENCY_HEADER, SESSION_TOKEN_HEADER } from '../openapi/documented-headers.js';
+import { Context } from '../request/context.decorator.js';
+import { foundItem } from '../request/found-item.js';
+import { Operation } from '../request/operation.js';
+import type { RequestContext } from '../request/request-context.js';
+import { FavoritesService, FilmsService } from '../services/built-in-services.js';
+import { CatalogService } from './catalog.service.js';
+import { FavoritesCount, Film, FilmPath, FilmsPage, FilmsQuery } from './film-view.js';
+
+@Controller('v1/films')
+export class FilmsController {
+  constructor(
+    private readonly catalog: CatalogService,
+    private readonly films: FilmsService,
+    private readonly favorites: FavoritesService,
+  ) {}
+
+  @Get()
+  @Operation({
+    summary: 'Returns a page of the catalog, optionally filtered by genre, ids or title',
+    description: 'With `ids` or `search`, film data may be up to a minute old, regardless of `Consistency`.',
+    output: FilmsPage,
+    direct: true,
+  })
+  listFilms(@Query({ schema: FilmsQuery }) query: FilmsQuery, @Context() context: RequestContext): Observable<FilmsPage> {
+    return this.catalog.list(query, context);
+  }
+
+  @Get(':filmId')
+  @Operation({ summary: 'Returns a film', output: Film, refusals: [404], direct: true })
+  getFilm(@Param({ schema: FilmPath }) { filmId }: FilmPath, @Context() context: RequestContext): Observable<Film> {
+    return this.films.lookup({ films: [filmId] }, context).pipe(foundItem('the catalog has no such film', { filmId }));
+  }
+
+  @Get(':filmId/favorites-count')
+  @Operation({
+    summary: 'Returns how many lists contain a film; eventually consistent',
+    output: FavoritesCount,
+    headers: [SESSION_TOKEN_HEADER, CONSISTENCY_HEADER].map((header) => ({
+      ...header,
+      description: 'Validated, but has no effect on a count.',
+    })),
+    success: {},
+    direct: true,
+  })
+  countFavorites(
+    @Param({ schema: FilmPath }) { filmId }: FilmPath,
+    @Context() context: RequestContext,
+  ): Observable<FavoritesCount> {
+    return this.favorites
+      .count({ film: filmId }, context)
+      .pipe(
+        map(({ count, coverage, missing }) => ({
+          filmId,
+          count,
+          eventual: true,
+          coverage,
+          missing: missing.map(({ nodes, slots }) => ({ nodes: [...nodes], slots })),
+        })),
+      );
+  }
+}

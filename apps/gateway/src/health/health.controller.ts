@@ -1,0 +1,38 @@
+import { Controller, Get } from '@nestjs/common';
+import { z } from 'zod';
+import { Operation } from '../request/operation.js';
+import { ProcessName } from '../tokens.js';
+import { Readiness } from './readiness.js';
+
+const Health = z
+  .strictObject({ status: z.enum(['live', 'ready']), zone: z.string(), gateway: z.string() })
+  .meta({ id: 'Health' });
+type Health = z.output<typeof Health>;
+
+/** Health checks for process managers and load balancers. */
+@Controller('health')
+export class HealthController {
+  constructor(
+    private readonly process: ProcessName,
+    private readonly readiness: Readiness,
+  ) {}
+
+  @Get('live')
+  @Operation({ summary: 'Succeeds while the process is running', output: Health })
+  getLiveness(): Health {
+    return { status: 'live', zone: this.process.zone, gateway: this.process.name };
+  }
+
+  @Get('ready')
+  @Operation({
+    summary:
+      'Succeeds if the gateway can serve requests: it knows the ring, can read lists at a quorum, and is neither starting nor shutting down',
+    output: Health,
+    refusals: [503],
+  })
+  getReadiness(): Health {
+    const reason = this.readiness.notReadyReason();
+    if (reason !== null) throw reason;
+    return { ...this.getLiveness(), status: 'ready' };
+  }
+}

@@ -1,0 +1,35 @@
+import { Injectable } from '@nestjs/common';
+import { TriptychError } from '@app/contracts';
+import { AccessControl } from '../access/access-control.js';
+import { Drain } from '../http/drain.js';
+import { StoreConnection } from '../store/store-connection.js';
+
+@Injectable()
+export class Readiness {
+  #warmUp: { readonly isOver: boolean } = { isOver: true };
+
+  constructor(
+    private readonly access: AccessControl,
+    private readonly connection: StoreConnection,
+    private readonly drain: Drain,
+  ) {}
+
+  /** Returns the reason why requests cannot be served, such as missing signing keys or no reachable quorum, or null. */
+  obstacle(): TriptychError | null {
+    return this.access.obstacle() ?? this.connection.obstacle();
+  }
+
+  /** Keeps the gateway from being ready until the warm-up is over. */
+  waitFor(warmUp: { readonly isOver: boolean }): void {
+    this.#warmUp = warmUp;
+  }
+
+  /**
+   * Returns why the gateway is not ready, or null. Readiness fails as soon as a shutdown is announced, so that load balancers stop
+   * sending requests.
+   */
+  notReadyReason(): TriptychError | null {
+    if (this.drain.announced) return new TriptychError('STORE_DRAINING', 'this gateway is shutting down');
+    return this.obstacle() ?? (this.#warmUp.isOver ? null : new TriptychError('GATEWAY_STARTING', 'this gateway is warming up'));
+  }
+}

@@ -1,0 +1,54 @@
+/** Nest's Fastify adapter with the gateway's limits. This is the only file of the gateway that loads Fastify. */
+import type { Server } from 'node:http';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
+import type { FastifyHttpOptions, FastifyInstance } from 'fastify';
+import type { HttpLayer } from './http-layer.js';
+import { BODY_MAX_BYTES, HEADERS_MAX_BYTES, RECEIVE_TIMEOUT_MS } from './limits.js';
+import { parseQuery } from './query.js';
+
+export class GatewayAdapter extends FastifyAdapter {
+  /** Nest needs the adapter before it creates any provider, so Fastify's callbacks find the layer here. */
+  readonly #attached: { layer: HttpLayer };
+
+  constructor() {
+    const attached = {} as { layer: HttpLayer };
+    const options: FastifyHttpOptions<Server> = {
+      logger: false,
+      genReqId: ({ headers }) => attached.layer.traceIdOf(headers),
+      requestIdHeader: false,
+      bodyLimit: BODY_MAX_BYTES,
+      requestTimeout: RECEIVE_TIMEOUT_MS,
+      // By default, Node checks for timed-out requests only every 30 s.
+      http: {
+        maxHeaderSize: HEADERS_MAX_BYTES,
+        headersTimeout: RECEIVE_TIMEOUT_MS,
+        connectionsCheckingInterval: 1_000,
+        requireHostHeader: false,
+      },
+      // Accept long path parameters here. The schemas limit the length of ids, and give a better message than the router's 414.
+      routerOptions: { maxParamLength: HEADERS_MAX_BYTES, ignoreTrailingSlash: true, querystringParser: parseQuery },
+      frameworkErrors: (error, request, reply) => attached.layer.onFrameworkError(error, request, reply),
+      clientErrorHandler: (error, socket) => attached.layer.protocolErrors.answer(error, socket),
+    };
+    super(options);
+    this.#attached = attached;
+    // Added now, so that it runs before any Nest middleware.
+    this.getInstance<FastifyInstance>().addHook('onRequest', (request, reply, done) =>
+      attached.layer.onRequest(request, reply, done),
+    );
+  }
+
+  /** Call it before any route is added. */
+  attach(layer: HttpLayer): void {
+    this.#attached.layer = layer;
+    layer.install(this.getInstance());
+  }
+
+  /** Does nothing, because the layer installs a parser for JSON only. Nest's parsers would also accept form data. */
+  override registerParserMiddleware(): void {}
+
+  /** Nest awaits this before its first shutdown hook, so every provider still works while the last requests are served. */
+  override beforeClose(): any {
+    return this.#attached.layer.listener.drain().then(() => super.beforeClose());
+  }
+}

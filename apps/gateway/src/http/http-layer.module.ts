@@ -1,0 +1,53 @@
+import { Global, Module } from '@nestjs/common';
+import { APP_PIPE } from '@nestjs/core';
+import type { GatewayConfiguration } from '@app/environment';
+import { LiveSettings } from '@app/settings';
+import type { Clock, Random } from '@app/time';
+import { AccessControl, startAccessControl } from '../access/access-control.js';
+import { FairUse } from '../access/fair-use.js';
+import { AchievedLevels } from '../admin/achieved-levels.js';
+import { RequestCounters } from '../admin/request-counters.js';
+import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { RowEvents } from '../events/row-events.js';
+import { Readiness } from '../health/readiness.js';
+import { Pages } from '../request/pages.js';
+import { RequestContexts } from '../request/request-contexts.js';
+import { SchemaPipe } from '../request/schema.pipe.js';
+import { CLOCK, RANDOM } from '../tokens.js';
+import { Admission } from './admission.js';
+import { Drain } from './drain.js';
+import { HttpLayer } from './http-layer.js';
+import { Listener } from './listener.js';
+import { ProblemFilter } from './problem.filter.js';
+
+/** Provides what all routes of a gateway share. */
+@Global()
+@Module({
+  providers: [
+    { provide: APP_PIPE, useClass: SchemaPipe },
+    { provide: AccessControl, inject: [CONFIGURATION, CLOCK, LOGGER], useFactory: startAccessControl },
+    { provide: Drain, inject: [CLOCK], useFactory: (clock: Clock) => new Drain(clock) },
+    { provide: RequestCounters, inject: [CLOCK], useFactory: (clock: Clock) => new RequestCounters(clock) },
+    {
+      provide: Admission,
+      inject: [CLOCK, RANDOM, LiveSettings],
+      useFactory: (clock: Clock, random: Random, settings: LiveSettings) => new Admission({ clock, random, settings }),
+    },
+    {
+      provide: FairUse,
+      inject: [CLOCK, LiveSettings, CONFIGURATION],
+      useFactory: (clock: Clock, settings: LiveSettings, { limits }: GatewayConfiguration) =>
+        new FairUse({ clock, settings, addressHeader: limits.addressHeader }),
+    },
+    AchievedLevels,
+    HttpLayer,
+    Listener,
+    Pages,
+    ProblemFilter,
+    Readiness,
+    RequestContexts,
+    RowEvents,
+  ],
+  exports: [AchievedLevels, Admission, Drain, Pages, Readiness, RequestCounters, RowEvents],
+})
+export class HttpLayerModule {}

@@ -1,0 +1,138 @@
+/**
+ * The layer below Nest, which every request passes, whichever controller serves it: counting, tracing, rate limits,
+ * authentication, admission control and the common response headers. It consists of Fastify hooks instead of Nest guards, so that
+ * a rejection is cheap and no controller can opt out.
+ */
+import { Inject, Injectable, MethodNotAllowedException, type OnModuleInit } from '@nestjs/common';
+import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
+import type { Logger } from 'pino';
+import type { Tracing } from '@app/contracts';
+import type { GatewayConfiguration } from '@app/environment';
+import { acceptJsonOnly, Cors, keepRequestOrder, ProtocolErrors, type TraceIdOf, traceIds } from '@app/http';
+import type { Clock, Random } from '@app/time';
+import { AccessControl } from '../access/access-control.js';
+import { lock } from '../access/authenticate.js';
+import { ANYONE } from '../access/caller.js';
+import { FairUse } from '../access/fair-use.js';
+import { type CountedRequest, RequestCounters } from '../admin/request-counters.js';
+import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { RequestContexts } from '../request/request-contexts.js';
+import { CLOCK, ProcessName, RANDOM, TRACING } from '../tokens.js';
+import { Admission } from './admission.js';
+import { compressLongAnswers } from './compression.js';
+import { servedBy } from './consistency-header.js';
+import { Drain } from './drain.js';
+import { refuseEarly } from './early-refusal.js';
+import { KnownRoutes } from './known-routes.js';
+import { Listener } from './listener.js';
+import { ProblemFilter } from './problem.filter.js';
+import { faultOf } from './request-fault.js';
+import { logRequest } from './request-log.js';
+import { traceRequest } from './request-trace.js';
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    counted: CountedRequest;
+  }
+}
+
+@Injectable()
+export class HttpLayer implements OnModuleInit {
+  readonly traceIdOf: TraceIdOf;
+  readonly protocolErrors: ProtocolErrors;
+  readonly #cors: Cors;
+  readonly #servedBy: string;
+  readonly #routes = new KnownRoutes();
+  #isInstalled = false;
+
+  constructor(
+    @Inject(CONFIGURATION) private readonly configuration: GatewayConfiguration,
+    @Inject(CLOCK) private readonly clock: Clock,
+    @Inject(RANDOM) random: Random,
+    @Inject(LOGGER) private readonly log: Logger,
+    @Inject(TRACING) private readonly tracing: Tracing | null,
+    name: ProcessName,
+    private readonly access: AccessControl,
+    private readonly fairUse: FairUse,
+    private readonly admission: Admission,
+    private readonly counters: RequestCounters,
+    private readonly contexts: RequestContexts,
+    private readonly filter: ProblemFilter,
+    private readonly drain: Drain,
+    readonly listener: Listener,
+  ) {
+    this.traceIdOf = traceIds(random);
+    this.protocolErrors = new ProtocolErrors(clock, () => this.traceIdOf({}));
+    this.#cors = new Cors(configuration.corsOrigins);
+    this.#servedBy = servedBy(name);
+  }
+
+  /** On any other adapter, the routes would be served without authentication. */
+  onModuleInit(): void {
+    if (!this.#isInstalled)
+      throw new Error(
+        'An application that imports GatewayModule must be created with runGateway, createGateway or createTestGateway.',
+      );
+  }
+
+  install(server: FastifyInstance): void {
+    const { access, admission, fairUse, counters, traceIdOf, drain } = this;
+    const { authenticator } = access;
+    this.#isInstalled = true;
+    server.server.keepAliveTimeout = this.configuration.keepAliveMs;
+    server.decorateRequest('arrivedMs', 0);
+    server.decorateRequest('caller');
+    server.decorateRequest('counted');
+    server.decorateRequest('trace');
+    this.contexts.install(server);
+    compressLongAnswers(server);
+    acceptJsonOnly(server);
+    server.addHook('onRoute', (route) => {
+      this.#routes.add(route.url, route.method);
+      labelRequests(route, counters);
+      admission.guard(route);
+      if (authenticator !== undefined) lock(route, authenticator, fairUse);
+    });
+    const [cors, servedBy] = [this.#cors, this.#servedBy];
+    refuseEarly(server.server, { admission, fairUse, authenticator, counters, traceIdOf, servedBy, drain, cors });
+    keepRequestOrder(server.server);
+    this.protocolErrors.follow(server.server);
+  }
+
+  onRequest(request: FastifyRequest, reply: FastifyReply, done: (error?: Error) => void): void {
+    request.arrivedMs = this.clock.monotonicMs();
+    request.caller = ANYONE;
+    request.counted = this.counters.follow(reply.raw);
+    logRequest(request, reply, this.clock, this.log);
+    if (this.tracing !== null) traceRequest(request, reply, this.tracing, this.traceIdOf);
+    // Responses contain the client's session token, so caches must not store them.
+    void reply.header('trace-id', request.id).header('served-by', this.#servedBy).header('cache-control', 'no-store');
+    void reply.headers(this.#cors.headersFor(request.headers));
+    if (this.drain.begun) void reply.header('connection', 'close');
+    const fault = faultOf(request.raw);
+    if (fault !== null) return done(fault);
+    if (!request.is404) return done();
+    const methods = this.#routes.methodsOf(request.url);
+    if (methods.length === 0) return done();
+    void reply.header('allow', methods.join(', '));
+    done(new MethodNotAllowedException(`${request.method} is not allowed here; use ${methods.join(', ')}`));
+  }
+
+  /** Responds to a request that Fastify rejects before any hook runs, such as one with a malformed URL. */
+  onFrameworkError(error: Error, request: FastifyRequest, reply: FastifyReply): void {
+    void reply.header('trace-id', request.id).headers(this.#cors.headersFor(request.headers));
+    this.filter.refuse(error, request, reply);
+  }
+}
+
+/** Attaches the route's counter and terms to each request. This hook comes first, because the others may reject the request. */
+function labelRequests(route: RouteOptions, counters: RequestCounters): void {
+  const counter = counters.routeOf([route.method].flat().join(','), route.url);
+  const terms = route.config?.operation;
+  const label = (request: FastifyRequest, _: FastifyReply, done: () => void): void => {
+    request.counted.route = counter;
+    request.terms = terms;
+    done();
+  };
+  route.onRequest = [label, ...[route.onRequest ?? []].flat()];
+}

@@ -1,0 +1,99 @@
+/** Collects the facts about a route from its decorators, and fills in the defaults of `@Operation`. */
+import type { ParameterObject } from '@nestjs/swagger';
+import type { RouteOptions } from 'fastify';
+import { z } from 'zod';
+import { isPublic } from '../http/routed-path.js';
+import { DEADLINE_HEADER } from '../request/deadline-header.js';
+import { HTTP_CODE, type OperationHandler, type OperationOptions } from '../request/operation.js';
+import {
+  ANSWER_HEADERS,
+  CONSISTENCY_HEADER,
+  PAGE_HEADERS,
+  RETRY_TOKEN_HEADER,
+  SESSION_TOKEN_HEADER,
+} from './documented-headers.js';
+
+export interface DocumentedRoute extends OperationOptions {
+  readonly method: string;
+  /** The Fastify pattern, such as `/v1/films/:filmId`. */
+  readonly url: string;
+  readonly status: number;
+  readonly tag: string;
+  readonly operationId: string;
+  readonly inputs: { readonly path?: z.ZodType; readonly query?: z.ZodType; readonly body?: z.ZodType };
+  readonly headers: readonly ParameterObject[];
+  /** The route's error statuses, except 500 and those that any request can get. Empty if the route cannot fail. */
+  readonly refusals: readonly number[];
+}
+
+/** Nest's metadata of a method's parameters, keyed by `TYPE:INDEX`, and its numbers for the types. */
+const ROUTE_ARGUMENTS = '__routeArguments__';
+const PARAMETER_TYPES = { body: 3, query: 4, path: 5 };
+
+interface Parameter {
+  /** The name in `@Param('userId')`. Undefined if the parameter takes the whole object. */
+  readonly data?: string;
+  readonly schema?: z.ZodType;
+}
+
+/** Returns null for a route without `@Operation`, and for the HEAD route that Fastify adds to each GET. */
+export function documentedRoute({ method, url, config }: RouteOptions): DocumentedRoute | null {
+  const operation = config?.operation;
+  if (operation === undefined || typeof method !== 'string' || method === 'HEAD') return null;
+  const { controller, direct, deadlineMs, events, refusals = [] } = operation;
+  const inputs = { path: pathOf(operation, url), query: inputOf(operation, 'query'), body: inputOf(operation, 'body') };
+  const usual = isPublic(url)
+    ? { headers: [], refusals }
+    : {
+        headers: [
+          ...(direct ? [SESSION_TOKEN_HEADER, CONSISTENCY_HEADER] : [CONSISTENCY_HEADER, SESSION_TOKEN_HEADER]),
+          ...(deadlineMs === undefined ? [] : [DEADLINE_HEADER]),
+          ...(method === 'GET' ? [] : [RETRY_TOKEN_HEADER]),
+        ],
+        success: { headers: direct ? ANSWER_HEADERS : PAGE_HEADERS },
+        refusals: [400, 403, 503, ...(events === undefined ? [504] : []), ...refusals],
+      };
+  return {
+    ...usual,
+    ...operation,
+    tag: operation.tag ?? tagOf(controller.name),
+    operationId: operation.operationId ?? operation.method,
+    refusals: usual.refusals,
+    status: Reflect.getMetadata(HTTP_CODE, (controller.prototype as Record<string, object>)[operation.method]!) as number,
+    method,
+    url,
+    inputs,
+  };
+}
+
+function parametersOf({ controller, method }: OperationHandler, place: keyof typeof PARAMETER_TYPES): Parameter[] {
+  const all = (Reflect.getMetadata(ROUTE_ARGUMENTS, controller, method) ?? {}) as Record<string, Parameter>;
+  // Decorators run from the last parameter to the first.
+  return Object.entries(all)
+    .flatMap(([key, parameter]) => (key.startsWith(`${PARAMETER_TYPES[place]}:`) ? [parameter] : []))
+    .toReversed();
+}
+
+/** Returns the schema of the whole object, or combines the schemas of the named parameters. */
+function inputOf(operation: OperationHandler, place: keyof typeof PARAMETER_TYPES): z.ZodType | undefined {
+  const parameters = parametersOf(operation, place);
+  const whole = parameters.find(({ data, schema }) => data === undefined && schema !== undefined);
+  if (whole !== undefined) return whole.schema;
+  const unchecked = place === 'body' ? z.unknown() : place === 'path' ? z.string() : z.string().optional();
+  const named = parameters.flatMap(({ data, schema = unchecked }) => (data === undefined ? [] : [[data, schema] as const]));
+  return named.length === 0 ? undefined : z.object(Object.fromEntries(named));
+}
+
+/** OpenAPI requires every parameter of the path, including those that the method ignores. */
+function pathOf(operation: OperationHandler, url: string): z.ZodType | undefined {
+  const { shape = {} } = (inputOf(operation, 'path') ?? {}) as Partial<z.ZodObject>;
+  const names = [...url.matchAll(/:(\w+)/g)].map(([, name]) => name!);
+  return names.length === 0 ? undefined : z.object(Object.fromEntries(names.map((name) => [name, shape[name] ?? z.string()])));
+}
+
+/** Turns `BecauseYouLikedController` into `because-you-liked`. */
+const tagOf = (controllerName: string): string =>
+  controllerName
+    .replace(/Controller$/, '')
+    .replace(/(?<=[a-z\d])[A-Z]/g, '-$&')
+    .toLowerCase();

@@ -1,0 +1,130 @@
+/** Generates the OpenAPI description from the zod schemas of the routes. */
+import type { OpenAPIObject, OperationObject, ParameterObject, ResponseObject, SchemaObject } from '@nestjs/swagger';
+import type { ZodType } from 'zod';
+import { EVENT_STREAM } from '@app/http';
+import { isPublic } from '../http/routed-path.js';
+import { GATEWAY_HEADERS, PRIORITY_HEADER, TRACE_HEADERS } from './documented-headers.js';
+import type { DocumentedRoute } from './documented-route.js';
+import { errorResponsesOf, PROBLEM_REFERENCE, PROBLEM_SCHEMA } from './openapi-errors.js';
+
+type Schemas = Record<string, SchemaObject>;
+
+const USER_DESCRIPTION =
+  'The id of the user. If the gateway maps users (TRIPTYCH_AUTH_MAP_USERS), `me` is the user of the token.';
+
+export function describe(routes: readonly DocumentedRoute[], hasAccessControl: boolean): OpenAPIObject {
+  // Without access control, the token is described as optional, so that a generated client can still send one.
+  const security: Record<string, string[]>[] = hasAccessControl ? [{ bearer: [] }] : [{}, { bearer: [] }];
+  const schemas: Schemas = {};
+  const paths: OpenAPIObject['paths'] = {};
+  for (const route of routes) {
+    const url = route.url.replace(/:(\w+)/g, '{$1}');
+    const operation = { ...operationOf(route, schemas), ...(!isPublic(url) && { security }) };
+    paths[url] = { ...paths[url], [route.method.toLowerCase()]: operation };
+  }
+  const info = { title: 'Triptych', description: 'A favorites queue that survives losing a zone.', version: '1' };
+  const components = {
+    schemas: { ...schemas, Problem: PROBLEM_SCHEMA },
+    securitySchemes: { bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' } },
+  };
+  const tags = [...new Set(routes.map(({ tag }) => tag))].map((name) => ({ name }));
+  // The URL is relative to this description, because a gateway does not know the address at which clients reach it.
+  const servers = [{ url: '/', description: 'The gateway or load balancer that serves this description.' }];
+  return JSON.parse(JSON.stringify({ openapi: '3.0.3', info, tags, servers, paths, components }), corrected);
+}
+
+function operationOf(route: DocumentedRoute, schemas: Schemas): OperationObject {
+  const { method, tag, operationId, summary, description, inputs, headers, status } = route;
+  const { path, query, body } = inputs;
+  const isRead = (method === 'GET' || method === 'POST') && !isPublic(route.url);
+  return {
+    operationId,
+    summary,
+    ...(description !== undefined && { description }),
+    tags: [tag],
+    parameters: [
+      ...headers,
+      ...(path ? parametersOf(path, 'path', schemas) : []),
+      ...(query ? parametersOf(query, 'query', schemas) : []),
+      ...(isRead ? [PRIORITY_HEADER] : []),
+      ...TRACE_HEADERS,
+    ],
+    ...(body && {
+      requestBody: {
+        required: !body.safeParse(undefined).success,
+        content: { 'application/json': { schema: schemaOf(body, 'input', schemas) } },
+      },
+    }),
+    responses: { [status]: successOf(route, schemas), ...errorResponsesOf(route) },
+  };
+}
+
+function successOf({ output, events, success }: DocumentedRoute, schemas: Schemas): ResponseObject {
+  return {
+    description: output === null ? 'Done.' : 'Success.',
+    ...(events !== undefined && { content: { [EVENT_STREAM]: { schema: eventsSchemaOf(events, schemas) } } }),
+    ...(events === undefined &&
+      output !== null && { content: { 'application/json': { schema: schemaOf(output, 'output', schemas) } } }),
+    ...success,
+    headers: { ...GATEWAY_HEADERS, ...success?.headers },
+  };
+}
+
+/** OpenAPI 3.0 has no notation for streams. By convention, the schema of `text/event-stream` describes one event. */
+function eventsSchemaOf(events: NonNullable<DocumentedRoute['events']>, schemas: Schemas): SchemaObject {
+  const described = Object.entries(events).map(([event, data]) => [event, schemaOf(data, 'output', schemas)] as const);
+  const mapping: Record<string, string> = {};
+  for (const [event, data] of [...described, ['unavailable', PROBLEM_REFERENCE] as const]) {
+    const name = `${event.charAt(0).toUpperCase()}${event.slice(1)}Event`;
+    const id = { type: 'string', description: 'Send the latest event id as `Last-Event-ID` to resume.' };
+    schemas[name] = {
+      type: 'object',
+      required: ['event', 'data'],
+      properties: { event: { type: 'string', enum: [event] }, id, data },
+    };
+    mapping[event] = `#/components/schemas/${name}`;
+  }
+  return {
+    description: 'One server-sent event, with its `data` parsed as JSON.',
+    oneOf: Object.values(mapping).map(($ref) => ({ $ref })),
+    discriminator: { propertyName: 'event', mapping },
+  };
+}
+
+function parametersOf(fields: ZodType, place: 'path' | 'query', schemas: Schemas): ParameterObject[] {
+  const { properties = {}, required = [] } = schemaOf(fields, 'input', schemas);
+  return Object.entries(properties as Record<string, SchemaObject>).map(([name, schema]) => {
+    const { description = place === 'path' && name === 'userId' ? USER_DESCRIPTION : undefined } = schema;
+    // Only built-in schemas accept comma-separated values. Endpoint schemas use the default: one parameter per value.
+    const list =
+      (schema as { readonly 'x-comma-separated'?: true })['x-comma-separated'] && ({ style: 'form', explode: false } as const);
+    return {
+      name,
+      required: required.includes(name),
+      in: place,
+      ...(description !== undefined && { description }),
+      ...list,
+      schema,
+    };
+  });
+}
+
+/** Converts a zod schema to OpenAPI. Any schemas that have an id are added to `schemas`. */
+function schemaOf(schema: ZodType, direction: 'input' | 'output', schemas: Schemas): SchemaObject {
+  const { definitions, ...own } = schema['~standard'].jsonSchema[direction]({ target: 'openapi-3.0' });
+  Object.assign(schemas, definitions);
+  return own;
+}
+
+/**
+ * Fixes two things in the generated schemas. References are rewritten to point to `components`. A nullable union or reference,
+ * such as "a film or null", gets null as an explicit alternative, because in OpenAPI 3.0 `nullable` has no effect without a
+ * sibling `type`. Source: OpenAPI 3.0.3, clarification of `nullable`.
+ */
+function corrected(key: string, part: unknown): unknown {
+  if (key === '$ref') return String(part).replace('#/definitions/', '#/components/schemas/');
+  const { nullable, allOf, anyOf = allOf, ...rest } = (part ?? {}) as SchemaObject;
+  return nullable === true && anyOf !== undefined
+    ? { ...rest, anyOf: [...anyOf, { type: 'object', nullable: true, enum: [null] }] }
+    : part;
+}

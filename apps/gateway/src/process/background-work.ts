@@ -1,0 +1,48 @@
+import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
+import type { Logger } from 'pino';
+import { Subscription } from 'rxjs';
+import type { GatewayConfiguration } from '@app/environment';
+import type { Clock } from '@app/time';
+import { CatalogReader } from '../catalog/catalog-reader.js';
+import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { Readiness } from '../health/readiness.js';
+import { Admission } from '../http/admission.js';
+import { ServiceLayer } from '../services/service-layer.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { CLOCK } from '../tokens.js';
+import { rehearse } from './rehearsal.js';
+import { WarmUp } from './warm-up.js';
+
+/** Warms up the gateway, keeps the search index current, and measures the event loop's lag. */
+@Injectable()
+export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
+  readonly #running = new Subscription();
+
+  constructor(
+    @Inject(CONFIGURATION) private readonly configuration: GatewayConfiguration,
+    @Inject(CLOCK) private readonly clock: Clock,
+    @Inject(LOGGER) private readonly log: Logger,
+    private readonly connection: StoreConnection,
+    private readonly layer: ServiceLayer,
+    private readonly catalog: CatalogReader,
+    private readonly readiness: Readiness,
+    private readonly admission: Admission,
+  ) {}
+
+  onApplicationBootstrap(): void {
+    const { configuration, connection, readiness, clock, log } = this;
+    const warmUp = new WarmUp(this.layer, {
+      clock,
+      sessionMemory: connection.sessionMemory,
+      obstacle: () => readiness.obstacle(),
+    });
+    readiness.waitFor(warmUp);
+    this.#running.add(warmUp.begin(configuration.warmsUp ? rehearse(configuration, connection, log) : undefined));
+    this.#running.add(this.catalog.following$.subscribe());
+    this.admission.eventLoopLag.start();
+  }
+
+  onModuleDestroy(): void {
+    this.#running.unsubscribe();
+  }
+}

@@ -1,0 +1,38 @@
+import type { DynamicModule, Type } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import type { NestFastifyApplication } from '@nestjs/platform-fastify';
+import { AccessControl } from '../access/access-control.js';
+import { LOGGER } from '../configuration/gateway-options.js';
+import type { GatewayAdapter } from '../http/gateway-adapter.js';
+import { HttpLayer } from '../http/http-layer.js';
+import { NestLogger } from './nest-logger.js';
+
+/**
+ * Creates the application of a module that imports `GatewayModule`, without initializing it or listening. Most programs use
+ * `runGateway` instead.
+ * @throws ConfigurationError, and any error of a provider
+ */
+export function createGateway(module: Type | DynamicModule): Promise<NestFastifyApplication> {
+  return gatewayOf((adapter) => NestFactory.create(module, adapter, { logger: false, abortOnError: false }));
+}
+
+type Create = (adapter: GatewayAdapter) => NestFastifyApplication | Promise<NestFastifyApplication>;
+
+/** Creates an application on the gateway's adapter, and adds the logger and the documentation. */
+export async function gatewayOf(create: Create): Promise<NestFastifyApplication> {
+  const app = await applicationOf(create);
+  app.useLogger(new NestLogger(app.get(LOGGER)));
+  const { serveDocs } = await import('../openapi/serve-docs.js');
+  serveDocs(app, app.get(AccessControl).authenticator !== undefined);
+  return app;
+}
+
+/** Creates an application on the gateway's adapter. */
+export async function applicationOf(create: Create): Promise<NestFastifyApplication> {
+  // Loaded only now, because applications that use this package without a gateway may not have Fastify.
+  const { GatewayAdapter } = await import('../http/gateway-adapter.js');
+  const adapter = new GatewayAdapter();
+  const app = await create(adapter);
+  adapter.attach(app.get(HttpLayer));
+  return app;
+}

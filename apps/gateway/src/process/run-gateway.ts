@@ -1,0 +1,51 @@
+/** Runs a gateway as a process: the operators' interfaces, the listening port, the signals and the supervisor's messages. */
+import type { DynamicModule, Type } from '@nestjs/common';
+import type { NestFastifyApplication } from '@nestjs/platform-fastify';
+import type { Logger } from 'pino';
+import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
+import { saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
+import { answerHelp, usageOfProcess } from '@app/terminal';
+import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { Drain } from '../http/drain.js';
+import { Listener } from '../http/listener.js';
+import { ProcessName } from '../tokens.js';
+import { createGateway } from './create-gateway.js';
+import { ProcessModule } from './process.module.js';
+import { stopOnSignals } from './stop-on-signals.js';
+
+/**
+ * Starts the application of a module that imports `GatewayModule`, and drains it on SIGTERM or SIGINT. If the start fails, it
+ * prints the reason and exits: with code 2 for an invalid configuration, and 1 otherwise.
+ * @param configure runs before the routes are registered, for calls such as `useGlobalGuards`
+ * @returns the application once it is listening, which can be before it is ready
+ */
+export async function runGateway(
+  module: Type | DynamicModule,
+  configure: (app: NestFastifyApplication) => unknown = () => {},
+): Promise<NestFastifyApplication> {
+  answerHelp(usageOfProcess('Serves the REST API of one zone.', PROCESS_VARIABLES.gateway));
+  saveMemoryWhenIdle();
+  try {
+    const app = await createGateway(await ProcessModule.around(module, process.env));
+    await configure(app);
+    await app.init();
+    const { host, httpPort, adminPort, drainNoticeMs } = app.get<GatewayConfiguration>(CONFIGURATION);
+    const ports = { http: await app.get(Listener).listen(app, { host, port: httpPort }), admin: adminPort };
+    const log = app.get<Logger>(LOGGER);
+    stopOnSignals(app, app.get(Drain), drainNoticeMs, log);
+    tuneV8();
+    log.info({ host, ...ports, release: app.get(ProcessName).release }, 'listening');
+    process.send?.({ type: 'listening', ports });
+    return app;
+  } catch (error) {
+    process.stderr.write(`${describeFailure(error)}\n`);
+    process.exit(error instanceof ConfigurationError ? 2 : 1);
+  }
+}
+
+/** Problems that the operator can fix (a setting, a file, a port in use) are printed as one line, others with their stack. */
+function describeFailure(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  const isFixable = error instanceof ConfigurationError || 'syscall' in error || error.name === 'Error';
+  return isFixable ? error.message : (error.stack ?? error.message);
+}

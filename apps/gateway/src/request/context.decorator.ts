@@ -1,0 +1,13 @@
+import { createParamDecorator, type ExecutionContext } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
+import type { RequestContext } from './request-context.js';
+import { contextOf } from './request-contexts.js';
+
+/**
+ * Injects the `RequestContext` into a method of a gateway's controller. The response then carries the session token and any retry
+ * tokens of the calls made with that context. Errors: LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS, SESSION_TOKEN_INVALID, and
+ * REQUEST_INVALID for a malformed `Deadline-Ms`.
+ */
+export const Context: () => ParameterDecorator = createParamDecorator((_: unknown, execution: ExecutionContext): RequestContext =>
+  contextOf(execution.getArgByIndex<FastifyRequest>(0)),
+);

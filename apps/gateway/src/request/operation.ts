@@ -1,0 +1,65 @@
+/** Describes a controller method: its response, its deadline and its documentation. */
+import { HttpCode, SetMetadata, UseInterceptors } from '@nestjs/common';
+import type { ParameterObject, ResponseObject } from '@nestjs/swagger';
+import type { z } from 'zod';
+import { assert } from '@app/contracts';
+import { DeadlineInterceptor } from './deadline.interceptor.js';
+import type { RouteTerms } from './request-contexts.js';
+
+export interface OperationOptions extends RouteTerms {
+  readonly summary: string;
+  readonly description?: string;
+  /** The schema of the 200 response, or null for an empty 204 response. It documents the response, but does not validate it. */
+  readonly output: z.ZodType | null;
+  /** Error statuses besides the usual 400, 403, 503 and 504. */
+  readonly refusals?: readonly number[];
+  /** Groups operations in the documentation. Default: the controller's name, such as `favorites`. */
+  readonly tag?: string;
+  /** The method name in generated clients. Default: the name of the controller method. */
+  readonly operationId?: string;
+  /** For server-sent events, the data schema of each event, keyed by name. It replaces `output` in the documentation. */
+  readonly events?: Readonly<Record<string, z.ZodType>>;
+  /** Replaces the documented request headers. */
+  readonly headers?: readonly ParameterObject[];
+  /** Replaces the documented details of the successful response. */
+  readonly success?: Partial<ResponseObject>;
+}
+
+/** A controller method with `@Operation`. */
+export interface OperationHandler extends OperationOptions {
+  readonly controller: abstract new (...args: never[]) => object;
+  readonly method: string;
+}
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    readonly operation?: OperationHandler;
+  }
+}
+
+/** The key of `@RouteConfig`. That decorator cannot be imported here, because its package is optional. */
+const ROUTE_CONFIG = '__fastify_route_config__';
+export const HTTP_CODE = '__httpCode__';
+const DEADLINE_MAX_MS = 60_000;
+
+/**
+ * Adds a route to the OpenAPI description, and sets its status and deadline. The inputs are documented from the schemas of
+ * `@Param`, `@Query` and `@Body`.
+ * @throws InvariantViolation if `deadlineMs` is out of range
+ */
+export function Operation(options: OperationOptions): MethodDecorator {
+  const { output, deadlineMs } = options;
+  return (target, key, descriptor) => {
+    const handler = descriptor.value as object;
+    const operation = { ...options, controller: target.constructor, method: String(key) } as OperationHandler;
+    SetMetadata(ROUTE_CONFIG, { ...(Reflect.getMetadata(ROUTE_CONFIG, handler) as object), operation })(target, key, descriptor);
+    if (!Reflect.hasMetadata(HTTP_CODE, handler)) HttpCode(output === null ? 204 : 200)(target, key, descriptor);
+    if (deadlineMs === undefined) return;
+    const name = `${target.constructor.name}.${operation.method}`;
+    assert(
+      deadlineMs > 0 && deadlineMs <= DEADLINE_MAX_MS,
+      `the deadline of ${name} must be in (0, 60,000] ms, got ${deadlineMs}`,
+    );
+    UseInterceptors(DeadlineInterceptor)(target, key, descriptor);
+  };
+}

@@ -1,0 +1,44 @@
+import { Inject, Injectable } from '@nestjs/common';
+import type { Observable } from 'rxjs';
+import { deferMap } from '@app/circuit';
+import type { RowKey } from '@app/contracts';
+import type { SealSecret } from '@app/list-store';
+import type { PageEnd, PageReply } from '@app/services';
+import { openFor } from '../access/owners.js';
+import { SECRETS } from '../configuration/gateway-options.js';
+import type { Page } from '../http/schemas.js';
+import { openCursor, sealCursor } from './cursor.js';
+import type { RequestContext } from './request-context.js';
+
+export interface RowPage<T> {
+  readonly items: T[];
+  readonly nextCursor: string | null;
+}
+
+/** Translates between the cursors of the REST API and the positions of a row. A cursor is valid for one row and one caller. */
+@Injectable()
+export class Pages {
+  constructor(@Inject(SECRETS) private readonly secrets: readonly SealSecret[]) {}
+
+  /** Cold; unsubscribing cancels the read. Errors: CURSOR_INVALID, and those of `read`. */
+  read<T, V>(
+    row: RowKey,
+    { limit, cursor }: Page,
+    { scope, principal }: RequestContext,
+    read: (limit: number, after: PageEnd | undefined) => Observable<PageReply<T>>,
+    viewOf: (item: T) => V,
+  ): Observable<RowPage<V>> {
+    const { secrets } = this;
+    return deferMap(
+      () =>
+        read(
+          limit,
+          cursor === undefined ? undefined : openFor(scope.owners(), (owner) => openCursor(cursor, row, owner, secrets)),
+        ),
+      ({ items, next }) => ({
+        items: items.map(viewOf),
+        nextCursor: next === null ? null : sealCursor(next, row, principal.name, secrets),
+      }),
+    );
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Reads a request's context from its headers, and writes the resulting headers to its response.
+ *
+ * `Session-Token` is returned with every successful response, and when the outcome of a write is unknown. Any gateway accepts the
+ * token. A client that sends it reads its own writes and never sees an older list, at any consistency level. The client's next
+ * write also supersedes an earlier write whose outcome is unknown. If a client sends requests in parallel, the token from one
+ * response does not cover the other requests (docs/use/consistency.md). libs/list-store defines the token.
+ */
+import { Inject, Injectable } from '@nestjs/common';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { CallContext, Priority } from '@app/contracts';
+import { type SealSecret, SessionToken } from '@app/list-store';
+import { LiveSettings } from '@app/settings';
+import type { Clock } from '@app/time';
+import { openFor, ownersOf } from '../access/owners.js';
+import { AchievedLevels } from '../admin/achieved-levels.js';
+import { SECRETS } from '../configuration/gateway-options.js';
+import { priorityOf } from '../http/admission.js';
+import { consistencyAchieved, levelsOf, servedBy } from '../http/consistency-header.js';
+import { openRetryTokens, sealRetryTokens } from '../http/retry-token-header.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { CLOCK, ProcessName } from '../tokens.js';
+import { timeLeftMs } from './deadline-header.js';
+import { RequestContext } from './request-context.js';
+import { RequestScope } from './request-scope.js';
+
+export interface RouteTerms {
+  /**
+   * Timeout in ms, in (0, 60,000], counted from the request's arrival, after which the response is 504. The `page-time` setting
+   * scales it, and a client can shorten it with `Deadline-Ms`. By default, service calls have the general request timeout.
+   */
+  readonly deadlineMs?: number;
+  /**
+   * Marks a route that forwards one call and has no fallback. That call skips the service's circuit, and the response reports the
+   * consistency that it achieved.
+   */
+  readonly direct?: true;
+}
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    requestContexts?: RequestContexts;
+  }
+  interface FastifyRequest {
+    /** Undefined if the request is not traced. */
+    trace: Required<Pick<CallContext, 'traceId' | 'span'>> | undefined;
+    /** Undefined until it is first used. */
+    requestContext: RequestContext | undefined;
+    /** The terms of the route, if it has an `@Operation`. */
+    terms: RouteTerms | undefined;
+  }
+}
+
+/** @throws see `Context` */
+export function contextOf(request: FastifyRequest): RequestContext {
+  const contexts = (request.server as FastifyInstance | undefined)?.requestContexts;
+  if (contexts === undefined) throw new Error('@Context() and @Operation() need an application that imports GatewayModule.');
+  return (request.requestContext ??= contexts.create(request));
+}
+
+@Injectable()
+export class RequestContexts {
+  constructor(
+    @Inject(CLOCK) private readonly clock: Clock,
+    @Inject(SECRETS) private readonly secrets: readonly SealSecret[],
+    private readonly process: ProcessName,
+    private readonly settings: LiveSettings,
+    private readonly connection: StoreConnection,
+    private readonly levels: AchievedLevels,
+  ) {}
+
+  install(server: FastifyInstance): void {
+    server.decorate<RequestContexts>('requestContexts', this);
+    server.decorateRequest('requestContext');
+    server.decorateRequest('terms');
+    server.addHook('onSend', ({ requestContext }, reply, payload, done) => {
+      if (requestContext !== undefined) this.#setHeaders(reply, requestContext);
+      done(null, payload);
+    });
+  }
+
+  create(request: FastifyRequest): RequestContext {
+    const { headers, terms, trace } = request;
+    const settings = this.settings.current;
+    const deadlineMs = terms?.deadlineMs;
+    const timeoutMs =
+      deadlineMs === undefined ? settings.requestTimeoutMs : timeLeftMs(headers['deadline-ms'], settings.pageTime * deadlineMs);
+    const priority: Priority = priorityOf(request.raw);
+    const context: CallContext = {
+      deadlineMs: request.arrivedMs + timeoutMs,
+      traceId: request.id,
+      priority,
+      principal: request.caller.principal,
+    };
+    const scope = new RequestScope({
+      levels: levelsOf(headers['consistency']),
+      session: this.#sessionOf(request),
+      settings,
+      isDirect: terms?.direct === true,
+      retries: () => openRetryTokens(request, this.secrets),
+      owners: () => ownersOf(request),
+    });
+    return new RequestContext(trace === undefined ? context : { ...context, ...trace }, scope, this.clock.monotonicMs());
+  }
+
+  /** @throws SESSION_TOKEN_INVALID */
+  #sessionOf(request: FastifyRequest): SessionToken {
+    const token = request.headers['session-token'];
+    const { sessionMemory } = this.connection;
+    // Many clients send an empty header for a value that they do not have yet.
+    if (!token) return SessionToken.begin(sessionMemory);
+    return openFor(ownersOf(request), (owner) => SessionToken.open(String(token), owner, this.secrets, sessionMemory));
+  }
+
+  #setHeaders(reply: FastifyReply, { scope, principal }: RequestContext): void {
+    const { achieved } = scope;
+    if (scope.isSessionNeeded || (!scope.isDirect && reply.statusCode < 400))
+      void reply.header('session-token', scope.session.seal(principal.name, this.secrets));
+    if (achieved !== null) {
+      this.levels.count(achieved);
+      void reply
+        .header('served-by', servedBy(this.process, achieved))
+        .header('consistency-achieved', consistencyAchieved(achieved));
+    }
+    const retryTokens = sealRetryTokens(scope.retriesToSend(), principal.name, this.secrets);
+    if (retryTokens !== '') void reply.header('retry-token', retryTokens);
+  }
+}

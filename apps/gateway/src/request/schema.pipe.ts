@@ -1,0 +1,30 @@
+import { type ArgumentMetadata, Injectable, type PipeTransform } from '@nestjs/common';
+import { z } from 'zod';
+import { requestInvalid } from '@app/http';
+
+type Schema = NonNullable<ArgumentMetadata['schema']>;
+type Result = Awaited<ReturnType<Schema['~standard']['validate']>>;
+
+/** Validates every `@Param`, `@Query` and `@Body` that has a `schema`. Errors: REQUEST_INVALID. */
+@Injectable()
+export class SchemaPipe implements PipeTransform {
+  readonly #compiled = new WeakMap<Schema, Schema>();
+
+  transform(value: unknown, { schema, data: name }: ArgumentMetadata): unknown {
+    if (schema === undefined) return value;
+    let compiled = this.#compiled.get(schema);
+    if (compiled === undefined) this.#compiled.set(schema, (compiled = isOurZod(schema) ? z.compile(schema) : schema));
+    const result = compiled['~standard'].validate(value);
+    return result instanceof Promise ? result.then((settled) => valueOf(settled, name)) : valueOf(result, name);
+  }
+}
+
+/** Compiled schemas validate correct input much faster, but a schema from another copy of zod cannot be compiled safely. */
+const isOurZod = (schema: Schema): schema is z.ZodType => (schema as Partial<z.ZodType>)._zod?.version === z.core.version;
+
+/** @param name the name of a single parameter, as in `@Param('userId')` */
+function valueOf(result: Result, name: string | undefined): unknown {
+  if (result.issues === undefined) return result.value;
+  const prefix = name === undefined ? [] : [name];
+  throw requestInvalid(result.issues.map(({ message, path = [] }) => ({ message, path: [...prefix, ...path] })));
+}

@@ -1,0 +1,131 @@
+import {
+  type BeforeApplicationShutdown,
+  Inject,
+  Injectable,
+  type OnApplicationBootstrap,
+  type OnApplicationShutdown,
+  type OnModuleInit,
+} from '@nestjs/common';
+import { catchError, EMPTY, filter, firstValueFrom, lastValueFrom, Subscription, takeUntil, timer } from 'rxjs';
+import { nodeId, type Tracing, type TriptychError } from '@app/contracts';
+import { type ConfiguredEngine, configuredEngine } from '@app/engines';
+import { type Address, ConfigurationError, readAddresses } from '@app/environment';
+import type { ListStore, SessionMemory } from '@app/list-store';
+import { ConnectionLog } from '@app/logging';
+import { overWire } from '@app/services';
+import { followSettings, LiveSettings } from '@app/settings';
+import { processIdentity } from '@app/store';
+import { systemClock, systemRandom } from '@app/time';
+import { LinkFaults, tcpNetwork, tlsNetwork, type TlsNetwork, type TlsState } from '@app/wire';
+import { LOG, type Log, ProcessName, TRACING } from '../tokens.js';
+import { FirstSettings } from './first-settings.js';
+import type { StoreConnection } from './store-connection.js';
+import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from './triptych-options.js';
+
+const CONNECT_TIMEOUT_MS = 5_000;
+const POLL_MS = 10;
+
+/** The connection to a real cluster. It opens in the background, and keeps the settings up to date. */
+@Injectable()
+export class ClusterConnection
+  implements StoreConnection, OnModuleInit, OnApplicationBootstrap, BeforeApplicationShutdown, OnApplicationShutdown
+{
+  readonly engine: ConfiguredEngine;
+  readonly store: ListStore;
+  readonly sessionMemory: SessionMemory;
+  readonly wire: StoreConnection['wire'];
+  readonly replacements: StoreConnection['replacements'];
+  readonly connections: ConnectionLog;
+  /** Null unless fault injection is enabled. */
+  readonly faults: LinkFaults | null;
+  readonly #tls: TlsNetwork | null;
+  readonly #firstSettings: FirstSettings;
+  readonly #following = new Subscription();
+
+  constructor(
+    @Inject(TRIPTYCH_OPTIONS) private readonly options: TriptychModuleOptions,
+    { name, zone, release }: ProcessName,
+    private readonly settings: LiveSettings,
+    @Inject(LOG) private readonly log: Log,
+    @Inject(TRACING) private readonly tracing: Tracing | null,
+  ) {
+    const { clusterId, replicationFactor = 3, tls, cassandra = null, migration = null, hostedServices = {} } = options;
+    const seeds = seedsOf(options);
+    this.faults = options.faults ? new LinkFaults() : null;
+    this.#tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });
+    this.connections = new ConnectionLog(log, systemClock);
+    const link = {
+      network: this.#tls ?? tcpNetwork(),
+      onConnection: this.connections.outgoing,
+      ...(this.faults && { faults: this.faults }),
+    };
+    const named = release === null ? {} : { release };
+    const cluster = { seeds, clusterId, nodeId: nodeId(name), zone, replicationFactor, cassandra, migration };
+    this.engine = configuredEngine(cluster, { ...link, ...named }, settings);
+    this.store = this.engine.store;
+    this.sessionMemory = this.engine.sessionMemory;
+    const identity = processIdentity({ clusterId, name, role: 'gateway', ...named });
+    this.wire = { ...link, identity, clock: systemClock, random: systemRandom };
+    this.replacements = Object.fromEntries(Object.entries(hostedServices).map(([service, at]) => [service, overWire(at)]));
+    this.#firstSettings = new FirstSettings(settings, systemClock);
+  }
+
+  obstacle(): TriptychError | null {
+    return this.engine.obstacle() ?? this.#firstSettings.obstacle();
+  }
+
+  /** Returns the state of the nodes and their circuits. */
+  state(): ReturnType<ConfiguredEngine['state']> {
+    return this.engine.state();
+  }
+
+  /** Returns null if TLS is off. */
+  tlsState(): TlsState | null {
+    return this.#tls?.state() ?? null;
+  }
+
+  onModuleInit(): void {
+    const { settings, store, engine, log } = this;
+    const applied = (settingsVersion: number): void => {
+      log.info({ settingsVersion }, 'settings applied');
+      engine.migration?.settingsChanged();
+    };
+    this.#following.add(settings.versions$.subscribe(applied));
+    this.#following.add(followSettings(settings, { store, clock: systemClock }).subscribe());
+    engine.begin();
+  }
+
+  async onApplicationBootstrap(): Promise<void> {
+    const { connectTimeoutMs = CONNECT_TIMEOUT_MS } = this.options;
+    // During a migration, the settings determine which of the two stores serves requests.
+    if (this.engine.migration !== null && this.settings.version === null) await firstValueFrom(this.settings.versions$);
+    if (connectTimeoutMs === 0) return;
+    const ready$ = timer(0, POLL_MS).pipe(
+      filter(() => this.obstacle() === null),
+      takeUntil(timer(connectTimeoutMs)),
+    );
+    await firstValueFrom(ready$, { defaultValue: null });
+    const obstacle = this.obstacle();
+    if (obstacle !== null) this.log.warn({ reason: obstacle.message }, 'the cluster is not available yet');
+  }
+
+  async beforeApplicationShutdown(): Promise<void> {
+    await lastValueFrom((this.engine.migration?.leave() ?? EMPTY).pipe(catchError(() => EMPTY)), { defaultValue: null });
+  }
+
+  async onApplicationShutdown(): Promise<void> {
+    this.#following.unsubscribe();
+    this.engine.close();
+    await this.tracing?.stop();
+  }
+}
+
+/** @throws ConfigurationError */
+function seedsOf({ seeds }: TriptychModuleOptions): Address[] {
+  const addresses =
+    typeof seeds === 'string' ? readAddresses(seeds) : Array.isArray(seeds) ? [...(seeds as Address[])] : undefined;
+  if (addresses !== undefined && addresses.length > 0) return addresses;
+  throw new ConfigurationError(
+    `the seeds of TriptychModule are ${JSON.stringify(seeds)}: expected host:port, separated by commas`,
+  );
+}

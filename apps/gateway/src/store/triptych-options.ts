@@ -1,0 +1,41 @@
+import type { AccessPolicy, Tracing } from '@app/contracts';
+import type { Address, GatewayConfiguration } from '@app/environment';
+import type { Settings } from '@app/settings';
+import type { Log } from '../tokens.js';
+
+export interface TriptychModuleOptions {
+  /** Some of the store nodes, or the contact points of Cassandra: `host:port`, separated by commas. */
+  readonly seeds: string | readonly Address[];
+  readonly clusterId: string;
+  /** The zone of this process. Calls prefer nodes and services in the same zone. */
+  readonly zone: string;
+  /** A unique name for this process. With TLS, it must be the name in the gateway certificate. Default: a random name. */
+  readonly name?: string;
+  /** The cluster's replication factor. Default: 3. */
+  readonly replicationFactor?: number;
+  /** Mutual TLS with the store nodes (docs/operate/tls.md). Default: off. */
+  readonly tls?: GatewayConfiguration['tls'];
+  /** Selects Cassandra as the engine. Default: the built-in engine. */
+  readonly cassandra?: GatewayConfiguration['cassandra'];
+  /** The target of a migration. During a migration, every process that writes lists must set it. */
+  readonly migration?: GatewayConfiguration['migration'];
+  /** The addresses of built-in services that another process hosts. */
+  readonly hostedServices?: GatewayConfiguration['hostedServices'];
+  /** How long startup waits for the cluster, in ms. The application starts even if the cluster is down. Default: 5,000. */
+  readonly connectTimeoutMs?: number;
+  /** Default: Nest's logger. */
+  readonly log?: Log;
+  /** Decides which rows a call's principal may access. Default: all rows. */
+  readonly accessPolicy?: AccessPolicy;
+  /** Records spans. The module stops it on shutdown. */
+  readonly tracing?: Tracing | null;
+  /** This process's defaults for settings that the cluster has not set. */
+  readonly defaultSettings?: Partial<Settings>;
+  /** The release that this process reports to its peers. */
+  readonly release?: string | null;
+  /** Whether network faults can be injected. Default: false. */
+  readonly faults?: boolean;
+}
+
+/** The `TriptychModuleOptions`. */
+export const TRIPTYCH_OPTIONS = Symbol.for('triptych.options');

@@ -1,0 +1,61 @@
+import { ConfigurableModuleBuilder, type FactoryProvider, Global, Logger, Module, type ValueProvider } from '@nestjs/common';
+import { zoneId } from '@app/contracts';
+import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
+import { systemClock, systemRandom } from '@app/time';
+import { allowEverything } from '../access/policy.js';
+import { ServicesModule } from '../services/services.module.js';
+import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '../tokens.js';
+import { ClusterConnection } from './cluster-connection.js';
+import { StoreConnection } from './store-connection.js';
+import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from './triptych-options.js';
+
+const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<TriptychModuleOptions>({
+  optionsInjectionToken: TRIPTYCH_OPTIONS,
+})
+  .setClassMethodName('forRoot')
+  .build();
+
+function fromOptions<T>(
+  provide: FactoryProvider['provide'],
+  useFactory: (options: TriptychModuleOptions) => T,
+): FactoryProvider<T> {
+  return { provide, useFactory, inject: [TRIPTYCH_OPTIONS] };
+}
+
+const ENVIRONMENT: readonly (FactoryProvider | ValueProvider)[] = [
+  { provide: CLOCK, useValue: systemClock },
+  { provide: RANDOM, useValue: systemRandom },
+  { provide: CIRCUIT_MACHINE, useValue: 'opossum' },
+  fromOptions(LOG, ({ log }) => log ?? nestLog()),
+  fromOptions(TRACING, ({ tracing }) => tracing ?? null),
+  fromOptions(ACCESS_POLICY, ({ accessPolicy }) => accessPolicy ?? allowEverything),
+  fromOptions(LiveSettings, ({ defaultSettings }) => new LiveSettings({ ...DEFAULT_SETTINGS, ...defaultSettings })),
+  fromOptions<ProcessName>(ProcessName, ({ name, zone, release = null }) => ({
+    name: name ?? `app-${Buffer.from(systemRandom.bytes(4)).toString('hex')}`,
+    zone: zoneId(zone),
+    release,
+  })),
+];
+
+/**
+ * Connects a Nest application to a Triptych cluster, and provides the favorites, bookmarks, ratings and films services to all of
+ * its modules. It adds no routes, and works on any HTTP platform. `GatewayModule` includes it.
+ */
+@Global()
+@Module({
+  imports: [ServicesModule],
+  providers: [...ENVIRONMENT, { provide: StoreConnection, useClass: ClusterConnection }],
+  exports: [...ENVIRONMENT.map(({ provide }) => provide), StoreConnection],
+})
+export class TriptychModule extends ConfigurableModuleClass {}
+
+function nestLog(): Log {
+  const logger = new Logger('Triptych');
+  const at =
+    (level: 'debug' | 'log' | 'warn' | 'error'): Log['info'] =>
+    (fields, message) => {
+      const { err, ...others } = fields as { readonly err?: unknown };
+      logger[level](`${message} ${JSON.stringify(others)}${err instanceof Error ? `\n${err.stack}` : ''}`);
+    };
+  return { debug: at('debug'), info: at('log'), warn: at('warn'), error: at('error') };
+}

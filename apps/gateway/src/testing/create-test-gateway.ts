@@ -1,0 +1,79 @@
+/** Runs a gateway's modules without a cluster, for tests with supertest. */
+import type { NestFastifyApplication } from '@nestjs/platform-fastify';
+import type { TestingModuleBuilder } from '@nestjs/testing';
+import type { FastifyInstance } from 'fastify';
+import { gatewayConfiguration } from '@app/environment';
+import type { ListStore } from '@app/list-store';
+import { countingSessionMemory, MemoryListStore } from '@app/list-store/testing';
+import type { FakeServices } from '@app/services/testing';
+import { processIdentity } from '@app/store';
+import { type Clock, systemClock, systemRandom } from '@app/time';
+import { tcpNetwork } from '@app/wire';
+import { CONFIGURATION, SECRETS } from '../configuration/gateway-options.js';
+import { gatewayOf } from '../process/create-gateway.js';
+import { StoreConnection } from '../store/store-connection.js';
+
+export const TEST_SECRETS = [{ id: 'k1', key: Buffer.from('a cluster secret of 32 bytes ...') }];
+
+/** The required variables. Nothing connects to these addresses or reads these files. */
+const ENVIRONMENT = {
+  TRIPTYCH_NODE_ID: 'gateway-a',
+  TRIPTYCH_ZONE: 'zone-a',
+  TRIPTYCH_REGION: 'local',
+  TRIPTYCH_CLUSTER_ID: 'test',
+  TRIPTYCH_MEMBERS: JSON.stringify([{ node: 'a1', zone: 'zone-a', region: 'local', host: '127.0.0.1', port: 1, weight: 1 }]),
+  TRIPTYCH_SEEDS: '127.0.0.1:1',
+  TRIPTYCH_PORT_HTTP: '1',
+  TRIPTYCH_PORT_ADMIN: '1',
+  TRIPTYCH_SECRET_FILE: 'unused',
+  TRIPTYCH_ADMIN_TOKEN_FILE: 'unused',
+  TRIPTYCH_LOG_LEVEL: 'error',
+};
+
+export interface TestGatewayOptions {
+  /** The built-in services and the store, which the test can fill or make fail. Create them with `systemClock`. Default: empty. */
+  readonly fakes?: FakeServices<Clock>;
+  /** TRIPTYCH_* variables, such as those that enable access control. `process.env` is ignored. */
+  readonly environment?: Readonly<Record<string, string>>;
+  /** Runs before the routes are registered, like the second argument of `runGateway`. */
+  readonly configure?: (app: NestFastifyApplication) => unknown;
+}
+
+/**
+ * Compiles a testing module that imports `GatewayModule`, with the store in memory. Pass `app.getHttpServer()` to supertest, and
+ * close the application after the test.
+ */
+export function createTestGateway(
+  builder: TestingModuleBuilder,
+  { fakes, environment, configure }: TestGatewayOptions = {},
+): Promise<NestFastifyApplication> {
+  builder.overrideProvider(SECRETS).useValue(TEST_SECRETS);
+  const connection = {
+    ...memoryConnection(fakes?.store ?? new MemoryListStore(systemClock)),
+    replacements: fakes?.services ?? {},
+  };
+  return startInMemory(builder, connection, environment, configure);
+}
+
+export function memoryConnection(store: ListStore): StoreConnection {
+  const identity = processIdentity({ clusterId: 'test', name: 'gateway-a', role: 'gateway' });
+  const wire = { identity, network: tcpNetwork(), clock: systemClock, random: systemRandom };
+  return { store, sessionMemory: countingSessionMemory, wire, replacements: {}, obstacle: () => null };
+}
+
+export async function startInMemory(
+  builder: TestingModuleBuilder,
+  connection: StoreConnection,
+  environment: TestGatewayOptions['environment'],
+  configure: TestGatewayOptions['configure'],
+): Promise<NestFastifyApplication> {
+  builder.overrideProvider(CONFIGURATION).useValue(gatewayConfiguration({ ...ENVIRONMENT, ...environment }));
+  builder.overrideProvider(StoreConnection).useValue(connection);
+  const module = await builder.compile();
+  const app = await gatewayOf((adapter) => module.createNestApplication<NestFastifyApplication>(adapter));
+  await configure?.(app);
+  await app.init();
+  const server: FastifyInstance = app.getHttpAdapter().getInstance();
+  await server.ready();
+  return app;
+}
