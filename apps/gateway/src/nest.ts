@@ -29,6 +29,7 @@ export {
   write,
 } from '@app/services';
 export { BookmarksService, FavoritesService, FilmsService, RatingsService, RowsService } from './services/built-in-services.js';
+export { orMissing } from './services/or-missing.js';
 export { implementationOf, type ServiceProvider, ServicesModule } from './services/services.module.js';
 export {
   defineList,

@@ -1,24 +1,25 @@
-import { nodeId, zoneId, type RingMember } from '@app/contracts';
+import type { AdminConnection, ProcessRecord } from '@app/cluster-admin';
 import { SimClock } from '@app/time';
 import { expect, it } from 'vitest';
 import { ClusterPoller } from './cluster-poller.js';
+import { circuitsOf } from './process-states.js';
+import { gatewayState } from './testing/sample-states.js';
 
-it('knows the share of all copies that each member holds: none for a drained member, and nothing about other nodes', () => {
-  const member = (node: string, weight: number): RingMember => ({
-    node: nodeId(node),
-    zone: zoneId(`zone-${node[0]}`),
-    region: 'local',
-    host: 'h',
-    port: 1,
-    weight,
-  });
-  const poller = new ClusterPoller({ admin: () => Promise.reject(new Error('unused')) }, { processes: [] }, new SimClock());
-  poller.updateRing(1, [member('a1', 1), member('b1', 1), member('c1', 1), member('c2', 0)], 3);
-  expect([...poller.shares].map(([node, share]) => [node, Math.round(100 * share)])).toEqual([
-    ['a1', 33],
-    ['b1', 33],
-    ['c1', 33],
-    ['c2', 0],
+it('lists the circuit of each service, and keeps a gateway whose services cannot be read', async () => {
+  const processes = ['gateway-a', 'gateway-b'].map((name) => ({ name, role: 'gateway', state: 'running' }) as ProcessRecord);
+  const admin = async ({ name }: ProcessRecord, { path }: { path: string }) => {
+    if (path === 'state') return gatewayState({ circuits: { 'store-read/a1': 'closed' } });
+    if (name === 'gateway-b') throw new Error('timed out');
+    return { circuits: [{ circuit: 'recommendations', state: 'open' }] };
+  };
+  const { gateways } = await new ClusterPoller(
+    { admin: admin as AdminConnection['admin'] },
+    { processes },
+    new SimClock(),
+  ).poll();
+  expect(circuitsOf(gateways)).toEqual([
+    { gateway: 'gateway-a', circuit: 'recommendations', state: 'open' },
+    { gateway: 'gateway-a', circuit: 'store-read/a1', state: 'closed' },
+    { gateway: 'gateway-b', circuit: 'store-read/a1', state: 'closed' },
   ]);
-  expect(poller.shares.has('d1')).toBe(false);
 });

@@ -128,6 +128,12 @@ describe('the metrics of a gateway', () => {
     expect(text).toContain('triptych_tls_certificate_expiry_timestamp_seconds 1798761600\n');
   });
 
+  it('have the fallbacks and the concurrency of each service', () => {
+    const text = metrics();
+    for (const name of ['fallbacks_total', 'calls_in_flight', 'calls_saturated_total'])
+      expect(text).toContain(`triptych_service_${name}{dependency="ratings"} 0\n`);
+  });
+
   it.skipIf(lacks('prometheus', NO_PROMETHEUS))('follow the naming rules of Prometheus', async () => {
     await ask('/v1/users/ann/favorites/alien-1979', 'PUT');
     expect(promtool(['check', 'metrics'], metrics())).toEqual({ ok: true, said: '' });

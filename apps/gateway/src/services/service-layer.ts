@@ -24,8 +24,6 @@ import type { FilmRows } from './request-services.js';
 export interface ServiceLayerPorts extends Omit<ClientEnvironment, 'makeCircuit' | 'requireAccess' | 'log'> {
   /** The implementations of the built-in services, each an object or a `Transport`. */
   readonly services: Readonly<Record<keyof Services, object>>;
-  /** Implementations that take the place of the registered ones, by service name. */
-  readonly replacements?: Readonly<Record<string, object | undefined>>;
   readonly circuitMachine: CircuitStatistics['machine'];
   readonly accessPolicy: AccessPolicy;
   readonly filmIndex?: FilmIndex;
@@ -47,14 +45,11 @@ export class ServiceLayer {
 
   constructor(readonly ports: ServiceLayerPorts) {
     const { clock, services } = ports;
-    this.registry = new ServiceRegistry(
-      {
-        ...ports,
-        makeCircuit: ports.circuitMachine === 'own' ? (name, policy) => ownCircuit(name, policy, clock) : opossumCircuit,
-        requireAccess: (action, row, context) => this.requireAccess(action, row, context),
-      },
-      ports.replacements,
-    );
+    this.registry = new ServiceRegistry({
+      ...ports,
+      makeCircuit: ports.circuitMachine === 'own' ? (name, policy) => ownCircuit(name, policy, clock) : opossumCircuit,
+      requireAccess: (action, row, context) => this.requireAccess(action, row, context),
+    });
     for (const declaration of Object.values(serviceDeclarations))
       this.registry.register(declaration, services[declaration.name as keyof Services]);
     const films = this.registry.unprotected(serviceDeclarations.films);

@@ -19,7 +19,6 @@ import {
   type Implementation,
   type ServiceDeclaration,
   ServiceRegistry,
-  type Services,
   storedFilms,
   type Transport,
 } from '@app/services';
@@ -35,7 +34,7 @@ import { storedServices } from './stored-services.js';
 
 /** A `GenreOf`, which finds the genre that is stored with a new favorite. */
 export const GENRE_OF = Symbol.for('triptych.genre-of');
-const STORED_SERVICES = Symbol('stored services');
+const DEFAULT_IMPLEMENTATIONS = Symbol('default implementations');
 
 type Declaration = ServiceDeclaration<unknown>;
 type Source<D> = NoInfer<Implementation<D>> | Transport;
@@ -88,7 +87,7 @@ const layerProvider: Provider = {
   ],
   useFactory(
     { name, zone }: ProcessName,
-    { wire, sessionMemory, replacements }: StoreConnection,
+    { wire, sessionMemory }: StoreConnection,
     settings: LiveSettings,
     filmIndex: FilmIndex,
     clock: Clock,
@@ -101,15 +100,15 @@ const layerProvider: Provider = {
   ): ServiceLayer {
     const process = { name, zone, wire, settings, clock, random, log, tracing, accessPolicy, circuitMachine };
     const services = { films, favorites, bookmarks, ratings, rows };
-    return new ServiceLayer({ ...process, services, replacements, sessionMemory, filmIndex });
+    return new ServiceLayer({ ...process, services, sessionMemory, filmIndex });
   },
 };
 
 const builtInProviders: Provider[] = BUILT_IN_SERVICES.flatMap((service) => [
   {
     provide: implementationOf(service),
-    inject: [STORED_SERVICES],
-    useFactory: (stored: Services) => stored[service.declaration.name as keyof Services],
+    inject: [DEFAULT_IMPLEMENTATIONS],
+    useFactory: (defaults: Readonly<Record<string, object>>) => defaults[service.declaration.name],
   },
   {
     provide: service,
@@ -128,10 +127,12 @@ class ServicesFeatureModule {}
     { provide: FilmIndex, useFactory: () => new FilmIndex() },
     genreOfProvider,
     {
-      provide: STORED_SERVICES,
+      provide: DEFAULT_IMPLEMENTATIONS,
       inject: [StoreConnection, ProcessName, CLOCK, GENRE_OF],
-      useFactory: ({ store }: StoreConnection, { zone }: ProcessName, clock: Clock, genreOf: GenreOf) =>
-        storedServices(store, zone, clock, genreOf),
+      useFactory: ({ store, replacements }: StoreConnection, { zone }: ProcessName, clock: Clock, genreOf: GenreOf) => ({
+        ...storedServices(store, zone, clock, genreOf),
+        ...replacements,
+      }),
     },
     layerProvider,
     { provide: ServiceRegistry, inject: [ServiceLayer], useFactory: ({ registry }: ServiceLayer) => registry },
@@ -154,7 +155,7 @@ export class ServicesModule implements OnApplicationShutdown {
       module: ServicesFeatureModule,
       global: true,
       imports: services.flatMap(({ imports = [] }) => imports),
-      providers: services.flatMap(({ service, imports: _, ...provider }): Provider[] => [
+      providers: services.flatMap(({ service, ...provider }): Provider[] => [
         { ...provider, provide: implementationOf(service) } as Provider,
         {
           provide: service,

@@ -25,6 +25,8 @@ export interface ProtectedService {
   readonly name: string;
   readonly implementation: Readonly<Record<string, (request: unknown, context: CallContext) => unknown>>;
   readonly protection: ServiceProtection;
+  /** The name of the transport, or `local`. */
+  readonly transport: string;
 }
 
 export class ClientMethod {
@@ -89,7 +91,7 @@ export class ClientMethod {
   }
 
   #protect(request: any, context: ScopedContext): Observable<unknown> {
-    const { protection } = this.service;
+    const { protection, transport } = this.service;
     const { kind, idempotent, row } = this.method;
     const { deadlineMs, scope } = context;
     const terms = { deadlineMs, idempotent };
@@ -97,9 +99,11 @@ export class ClientMethod {
     if (kind === 'stream') return protection.unlessForcedOpen(attempt$);
     // A timeout would discard the retry token of a store write. The store client has its own circuits and meets the deadline.
     if (kind === 'write' && row !== undefined) return attempt$;
-    if (this.#rowOf === undefined) return protection.protect(attempt$, terms);
+    // Cancelling the slower attempt of a local write could lose the retry token of a store write that it made.
+    const mayHedge = kind === 'read' || transport !== 'local';
+    if (this.#rowOf === undefined) return protection.protect(attempt$, terms, mayHedge);
     // The timeouts of stored services are meant for pages, not for jobs.
-    if (scope === undefined) return attempt$.pipe(withDeadline(this.environment.clock, deadlineMs));
+    if (scope === undefined) return protection.unlessForcedOpen(attempt$).pipe(withDeadline(this.environment.clock, deadlineMs));
     // Such a read is as slow as the slowest zone even if the service is healthy.
     if (this.#needsEveryZone(request, scope)) return protection.limit(attempt$, terms);
     return protection.protectEachAttempt(attempt$, terms);

@@ -62,14 +62,14 @@ export class ServiceProtection {
     return this.#cached.policy;
   }
 
-  /** Protects a call whose timeout covers all of its attempts, so that a fallback arrives within that time. */
-  protect<T>(call$: Observable<T>, terms: CallTerms): Observable<T> {
+  /** Protects a call. The first timeout ends the call, so that the caller has time to use a fallback. */
+  protect<T>(call$: Observable<T>, terms: CallTerms, mayHedge: boolean): Observable<T> {
     const { clock } = this.environment;
     // A timeout travels as a value, so that it ends the hedged attempt too and is not retried.
     const attempt$ = protect(call$, { clock, circuit: this.#circuit, bulkhead: this.#bulkhead }).pipe(
       catchError((error: unknown) => (isTimeout(error) ? of(new TimedOut(error)) : throwError(() => error))),
     );
-    return this.unlessForcedOpen(protect(attempt$, { clock, extraLoad: this.#extraLoad() }, terms)).pipe(
+    return this.unlessForcedOpen(protect(attempt$, { clock, extraLoad: this.#extraLoad(mayHedge) }, terms)).pipe(
       map((reply) => {
         if (reply instanceof TimedOut) throw reply.error;
         return reply;
@@ -80,7 +80,7 @@ export class ServiceProtection {
   /** Protects a read of the store. The timeout applies to each attempt, because another replica may be faster. */
   protectEachAttempt<T>(call$: Observable<T>, terms: CallTerms): Observable<T> {
     const { clock } = this.environment;
-    const protection = { clock, circuit: this.#circuit, bulkhead: this.#bulkhead, extraLoad: this.#extraLoad() };
+    const protection = { clock, circuit: this.#circuit, bulkhead: this.#bulkhead, extraLoad: this.#extraLoad(true) };
     return this.unlessForcedOpen(protect(call$, protection, terms));
   }
 
@@ -116,13 +116,13 @@ export class ServiceProtection {
     this.#circuit.stop();
   }
 
-  #extraLoad(): NonNullable<Protection['extraLoad']> {
+  #extraLoad(mayHedge: boolean): NonNullable<Protection['extraLoad']> {
     const { timeoutMs, retry, hedge } = this.policy;
     return {
       budget: this.budget,
       random: this.environment.random,
       retry: retry ? briefRetry : undefined,
-      hedge: hedge ? { delayMs: timeoutMs / 2 } : undefined,
+      hedge: hedge && mayHedge ? { delayMs: timeoutMs / 2 } : undefined,
     };
   }
 }

@@ -37,7 +37,6 @@ export interface RegistryStatistics {
 }
 
 interface Registered extends ProtectedService {
-  readonly transport: string;
   readonly methods: readonly (readonly [string, ClientMethod])[];
   readonly client: object;
 }
@@ -47,24 +46,20 @@ export class ServiceRegistry {
   readonly #budget = new ExtraLoadBudget(tenPercentMore);
   readonly #connections: { close(): void | Promise<void> }[] = [];
 
-  /** @param replacements implementations, by service name, that take the place of the registered ones */
-  constructor(
-    private readonly environment: ClientEnvironment,
-    private readonly replacements: Readonly<Record<string, object | undefined>> = {},
-  ) {}
+  constructor(private readonly environment: ClientEnvironment) {}
 
   /**
    * Adds a service, and returns its protected client.
-   * @param provided an object that has the service's methods, or a `Transport`
+   * @param source an object that has the service's methods, or a `Transport`
    * @throws InvariantViolation if the name is taken, a method is missing, or the policy is invalid
    */
-  register<D extends ServiceDeclaration<unknown>>(declaration: D, provided: object): Client<D> {
+  register<D extends ServiceDeclaration<unknown>>(declaration: D, source: object): Client<D> {
     const { name, policy = {} } = declaration;
     assert(!this.#services.has(name), `two services are named ${JSON.stringify(name)}; register each once, under its own name`);
-    const source = (Object.hasOwn(this.replacements, name) ? this.replacements[name] : undefined) ?? provided;
     assert(typeof source === 'object' && source !== null, `the service ${name} has no implementation`);
     const implementation = this.#connect(declaration, source) as ProtectedService['implementation'];
-    const service = { name, implementation, protection: new ServiceProtection(name, policy, this.#budget, this.environment) };
+    const protection = new ServiceProtection(name, policy, this.#budget, this.environment);
+    const service = { name, implementation, protection, transport: isTransport(source) ? source.transport : 'local' };
     const methods = methodsOf(declaration).map(([key, method]) => {
       assert(typeof implementation[key] === 'function', `the implementation of the service ${name} lacks the method ${key}`);
       return [key, new ClientMethod(service, key, method, this.environment)] as const;
@@ -72,7 +67,7 @@ export class ServiceRegistry {
     const client = Object.fromEntries(
       methods.map(([key, method]) => [key, (request: unknown, context?: CallContext) => method.call(request, context)]),
     );
-    this.#services.set(name, { ...service, transport: isTransport(source) ? source.transport : 'local', methods, client });
+    this.#services.set(name, { ...service, methods, client });
     return client as Client<D>;
   }
 
