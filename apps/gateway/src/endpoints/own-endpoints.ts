@@ -5,12 +5,14 @@
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ConfigurationError } from '@app/environment';
+import { isProvidedService, type ProvidedService } from '@app/services';
 import type { Endpoint } from './endpoint.js';
 import { importTypeScript } from './import-typescript.js';
 
 /** The exported values that the gateway understands, by kind. Other exports are ignored. */
 export interface OwnExports {
   readonly endpoints: readonly Endpoint[];
+  readonly services: readonly ProvidedService[];
 }
 
 /** The files to load from a directory: all modules except tests and type declarations. `filesOf` also skips compiler output. */
@@ -33,7 +35,7 @@ export async function exportsIn(from: string): Promise<OwnExports> {
     }
   }
   const values = [...new Set(exported.flat())];
-  const own: OwnExports = { endpoints: values.filter(isEndpoint) };
+  const own: OwnExports = { endpoints: values.filter(isEndpoint), services: values.filter(isProvidedService) };
   if (Object.values(own).flat().length === 0) throw rejected('it exports no endpoint created with defineEndpoint');
   return own;
 }

@@ -1,4 +1,4 @@
-import { TriptychError, zoneId } from '@app/contracts';
+import { TriptychError } from '@app/contracts';
 import { afterEach, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 

@@ -1,5 +1,5 @@
 import { Agent, get } from 'node:http';
-import { type AddressInfo, connect, type Server } from 'node:net';
+import { connect } from 'node:net';
 import { systemClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';

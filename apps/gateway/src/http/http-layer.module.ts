@@ -1,5 +1,6 @@
 import { Global, Module } from '@nestjs/common';
 import { APP_PIPE } from '@nestjs/core';
+import { OWN_ERROR_RESPONSES } from '@app/circuit/nest';
 import type { GatewayConfiguration } from '@app/environment';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
@@ -25,6 +26,7 @@ import { ProblemFilter } from './problem.filter.js';
 @Module({
   providers: [
     { provide: APP_PIPE, useClass: SchemaPipe },
+    { provide: OWN_ERROR_RESPONSES, useValue: true },
     { provide: AccessControl, inject: [CONFIGURATION, CLOCK, LOGGER], useFactory: startAccessControl },
     { provide: Drain, inject: [CLOCK], useFactory: (clock: Clock) => new Drain(clock) },
     { provide: RequestCounters, inject: [CLOCK], useFactory: (clock: Clock) => new RequestCounters(clock) },
@@ -48,6 +50,6 @@ import { ProblemFilter } from './problem.filter.js';
     RequestContexts,
     RowEvents,
   ],
-  exports: [AchievedLevels, Admission, Drain, Pages, Readiness, RequestCounters, RowEvents],
+  exports: [OWN_ERROR_RESPONSES, AchievedLevels, Admission, Drain, Pages, Readiness, RequestCounters, RowEvents],
 })
 export class HttpLayerModule {}

@@ -21,6 +21,7 @@ import { echoRetryToken } from './retry-token-header.js';
 const CODES: Readonly<Record<number, ErrorCode>> = {
   403: 'ACCESS_DENIED',
   404: 'ITEM_NOT_FOUND',
+  409: 'REQUEST_CONFLICT',
   429: 'TOO_MANY_REQUESTS',
   502: 'SERVICE_FAILED',
   503: 'SERVICE_FAILED',

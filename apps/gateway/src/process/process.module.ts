@@ -1,8 +1,7 @@
 import { type DynamicModule, Module, type Type } from '@nestjs/common';
 import { type Environment, gatewayConfiguration } from '@app/environment';
 import { OperatorInterfaces } from '../admin/operator-interfaces.js';
-import { EndpointsModule } from '../endpoints/endpoints.module.js';
-import { exportsIn } from '../endpoints/own-endpoints.js';
+import { EndpointFilesModule } from '../endpoints/endpoint-files.module.js';
 import { BackgroundWork } from './background-work.js';
 
 /** The root of a running gateway. It adds the parts that a test of the application does not need. */
@@ -10,8 +9,7 @@ import { BackgroundWork } from './background-work.js';
 export class ProcessModule {
   /** @throws ConfigurationError if the files in `TRIPTYCH_ENDPOINTS` cannot be loaded */
   static async around(application: Type | DynamicModule, environment: Environment): Promise<DynamicModule> {
-    if (!environment['TRIPTYCH_ENDPOINTS']) return { module: ProcessModule, imports: [application] };
-    const { endpoints } = await exportsIn(gatewayConfiguration(environment).endpointsFile!);
-    return { module: ProcessModule, imports: [application, EndpointsModule.forFeature(...endpoints)] };
+    const files = environment['TRIPTYCH_ENDPOINTS'] && gatewayConfiguration(environment).endpointsFile;
+    return { module: ProcessModule, imports: [application, ...(files ? [await EndpointFilesModule.load(files)] : [])] };
   }
 }

@@ -1,4 +1,5 @@
 import { ConfigurableModuleBuilder, type FactoryProvider, Global, Logger, Module, type ValueProvider } from '@nestjs/common';
+import { HttpErrorsModule } from '@app/circuit/nest';
 import { zoneId } from '@app/contracts';
 import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { systemClock, systemRandom } from '@app/time';
@@ -43,7 +44,7 @@ const ENVIRONMENT: readonly (FactoryProvider | ValueProvider)[] = [
  */
 @Global()
 @Module({
-  imports: [ServicesModule],
+  imports: [ServicesModule, HttpErrorsModule],
   providers: [...ENVIRONMENT, { provide: StoreConnection, useClass: ClusterConnection }],
   exports: [...ENVIRONMENT.map(({ provide }) => provide), StoreConnection],
 })

@@ -3,7 +3,6 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { TestingModuleBuilder } from '@nestjs/testing';
 import type { FastifyInstance } from 'fastify';
 import { gatewayConfiguration } from '@app/environment';
-import type { ListStore } from '@app/list-store';
 import { countingSessionMemory, MemoryListStore } from '@app/list-store/testing';
 import type { FakeServices } from '@app/services/testing';
 import { processIdentity } from '@app/store';
@@ -48,17 +47,19 @@ export function createTestGateway(
   { fakes, environment, configure }: TestGatewayOptions = {},
 ): Promise<NestFastifyApplication> {
   builder.overrideProvider(SECRETS).useValue(TEST_SECRETS);
-  const connection = {
-    ...memoryConnection(fakes?.store ?? new MemoryListStore(systemClock)),
+  const connection = memoryConnection({
+    store: fakes?.store ?? new MemoryListStore(systemClock),
     replacements: fakes?.services ?? {},
-  };
+  });
   return startInMemory(builder, connection, environment, configure);
 }
 
-export function memoryConnection(store: ListStore): StoreConnection {
+export function memoryConnection(
+  parts: Pick<StoreConnection, 'store' | 'replacements'> & Partial<StoreConnection>,
+): StoreConnection {
   const identity = processIdentity({ clusterId: 'test', name: 'gateway-a', role: 'gateway' });
   const wire = { identity, network: tcpNetwork(), clock: systemClock, random: systemRandom };
-  return { store, sessionMemory: countingSessionMemory, wire, replacements: {}, obstacle: () => null };
+  return { sessionMemory: countingSessionMemory, wire, obstacle: () => null, ...parts };
 }
 
 export async function startInMemory(

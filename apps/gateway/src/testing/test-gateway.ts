@@ -116,7 +116,7 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
     builder.overrideModule(HomeModule).useModule(EndpointsModule.forFeature(...options.endpoints));
   const app = await startInMemory(
     builder,
-    { ...memoryConnection(store), replacements: services, obstacle, sessionMemory },
+    memoryConnection({ store, replacements: services, obstacle, sessionMemory }),
     environment,
     undefined,
   );

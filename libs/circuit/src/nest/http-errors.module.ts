@@ -15,16 +15,21 @@ import {
   Logger,
   Module,
   type NestInterceptor,
+  Optional,
 } from '@nestjs/common';
 import { ApplicationConfig, BaseExceptionFilter } from '@nestjs/core';
 import { TriptychError } from '@app/contracts';
 import { PROBLEMS } from '@app/http';
 import { catchError, type Observable, throwError } from 'rxjs';
 
+/** An application that provides this token globally has its own responses for every TriptychError, as a gateway does. */
+export const OWN_ERROR_RESPONSES = Symbol.for('triptych.own-error-responses');
+
 @Catch(TriptychError)
 class HttpErrors extends BaseExceptionFilter implements NestInterceptor {
-  constructor(@Inject(ApplicationConfig) config: ApplicationConfig) {
+  constructor(@Inject(ApplicationConfig) config: ApplicationConfig, @Optional() @Inject(OWN_ERROR_RESPONSES) isHandled?: true) {
     super();
+    if (isHandled) return;
     // Nest adds APP_FILTER providers later, and prefers the filter that was added last. This filter is therefore the last resort.
     config.addGlobalFilter(this);
     config.addGlobalInterceptor(this);

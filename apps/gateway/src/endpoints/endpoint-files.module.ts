@@ -1,0 +1,25 @@
+import { type DynamicModule, Module } from '@nestjs/common';
+import { clientOf } from '@app/services';
+import { ServicesModule } from '../services/services.module.js';
+import { EndpointsModule } from './endpoints.module.js';
+import { exportsIn } from './own-endpoints.js';
+
+/** Serves the values that the files in `TRIPTYCH_ENDPOINTS` export. */
+@Module({})
+export class EndpointFilesModule {
+  /**
+   * @param from the absolute path of a file or a directory
+   * @throws ConfigurationError if a file cannot be loaded
+   */
+  static async load(from: string): Promise<DynamicModule> {
+    const { endpoints, services } = await exportsIn(from);
+    const providers = services.map(({ declaration, implementation }) => ({
+      service: clientOf(declaration),
+      useValue: implementation,
+    }));
+    return {
+      module: EndpointFilesModule,
+      imports: [ServicesModule.forFeature(...providers), EndpointsModule.forFeature(...endpoints)],
+    };
+  }
+}

@@ -1,0 +1,321 @@
+import {
+  Body,
+  type CallHandler,
+  type CanActivate,
+  Catch,
+  ConflictException,
+  Controller,
+  type ExceptionFilter,
+  type ExecutionContext,
+  ForbiddenException,
+  Get,
+  HttpException,
+  Logger,
+  type MiddlewareConsumer,
+  Module,
+  type ModuleMetadata,
+  Param,
+  Post,
+  Put,
+  Query,
+  Sse,
+} from '@nestjs/common';
+import { APP_FILTER, APP_GUARD, APP_INTERCEPTOR, APP_PIPE } from '@nestjs/core';
+import { Test } from '@nestjs/testing';
+import { concat, concatMap, map, NEVER, Observable, of } from 'rxjs';
+import request from 'supertest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { z } from 'zod';
+import { favoritesDeclaration } from '@app/services';
+import { Admission } from './http/admission.js';
+import {
+  CircuitModule,
+  Context,
+  defineEndpoint,
+  FavoritesModule,
+  FavoritesService,
+  GatewayModule,
+  Id,
+  Operation,
+  RatingsService,
+  type RequestContext,
+  TriptychError,
+} from './nest.js';
+import { knownCallers } from './testing/known-callers.js';
+import { createTestGateway } from './testing/nest.js';
+import { testGateway, type TestGatewayOptions } from './testing/test-gateway.js';
+import { until } from './testing/until.js';
+
+const LIST = '/v1/users/ada/favorites';
+
+async function gatewayWith(options: TestGatewayOptions) {
+  const gateway = await testGateway(options);
+  onTestFinished(() => gateway.close());
+  return { ...gateway, http: request(await gateway.listen()) };
+}
+
+describe("a team's enhancers apply to built-in routes and endpoints", () => {
+  const ROUTES = [LIST, '/v1/users/ada/ratings', '/v1/films/heat/favorites-count', '/v1/users/ada/continue-watching'];
+
+  it('a guard', async () => {
+    const guard: CanActivate = { canActivate: (context) => context.getArgByIndex(0).headers['x-plan'] === 'paid' };
+    const { http } = await gatewayWith({ providers: [{ provide: APP_GUARD, useValue: guard }] });
+    for (const route of [...ROUTES, `${LIST}/events`])
+      expect((await http.get(route).expect(403)).body.code).toBe('ACCESS_DENIED');
+    for (const route of ROUTES) await http.get(route).set('X-Plan', 'paid').expect(200);
+  });
+
+  it('an interceptor', async () => {
+    const intercept = (_: ExecutionContext, next: CallHandler) => next.handle().pipe(map((data) => ({ data })));
+    const { http } = await gatewayWith({ providers: [{ provide: APP_INTERCEPTOR, useValue: { intercept } }] });
+    for (const route of ROUTES) expect(Object.keys((await http.get(route).expect(200)).body)).toEqual(['data']);
+    await http
+      .get(LIST)
+      .expect({ data: { items: [], nextCursor: null } })
+      .expect('Session-Token', /./);
+  });
+
+  it('a pipe', async () => {
+    const transform = (value: any, { type }: { type: string }) =>
+      type === 'param' ? { ...value, userId: value.userId.toLowerCase() } : value;
+    const { http } = await gatewayWith({ providers: [{ provide: APP_PIPE, useValue: { transform } }] });
+    await http.put('/v1/users/ADA/favorites/heat').expect(200);
+    expect((await http.get(LIST)).body.items).toMatchObject([{ filmId: 'heat' }]);
+  });
+
+  it('a filter, while other errors remain problems', async () => {
+    @Catch(TriptychError)
+    class OwnFilter implements ExceptionFilter {
+      catch(error: TriptychError, host: any) {
+        host.getArgByIndex(1).code(418).send({ ours: error.code });
+      }
+    }
+    const { http } = await gatewayWith({ providers: [{ provide: APP_FILTER, useClass: OwnFilter }] });
+    await http.get('/v1/users/ada/ratings/heat').expect(418, { ours: 'ITEM_NOT_FOUND' });
+    expect((await http.get('/nowhere').expect(404)).body.code).toBe('ROUTE_UNKNOWN');
+  });
+
+  it('a middleware', async () => {
+    @Module({})
+    class HeaderModule {
+      configure(consumer: MiddlewareConsumer) {
+        consumer
+          .apply((_: unknown, response: any, next: () => void) => (response.setHeader('X-Team', 'tv'), next()))
+          .forRoutes('*path');
+      }
+    }
+    const { http } = await gatewayWith({ imports: [HeaderModule] });
+    expect((await http.get(LIST).expect(200)).headers['x-team']).toBe('tv');
+  });
+
+  it('hanging up still cancels the read', async () => {
+    const intercept = (_: ExecutionContext, next: CallHandler) => next.handle();
+    const { http, store, clock, counters } = await gatewayWith({
+      providers: [{ provide: APP_INTERCEPTOR, useValue: { intercept } }],
+    });
+    store.delayMs = 1_000;
+    const idle = clock.pending;
+    const asking = http.get(LIST);
+    asking.end(() => {});
+    await until(() => clock.pending > idle);
+    asking.abort();
+    await until(() => clock.pending === idle);
+    expect(counters.counts().abandoned).toBe(1);
+  });
+});
+
+const Stars = z.strictObject({ stars: z.int().min(1).max(5) });
+
+@Controller()
+class WatchedController {
+  readonly #logger = new Logger('Watched');
+
+  constructor(
+    private readonly favorites: FavoritesService,
+    private readonly ratings: RatingsService,
+  ) {}
+
+  @Put('team/:userId/watched/:film')
+  @Operation({ summary: 'Adds and rates a film', output: Stars, deadlineMs: 200 })
+  watched(
+    @Param('userId', { schema: Id }) user: string,
+    @Param('film', { schema: Id }) film: string,
+    @Body({ schema: Stars }) { stars }: z.output<typeof Stars>,
+    @Context() context: RequestContext,
+  ) {
+    return this.favorites.add({ user, film }, context).pipe(
+      concatMap(() => this.ratings.set({ user, film, value: stars }, context)),
+      map(({ mark }) => ({ stars: mark.stars })),
+    );
+  }
+
+  @Get('team/plain')
+  plain(@Query('status') status?: string) {
+    if (status !== undefined) throw new HttpException('as asked', Number(status));
+    this.#logger.warn('served', { plan: 'paid' });
+    return { plain: true };
+  }
+
+  @Post('team/errors/:kind')
+  fail(@Param('kind') kind: string) {
+    throw {
+      conflict: new ConflictException('taken'),
+      forbidden: new ForbiddenException(),
+      open: new TriptychError('CIRCUIT_OPEN', 'open'),
+    }[kind];
+  }
+
+  @Get('team/hanging')
+  @Operation({ summary: 'Never responds', output: null, deadlineMs: 50 })
+  hanging(): Observable<never> {
+    return NEVER;
+  }
+
+  @Sse('team/ticks')
+  ticks() {
+    return concat(of({ data: 'first' }), NEVER);
+  }
+}
+
+describe("a team's controller", () => {
+  const controllers: ModuleMetadata['controllers'] = [WatchedController];
+  const WATCHED = '/team/ada/watched/heat';
+
+  it('is authenticated, admitted, counted and traced below Nest', async () => {
+    const spans: string[] = [];
+    const tracing = {
+      begin: () => ({ id: 'a'.repeat(16), end: ({ name }: { name: string }) => void spans.push(name) }),
+      stop: async () => {},
+    };
+    const { http, admission, counters } = await gatewayWith({ controllers, tracing, ...knownCallers() });
+    await http.get('/team/plain').expect(401);
+    await http.put(WATCHED).set('Authorization', 'bob').send({ stars: 5 }).expect(403);
+    await http.get('/team/plain').set('Authorization', 'ada').expect(200, { plain: true }).expect('Trace-Id', /./);
+    expect(admission.state().lines.read.admitted).toBe(1);
+    expect(counters.routes.map(({ path }) => path)).toContain('/team/plain');
+    expect(spans).toContain('GET /team/plain');
+  });
+
+  it('validates named parameters, and names them in the error', async () => {
+    const { http } = await gatewayWith({ controllers });
+    expect((await http.put('/team/ada/watched/a%20b').send({ stars: 5 }).expect(400)).body.detail).toMatch(/^film: must be/);
+    expect((await http.put(WATCHED).send({ stars: 6 }).expect(400)).body.detail).toMatch(/^stars: /);
+  });
+
+  it('returns a session token for its writes', async () => {
+    const { http } = await gatewayWith({ controllers });
+    const fresh = (await http.get('/v1/users/bob/continue-watching')).headers['session-token'];
+    const { headers } = await http.put(WATCHED).send({ stars: 4 }).expect(200, { stars: 4 });
+    expect(headers['session-token']!.length).toBeGreaterThan(fresh!.length);
+    await http.get(LIST).set('Session-Token', headers['session-token']!).expect(200);
+  });
+
+  it('resumes a write with an unknown outcome, so that a retry does not bring back a removed film', async () => {
+    const { http, store } = await gatewayWith({ controllers });
+    store.loseNextReply(true);
+    const { headers } = await http.put(WATCHED).send({ stars: 4 }).expect(503);
+    await http.delete(`${LIST}/heat`).expect(204);
+    await http.put(WATCHED).set('Retry-Token', headers['retry-token']!).send({ stars: 4 }).expect(200);
+    expect((await http.get(LIST)).body.items).toEqual([]);
+    expect((await http.get('/v1/users/ada/ratings/heat')).body.stars).toBe(4);
+  });
+
+  it('keeps the retry tokens of all its writes', async () => {
+    const { http, store } = await gatewayWith({ controllers });
+    store.loseNextReply(true);
+    const first = (await http.put(WATCHED).send({ stars: 4 }).expect(503)).headers['retry-token']!;
+    const write = store.write.bind(store);
+    store.write = (written, context) => (written.table === 'ratings' && store.loseNextReply(true), write(written, context));
+    const both = (await http.put(WATCHED).set('Retry-Token', first).send({ stars: 4 }).expect(503)).headers['retry-token']!;
+    expect(both.split(',')).toHaveLength(2);
+    store.write = write;
+    await http.delete(`${LIST}/heat`).expect(204);
+    await http.delete('/v1/users/ada/ratings/heat').expect(204);
+    await http.put(WATCHED).set('Retry-Token', both).send({ stars: 4 }).expect(200);
+    expect([(await http.get(LIST)).body.items, (await http.get('/v1/users/ada/ratings')).body.items]).toEqual([[], []]);
+  });
+
+  it('fails with 504 at its deadline', async () => {
+    const { http, clock } = await gatewayWith({ controllers });
+    const idle = clock.pending;
+    const response = http.get('/team/hanging').then(({ status, body }) => [status, body.code]);
+    await until(() => clock.pending > idle);
+    clock.advance(50);
+    expect(await response).toEqual([504, 'DEADLINE_EXCEEDED']);
+  });
+
+  it('keeps the status of its exceptions, also beside CircuitModule', async () => {
+    const { http, logged } = await gatewayWith({ controllers, imports: [CircuitModule.forRoot({})] });
+    const codeOf = async (status: number) => (await http.get(`/team/plain?status=${status}`).expect(status)).body.code;
+    expect([await codeOf(404), await codeOf(422), await codeOf(503), await codeOf(500)]).toEqual([
+      'ITEM_NOT_FOUND',
+      'REQUEST_INVALID',
+      'SERVICE_FAILED',
+      'INTERNAL',
+    ]);
+    expect(logged).toMatchObject([{ msg: 'a request failed unexpectedly' }]);
+    expect((await http.post('/team/errors/conflict').expect(409)).body).toMatchObject({
+      code: 'REQUEST_CONFLICT',
+      detail: 'taken',
+    });
+    expect((await http.post('/team/errors/open').expect(503).expect('Retry-After', '1')).body.code).toBe('CIRCUIT_OPEN');
+  });
+
+  it("writes Nest's log lines to the gateway's log", async () => {
+    const { http, logged } = await gatewayWith({ controllers });
+    await http.get('/team/plain');
+    expect(logged).toMatchObject([{ level: 40, context: 'Watched', msg: 'served', plan: 'paid' }]);
+  });
+
+  it('holds no admission permit while it streams events', async () => {
+    const { app } = await gatewayWith({ controllers });
+    const leaving = new AbortController();
+    const response = await fetch(`${await app.getUrl()}/team/ticks`, {
+      headers: { accept: 'text/event-stream' },
+      signal: leaving.signal,
+    });
+    expect([response.status, app.get(Admission).state()]).toMatchObject([200, { inFlight: 0, streams: { open: 1 } }]);
+    leaving.abort();
+  });
+
+  it('is in the OpenAPI description, with or without @Operation', async () => {
+    const { paths } = (await (await gatewayWith({ controllers })).http.get('/docs/json')).body;
+    const { put } = paths['/team/{userId}/watched/{film}'];
+    expect(put).toMatchObject({ operationId: 'watched', tags: ['watched'], summary: 'Adds and rates a film' });
+    expect(put.parameters.map(({ name }: { name: string }) => name)).toEqual(
+      expect.arrayContaining(['userId', 'film', 'Session-Token', 'Retry-Token', 'Deadline-Ms']),
+    );
+    expect(put.requestBody.content['application/json'].schema.required).toEqual(['stars']);
+    expect(Object.keys(paths['/team/plain'])).toEqual(['get']);
+  });
+});
+
+it('an endpoint can write, with a retry token', async () => {
+  const later = defineEndpoint({
+    method: 'PUT',
+    path: 'v1/users/:userId/later/:film',
+    tag: 'later',
+    summary: 'Adds a film at the end',
+    inputs: { path: z.strictObject({ userId: Id, film: Id }) },
+    output: null,
+    deadlineMs: 500,
+    respond: (services, { path: { userId: user, film } }) => services.of(favoritesDeclaration).add({ user, film }),
+  });
+  const { http, store } = await gatewayWith({ endpoints: [later] });
+  store.loseNextReply(true);
+  const { headers } = await http.put('/v1/users/ada/later/heat').expect(503);
+  expect((await http.delete(`${LIST}/heat`)).status).toBe(204);
+  await http.put('/v1/users/ada/later/heat').set('Retry-Token', headers['retry-token']!).expect(204, '');
+  expect((await http.get(LIST)).body.items).toEqual([]);
+});
+
+it('a gateway serves only the chosen features', async () => {
+  const app = await createTestGateway(
+    Test.createTestingModule({ imports: [GatewayModule.forRoot({ features: [FavoritesModule] })] }),
+  );
+  onTestFinished(() => app.close());
+  const http = request(app.getHttpServer());
+  await http.put(`${LIST}/heat`).expect(200);
+  await http.get('/health/ready').expect(200);
+  expect((await http.get('/v1/users/ada/ratings')).body.code).toBe('ROUTE_UNKNOWN');
+});
