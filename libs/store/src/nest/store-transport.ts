@@ -4,6 +4,7 @@
  */
 import { WireTransport } from '@app/wire/nest';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
+import { defer } from 'rxjs';
 import { type CreatedNode, DRAIN_GRACE_MS } from '../server/create-node.js';
 import { RUNNING_NODE } from './tokens.js';
 
@@ -27,7 +28,7 @@ export class StoreTransport extends WireTransport implements OnApplicationShutdo
   }
 
   override listen(callback: (error?: unknown) => void): void {
-    super.listen((error) => (error === undefined ? void this.#listening().then(() => callback(), callback) : callback(error)));
+    defer(() => this.#listen()).subscribe({ error: callback, complete: callback });
   }
 
   /**
@@ -43,7 +44,8 @@ export class StoreTransport extends WireTransport implements OnApplicationShutdo
     await this.running.stop();
   }
 
-  async #listening(): Promise<void> {
+  async #listen(): Promise<void> {
+    await new Promise<void>((resolve, reject) => super.listen((error) => (error === undefined ? resolve() : reject(error))));
     this.running.setPort(this.port!);
     for (const task of this.#listeningTasks) await task();
   }
