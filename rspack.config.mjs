@@ -213,7 +213,11 @@ export function tvConfigurationOf(outputPath = path.join(root, 'dist')) {
   };
 }
 
-/** `nest build` calls this with its default configuration. Only the entry point and the output name are used. */
+/** `nest build` and `nest start` call this with its default configuration. Only the entry point and the output name are used. */
 export default function forNest(defaults) {
-  return configurationOf({ [defaults.output.filename.replace(/\.js$/, '')]: defaults.entry });
+  const configuration = configurationOf({ [defaults.output.filename.replace(/\.js$/, '')]: defaults.entry });
+  // Otherwise, `npm start` would run this build even after the sources have been changed back.
+  const markOutdated = async () => (await import('./scripts/build.mjs')).markOutdated();
+  configuration.plugins.push({ apply: ({ hooks }) => hooks.emit.tapPromise('mark-outdated', markOutdated) });
+  return configuration;
 }

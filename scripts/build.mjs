@@ -43,6 +43,12 @@ export function builtGroups(hash) {
   return stamp !== null && (hash === undefined || stamp.hash === hash) ? stamp.groups : [];
 }
 
+/** Makes the next `ensureBuilt` rebuild dist/, after another tool has written to it. */
+export function markOutdated() {
+  const groups = builtGroups();
+  if (groups.length > 0) writeFileSync(path.join(dist, STAMP), JSON.stringify({ hash: null, groups }));
+}
+
 async function compile(groups, output) {
   const { rspack } = await import('@rspack/core');
   const { clientConfigurationOf, configurationOf, pageConfigurationOf, tvConfigurationOf } = await import('../rspack.config.mjs');
