@@ -51,6 +51,7 @@ export { FilmsModule } from './films/films.module.js';
 export { type GatewayFeatures, GatewayModule } from './gateway.module.js';
 export { HomeModule } from './home/home.module.js';
 export { Id, NextCursor, Page } from './http/schemas.js';
+export { type ListFeature, ListsModule } from './lists/lists.module.js';
 export { createGateway } from './process/create-gateway.js';
 export { runGateway } from './process/run-gateway.js';
 export { RatingsModule } from './ratings/ratings.module.js';

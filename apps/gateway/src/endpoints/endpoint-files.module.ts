@@ -1,5 +1,6 @@
 import { type DynamicModule, Module } from '@nestjs/common';
 import { clientOf } from '@app/services';
+import { ListsModule } from '../lists/lists.module.js';
 import { ServicesModule } from '../services/services.module.js';
 import { EndpointsModule } from './endpoints.module.js';
 import { exportsIn } from './own-endpoints.js';
@@ -12,14 +13,18 @@ export class EndpointFilesModule {
    * @throws ConfigurationError if a file cannot be loaded
    */
   static async load(from: string): Promise<DynamicModule> {
-    const { endpoints, services } = await exportsIn(from);
+    const { endpoints, services, lists } = await exportsIn(from);
     const providers = services.map(({ declaration, implementation }) => ({
       service: clientOf(declaration),
       useValue: implementation,
     }));
     return {
       module: EndpointFilesModule,
-      imports: [ServicesModule.forFeature(...providers), EndpointsModule.forFeature(...endpoints)],
+      imports: [
+        ServicesModule.forFeature(...providers),
+        ListsModule.forFeature(...lists),
+        EndpointsModule.forFeature(...endpoints),
+      ],
     };
   }
 }

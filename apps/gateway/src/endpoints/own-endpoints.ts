@@ -5,7 +5,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ConfigurationError } from '@app/environment';
-import { isProvidedService, type ProvidedService } from '@app/services';
+import { isListDeclaration, isProvidedService, type ListDeclaration, type ProvidedService } from '@app/services';
 import type { Endpoint } from './endpoint.js';
 import { importTypeScript } from './import-typescript.js';
 
@@ -13,6 +13,7 @@ import { importTypeScript } from './import-typescript.js';
 export interface OwnExports {
   readonly endpoints: readonly Endpoint[];
   readonly services: readonly ProvidedService[];
+  readonly lists: readonly ListDeclaration[];
 }
 
 /** The files to load from a directory: all modules except tests and type declarations. `filesOf` also skips compiler output. */
@@ -35,7 +36,11 @@ export async function exportsIn(from: string): Promise<OwnExports> {
     }
   }
   const values = [...new Set(exported.flat())];
-  const own: OwnExports = { endpoints: values.filter(isEndpoint), services: values.filter(isProvidedService) };
+  const own: OwnExports = {
+    endpoints: values.filter(isEndpoint),
+    services: values.filter(isProvidedService),
+    lists: values.filter(isListDeclaration),
+  };
   if (Object.values(own).flat().length === 0) throw rejected('it exports no endpoint created with defineEndpoint');
   return own;
 }

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Favorite as StoredFavorite } from '@app/services';
 import { GenreFilter } from '../films/film-view.js';
 import { FilmsDegraded, Include, IncludedFilm } from '../films/film-details.js';
-import { Id, NextCursor, Page } from '../http/schemas.js';
+import { Id, NextCursor, Page, positionOf } from '../http/schemas.js';
 
 export const DEVICE_MAX_LENGTH = 128;
 
@@ -15,11 +15,7 @@ const Device = z
   .refine((text) => !/\p{Surrogate}/u.test(text), 'must be well-formed Unicode')
   .describe('Free-form name of the device that added the film.');
 
-export const Position = z
-  .union([z.literal('first'), z.literal('last'), z.strictObject({ before: Id }), z.strictObject({ after: Id })], {
-    error: 'must be "first", "last", {"before": film} or {"after": film}',
-  })
-  .describe('Where to put the film. A film named in `before` or `after` must be in the list.');
+export const Position = positionOf('film');
 
 export const ListQuery = Page.extend({
   include: Include,

@@ -25,6 +25,16 @@ export type Page = z.output<typeof Page>;
 
 export const NextCursor = z.string().nullable().describe('Pass it as `cursor` to get the next page. Null on the last page.');
 
+/** Returns the schema of a place in an ordered list of films or other items. */
+export const positionOf = (noun: 'film' | 'item') =>
+  z
+    .union([z.literal('first'), z.literal('last'), z.strictObject({ before: Id }), z.strictObject({ after: Id })], {
+      error: `must be "first", "last", {"before": ${noun}} or {"after": ${noun}}`,
+    })
+    .describe(
+      `Where to put the ${noun}. ${noun === 'film' ? 'A film' : 'An item'} named in \`before\` or \`after\` must be in the list.`,
+    );
+
 export const UserPath = z.strictObject({ userId: Id });
 export type UserPath = z.output<typeof UserPath>;
 

@@ -59,10 +59,10 @@ function operationOf(route: DocumentedRoute, schemas: Schemas): OperationObject 
   };
 }
 
-function successOf({ output, events, success }: DocumentedRoute, schemas: Schemas): ResponseObject {
+function successOf({ operationId, output, events, success }: DocumentedRoute, schemas: Schemas): ResponseObject {
   return {
     description: output === null ? 'Done.' : 'Success.',
-    ...(events !== undefined && { content: { [EVENT_STREAM]: { schema: eventsSchemaOf(events, schemas) } } }),
+    ...(events !== undefined && { content: { [EVENT_STREAM]: { schema: eventsSchemaOf(operationId, events, schemas) } } }),
     ...(events === undefined &&
       output !== null && { content: { 'application/json': { schema: schemaOf(output, 'output', schemas) } } }),
     ...success,
@@ -71,11 +71,13 @@ function successOf({ output, events, success }: DocumentedRoute, schemas: Schema
 }
 
 /** OpenAPI 3.0 has no notation for streams. By convention, the schema of `text/event-stream` describes one event. */
-function eventsSchemaOf(events: NonNullable<DocumentedRoute['events']>, schemas: Schemas): SchemaObject {
+function eventsSchemaOf(operationId: string, events: NonNullable<DocumentedRoute['events']>, schemas: Schemas): SchemaObject {
+  // Different streams use the same event names. The schemas of favorites were released without a prefix.
+  const prefix = operationId === 'watchFavorites' ? '' : capitalized(operationId);
   const described = Object.entries(events).map(([event, data]) => [event, schemaOf(data, 'output', schemas)] as const);
   const mapping: Record<string, string> = {};
   for (const [event, data] of [...described, ['unavailable', PROBLEM_REFERENCE] as const]) {
-    const name = `${event.charAt(0).toUpperCase()}${event.slice(1)}Event`;
+    const name = `${prefix}${capitalized(event)}Event`;
     const id = { type: 'string', description: 'Send the latest event id as `Last-Event-ID` to resume.' };
     schemas[name] = {
       type: 'object',
@@ -90,6 +92,8 @@ function eventsSchemaOf(events: NonNullable<DocumentedRoute['events']>, schemas:
     discriminator: { propertyName: 'event', mapping },
   };
 }
+
+const capitalized = (name: string): string => name.charAt(0).toUpperCase() + name.slice(1);
 
 function parametersOf(fields: ZodType, place: 'path' | 'query', schemas: Schemas): ParameterObject[] {
   const { properties = {}, required = [] } = schemaOf(fields, 'input', schemas);

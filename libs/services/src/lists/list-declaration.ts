@@ -1,5 +1,5 @@
 /** Declares a per-user list. The result is a declared service, which stored-list.ts implements. */
-import type { z } from 'zod';
+import { z } from 'zod';
 import { assert, DECLARED_LIST_TABLES, LIST_NAME_PATTERN, listRowPrefix, type RowKey } from '@app/contracts';
 import { LOOKUPS, serviceDeclarations } from '../declaration/built-in-declarations.js';
 import { read, stream, write } from '../declaration/method-declaration.js';
@@ -22,7 +22,7 @@ const TAKEN = [...Object.keys(serviceDeclarations), 'continue-watching', 'home']
 /**
  * Declares a list that every user has. The name and the kind identify the stored data, so changing either starts an empty list.
  * @param name 1 to 40 characters of a-z, 0-9 and -, starting with a letter
- * @throws InvariantViolation if the name is malformed or built in, or if a map has no value schema
+ * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, or if the schema's output is not JSON
  */
 export function defineList(name: string, options: { readonly kind: 'set' }): ListDeclaration<SetService<null, undefined>>;
 export function defineList<Value, Input>(
@@ -42,6 +42,7 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
     kind === 'set' || (kind === 'map' && value !== undefined),
     `the list ${name} must be a set, or a map with a value schema`,
   );
+  if (value !== undefined) requireJsonOutput(name, value);
   const row = ({ user }: { readonly user: string }): RowKey => listRow({ name, list }, user);
   const writeItem = write<ListWrite, unknown>({ row, item: ({ item }) => item });
   const methods = {
@@ -52,6 +53,17 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
     watch: stream<{ readonly user: string }, unknown>({ access: row }),
   };
   return { ...defineService<unknown>(name, methods, LOOKUPS), list };
+}
+
+function requireJsonOutput(name: string, value: z.ZodType): void {
+  try {
+    z.toJSONSchema(value);
+  } catch (error) {
+    assert(
+      false,
+      `the values of the list ${name} are stored as JSON, so their schema must describe JSON: ${(error as Error).message}`,
+    );
+  }
 }
 
 export const listRow = ({ name, list }: Pick<ListDeclaration, 'name' | 'list'>, user: string): RowKey => ({

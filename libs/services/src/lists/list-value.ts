@@ -21,10 +21,7 @@ export function encodeValue(declaration: ListDeclaration, input: unknown): Uint8
   }
   const bytes = Buffer.from(String.fromCharCode(VERSION) + json);
   if (jsonOf(decodeValue(declaration, bytes)) === json) return bytes;
-  throw new TriptychError(
-    'INTERNAL',
-    `the value schema of ${name} must accept its own output as JSON, unchanged; check its dates and transforms`,
-  );
+  throw new TriptychError('INTERNAL', `the value schema of ${name} must accept its own output as JSON, unchanged`);
 }
 
 /** Returns null if the value is unreadable or does not fit the schema, so that the item itself is still listed. */

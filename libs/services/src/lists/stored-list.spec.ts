@@ -29,6 +29,13 @@ describe('defineList', () => {
     expect(() => defineList(name, { kind: 'set' })).toThrow('is taken by a built-in service or route');
   });
 
+  it.each([z.object({ at: z.date() }), z.bigint(), z.string().transform(Number)])(
+    'rejects values that are not JSON (%#)',
+    (value) => {
+      expect(() => defineList('odd', { kind: 'map', value: value as z.ZodType })).toThrow('their schema must describe JSON');
+    },
+  );
+
   it('rejects a map without values', () => {
     // @ts-expect-error
     expect(() => defineList('notes', { kind: 'map' })).toThrow('a map with a value schema');
@@ -93,13 +100,10 @@ it('rejects invalid ids and values, and stores nothing', () => {
   expect(failureOf({ value: 'é'.repeat(511) })).toBeUndefined();
 });
 
-it.each([
-  ['a date', z.date(), new Date(0)],
-  ['a transform that changes its own output', z.number().transform((n) => n + 1), 1],
-])('rejects a write that it could not read back: %s', (_, schema, value) => {
+it('rejects a write that it could not read back unchanged', () => {
   const { context, open, run } = world();
-  const list = open(defineList('odd', { kind: 'map', value: schema as z.ZodType }));
-  expect(run(list.set({ user, item: 'a', value }, context)).error?.message).toContain('must accept its own output');
+  const list = open(defineList('odd', { kind: 'map', value: z.number().overwrite((number) => number + 1) }));
+  expect(run(list.set({ user, item: 'a', value: 1 }, context)).error?.message).toContain('must accept its own output');
 });
 
 it('still lists an item whose value no longer fits the schema, and keeps that value', () => {

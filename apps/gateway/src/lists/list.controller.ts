@@ -1,0 +1,132 @@
+/** Creates the controller of a declared list. It is an ordinary controller, so guards, interceptors, pipes and filters apply. */
+import { Body, Controller, Delete, Get, Inject, Param, Patch, Put, Query, Res, type Type } from '@nestjs/common';
+import type { FastifyReply } from 'fastify';
+import { map, type Observable, of } from 'rxjs';
+import { z } from 'zod';
+import { type ListDeclaration, type ListEvent, listRow, type MapService, type SetService } from '@app/services';
+import { EVENTS_OPERATION, LastEventId, RowEvents, type RowFeed } from '../events/row-events.js';
+import { Page, UserPath } from '../http/schemas.js';
+import { Context } from '../request/context.decorator.js';
+import { foundItem } from '../request/found-item.js';
+import { Operation } from '../request/operation.js';
+import { Pages, type RowPage } from '../request/pages.js';
+import type { RequestContext } from '../request/request-context.js';
+import { type EntryView, ListViews, MoveBody, type PutBody, UserItemPath } from './list-views.js';
+
+const EventsQuery = z.strictObject({ lastEventId: LastEventId });
+type EventsQuery = z.output<typeof EventsQuery>;
+
+/** @param service the list's client class */
+export function listController(service: Type & { readonly declaration: ListDeclaration }): Type {
+  const { declaration } = service;
+  const { name } = declaration;
+  const isSet = declaration.list.kind === 'set';
+  const views = new ListViews(declaration);
+  const named = (verb: string, noun: string) =>
+    ({ tag: name, operationId: `${verb}${views.title}${noun}`, direct: true }) as const;
+
+  @Controller(`v1/users/:userId/${name}`)
+  class ListController {
+    constructor(
+      @Inject(service) private readonly list: SetService<unknown> & MapService<unknown>,
+      private readonly pages: Pages,
+      private readonly events: RowEvents,
+    ) {}
+
+    @Get()
+    @Operation({ ...named('list', 'Entries'), summary: 'Returns a page of the list', output: views.page })
+    page(
+      @Param({ schema: UserPath }) { userId: user }: UserPath,
+      @Query({ schema: Page }) query: Page,
+      @Context() context: RequestContext,
+    ): Observable<RowPage<EntryView>> {
+      const row = listRow(declaration, user);
+      return this.pages.read(
+        row,
+        query,
+        context,
+        (limit, after) => this.list.page({ user, limit, after }, context),
+        views.viewOf,
+      );
+    }
+
+    @Get('events')
+    @Operation({
+      ...EVENTS_OPERATION,
+      ...named('watch', 'Entries'),
+      summary: 'Streams changes to the list as server-sent events',
+      description:
+        'The first event is `list`, with all entries. It is followed by `added`, `moved` and `removed`. `added` replaces an entry ' +
+        'that is already known. Reconnects and errors work as in the events of favorites.',
+      events: views.events,
+    })
+    watch(
+      @Param({ schema: UserPath }) { userId: user }: UserPath,
+      @Query({ schema: EventsQuery }) { lastEventId }: EventsQuery,
+      @Context() context: RequestContext,
+      @Res() reply: FastifyReply,
+    ): Observable<null> {
+      const feed: RowFeed<ListEvent<unknown>> = {
+        row: listRow(declaration, user),
+        lastEventId,
+        watch: (from, endless) => this.list.watch({ user, ...from }, endless),
+        lengthOf: (event) => (event.kind === 'list' ? event.entries.length : 0),
+        eventsOf: (event) => of({ events: views.eventsOf(event), degraded: false }),
+      };
+      return this.events.serve(feed, context, reply);
+    }
+
+    @Get(':itemId')
+    @Operation({ ...named('get', 'Entry'), summary: 'Returns the entry of an item', output: views.entry, refusals: [404] })
+    get(
+      @Param({ schema: UserItemPath }) { userId: user, itemId }: UserItemPath,
+      @Context() context: RequestContext,
+    ): Observable<EntryView> {
+      return this.list
+        .lookup({ user, items: [itemId] }, context)
+        .pipe(foundItem('this item is not in the list', { itemId }), map(views.viewOf));
+    }
+
+    @Put(':itemId')
+    @Operation({
+      ...named(isSet ? 'add' : 'set', 'Entry'),
+      summary: isSet
+        ? 'Adds an item; an item already in the list keeps its value, and its position unless a position is given'
+        : 'Sets or replaces the value of an item; the last write wins',
+      output: views.entry,
+      refusals: [409],
+    })
+    put(
+      @Param({ schema: UserItemPath }) { userId: user, itemId: item }: UserItemPath,
+      @Body({ schema: views.putBody }) { value, position }: PutBody,
+      @Context() context: RequestContext,
+    ): Observable<EntryView> {
+      const reply$ = isSet
+        ? this.list.add({ user, item, value, position: position ?? undefined }, context)
+        : this.list.set({ user, item, value }, context);
+      return reply$.pipe(map(({ entry }) => views.viewOf(entry)));
+    }
+
+    @Delete(':itemId')
+    @Operation({ ...named('remove', 'Entry'), summary: 'Removes an item; succeeds if it is not in the list', output: null })
+    remove(
+      @Param({ schema: UserItemPath }) { userId: user, itemId: item }: UserItemPath,
+      @Context() context: RequestContext,
+    ): Observable<void> {
+      return this.list.remove({ user, item }, context).pipe(map(() => {}));
+    }
+
+    // Only a set has this route.
+    @(isSet ? Patch(':itemId') : () => {})
+    @Operation({ ...named('move', 'Entry'), summary: 'Moves an item within the list', output: views.entry, refusals: [404, 409] })
+    move(
+      @Param({ schema: UserItemPath }) { userId: user, itemId: item }: UserItemPath,
+      @Body({ schema: MoveBody }) { position }: MoveBody,
+      @Context() context: RequestContext,
+    ): Observable<EntryView> {
+      return this.list.move({ user, item, position }, context).pipe(map(({ entry }) => views.viewOf(entry)));
+    }
+  }
+  // Nest identifies a controller by its name in logs and in the metadata cache.
+  return Object.defineProperty(ListController, 'name', { value: `${views.title}ListController` });
+}

@@ -1,0 +1,230 @@
+import { Module, type ModuleMetadata } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { firstValueFrom, map, throwError } from 'rxjs';
+import supertest from 'supertest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { z } from 'zod';
+import { TriptychError } from '@app/contracts';
+import { MemoryListStore } from '@app/list-store/testing';
+import { clientOf, defineList } from '@app/services';
+import { SimClock } from '@app/time';
+import { ownLists } from '../access/policy.js';
+import { defineEndpoint } from '../endpoints/endpoint.js';
+import { isEventStream } from '../http/refusal.js';
+import { UserPath } from '../http/schemas.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { TriptychModule } from '../store/triptych.module.js';
+import { memoryConnection } from '../testing/create-test-gateway.js';
+import { EventListener } from '../testing/event-listener.js';
+import { testGateway, type TestGatewayOptions } from '../testing/test-gateway.js';
+import { until } from '../testing/until.js';
+import { ListsModule } from './lists.module.js';
+
+const notInterested = defineList('not-interested', { kind: 'set', value: z.object({ reason: z.string() }) });
+class NotInterestedService extends clientOf(notInterested) {}
+const notes = defineList('notes', { kind: 'map', value: z.string() });
+const seen = defineList('seen', { kind: 'set' });
+
+const SET = '/v1/users/ann/not-interested';
+const MAP = '/v1/users/ann/notes';
+const value = { reason: 'seen it' };
+
+async function start(options: TestGatewayOptions = {}) {
+  const imports = [ListsModule.forFeature(NotInterestedService, notes), ListsModule.forFeature(seen)];
+  const gateway = await testGateway({ imports, ...options });
+  onTestFinished(() => gateway.close());
+  const url = await gateway.listen();
+  const http = supertest(url);
+  const idsIn = async (path: string): Promise<string[]> =>
+    (await http.get(path).expect(200)).body.items.map(({ itemId }: { itemId: string }) => itemId);
+  return { ...gateway, url, http, idsIn };
+}
+
+describe('the routes of a list', () => {
+  it('add, move, page through and remove the items of a set', async () => {
+    const { http, idsIn } = await start();
+    const { body: entry } = await http.put(`${SET}/a`).send({ value }).expect(200);
+    expect(entry).toEqual({ itemId: 'a', value, writtenAt: expect.stringMatching(/Z$/) });
+    await http.put(`${SET}/b`).send({ value }).expect(200);
+    await http.put(`${SET}/c`).send({ value, position: 'first' }).expect(200);
+    await http
+      .patch(`${SET}/a`)
+      .send({ position: { after: 'b' } })
+      .expect(200, entry);
+    const { body: first } = await http.get(`${SET}?limit=2`).expect(200);
+    expect([first.items.length, await idsIn(`${SET}?cursor=${first.nextCursor}`)]).toEqual([2, ['a']]);
+    await http.get(`${MAP}?cursor=${first.nextCursor}`).expect(400);
+    await http.get(`${SET}/a`).expect(200, entry);
+    await http.delete(`${SET}/a`).expect(204);
+    await http.get(`${SET}/a`).expect(404);
+    await http.patch(`${SET}/a`).send({ position: 'first' }).expect(404);
+    expect(await idsIn(SET)).toEqual(['c', 'b']);
+  });
+
+  it('replace the values of a map, which has no positions', async () => {
+    const { http } = await start();
+    for (const note of ['one', 'two']) await http.put(`${MAP}/a`).send({ value: note }).expect(200);
+    expect((await http.get(`${MAP}/a`)).body.value).toBe('two');
+    await http.put(`${MAP}/a`).send({ value: 'three', position: 'first' }).expect(400);
+    await http.patch(`${MAP}/a`).send({ position: 'first' }).expect(405);
+  });
+
+  it('need no body for a set without values', async () => {
+    const { http } = await start();
+    expect(Object.keys((await http.put('/v1/users/ann/seen/a').expect(200)).body)).toEqual(['itemId', 'writtenAt']);
+    await http.put('/v1/users/ann/seen/a').send({ value }).expect(400);
+  });
+
+  it('reject invalid input', async () => {
+    const { http, idsIn } = await start();
+    expect(
+      (
+        await http
+          .put(`${SET}/a`)
+          .send({ value: { reason: 7 } })
+          .expect(400)
+      ).text,
+    ).toContain('value.reason');
+    await http.put(`${SET}/a`).expect(400);
+    await http
+      .put(`${SET}/a`)
+      .send({ value, position: { before: 'a' } })
+      .expect(400);
+    await http.put('/v1/users/ann:x/not-interested/a').send({ value }).expect(400);
+    expect(
+      (
+        await http
+          .put(`${SET}/a`)
+          .send({ value: { reason: 'x'.repeat(2_000) } })
+          .expect(413)
+      ).text,
+    ).toContain('limit is 1024');
+    expect(await idsIn(SET)).toEqual([]);
+  });
+
+  it('use session and retry tokens', async () => {
+    const { http, store, idsIn } = await start();
+    store.loseNextReply(true);
+    const { status, headers } = await http.put(`${SET}/a`).send({ value });
+    expect(status).toBeGreaterThan(500);
+    const removed = await http.delete(`${SET}/a`).set('Session-Token', headers['session-token']!).expect(204);
+    await http.put(`${MAP}/a`).set('Retry-Token', headers['retry-token']!).send({ value: 'x' }).expect(400);
+    await http.put(`${SET}/a`).set('Retry-Token', headers['retry-token']!).send({ value }).expect(200);
+    expect(await idsIn(SET)).toEqual([]);
+    const list = vi.spyOn(store, 'list');
+    await http.get(SET).set({ 'Session-Token': removed.headers['session-token']!, Consistency: 'session' }).expect(200);
+    expect(list.mock.lastCall![0]).toMatchObject({ row: 'ann:not-interested', level: 'SESSION', seen: expect.any(Uint8Array) });
+  });
+
+  it("deny access to another user's list", async () => {
+    const { http } = await start({
+      accessPolicy: { mayAccess: (_, ...access) => ownLists.mayAccess({ kind: 'device', name: 'bob' }, ...access) },
+    });
+    for (const path of [SET, `${SET}/a`, `${SET}/events`]) await http.get(path).expect(403);
+    await http.put(`${SET}/a`).send({ value }).expect(403);
+    await http.patch(`${SET}/a`).send({ position: 'first' }).expect(403);
+    await http.delete(`${SET}/a`).expect(403);
+    await http.put('/v1/users/bob/not-interested/a').send({ value }).expect(200);
+  });
+
+  it('stream changes, count as a stream, and resume after the last event', async () => {
+    const { http, url, store, admission } = await start();
+    await http.put(`${SET}/a`).send({ value });
+    const first = new EventListener(`${url}${SET}/events`);
+    await until(() => first.events.length === 1);
+    await http.put(`${SET}/b`).send({ value });
+    await until(() => first.events.length === 2);
+    expect(admission.state().streams.open).toBe(1);
+    first.disconnect();
+    await http.delete(`${SET}/a`);
+    const second = new EventListener(`${url}${SET}/events`, { lastId: first.lastId });
+    await until(() => second.events.length === 1);
+    second.disconnect();
+    await until(() => store.watchers === 0);
+    expect([...first.events, ...second.events]).toMatchObject([
+      { event: 'list', data: { items: [{ itemId: 'a', value, position: expect.any(String) }] } },
+      { event: 'added', data: { itemId: 'b', value } },
+      { event: 'removed', data: { itemId: 'a' } },
+    ]);
+    expect(isEventStream({ method: 'GET', url: '/v1/users/ann/ratings/events' })).toBe(false);
+  });
+
+  it('are described from the value schema, beside the routes of favorites', async () => {
+    const { paths, components } = (await (await start()).http.get('/docs/json').expect(200)).body;
+    const { schemas } = components;
+    expect(Object.keys(paths['/v1/users/{userId}/not-interested/{itemId}']).sort()).toEqual(['delete', 'get', 'patch', 'put']);
+    expect(Object.keys(paths['/v1/users/{userId}/notes/{itemId}']).sort()).toEqual(['delete', 'get', 'put']);
+    expect(schemas.NotInterestedEntryBody).toMatchObject({
+      required: ['value'],
+      properties: { value: { required: ['reason'] } },
+    });
+    expect(schemas.NotesEntry.properties.value).toMatchObject({ type: 'string', nullable: true });
+    expect(schemas.WatchNotesEntriesAddedEvent.properties.data.$ref).toMatch(/NotesPlacedEntry$/);
+    expect(schemas.AddedEvent.properties.data.$ref).toMatch(/ChangedFavorite$/);
+  });
+});
+
+it('an endpoint writes to a list that has no routes', async () => {
+  const endpoint = defineEndpoint({
+    method: 'POST',
+    path: 'v1/users/:userId/watch',
+    tag: 'seen',
+    summary: 'Marks a film as seen',
+    inputs: { path: UserPath },
+    output: z.string(),
+    deadlineMs: 300,
+    respond: (services, { path }) =>
+      services
+        .of(seen)
+        .add({ user: path.userId, item: 'a' })
+        .pipe(map(({ entry }) => entry.item)),
+  });
+  const { http } = await start({ imports: [ListsModule.forFeature({ service: seen, routes: false })], endpoints: [endpoint] });
+  expect((await http.post('/v1/users/ann/watch').expect(200)).headers).toHaveProperty('session-token');
+  await http.get('/v1/users/ann/seen').expect(404);
+});
+
+it('requests the tables at startup until the store has them, and warns once if that takes long', async () => {
+  const clock = new SimClock();
+  const store = new MemoryListStore(clock);
+  const list = vi.spyOn(store, 'list').mockReturnValue(throwError(() => new TriptychError('STORE_TABLE_UNKNOWN', 'not active')));
+  const { logged } = await start({ clock, store });
+  clock.advance(30_000);
+  expect(logged.filter(({ msg }) => msg.includes('declared lists'))).toHaveLength(1);
+  list.mockReset();
+  clock.advance(30_000);
+  expect(list.mock.calls).toMatchObject([[{ table: 'user-sets' }, {}]]);
+});
+
+it('leaves the tables inactive if no list is declared', async () => {
+  const store = new MemoryListStore(new SimClock());
+  const list = vi.spyOn(store, 'list');
+  await start({ store, imports: [ListsModule.forFeature()] });
+  expect(list).not.toHaveBeenCalled();
+});
+
+describe('without a gateway', () => {
+  const compile = (...imports: NonNullable<ModuleMetadata['imports']>) =>
+    Test.createTestingModule({ imports: [TriptychModule.forRoot({ seeds: [], clusterId: 'test', zone: 'zone-a' }), ...imports] })
+      .overrideProvider(StoreConnection)
+      .useValue(memoryConnection({ store: new MemoryListStore(new SimClock()), replacements: {} }))
+      .compile();
+
+  it('provides the client to every module', async () => {
+    @Module({ providers: [{ provide: 'client', inject: [NotInterestedService], useFactory: (client: unknown) => client }] })
+    class OtherModule {}
+    const app = await compile(ListsModule.forFeature({ service: NotInterestedService, routes: false }), OtherModule);
+    onTestFinished(() => app.close());
+    const { entry } = await firstValueFrom(app.get<NotInterestedService>('client').add({ user: 'ann', item: 'a', value }));
+    expect(entry).toMatchObject({ item: 'a', value });
+  });
+
+  it('explains that routes need a gateway', async () => {
+    await expect(compile(ListsModule.forFeature(notes))).rejects.toThrow('routes: false');
+  });
+
+  it('rejects two lists with one name', async () => {
+    const lists = [notes, defineList('notes', { kind: 'set' })].map((service) => ({ service, routes: false }));
+    await expect(compile(ListsModule.forFeature(...lists))).rejects.toThrow('two services are named "notes"');
+  });
+});
