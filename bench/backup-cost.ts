@@ -55,11 +55,9 @@ export async function backupCost(bench: Bench): Promise<Finding> {
   } finally {
     await server.stop();
   }
-  const restoreSeconds = await timedStart(
-    root,
-    ['--restore', to(String(rounds)), '--data', path.join(directory, 'restored')],
-    RESTORED_WITHIN_MS,
-  );
+  const restoreSeconds = await timedStart(root, ['--restore', to(String(rounds)), '--data', path.join(directory, 'restored')], {
+    withinMs: RESTORED_WITHIN_MS,
+  });
   log(`restored in ${restoreSeconds.toFixed(1)} s`);
   const ratios = during.map((one, round) => p99(one) / p99(quiet[round]!));
   return {

@@ -20,6 +20,7 @@ import { diskPerFavorite } from './disk-per-favorite.js';
 import { halfPeak } from './half-peak.js';
 import { noisyUser } from './noisy-user.js';
 import { withAllFigures, withSingleFigures } from './performance-page.js';
+import { release } from './release.js';
 import {
   findingText,
   goalTable,
@@ -47,6 +48,7 @@ const ALONE: typeof SHARED = {
   disk: diskPerFavorite,
   users,
   tls,
+  release,
   'noisy-user': noisyUser,
   backup: backupCost,
   cassandra: cassandraPeer,

@@ -37,10 +37,21 @@ export async function startTime({ directory, root, log, size: { starts, ownZones
   };
 }
 
+interface Start {
+  /** The program that starts the cluster, and its first arguments. */
+  readonly command?: readonly [string, ...string[]];
+  readonly withinMs?: number;
+}
+
 /** Returns the seconds until the cluster was ready. Resolves after all its processes have exited. */
-export function timedStart(root: string, options: readonly string[], withinMs = READY_WITHIN_MS): Promise<number> {
+export function timedStart(
+  root: string,
+  options: readonly string[],
+  { command = ['npm', 'start', '--'], withinMs = READY_WITHIN_MS }: Start = {},
+): Promise<number> {
   const beganMs = performance.now();
-  const child = spawn('npm', ['start', '--', '--port', '0', ...options], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
+  const [program, ...args] = command;
+  const child = spawn(program, [...args, '--port', '0', ...options], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });
   endWithBench(child);
   let output = '';
   let readyMs: number | null = null;
@@ -57,7 +68,7 @@ export function timedStart(root: string, options: readonly string[], withinMs = 
     child.on('error', reject);
     child.on('close', () => {
       clearTimeout(timer);
-      if (readyMs === null) reject(new Error(`npm start was not ready within ${withinMs / 1_000} s:\n${output}`));
+      if (readyMs === null) reject(new Error(`the cluster was not ready within ${withinMs / 1_000} s:\n${output}`));
       else resolve((readyMs - beganMs) / 1_000);
     });
   });

@@ -1,7 +1,8 @@
 /** Compares the cost per request with and without TLS between processes, using two clusters in interleaved rounds. */
 import type { Bench } from './bench.js';
 import { failuresText } from './load.js';
-import { type Finding, median } from './report.js';
+import { interquartileRange, pairedRounds, ratiosByRound } from './paired-rounds.js';
+import { type Finding, type Measurement, median } from './report.js';
 import { measureLoad } from './side-by-side.js';
 import { startTriptych, type TriptychServer } from './targets.js';
 import { halfAndHalfOf } from './users.js';
@@ -18,41 +19,37 @@ export async function tls(bench: Bench): Promise<Finding> {
       log(`starting a cluster with TLS ${mode}`);
       servers.push(await startTriptych({ programs, directory, name: `TLS ${mode}`, zones, nodesPerZone, tls: mode }));
     }
-    const loads = servers.map((server) => ({ server, next: halfAndHalfOf(server, users) }));
-    const us: [number[], number[]] = [[], []];
-    const failures: [string[], string[]] = [[], []];
+    const loadOf = (server: TriptychServer) => ({ server, next: halfAndHalfOf(server, users) });
+    const loads = [loadOf(servers[0]!), loadOf(servers[1]!)] as const;
+    log('warming up');
+    await pairedRounds(loads, TURNS, (load) => measureLoad(load, inFlight, warmSeconds / TURNS));
     const turnSeconds = seconds / 2;
-    for (let round = -TURNS; round < rounds * TURNS; round++) {
-      // Alternate the order, so that each cluster goes first equally often.
-      const order = round % 2 === 0 ? [0, 1] : [1, 0];
-      for (const index of order) {
-        const measured = await measureLoad(loads[index]!, inFlight, round < 0 ? warmSeconds / TURNS : turnSeconds);
-        const when = round < 0 ? 'warming up' : `round ${round + 1} of ${rounds * TURNS}`;
-        log(`${when}: ${servers[index]!.name}: ${measured.cpuUsPerRequest.toFixed(0)} us`);
-        if (round < 0) continue;
-        us[index]!.push(measured.cpuUsPerRequest);
-        failures[index]!.push(...measured.failures);
-      }
-    }
-    const ratios = us[1].map((withTls, round) => withTls / us[0][round]!).toSorted((a, b) => a - b);
-    const quarter = Math.floor(ratios.length / 4);
+    const [off, required] = await pairedRounds(loads, rounds * TURNS, async (load, round) => {
+      const measured = await measureLoad(load, inFlight, turnSeconds);
+      log(`round ${round} of ${rounds * TURNS}: ${load.server.name}: ${measured.cpuUsPerRequest.toFixed(0)} us`);
+      return measured;
+    });
+    const ratios = ratiosByRound([usOf(off), usOf(required)]);
     return {
       name: 'TLS between processes',
       how: [
         `Two clusters differ only in TLS. The mixed workload runs for ${users} users with ${inFlight} requests in flight,`,
         `in ${ratios.length} interleaved rounds of ${turnSeconds} s. The table shows the median cost of each cluster. The goal uses the median of the`,
-        `per-round ratios, whose interquartile range is ${ratios[quarter]!.toFixed(2)} to ${ratios.at(-1 - quarter)!.toFixed(2)}.`,
+        `per-round ratios, whose interquartile range is ${interquartileRange(ratios)}.`,
       ].join('\n'),
       goals: [
         { what: 'CPU per request with TLS between processes, relative to no TLS', value: median(ratios), atMost: 1.05, unit: '' },
       ],
       table: [
         ['TLS', 'CPU us per request', 'failed'],
-        ['off', median(us[0]), failuresText(failures[0])],
-        ['required', median(us[1]), failuresText(failures[1])],
+        ['off', median(usOf(off)), failuresOf(off)],
+        ['required', median(usOf(required)), failuresOf(required)],
       ],
     };
   } finally {
     for (const server of servers.reverse()) await server.stop();
   }
 }
+
+const usOf = (rounds: readonly Measurement[]): number[] => rounds.map(({ cpuUsPerRequest }) => cpuUsPerRequest);
+const failuresOf = (rounds: readonly Measurement[]): string => failuresText(rounds.flatMap(({ failures }) => failures));

@@ -14,6 +14,9 @@ import { whyNoCounters } from '../../bench/system-counters.js';
 const RUN_MAX_MS = 300_000;
 const program = path.resolve(import.meta.dirname, '../../dist/apps/bench/run.js');
 
+/** All parts except `release`, which bench-release.long-spec.ts runs. */
+const PARTS = 'load,half-peak,catch-up,start,disk,users,tls,noisy-user,backup,cassandra';
+
 const withoutRedis = (skipped: readonly string[]): boolean => skipped.some((line) => line.startsWith('Redis'));
 
 /** The process id of the supervisor whose cluster directory is somewhere below this directory. */
@@ -32,9 +35,8 @@ describe.skipIf(missing !== null)('the bench', () => {
   beforeAll(async () => {
     directory = mkdtempSync(path.join(tmpdir(), 'triptych-bench-spec-'));
     const json = path.join(directory, 'report.json');
-    const { stdout } = await promisify(execFile)(process.execPath, ['--enable-source-maps', program, '--small', '--json', json], {
-      timeout: RUN_MAX_MS,
-    });
+    const args = ['--enable-source-maps', program, '--small', '--only', PARTS, '--json', json];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: RUN_MAX_MS });
     said = stdout;
     report = JSON.parse(readFileSync(json, 'utf8')) as BenchReport;
   }, RUN_MAX_MS + 10_000);

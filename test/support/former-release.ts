@@ -33,21 +33,23 @@ export function whyNoRelease(commit: string): string | null {
  * @returns the directory of the programs, for `entriesIn`
  */
 export async function buildRelease(commit: string, directory: string): Promise<string> {
-  mkdirSync(directory, { recursive: true });
-  const archive = path.join(directory, 'sources.tar');
-  await run('git', [
-    'archive',
-    '--output',
-    archive,
-    commit,
-    'apps',
-    'libs',
-    'package.json',
-    'rspack.config.mjs',
-    'tsconfig.base.json',
-  ]);
-  await run('tar', ['-xf', archive, '-C', directory]);
-  symlinkSync(path.resolve('node_modules'), path.join(directory, 'node_modules'));
+  await extract(commit, directory, ['apps', 'libs', 'package.json', 'rspack.config.mjs', 'tsconfig.base.json']);
   await run(process.execPath, ['--input-type=module', '--eval', BUILD], { cwd: directory });
   return path.join(directory, 'dist/apps');
+}
+
+/** Like `buildRelease`, but builds every program with the release's own script, which takes several times as long. */
+export async function buildWholeRelease(commit: string, directory: string): Promise<string> {
+  await extract(commit, directory, ['.']);
+  // Without `--now`, the script would first install the release's packages over the current ones.
+  await run(process.execPath, ['scripts/build.mjs', '--now'], { cwd: directory });
+  return path.join(directory, 'dist/apps');
+}
+
+async function extract(commit: string, directory: string, paths: readonly string[]): Promise<void> {
+  mkdirSync(directory, { recursive: true });
+  const archive = path.join(directory, 'sources.tar');
+  await run('git', ['archive', '--output', archive, commit, ...paths]);
+  await run('tar', ['-xf', archive, '-C', directory]);
+  symlinkSync(path.resolve('node_modules'), path.join(directory, 'node_modules'));
 }

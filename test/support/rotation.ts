@@ -46,6 +46,7 @@ const COVERED = {
   'test/e2e/tls.long-spec.ts': [...CLUSTER, 'libs/certificates/'],
   'test/e2e/install.long-spec.ts': PACKAGE,
   'test/deploy/container.long-spec.ts': [...PACKAGE, 'deploy/Containerfile', 'libs/environment/'],
+  'test/e2e/bench-release.long-spec.ts': ['bench/'],
 };
 
 export type RotatingTest = keyof typeof COVERED;
