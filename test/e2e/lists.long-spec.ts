@@ -1,14 +1,15 @@
-/** A list that an endpoint file declares with the built library, on real processes whose tables are not active yet. */
+/** A list that an endpoint file declares with its own copy of the library, on real processes whose tables are not active yet. */
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
+import { bundleLibraries } from '../../scripts/library-bundle.mjs';
 import { eventually, localCluster } from '../support/local-cluster.js';
 
 const FILE = `
   import { z } from 'zod';
-  import { defineList } from ${JSON.stringify(path.resolve('dist/libraries/gateway.js'))};
+  import { defineList } from './gateway.cjs';
   export const hidden = defineList('hidden', { kind: 'set', value: z.object({ reason: z.string().default('none') }) });
   export const notes = defineList('notes', { kind: 'map', value: z.string() });`;
 const USER = `/v1/users/${'u'.repeat(128)}`;
@@ -17,6 +18,8 @@ it('declared lists are served from the first request, and survive the loss of a 
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-lists-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   symlinkSync(path.resolve('node_modules'), path.join(directory, 'node_modules'));
+  for (const chunk of await bundleLibraries())
+    if (chunk.type === 'chunk') writeFileSync(path.join(directory, chunk.fileName), chunk.code);
   const file = path.join(directory, 'lists.ts');
   writeFileSync(file, FILE);
   const cluster = await localCluster({ environment: { ...process.env, TRIPTYCH_ENDPOINTS: file } });

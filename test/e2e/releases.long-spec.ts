@@ -216,7 +216,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     } finally {
       connection.close();
     }
-    await expect(replaceAll(former, ['a'])).rejects.toThrow();
+    await expect(replaceAll(former, ['a'])).rejects.toThrow('a1');
     expect(fs.readFileSync(path.join(scratch, 'a1', 'log'), 'utf8')).toMatch(/format 4|does not support|does not know/);
   });
 });

@@ -120,7 +120,7 @@ describe('the routes of a list', () => {
     const { http } = await start({
       accessPolicy: { mayAccess: (_, ...access) => ownLists.mayAccess({ kind: 'device', name: 'bob' }, ...access) },
     });
-    for (const path of [SET, `${SET}/a`, `${SET}/events`]) await http.get(path).expect(403);
+    for (const path of [SET, `${SET}/a`, `${SET}/events`]) expect((await http.get(path)).body.code).toBe('ACCESS_DENIED');
     await http.put(`${SET}/a`).send({ value }).expect(403);
     await http.patch(`${SET}/a`).send({ position: 'first' }).expect(403);
     await http.delete(`${SET}/a`).expect(403);
