@@ -21,10 +21,19 @@ const sharedReadsOf = (scope: CallScope): RequestCache<string> =>
 
 /** Returns equal strings for equal requests. JSON alone would make all maps and sets equal, and fails on a bigint. */
 export function keyOf(request: unknown): string {
-  return JSON.stringify([request], (_key, value: unknown) => {
-    if (typeof value === 'bigint') return `${value}n`;
-    return value instanceof Map || value instanceof Set ? [...value] : value;
-  });
+  // A replacer makes JSON.stringify several times slower.
+  return JSON.stringify([request], needsReplacer(request) ? replacer : undefined);
+}
+
+function needsReplacer(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return typeof value === 'bigint';
+  if (Array.isArray(value)) return value.some(needsReplacer);
+  return value instanceof Map || value instanceof Set || Object.values(value).some(needsReplacer);
+}
+
+function replacer(_key: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return `${value}n`;
+  return value instanceof Map || value instanceof Set ? [...value] : value;
 }
 
 export const callerOf = ({ principal }: CallContext): string => `${principal.kind}/${principal.name}`;
