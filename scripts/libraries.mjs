@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import path from 'node:path';
-import { bundleLibraries, chunkNameOf, packageOf } from './library-bundle.mjs';
+import { bundleLibraries, loadedWith, packageOf } from './library-bundle.mjs';
 import { LIBRARY_SOURCES } from './library-sources.mjs';
 import { root } from './setup.mjs';
 
@@ -23,14 +23,28 @@ async function writeCode() {
   const output = await bundleLibraries();
   for (const { fileName, code } of output) write(path.join(folder, 'bundle', fileName), code);
   for (const name of Object.keys(LIBRARY_SOURCES)) {
-    const { fileName, exports } = output.find((chunk) => chunk.isEntry && chunk.name === chunkNameOf(name));
+    const { chunks, externals } = loadedWith(name, output);
     const at = path.join(folder, name);
-    const code = importPath(at, path.join(folder, 'bundle', fileName));
+    const code = importPath(at, path.join(folder, 'bundle', chunks[0].fileName));
     write(`${at}.cjs`, `module.exports = require('${code}');\n`);
     // Browsers need real ES module code, so the client has its own in dist/client.
-    if (name !== 'client')
-      write(`${at}.js`, `import library from '${code}';\nexport const { ${exports.join(', ')} } = library;\n`);
+    if (name === 'client') continue;
+    const nest = new Set(externals.map(packageOf).filter((external) => external.startsWith('@nestjs/')));
+    const load = nest.size === 0 ? `import library from '${code}';` : loadAfter(nest, code);
+    write(`${at}.js`, `${load}\nexport const { ${chunks[0].exports.join(', ')} } = library;\n`);
   }
+}
+
+/**
+ * Nest 12 consists of ES modules, and CommonJS cannot require them while an import is still loading them. Jest would evaluate an
+ * imported CommonJS file too early, so the file is required instead.
+ */
+function loadAfter(packages, code) {
+  return [
+    ...[...packages].map((name) => `import '${name}';`),
+    "import { createRequire } from 'node:module';",
+    `const library = createRequire(import.meta.url)('${code}');`,
+  ].join('\n');
 }
 
 /** Writes the declarations of all source files that the libraries import. */

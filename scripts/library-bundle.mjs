@@ -14,7 +14,7 @@ import { root } from './setup.mjs';
 const EXTERNAL = new Set([...Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }), 'swagger-ui-dist']);
 
 export const packageOf = (specifier) => /^(@[^/]+\/)?[^/]*/.exec(specifier)[0];
-export const chunkNameOf = (library) => library.replace('/', '-');
+const chunkNameOf = (library) => library.replace('/', '-');
 
 /** Makes the libraries use files of the programs: the large optional bundles, and the pages beside the gateway. */
 const filesOfPrograms = {
@@ -54,4 +54,12 @@ export async function bundleLibraries() {
     dynamicImportInCjs: false,
   });
   return output;
+}
+
+/** Returns the chunks and the external modules that are loaded together with a library. Its own chunk comes first. */
+export function loadedWith(library, output) {
+  const files = new Set([`${chunkNameOf(library)}.cjs`]);
+  const chunkOf = (file) => output.find(({ fileName }) => fileName === file);
+  for (const file of files) for (const imported of chunkOf(file)?.imports ?? []) files.add(imported);
+  return { chunks: [...files].flatMap((file) => chunkOf(file) ?? []), externals: [...files].filter((file) => !chunkOf(file)) };
 }

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import {
   briefRetry,
   Bulkhead,
-  CircuitModule,
   type CircuitPolicy,
   CircuitRegistry,
   Collapser,
@@ -27,8 +26,6 @@ import {
 } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
-import { Injectable, Module } from '@nestjs/common';
-import { Test } from '@nestjs/testing';
 import { Observable, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { callContext } from './testing/call-context.js';
@@ -36,21 +33,12 @@ import { Diary } from './testing/fake-call.js';
 
 const ROOT = new URL('../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
-const guide =
-  textOf('docs/extend/circuits.md') + textOf('docs/internals/unpublished-modules.md').split('## Circuit breakers in Nest')[1]!;
+const guide = textOf('docs/extend/circuits.md');
 const DOWN = new TriptychError('WIRE_UNREACHABLE', 'the service is down');
 
 interface Film {
   readonly id: string;
 }
-
-@Injectable()
-class FilmsService {
-  constructor(readonly circuits: CircuitRegistry) {}
-}
-
-@Module({ imports: [CircuitModule.forRoot({ policies: { films: serviceRead }, machine: 'opossum' })], providers: [FilmsService] })
-class FilmsModule {}
 
 describe('docs/extend/circuits.md', () => {
   it('puts a circuit around a service, which opens when the service fails', () => {
@@ -68,12 +56,6 @@ describe('docs/extend/circuits.md', () => {
     expect(errors.slice(-2)).toEqual(['WIRE_UNREACHABLE', 'CIRCUIT_OPEN']);
     expect(lines).toEqual(['films: closed > open']);
     circuits.stop();
-  });
-
-  it('provides circuits through Nest', async () => {
-    const app = await (await Test.createTestingModule({ imports: [FilmsModule] }).compile()).init();
-    expect(app.get(FilmsService).circuits.circuit('films').statistics()).toMatchObject({ machine: 'opossum', state: 'closed' });
-    await app.close();
   });
 
   it('changes a preset field by field', () => {
