@@ -16,13 +16,21 @@ const EXTERNAL = new Set([...Object.keys({ ...manifest.dependencies, ...manifest
 export const packageOf = (specifier) => /^(@[^/]+\/)?[^/]*/.exec(specifier)[0];
 const chunkNameOf = (library) => library.replace('/', '-');
 
-/** Makes the libraries use files of the programs: the large optional bundles, and the pages beside the gateway. */
-const filesOfPrograms = {
-  name: 'files-of-programs',
+/** Makes the libraries share the large optional bundles of the programs. */
+const bundlesOfPrograms = {
+  name: 'bundles-of-programs',
   resolveId: (id) => (Object.hasOwn(LAZY_IMPORTS, id) ? { id: `../../apps/${LAZY_IMPORTS[id]}.js`, external: true } : null),
-  transform: {
-    filter: { id: /\/apps\/gateway\/src\//, code: 'import.meta.dirname' },
-    handler: (code) => code.replaceAll('import.meta.dirname', '`${__dirname}/../../apps/gateway`'),
+};
+
+/** Only a gateway creates a Fastify server itself, for its admin API. It uses the copy of Nest's adapter, loaded on first use. */
+const fastifyOfNest = {
+  name: 'fastify-of-nest',
+  resolveId: (id) => (id === 'fastify' ? 'virtual:fastify' : null),
+  load: {
+    filter: { id: /^virtual:fastify$/ },
+    handler: () => `import { createRequire } from 'node:module';
+      const adapter = () => createRequire(__filename).resolve('@nestjs/platform-fastify');
+      export const fastify = (options) => createRequire(adapter())('fastify')(options);`,
   },
 };
 
@@ -38,11 +46,11 @@ export async function bundleLibraries() {
     // A module is loaded only if one of its exports is used. Otherwise, every index.ts would load Nest or Fastify.
     treeshake: { moduleSideEffects: (id) => id === 'reflect-metadata' },
     transform: { inject: { 'Map.groupBy': [path.join(root, 'libs/published/src/group-by.ts'), 'groupBy'] } },
-    plugins: [filesOfPrograms],
+    plugins: [bundlesOfPrograms, fastifyOfNest],
     // Swagger looks for optional packages, which are not installed.
     onLog: (level, log, show) => void (log.code === 'UNRESOLVED_IMPORT' || log.code === 'EVAL' || show(level, log)),
   });
-  // Like the programs, all chunks are three levels below the root, so `import.meta.url` leads to the same data files.
+  // Like the programs, all chunks are three levels below the root, so `import.meta` leads to the same files of the package.
   const { output } = await bundle.generate({
     format: 'cjs',
     entryFileNames: '[name].cjs',

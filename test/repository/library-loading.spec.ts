@@ -5,7 +5,7 @@ import { bundleLibraries, loadedWith, packageOf } from '../../scripts/library-bu
 import { LIBRARY_SOURCES } from '../../scripts/library-sources.mjs';
 
 const SMALL = ['rxjs', 'zod', 'msgpackr', 'opossum', 'minisearch', '@noble/hashes'];
-const NEST = [...SMALL, '@nestjs/common', '@nestjs/core', 'reflect-metadata'];
+const NEST = [...SMALL, 'jose', 'pino', '@nestjs/common', '@nestjs/core', 'reflect-metadata'];
 const ALLOWED: Readonly<Record<keyof typeof LIBRARY_SOURCES, readonly string[]>> = {
   client: [],
   store: [...SMALL, 'lmdb'],

@@ -3,7 +3,7 @@ import type { DynamicModule, Type } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { Logger } from 'pino';
 import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
-import { saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
+import { requireRecentNode, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
 import { Drain } from '../http/drain.js';
@@ -24,8 +24,9 @@ export async function runGateway(
   configure: (app: NestFastifyApplication) => unknown = () => {},
 ): Promise<NestFastifyApplication> {
   answerHelp(usageOfProcess('Serves the REST API of one zone.', PROCESS_VARIABLES.gateway));
-  saveMemoryWhenIdle();
   try {
+    requireRecentNode('A gateway');
+    saveMemoryWhenIdle();
     const app = await createGateway(await ProcessModule.around(module, process.env));
     await configure(app);
     await app.init();
