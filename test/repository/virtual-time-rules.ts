@@ -11,7 +11,7 @@ const SIMULATED = [
   /^libs\/store\/src\/(core|ports|node|testing\/sim-)/,
   /^libs\/contracts\/src\//,
   /^libs\/time\/src\/(?!system-)/,
-  /^libs\/circuit\/src\/(?!opossum-circuit|circuit\.module)/,
+  /^libs\/circuit\/src\/(?!opossum-circuit|nest\/)/,
   /^libs\/list-store\/src\//,
   /^libs\/store-client\/src\/(?!adapters\/)/,
   /^libs\/services\/src\/(?!transports\/adapters\/)/,

@@ -59,6 +59,7 @@ export { Context } from './request/context.decorator.js';
 export { Operation, type OperationOptions } from './request/operation.js';
 export { Pages } from './request/pages.js';
 export { RequestContext } from './request/request-context.js';
+export { contextOf } from './request/request-contexts.js';
 export { StoreConnection } from './store/store-connection.js';
 export { TriptychModule } from './store/triptych.module.js';
 export type { TriptychModuleOptions } from './store/triptych-options.js';

@@ -1,4 +1,4 @@
-import type { DynamicModule, Type } from '@nestjs/common';
+import * as nestCommon from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { AccessControl } from '../access/access-control.js';
@@ -12,7 +12,7 @@ import { NestLogger } from './nest-logger.js';
  * `runGateway` instead.
  * @throws ConfigurationError, and any error of a provider
  */
-export function createGateway(module: Type | DynamicModule): Promise<NestFastifyApplication> {
+export function createGateway(module: nestCommon.Type | nestCommon.DynamicModule): Promise<NestFastifyApplication> {
   return gatewayOf((adapter) => NestFactory.create(module, adapter, { logger: false, abortOnError: false }));
 }
 
@@ -29,6 +29,8 @@ export async function gatewayOf(create: Create): Promise<NestFastifyApplication>
 
 /** Creates an application on the gateway's adapter. */
 export async function applicationOf(create: Create): Promise<NestFastifyApplication> {
+  // Nest 11 ignores the schemas of parameters, and would pass unvalidated input to the controllers.
+  if (!('StandardSchemaValidationPipe' in nestCommon)) throw new Error('A gateway needs Nest 12.5 or later.');
   // Loaded only now, because applications that use this package without a gateway may not have Fastify.
   const { GatewayAdapter } = await import('../http/gateway-adapter.js');
   const adapter = new GatewayAdapter();

@@ -51,7 +51,10 @@ declare module 'fastify' {
   }
 }
 
-/** @throws see `Context` */
+/**
+ * Returns the context that `@Context()` injects, for guards and interceptors that call services.
+ * @throws see `Context`
+ */
 export function contextOf(request: FastifyRequest): RequestContext {
   const contexts = (request.server as FastifyInstance | undefined)?.requestContexts;
   if (contexts === undefined) throw new Error('@Context() and @Operation() need an application that imports GatewayModule.');

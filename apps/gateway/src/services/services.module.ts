@@ -169,7 +169,7 @@ export class ServicesModule implements OnApplicationShutdown {
   }
 
   /** Runs after the last response has been sent, because requests still need the services during a drain. */
-  onApplicationShutdown(): Promise<void> {
-    return this.registry.close();
+  async onApplicationShutdown(): Promise<void> {
+    await Promise.all(this.registry.close());
   }
 }

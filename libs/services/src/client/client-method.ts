@@ -3,7 +3,7 @@
  * fallback, sharing within the request, batching, span, `ServiceProtection`, reply validation and session. docs/extend/circuits.md
  * explains the order.
  */
-import { defer, from, isObservable, map, type Observable, take, throwIfEmpty } from 'rxjs';
+import { defer, from, isObservable, map, type Observable, of, take, throwIfEmpty } from 'rxjs';
 import { type CollapseStatistics, withDeadline } from '@app/circuit';
 import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
@@ -136,7 +136,8 @@ export class ClientMethod {
 
   #invoke(request: unknown, context: CallContext): Observable<unknown> {
     const result = this.service.implementation[this.name]!(request, context);
-    return isObservable(result) ? result : from(Promise.resolve(result));
+    if (isObservable(result)) return result;
+    return 'then' in Object(result) ? from(result as PromiseLike<unknown>) : of(result);
   }
 
   #allowedRow(request: unknown, context: CallContext): RowKey {

@@ -106,10 +106,10 @@ export class ServiceRegistry {
     };
   }
 
-  /** Stops the circuits and closes the transports. */
-  async close(): Promise<void> {
+  /** Stops the circuits and closes the transports. The result has a promise for each transport that needs time to close. */
+  close(): Promise<void>[] {
     for (const { protection } of this.#services.values()) protection.stop();
-    await Promise.all(this.#connections.splice(0).map(async (connection) => connection.close()));
+    return this.#connections.splice(0).flatMap((connection) => connection.close() ?? []);
   }
 
   #connect(declaration: ServiceDeclaration<unknown>, source: object): unknown {

@@ -1,5 +1,5 @@
 /** A declared list in the replicated store: one row per user, and one item per entry. */
-import { defer, map, type Observable, of, retry, throwError } from 'rxjs';
+import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
 import { pause } from '@app/circuit';
 import { assert, type CallContext, ID_PATTERN, type Item, type Operation, type RowKey, TriptychError } from '@app/contracts';
 import type { ListStore, RowEvent, WriteReply } from '@app/list-store';
@@ -50,8 +50,10 @@ export function storedList<S>(
       call: (row: RowKey, request: Request, context: CallContext) => Observable<Reply>,
     ): ServiceCall<Request, Reply> =>
     (request, context) =>
-      defer(() => call(listRow(declaration, checkId('user', request.user)), request, context)).pipe(
-        retry({ count: ACTIVATION.retries, delay: (error: unknown) => untilActive(error, clock, context) }),
+      onceActive(
+        defer(() => call(listRow(declaration, checkId('user', request.user)), request, context)),
+        clock,
+        context,
       );
 
   const service: SetService<unknown> & MapService<unknown> = {
@@ -86,11 +88,16 @@ export function storedList<S>(
 
 const NOTHING_SEEN = new Uint8Array(0);
 
-/** Emits when the request may be repeated, or fails with `error`. A rejected request had no effect. */
-function untilActive(error: unknown, clock: Clock, { deadlineMs }: CallContext): Observable<void> {
-  const isInactive = error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN';
-  const hasTime = clock.monotonicMs() + 2 * ACTIVATION.pauseMs < deadlineMs;
-  return isInactive && hasTime ? pause(clock, ACTIVATION.pauseMs) : throwError(() => error);
+/** Repeats a request while the tables are inactive and there is time. A rejected request had no effect. */
+function onceActive<T>(call$: Observable<T>, clock: Clock, context: CallContext, retries = ACTIVATION.retries): Observable<T> {
+  return call$.pipe(
+    catchError((error: unknown) => {
+      const isInactive = error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN';
+      const hasTime = clock.monotonicMs() + 2 * ACTIVATION.pauseMs < context.deadlineMs;
+      if (!isInactive || !hasTime || retries === 0) throw error;
+      return pause(clock, ACTIVATION.pauseMs).pipe(concatMap(() => onceActive(call$, clock, context, retries - 1)));
+    }),
+  );
 }
 
 function checkId(field: string, id: string): string {

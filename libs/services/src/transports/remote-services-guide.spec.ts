@@ -46,7 +46,7 @@ async function clientOn(ownZone: HttpHandler, timeoutMs: number) {
     log: { error: () => {} },
     tracing: null,
   });
-  onTestFinished(async () => void (await Promise.all([registry.close(), a.close(), b.close()])));
+  onTestFinished(async () => void (await Promise.all([...registry.close(), a.close(), b.close()])));
   await import('undici');
   const transport = overHttp({ a: `${a.url}/v2`, b: `${b.url}/v2` });
   return registry.register({ ...recommendations, policy: { timeoutMs, hedge: true } }, transport);
