@@ -1,4 +1,5 @@
 import {
+  type ArgumentMetadata,
   Body,
   type CallHandler,
   type CanActivate,
@@ -26,7 +27,10 @@ import { concat, concatMap, map, NEVER, Observable, of } from 'rxjs';
 import request from 'supertest';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
+import { MemoryListStore } from '@app/list-store/testing';
 import { favoritesDeclaration } from '@app/services';
+import { systemClock } from '@app/time';
+import { SECRETS } from './configuration/gateway-options.js';
 import { Admission } from './http/admission.js';
 import {
   CircuitModule,
@@ -41,6 +45,7 @@ import {
   type RequestContext,
   TriptychError,
 } from './nest.js';
+import { inMemory, memoryConnection } from './testing/create-test-gateway.js';
 import { knownCallers } from './testing/known-callers.js';
 import { createTestGateway } from './testing/nest.js';
 import { testGateway, type TestGatewayOptions } from './testing/test-gateway.js';
@@ -93,6 +98,31 @@ describe("a team's enhancers apply to built-in routes and endpoints", () => {
     const { http } = await gatewayWith({ providers: [{ provide: APP_FILTER, useClass: OwnFilter }] });
     await http.get('/v1/users/ada/ratings/heat').expect(418, { ours: 'ITEM_NOT_FOUND' });
     expect((await http.get('/nowhere').expect(404)).body.code).toBe('ROUTE_UNKNOWN');
+  });
+
+  it("a catch-all filter, which gets each error's status and cannot lose a retry token", async () => {
+    @Catch()
+    class OwnFilter implements ExceptionFilter {
+      catch(error: unknown, host: any) {
+        host
+          .getArgByIndex(1)
+          .code(error instanceof HttpException ? error.getStatus() : 500)
+          .send({ ours: true });
+      }
+    }
+    const { http } = await gatewayWith({ providers: [{ provide: APP_FILTER, useClass: OwnFilter }], ...knownCallers() });
+    await http.get('/v1/users/ada/ratings/heat').set('Authorization', 'ada').expect(404, { ours: true });
+    const { headers } = await http.put(`${LIST}/heat`).set('Retry-Token', 'earlier').expect(401, { ours: true });
+    expect(headers['retry-token']).toBe('earlier');
+  });
+
+  it("a pipe such as ValidationPipe, which instantiates each parameter's class", async () => {
+    const classes = new Set<unknown>();
+    const transform = (value: unknown, { metatype }: ArgumentMetadata) => (classes.add(metatype), value);
+    const { http } = await gatewayWith({ providers: [{ provide: APP_PIPE, useValue: { transform } }] });
+    for (const route of ROUTES) await http.get(route).expect(200);
+    await http.put(`${LIST}/heat`).expect(200);
+    expect([...classes]).toEqual([Object]);
   });
 
   it('a middleware', async () => {
@@ -149,7 +179,7 @@ class WatchedController {
     );
   }
 
-  @Get('team/plain')
+  @Get(['team/plain', 'docs/terms', 'health/details'])
   plain(@Query('status') status?: string) {
     if (status !== undefined) throw new HttpException('as asked', Number(status));
     this.#logger.warn('served', { plan: 'paid' });
@@ -188,7 +218,9 @@ describe("a team's controller", () => {
       stop: async () => {},
     };
     const { http, admission, counters } = await gatewayWith({ controllers, tracing, ...knownCallers() });
-    await http.get('/team/plain').expect(401);
+    for (const route of ['/team/plain', '/docs/terms', '/health/details']) await http.get(route).expect(401);
+    for (const route of ['/docs', '/docs/', '/docs/swagger-ui.css', '/docs/swagger-ui-init.js'])
+      await http.get(route).expect(200);
     await http.put(WATCHED).set('Authorization', 'bob').send({ stars: 5 }).expect(403);
     await http.get('/team/plain').set('Authorization', 'ada').expect(200, { plain: true }).expect('Trace-Id', /./);
     expect(admission.state().lines.read.admitted).toBe(1);
@@ -318,4 +350,33 @@ it('a gateway serves only the chosen features', async () => {
   await http.put(`${LIST}/heat`).expect(200);
   await http.get('/health/ready').expect(200);
   expect((await http.get('/v1/users/ada/ratings')).body.code).toBe('ROUTE_UNKNOWN');
+});
+
+describe('an application', () => {
+  const builder = (metadata: ModuleMetadata = {}) =>
+    Test.createTestingModule({ ...metadata, imports: [GatewayModule.forRoot(), ...(metadata.imports ?? [])] });
+
+  it('does not start with a global prefix', async () => {
+    await expect(createTestGateway(builder(), { configure: (app) => app.setGlobalPrefix('api') })).rejects.toThrow(
+      'global prefix',
+    );
+  });
+
+  it('does not start on another adapter, which would have no authentication', async () => {
+    const app = (
+      await inMemory(builder(), memoryConnection({ store: new MemoryListStore(systemClock), replacements: {} }))
+        .overrideProvider(SECRETS)
+        .useValue([])
+        .compile()
+    ).createNestApplication();
+    await expect(app.init()).rejects.toThrow('must be created with runGateway');
+  });
+
+  it('ends its event streams when it closes', async () => {
+    const app = await createTestGateway(builder());
+    await app.listen(0, '127.0.0.1');
+    const response = await fetch(`${await app.getUrl()}${LIST}/events`);
+    await app.close();
+    expect(await response.text()).toContain('event: list');
+  });
 });

@@ -120,8 +120,9 @@ export class Admission {
     route.preValidation = [...[route.preValidation ?? []].flat(), atBody];
   }
 
+  /** Whether a request can be rejected before it is routed. */
   isLimited({ url = '' }: IncomingMessage): boolean {
-    return url.startsWith('/v1/') || !isPublic(routedPath(url));
+    return url.startsWith('/v1/') || !/^\/(?:health|docs)(?:\/|$)/.test(routedPath(url));
   }
 
   /** Checks a limited request using only its headers. Returns null if it may proceed. */

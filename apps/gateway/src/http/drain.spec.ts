@@ -29,7 +29,7 @@ function begin(): void {
   const beganMs = performance.now();
   void gateway.app
     .get(Listener)
-    .drain()
+    .drain(gateway.app.getHttpServer())
     .then(() => (drainedAfterMs = performance.now() - beganMs));
 }
 

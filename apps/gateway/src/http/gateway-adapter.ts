@@ -2,6 +2,7 @@
 import type { Server } from 'node:http';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { FastifyHttpOptions, FastifyInstance } from 'fastify';
+import { withHttpStatus } from '@app/circuit/nest';
 import type { HttpLayer } from './http-layer.js';
 import { BODY_MAX_BYTES, HEADERS_MAX_BYTES, RECEIVE_TIMEOUT_MS } from './limits.js';
 import { parseQuery } from './query.js';
@@ -47,8 +48,13 @@ export class GatewayAdapter extends FastifyAdapter {
   /** Does nothing, because the layer installs a parser for JSON only. Nest's parsers would also accept form data. */
   override registerParserMiddleware(): void {}
 
+  /** Gives the errors of the layer below Nest their status, for a team's exception filters. */
+  override mapException(error: unknown): unknown {
+    return withHttpStatus(super.mapException(error));
+  }
+
   /** Nest awaits this before its first shutdown hook, so every provider still works while the last requests are served. */
   override beforeClose(): any {
-    return this.#attached.layer.listener.drain().then(() => super.beforeClose());
+    return this.#attached.layer.listener.drain(this.getHttpServer() as Server).then(() => super.beforeClose());
   }
 }

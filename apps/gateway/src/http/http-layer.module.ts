@@ -1,6 +1,7 @@
-import { Global, Module } from '@nestjs/common';
-import { APP_PIPE } from '@nestjs/core';
-import { OWN_ERROR_RESPONSES } from '@app/circuit/nest';
+import { Global, Module, type NestModule } from '@nestjs/common';
+import { APP_PIPE, ApplicationConfig } from '@nestjs/core';
+import { catchError, throwError } from 'rxjs';
+import { OWN_ERROR_RESPONSES, withHttpStatus } from '@app/circuit/nest';
 import type { GatewayConfiguration } from '@app/environment';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
@@ -52,4 +53,17 @@ import { ProblemFilter } from './problem.filter.js';
   ],
   exports: [OWN_ERROR_RESPONSES, AchievedLevels, Admission, Drain, Pages, Readiness, RequestCounters, RowEvents],
 })
-export class HttpLayerModule {}
+export class HttpLayerModule implements NestModule {
+  constructor(private readonly application: ApplicationConfig) {}
+
+  /**
+   * A team's filter expects an `HttpException`, and would respond with 500 to any other error. The conversion needs an interceptor,
+   * whose cost only gateways with such a filter pay. Nest calls this method just before it registers the routes.
+   */
+  configure(): void {
+    if (this.application.getGlobalFilters().every((filter) => filter instanceof ProblemFilter)) return;
+    this.application.addGlobalInterceptor({
+      intercept: (_, next) => next.handle().pipe(catchError((error: unknown) => throwError(() => withHttpStatus(error)))),
+    });
+  }
+}

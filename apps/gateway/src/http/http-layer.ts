@@ -29,6 +29,7 @@ import { ProblemFilter } from './problem.filter.js';
 import { faultOf } from './request-fault.js';
 import { logRequest } from './request-log.js';
 import { traceRequest } from './request-trace.js';
+import { echoRetryToken } from './retry-token-header.js';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -120,7 +121,7 @@ export class HttpLayer implements OnModuleInit {
 
   /** Responds to a request that Fastify rejects before any hook runs, such as one with a malformed URL. */
   onFrameworkError(error: Error, request: FastifyRequest, reply: FastifyReply): void {
-    void reply.header('trace-id', request.id).headers(this.#cors.headersFor(request.headers));
+    void reply.header('trace-id', request.id).headers({ ...this.#cors.headersFor(request.headers), ...echoRetryToken(request) });
     this.filter.refuse(error, request, reply);
   }
 }

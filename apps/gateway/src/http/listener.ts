@@ -8,7 +8,7 @@ import { Drain } from './drain.js';
 /** Listens with several sockets on one port, so that the gateway accepts connections quickly under overload. */
 @Injectable()
 export class Listener {
-  #sockets: { readonly server: HttpServer; readonly extra: readonly Server[] } | null = null;
+  #extraSockets: readonly Server[] = [];
 
   constructor(private readonly draining: Drain) {}
 
@@ -19,14 +19,12 @@ export class Listener {
    */
   async listen(app: NestFastifyApplication, address: { readonly host: string; readonly port: number }): Promise<number> {
     const server = app.getHttpServer() as HttpServer;
-    this.#sockets = { server, extra: await listenOnSharedPort(server, address, (options) => app.listen(options)) };
+    this.#extraSockets = await listenOnSharedPort(server, address, (options) => app.listen(options));
     return (server.address() as AddressInfo).port;
   }
 
-  /** Resolves when the last connection has closed, or immediately if `listen` was not called. */
-  drain(): Promise<void> {
-    const sockets = this.#sockets;
-    this.#sockets = null;
-    return new Promise((resolve) => (sockets === null ? resolve() : this.draining.begin(sockets.server, resolve, sockets.extra)));
+  /** Resolves when the last connection has closed, or immediately if the server is not listening. */
+  drain(server: HttpServer): Promise<void> {
+    return new Promise((resolve) => (server.listening ? this.draining.begin(server, resolve, this.#extraSockets) : resolve()));
   }
 }

@@ -15,7 +15,6 @@ import type { Clock } from '@app/time';
 import { AccessFailureLog } from '../access/access-failures.js';
 import { RejectionLog } from '../monitor/rejection-log.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
-import { echoRetryToken } from './retry-token-header.js';
 
 /** The codes of the HTTP exceptions that controllers and guards throw. Other statuses get the framework's codes. */
 const CODES: Readonly<Record<number, ErrorCode>> = {
@@ -49,7 +48,6 @@ export class ProblemFilter implements ExceptionFilter, OnApplicationShutdown {
     const error = thrown instanceof HttpException && !request.is404 ? errorOf(thrown) : thrown;
     const code = error instanceof TriptychError ? error.code : null;
     this.#accessFailures.record(error, request);
-    if (code !== 'RETRY_TOKEN_INVALID' && !reply.sent) void reply.headers(echoRetryToken(request));
     if ((code === 'CIRCUIT_OPEN' || code === 'CIRCUIT_SATURATED') && !reply.sent) void reply.header('retry-after', '1');
     if (!request.raw.complete && !reply.sent) {
       // Keep the connection open until the rest of the body is read. If the body is too large, Fastify would otherwise close the
@@ -68,6 +66,8 @@ export class ProblemFilter implements ExceptionFilter, OnApplicationShutdown {
 }
 
 function errorOf(exception: HttpException): unknown {
+  // See `withHttpStatus`.
+  if (exception instanceof TriptychError) return exception.cause;
   const status = exception.getStatus();
   const code = CODES[status] ?? (status >= 500 ? 'INTERNAL' : null);
   // Nest's ValidationPipe lists its findings in the response, not in the message.

@@ -18,10 +18,12 @@ export function routedPath(url: string): string {
   }
 }
 
-const PUBLIC = /^\/(?:health|docs)(?:\/|$)/;
+const PUBLIC =
+  /^\/(?:health\/(?:live|ready)|docs(?:\/(?:json|index\.html|LICENSE|swagger-ui-init\.js|docs\/swagger-ui-init\.js|\*)?)?)$/;
 
 /**
- * Tests for the health checks and the API documentation. They contain no user data, and need neither a token nor admission.
- * @param route a path, or a Fastify route pattern such as `/v1/films/:filmId`
+ * Tests for the built-in health checks and the API documentation. They contain no user data, and need neither a token nor
+ * admission. A team's routes below the same paths are not public.
+ * @param route a Fastify route pattern, such as `/v1/films/:filmId`
  */
 export const isPublic = (route: string): boolean => PUBLIC.test(route);

@@ -1,6 +1,7 @@
 import * as nestCommon from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
+import type { FastifyInstance } from 'fastify';
 import { AccessControl } from '../access/access-control.js';
 import { LOGGER } from '../configuration/gateway-options.js';
 import type { GatewayAdapter } from '../http/gateway-adapter.js';
@@ -13,8 +14,10 @@ import { NestLogger } from './nest-logger.js';
  * @throws ConfigurationError, and any error of a provider
  */
 export function createGateway(module: nestCommon.Type | nestCommon.DynamicModule): Promise<NestFastifyApplication> {
-  return gatewayOf((adapter) => NestFactory.create(module, adapter, { logger: false, abortOnError: false }));
+  return gatewayOf((adapter) => NestFactory.create(module, adapter, { logger: false, bufferLogs: true, abortOnError: false }));
 }
+
+const MOVED = 'A gateway cannot have a global prefix or a default version, because clients and probes expect the built-in paths.';
 
 type Create = (adapter: GatewayAdapter) => NestFastifyApplication | Promise<NestFastifyApplication>;
 
@@ -22,6 +25,11 @@ type Create = (adapter: GatewayAdapter) => NestFastifyApplication | Promise<Nest
 export async function gatewayOf(create: Create): Promise<NestFastifyApplication> {
   const app = await applicationOf(create);
   app.useLogger(new NestLogger(app.get(LOGGER)));
+  app.flushLogs();
+  const server: FastifyInstance = app.getHttpAdapter().getInstance();
+  server.addHook('onReady', (done) =>
+    done(server.hasRoute({ method: 'GET', url: '/health/ready' }) ? undefined : new Error(MOVED)),
+  );
   const { serveDocs } = await import('../openapi/serve-docs.js');
   serveDocs(app, app.get(AccessControl).authenticator !== undefined);
   return app;

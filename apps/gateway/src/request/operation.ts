@@ -40,6 +40,7 @@ declare module 'fastify' {
 /** The key of `@RouteConfig`. That decorator cannot be imported here, because its package is optional. */
 const ROUTE_CONFIG = '__fastify_route_config__';
 export const HTTP_CODE = '__httpCode__';
+const PARAMETER_TYPES = 'design:paramtypes';
 const DEADLINE_MAX_MS = 60_000;
 
 /**
@@ -54,6 +55,7 @@ export function Operation(options: OperationOptions): MethodDecorator {
     const operation = { ...options, controller: target.constructor, method: String(key) } as OperationHandler;
     SetMetadata(ROUTE_CONFIG, { ...(Reflect.getMetadata(ROUTE_CONFIG, handler) as object), operation })(target, key, descriptor);
     if (!Reflect.hasMetadata(HTTP_CODE, handler)) HttpCode(output === null ? 204 : 200)(target, key, descriptor);
+    forgetSchemaTypes(target, key);
     if (deadlineMs === undefined) return;
     const name = `${target.constructor.name}.${operation.method}`;
     assert(
@@ -62,4 +64,18 @@ export function Operation(options: OperationOptions): MethodDecorator {
     );
     UseInterceptors(DeadlineInterceptor)(target, key, descriptor);
   };
+}
+
+/**
+ * If a type has the same name as its schema, SWC and Oxc record the schema as the parameter's class. Nest's `ValidationPipe` would
+ * try to instantiate it.
+ */
+function forgetSchemaTypes(target: object, key: string | symbol): void {
+  const types = (Reflect.getOwnMetadata(PARAMETER_TYPES, target, key) ?? []) as unknown[];
+  Reflect.defineMetadata(
+    PARAMETER_TYPES,
+    types.map((type) => (typeof type === 'function' ? type : Object)),
+    target,
+    key,
+  );
 }

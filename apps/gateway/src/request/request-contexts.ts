@@ -17,7 +17,7 @@ import { AchievedLevels } from '../admin/achieved-levels.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import { priorityOf } from '../http/admission.js';
 import { consistencyAchieved, levelsOf, servedBy } from '../http/consistency-header.js';
-import { openRetryTokens, sealRetryTokens } from '../http/retry-token-header.js';
+import { echoRetryToken, openRetryTokens, sealRetryTokens } from '../http/retry-token-header.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, ProcessName } from '../tokens.js';
 import { timeLeftMs } from './deadline-header.js';
@@ -76,7 +76,10 @@ export class RequestContexts {
     server.decorate<RequestContexts>('requestContexts', this);
     server.decorateRequest('requestContext');
     server.decorateRequest('terms');
-    server.addHook('onSend', ({ requestContext }, reply, payload, done) => {
+    server.addHook('onSend', (request, reply, payload, done) => {
+      const { requestContext } = request;
+      // A hook does this, because a team's exception filter may have written the response.
+      if (reply.statusCode >= 400 && requestContext?.scope.isRetryInvalid !== true) void reply.headers(echoRetryToken(request));
       if (requestContext !== undefined) this.#setHeaders(reply, requestContext);
       done(null, payload);
     });
@@ -125,7 +128,8 @@ export class RequestContexts {
         .header('served-by', servedBy(this.process, achieved))
         .header('consistency-achieved', consistencyAchieved(achieved));
     }
-    const retryTokens = sealRetryTokens(scope.retriesToSend(), principal.name, this.secrets);
+    if (scope.retried === undefined || scope.isRetryInvalid) return;
+    const retryTokens = sealRetryTokens(scope.retried.toSend(reply.statusCode >= 400), principal.name, this.secrets);
     if (retryTokens !== '') void reply.header('retry-token', retryTokens);
   }
 }

@@ -4,6 +4,7 @@ import type { Achieved, PendingWrite, SessionToken, WriteFailure } from '@app/li
 import type { CallScope, ConsistencyOptions, ReplyMetadata } from '@app/services';
 import type { Settings } from '@app/settings';
 import type { RequestedLevels } from '../http/consistency-header.js';
+import { RetriedWrites } from './retried-writes.js';
 
 /** The parts of a request that apply to all of its calls. */
 export interface RequestTerms {
@@ -16,15 +17,13 @@ export interface RequestTerms {
   /** See `CallScope.isDirect`. Default: false. */
   readonly isDirect?: boolean;
   /**
-   * Opens the retry tokens that the client sent. It is called on the first write.
+   * Opens the retry tokens that the client sent. It is called only if the request writes.
    * @throws RETRY_TOKEN_INVALID
    */
   readonly retries?: () => readonly PendingWrite[];
   /** Lists the callers for which the request's tokens and cursors may have been sealed (owners.ts). */
   readonly owners?: () => Iterable<string>;
 }
-
-const NONE: readonly PendingWrite[] = [];
 
 export class RequestScope implements CallScope {
   readonly isDirect: boolean;
@@ -34,9 +33,10 @@ export class RequestScope implements CallScope {
   achieved: Achieved | null = null;
   /** Whether the client needs the session even if the request fails. */
   isSessionNeeded = false;
-  /** The writes whose outcome is unknown. */
-  #uncertain: readonly PendingWrite[] = NONE;
-  #retries: readonly PendingWrite[] | undefined;
+  /** Whether a write rejected the client's retry token. */
+  isRetryInvalid = false;
+  /** Undefined unless the client sent a retry token for a write, or the outcome of a write is unknown. */
+  retried: RetriedWrites | undefined;
   /** The merged `seen` of each row. The last reply to arrive may be older than the others. */
   #seen: Map<string, Uint8Array> | undefined;
   #values: Map<object, unknown> | undefined;
@@ -56,37 +56,30 @@ export class RequestScope implements CallScope {
 
   /** A request with several writes may carry tokens for only some of them. A direct request has one write, which must match. */
   pendingOf(row: RowKey, item: string): PendingWrite | undefined {
-    const retries = (this.#retries ??= this.terms.retries?.() ?? []);
-    const pending = retries.find((retry) => isOf(retry, row, item));
-    if (pending === undefined && retries.length > 0 && this.isDirect)
+    const sent = this.retried?.sent ?? this.terms.retries?.() ?? [];
+    if (sent.length > 0) this.retried ??= new RetriedWrites(sent);
+    const pending = this.retried?.pendingOf(row, item);
+    if (pending === undefined && sent.length > 0 && this.isDirect)
       throw new TriptychError('RETRY_TOKEN_INVALID', 'the retry token belongs to another user or film');
     return pending;
   }
 
-  recordReply(action: 'read' | 'write', row: RowKey, { achieved, seen }: ReplyMetadata): void {
+  recordReply(action: 'read' | 'write', row: RowKey, { achieved, seen }: ReplyMetadata, item?: string): void {
     if (this.isDirect || action === 'write') {
       this.achieved = achieved;
       this.isSessionNeeded = true;
     }
+    if (item !== undefined) this.retried?.recordSuccess(row, item);
     this.#see(row, seen);
   }
 
   recordFailure(row: RowKey, error: unknown): void {
-    const { seen, pending } = (error ?? {}) as Partial<WriteFailure>;
-    if (pending !== undefined) this.#uncertain = [...this.#uncertain, pending];
+    const { code, seen, pending } = (error ?? {}) as Partial<WriteFailure>;
+    this.isRetryInvalid ||= code === 'RETRY_TOKEN_INVALID';
+    if (pending !== undefined) (this.retried ??= new RetriedWrites([])).recordUncertain(pending);
     if (seen === undefined) return;
     this.isSessionNeeded = true;
     this.#see(row, seen);
-  }
-
-  /**
-   * Returns the writes that a retry of this request must resume: those with an unknown outcome, and those that the client sent for
-   * other items. The list is empty if no write of this request has an unknown outcome.
-   */
-  retriesToSend(): readonly PendingWrite[] {
-    const uncertain = this.#uncertain;
-    if (uncertain.length === 0) return NONE;
-    return [...uncertain, ...(this.#retries ?? []).filter((retry) => !uncertain.some((write) => isOf(write, retry, retry.item)))];
   }
 
   owners(): Iterable<string> {
@@ -113,6 +106,3 @@ export class RequestScope implements CallScope {
     return merged;
   }
 }
-
-const isOf = (write: PendingWrite, { table, row }: RowKey, item: string): boolean =>
-  write.table === table && write.row === row && write.item === item;

@@ -324,7 +324,7 @@ describe.each([true, false])('a call on a stored row (direct: %s)', (isDirect) =
     fakes.failing('favorites.add', { error, afterMs: 299 });
     const context = request(ANN, { isDirect, retries: () => [pending] });
     expect(run(favorites.add({ user: 'ann', ...HEAT }, context)).error).toBe(error);
-    expect(context.scope.retriesToSend()).toEqual([pending]);
+    expect(context.scope.retried?.toSend(true)).toEqual([pending]);
     expect(fakes.calls('favorites.add').requests).toMatchObject([{ pending }]);
   });
 

@@ -8,11 +8,12 @@ import {
   Module,
   type ModuleMetadata,
   type OnApplicationShutdown,
+  type OnModuleInit,
   type Provider,
   type Type,
 } from '@nestjs/common';
 import type { CircuitStatistics } from '@app/circuit';
-import type { AccessPolicy, Tracing } from '@app/contracts';
+import { type AccessPolicy, assert, type Tracing } from '@app/contracts';
 import {
   genreLookup,
   type GenreOf,
@@ -117,6 +118,16 @@ const builtInProviders: Provider[] = BUILT_IN_SERVICES.flatMap((service) => [
   },
 ]);
 
+/** Nest creates a request-scoped provider anew for each request, but a service has one circuit for the whole process. */
+function singletonCheck({ declaration }: { readonly declaration: Declaration }): Provider {
+  const problem = `the implementation of the service ${declaration.name} must not be request-scoped; use its context argument`;
+  return {
+    provide: Symbol(`the scope of ${declaration.name}`),
+    inject: [ServiceRegistry],
+    useFactory: (registry: ServiceRegistry): OnModuleInit => ({ onModuleInit: () => assert(registry.has(declaration), problem) }),
+  };
+}
+
 /** Holds the providers of one `forFeature` call. */
 @Module({})
 class ServicesFeatureModule {}
@@ -163,6 +174,7 @@ export class ServicesModule implements OnApplicationShutdown {
           useFactory: (registry: ServiceRegistry, implementation: object) =>
             new service(registry.register(service.declaration, implementation) as never),
         },
+        singletonCheck(service),
       ]),
       exports: services.map(({ service }) => service),
     };

@@ -1,12 +1,5 @@
-import {
-  type BeforeApplicationShutdown,
-  Inject,
-  Injectable,
-  type OnApplicationBootstrap,
-  type OnApplicationShutdown,
-  type OnModuleInit,
-} from '@nestjs/common';
-import { catchError, EMPTY, filter, firstValueFrom, lastValueFrom, Subscription, takeUntil, timer } from 'rxjs';
+import { Inject, Injectable, type OnApplicationBootstrap, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
+import { catchError, EMPTY, filter, firstValueFrom, lastValueFrom, NEVER, Subscription, takeUntil, timer } from 'rxjs';
 import { nodeId, type Tracing, type TriptychError } from '@app/contracts';
 import { type ConfiguredEngine, configuredEngine } from '@app/engines';
 import { type Address, ConfigurationError, readAddresses } from '@app/environment';
@@ -27,9 +20,7 @@ const POLL_MS = 10;
 
 /** The connection to a real cluster. It opens in the background, and keeps the settings up to date. */
 @Injectable()
-export class ClusterConnection
-  implements StoreConnection, OnModuleInit, OnApplicationBootstrap, BeforeApplicationShutdown, OnApplicationShutdown
-{
+export class ClusterConnection implements StoreConnection, OnModuleInit, OnApplicationBootstrap, OnApplicationShutdown {
   readonly engine: ConfiguredEngine;
   readonly store: ListStore;
   readonly sessionMemory: SessionMemory;
@@ -97,8 +88,7 @@ export class ClusterConnection
 
   async onApplicationBootstrap(): Promise<void> {
     const { connectTimeoutMs = CONNECT_TIMEOUT_MS } = this.options;
-    // During a migration, the settings determine which of the two stores serves requests.
-    if (this.engine.migration !== null && this.settings.version === null) await firstValueFrom(this.settings.versions$);
+    if (this.engine.migration !== null) await this.#untilSettingsAreRead(connectTimeoutMs);
     if (connectTimeoutMs === 0) return;
     const ready$ = timer(0, POLL_MS).pipe(
       filter(() => this.obstacle() === null),
@@ -109,14 +99,20 @@ export class ClusterConnection
     if (obstacle !== null) this.log.warn({ reason: obstacle.message }, 'the cluster is not available yet');
   }
 
-  async beforeApplicationShutdown(): Promise<void> {
-    await lastValueFrom((this.engine.migration?.leave() ?? EMPTY).pipe(catchError(() => EMPTY)), { defaultValue: null });
-  }
-
+  /** Runs after the HTTP server has closed, so no request writes after this process has left a migration. */
   async onApplicationShutdown(): Promise<void> {
+    await lastValueFrom((this.engine.migration?.leave() ?? EMPTY).pipe(catchError(() => EMPTY)), { defaultValue: null });
     this.#following.unsubscribe();
     this.engine.close();
     await this.tracing?.stop();
+  }
+
+  /** During a migration, the settings determine which of the two stores serves requests, so the process cannot start without them. */
+  async #untilSettingsAreRead(timeoutMs: number): Promise<void> {
+    if (this.settings.version !== null) return;
+    const read$ = this.settings.versions$.pipe(takeUntil(timeoutMs === 0 ? NEVER : timer(timeoutMs)));
+    if ((await firstValueFrom(read$, { defaultValue: null })) === null)
+      throw new Error(`The state of the migration could not be read within ${timeoutMs} ms. Check that the cluster is running.`);
   }
 }
 

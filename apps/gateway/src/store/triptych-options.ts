@@ -21,7 +21,10 @@ export interface TriptychModuleOptions {
   readonly migration?: GatewayConfiguration['migration'];
   /** The addresses of built-in services that another process hosts. */
   readonly hostedServices?: GatewayConfiguration['hostedServices'];
-  /** How long startup waits for the cluster, in ms. The application starts even if the cluster is down. Default: 5,000. */
+  /**
+   * How long startup waits for the cluster, in ms. The application then starts even if the cluster is down. During a migration,
+   * startup fails instead, and 0 means that it waits indefinitely. Default: 5,000.
+   */
   readonly connectTimeoutMs?: number;
   /** Default: Nest's logger. */
   readonly log?: Log;

@@ -51,7 +51,7 @@ export function createTestGateway(
     store: fakes?.store ?? new MemoryListStore(systemClock),
     replacements: fakes?.services ?? {},
   });
-  return startInMemory(builder, connection, environment, configure);
+  return start(inMemory(builder, connection, environment), configure);
 }
 
 export function memoryConnection(
@@ -62,14 +62,20 @@ export function memoryConnection(
   return { sessionMemory: countingSessionMemory, wire, obstacle: () => null, ...parts };
 }
 
-export async function startInMemory(
+/** Replaces the providers that read the environment and connect to a cluster. */
+export function inMemory(
   builder: TestingModuleBuilder,
   connection: StoreConnection,
-  environment: TestGatewayOptions['environment'],
-  configure: TestGatewayOptions['configure'],
-): Promise<NestFastifyApplication> {
+  environment?: TestGatewayOptions['environment'],
+): TestingModuleBuilder {
   builder.overrideProvider(CONFIGURATION).useValue(gatewayConfiguration({ ...ENVIRONMENT, ...environment }));
-  builder.overrideProvider(StoreConnection).useValue(connection);
+  return builder.overrideProvider(StoreConnection).useValue(connection);
+}
+
+export async function start(
+  builder: TestingModuleBuilder,
+  configure?: TestGatewayOptions['configure'],
+): Promise<NestFastifyApplication> {
   const module = await builder.compile();
   const app = await gatewayOf((adapter) => module.createNestApplication<NestFastifyApplication>(adapter));
   await configure?.(app);

@@ -24,7 +24,7 @@ import { Admission, type GatewayAdmissionPolicy } from '../http/admission.js';
 import { Drain } from '../http/drain.js';
 import { storedServices } from '../services/stored-services.js';
 import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, RANDOM, TRACING } from '../tokens.js';
-import { memoryConnection, startInMemory, TEST_SECRETS } from './create-test-gateway.js';
+import { inMemory, memoryConnection, start, TEST_SECRETS } from './create-test-gateway.js';
 
 export interface Reply {
   readonly status: number;
@@ -114,11 +114,8 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
   for (const [token, value] of values) builder.overrideProvider(token).useValue(value);
   if (options.endpoints !== undefined)
     builder.overrideModule(HomeModule).useModule(EndpointsModule.forFeature(...options.endpoints));
-  const app = await startInMemory(
-    builder,
-    memoryConnection({ store, replacements: services, obstacle, sessionMemory }),
-    environment,
-    undefined,
+  const app = await start(
+    inMemory(builder, memoryConnection({ store, replacements: services, obstacle, sessionMemory }), environment),
   );
   return {
     ...{ app, drain, admission, services, clock, store, logged, rejections },
@@ -127,7 +124,11 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
       await app.listen(0, '127.0.0.1');
       return `http://127.0.0.1:${(app.getHttpServer().address() as AddressInfo).port}`;
     },
-    close: () => app.close(),
+    close() {
+      // The drain runs in virtual time, and would wait forever for an open connection.
+      app.getHttpServer().closeAllConnections();
+      return app.close();
+    },
     async ask(method, url, { body, headers = {} } = {}) {
       const payload =
         body === undefined ? {} : { payload: typeof body === 'string' || Buffer.isBuffer(body) ? body : JSON.stringify(body) };

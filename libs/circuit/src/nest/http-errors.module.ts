@@ -53,28 +53,29 @@ class HttpErrors extends BaseExceptionFilter implements NestInterceptor {
 @Module({ providers: [HttpErrors] })
 export class HttpErrorsModule {}
 
-/**
- * Returns an `HttpException` that is also a TriptychError, so that filters for either class match it, and sets Retry-After. Other
- * errors are returned unchanged. So are errors with the status 500, which Nest then logs.
- */
+/** Converts an error with `withHttpStatus`, and sets Retry-After. */
 function asHttpException(error: unknown, host: ArgumentsHost): unknown {
+  const converted = withHttpStatus(error);
+  if (converted === error) return error;
+  const reply = host.switchToHttp().getResponse<ServerResponse & { raw?: ServerResponse }>();
+  const response = reply.raw ?? reply;
+  const { code, details } = error as TriptychError;
+  if ([503, 429].includes(PROBLEMS[code].status) && !response.headersSent)
+    response.setHeader('Retry-After', Math.max(1, Math.ceil(Number(details['retryAfterMs'] ?? 0) / 1_000)));
+  return converted;
+}
+
+/**
+ * Returns an `HttpException` that is also a TriptychError, so that filters for either class match it. Its cause is the original
+ * error. Other errors are returned unchanged. So are errors with the status 500, which Nest then logs.
+ */
+export function withHttpStatus(error: unknown): unknown {
   if (!(error instanceof TriptychError) || error instanceof HttpException) return error;
   const { name, message, code, details, applied, breaker, about } = error;
   const { status, title } = PROBLEMS[code];
   if (status === 500) return error;
-  const reply = host.switchToHttp().getResponse<ServerResponse & { raw?: ServerResponse }>();
-  const response = reply.raw ?? reply;
-  if ((status === 503 || status === 429) && !response.headersSent)
-    response.setHeader('Retry-After', Math.max(1, Math.ceil(Number(details['retryAfterMs'] ?? 0) / 1_000)));
   // The message of a server error can name internal services and addresses.
   const body = { statusCode: status, code, message: status < 500 ? message : title };
-  return Object.assign(new HttpException(body, status, { cause: error }), {
-    name,
-    message,
-    code,
-    details,
-    applied,
-    breaker,
-    about,
-  });
+  const fields = { name, message, code, details, applied, breaker, about };
+  return Object.assign(new HttpException(body, status, { cause: error }), fields);
 }

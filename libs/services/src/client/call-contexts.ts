@@ -28,9 +28,9 @@ export function indirect(context: ScopedContext): ScopedContext {
   const aside: CallScope = {
     isDirect: false,
     consistencyOf: (action, row) => scope.consistencyOf(action, row),
-    pendingOf: () => undefined,
-    recordReply: () => {},
-    recordFailure: () => {},
+    pendingOf: (row, item) => scope.pendingOf(row, item),
+    recordReply: (action, row, reply, item) => action === 'write' && scope.recordReply(action, row, reply, item),
+    recordFailure: (row, error) => scope.recordFailure(row, error),
     valueFor: (key, create) => scope.valueFor(key, create),
   };
   return { ...unscoped(context, context.priority), scope: aside };

@@ -16,8 +16,11 @@ export interface CallScope {
    * @throws RETRY_TOKEN_INVALID
    */
   pendingOf(row: RowKey, item: string): PendingWrite | undefined;
-  /** Adds a reply to the session. */
-  recordReply(action: 'read' | 'write', row: RowKey, reply: ReplyMetadata): void;
+  /**
+   * Adds a reply to the session.
+   * @param item the item that was written, if any
+   */
+  recordReply(action: 'read' | 'write', row: RowKey, reply: ReplyMetadata, item?: string): void;
   /** Records a failed write, so that the client receives a retry token if its outcome is unknown. */
   recordFailure(row: RowKey, error: unknown): void;
   /** Returns the value that this request keeps for `key`, such as a cache or a batch. `create` runs on first use. */

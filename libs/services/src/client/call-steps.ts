@@ -78,7 +78,7 @@ export function inSession(
       return send(sent);
     },
     (reply) => {
-      scope.recordReply(action, key!, reply);
+      scope.recordReply(action, key!, reply, item?.(request));
       return reply;
     },
     (error) => {

@@ -16,7 +16,7 @@ import type { ClientEnvironment } from './client-environment.js';
 import type { ServiceProtection } from './service-protection.js';
 
 /**
- * The deadline of a write, as a fraction of the circuit's timeout. If the implementation writes to the store, that write then
+ * The deadline of a write, as a fraction of the circuit's timeout or the caller's time, whichever is shorter. If the implementation writes to the store, that write then
  * ends by itself and reports its retry token. The circuit still counts the call as a timeout, which it does from 0.95.
  */
 const WRITE_TIME_SHARE = 0.97;
@@ -157,12 +157,12 @@ export class ClientMethod {
     return this.#action === 'write' ? 'write' : priority;
   }
 
-  #deadlineOf({ deadlineMs }: CallContext): number {
+  #deadlineOf({ deadlineMs, scope }: ScopedContext): number {
+    // The stream of a request lasts until the client disconnects.
+    if (this.method.kind === 'stream' && scope !== undefined) return Infinity;
     if (this.#action !== 'write' || this.#rowOf !== undefined) return deadlineMs;
-    return Math.min(
-      deadlineMs,
-      this.environment.clock.monotonicMs() + WRITE_TIME_SHARE * this.service.protection.policy.timeoutMs,
-    );
+    const nowMs = this.environment.clock.monotonicMs();
+    return nowMs + WRITE_TIME_SHARE * Math.min(deadlineMs - nowMs, this.service.protection.policy.timeoutMs);
   }
 
   /** Longer than the circuit's timeout, so that a hanging service opens its circuit. */

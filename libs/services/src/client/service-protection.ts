@@ -69,7 +69,9 @@ export class ServiceProtection {
     const attempt$ = protect(call$, { clock, circuit: this.#circuit, bulkhead: this.#bulkhead }).pipe(
       catchError((error: unknown) => (isTimeout(error) ? of(new TimedOut(error)) : throwError(() => error))),
     );
-    return this.unlessForcedOpen(protect(attempt$, { clock, extraLoad: this.#extraLoad(mayHedge) }, terms)).pipe(
+    // An error that had no effect may come from the second step of a write, so it does not prove that a retry is safe.
+    const extraLoad = terms.idempotent ? this.#extraLoad(mayHedge) : undefined;
+    return this.unlessForcedOpen(protect(attempt$, { clock, extraLoad }, terms)).pipe(
       map((reply) => {
         if (reply instanceof TimedOut) throw reply.error;
         return reply;
