@@ -4,6 +4,7 @@ import { SessionToken } from '@app/list-store';
 import { countingSessionMemory } from '@app/list-store/testing';
 import {
   type Client,
+  clientOf,
   defineService,
   favoritesDeclaration,
   favoritesRow,
@@ -399,4 +400,10 @@ describe('the services of an endpoint', () => {
 
 it('the fakes reject a misspelled service', () => {
   expect(() => fakes.slow('rec', 5)).toThrow('rec is not a service or method of these fakes');
+});
+
+it('a lookup of no films in a built-in service is empty, and makes no call', () => {
+  const own = new FakeServices();
+  const { value } = own.outcome(own.client(clientOf(favoritesDeclaration)).lookup({ user: 'ann', films: [] }, own.context()));
+  expect([value?.found, own.calls('favorites').made]).toEqual([[], 0]);
 });

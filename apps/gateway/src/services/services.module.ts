@@ -162,6 +162,9 @@ export class ServicesModule implements OnApplicationShutdown {
   static forFeature<const Declarations extends readonly Declaration[]>(
     ...services: { readonly [At in keyof Declarations]: ServiceProvider<Declarations[At]> }
   ): DynamicModule {
+    const names = services.map(({ service }) => service.declaration.name);
+    const repeated = names.find((name, at) => names.indexOf(name) !== at);
+    assert(repeated === undefined, `two services are named "${repeated}"; register each once, under its own name`);
     return {
       module: ServicesFeatureModule,
       global: true,

@@ -2,7 +2,7 @@
  * Merges the concurrent calls of a method. Calls are merged only within a request, because each reply depends on the request's
  * level, session and principal. The calls of a public method are also merged across requests.
  */
-import { map, mergeMap, type Observable } from 'rxjs';
+import { map, mergeMap, type Observable, of } from 'rxjs';
 import { Collapser, type CollapseStatistics, pageLookups } from '@app/circuit';
 import type { CallContext } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
@@ -45,6 +45,9 @@ export class BatchedMethod {
   call(request: Fields, context: ScopedContext): Observable<Fields> {
     const { keys: field, values } = this.#batch;
     const { [field]: keys, ...others } = request;
+    // A page may have nothing to look up, for example after a fallback. The store would reject that request.
+    if (keys.length === 0 && this.method.row !== undefined)
+      return of({ [values]: [], achieved: { level: others['level'] ?? 'QUORUM', fallback: false }, seen: new Uint8Array(0) });
     if (keys.length === 0) return this.next(request, context);
     const group = `${this.#sharerOf(context)} ${keyOf(others)}`;
     const joined: BatchContext = { ...unscoped(context, context.priority), scope: context.scope, group, others };

@@ -53,7 +53,6 @@ it('a set keeps its order and the first value of each item', () => {
   run(list.remove({ user, item: 'a' }, context));
   expect(run(list.page({ user, limit: 5 }, context)).value!.items.map(({ item }) => item)).toEqual(['b', 'c']);
   expect(run(list.lookup({ user, items: ['a', 'b'] }, context)).value!.found).toEqual([null, entry]);
-  expect(run(list.lookup({ user, items: [] }, context)).value!.found).toEqual([]);
 });
 
 it('a map keeps the last value, and streams each change', () => {

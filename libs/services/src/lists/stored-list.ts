@@ -1,5 +1,5 @@
 /** A declared list in the replicated store: one row per user, and one item per entry. */
-import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
+import { catchError, concatMap, defer, map, type Observable } from 'rxjs';
 import { pause } from '@app/circuit';
 import { assert, type CallContext, ID_PATTERN, type Item, type Operation, type RowKey, TriptychError } from '@app/contracts';
 import type { ListStore, RowEvent, WriteReply } from '@app/list-store';
@@ -60,9 +60,6 @@ export function storedList<S>(
     page: onRow((row, request, context) => storedPage(store, row, request, entryOf, context)),
     lookup: onRow((row, request, context) => {
       const films = request.items.map((item) => checkId('item', item));
-      // A page may have nothing to look up, for example after a fallback. The store would reject that request.
-      if (films.length === 0)
-        return of({ found: [], achieved: { level: request.level ?? 'QUORUM', fallback: false }, seen: NOTHING_SEEN });
       return storedLookup(store, row, { ...consistencyOf(request), films }, entryOf, context);
     }),
     add: onRow((row, request, context) => {
@@ -85,8 +82,6 @@ export function storedList<S>(
   };
   return Object.fromEntries(Object.entries(service).filter(([method]) => method in declaration.methods)) as S;
 }
-
-const NOTHING_SEEN = new Uint8Array(0);
 
 /** Repeats a request while the tables are inactive and there is time. A rejected request had no effect. */
 function onceActive<T>(call$: Observable<T>, clock: Clock, context: CallContext, retries = ACTIVATION.retries): Observable<T> {
