@@ -21,8 +21,8 @@ export const root = path.dirname(fileURLToPath(import.meta.url));
 
 /** lmdb and msgpackr have native code. pino, jiti and the API documentation load their own files. */
 const OUTSIDE = new Set(['lmdb', 'msgpackr', 'pino', 'jiti', '@fastify/static', 'swagger-ui-dist']);
-/** Nest imports these for its Redis transport and for uploads. They are unused, but every process would parse them at startup. */
-const UNUSED_BY_NEST = new Set(['ioredis', 'file-type']);
+/** Nest's Redis transport, upload checks and default HTTP adapter are unused, but every process would parse them at startup. */
+const UNUSED_BY_NEST = new Set(['ioredis', 'file-type', '@nestjs/platform-express']);
 const BUILTIN = new Set(builtinModules);
 const rxjs = path.join(root, 'node_modules/rxjs/dist/esm');
 const PACKAGE = /^(@[^/]+\/)?[^/]+/;
