@@ -3,4 +3,4 @@ export { nodeVersionProblem, requireRecentNode } from './node-version.js';
 export { releaseIn } from './release.js';
 export { onStopSignals, STOP_SIGNALS } from './stop-signals.js';
 export { unlessAborted } from './unless-aborted.js';
-export { tuneV8 } from './v8-tuning.js';
+export { disablePretenuring, tuneV8 } from './v8-tuning.js';

@@ -2,7 +2,8 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
-const TUNED = `(await import(${JSON.stringify(new URL('./v8-tuning.ts', import.meta.url))})).tuneV8()`;
+const MODULE = `(await import(${JSON.stringify(new URL('./v8-tuning.ts', import.meta.url))}))`;
+const TUNED = `${MODULE}.tuneV8()`;
 
 function outputOf(program: string, flags: readonly string[]): string {
   const { stdout, stderr } = spawnSync(process.execPath, [...flags, '--no-warnings', '--input-type=module', '-e', program], {
@@ -34,4 +35,20 @@ it('the heap has room to grow, even when V8 would keep it small', () => {
   };
   expect(growthOf('')).toBeLessThan(2);
   expect(growthOf(TUNED)).toBeGreaterThanOrEqual(3);
+});
+
+it('without pretenuring, a new object is young even if all earlier objects of its allocation site have survived', () => {
+  const program = `
+    function create(index) { return { index }; }
+    %PrepareFunctionForOptimization(create);
+    const held = [];
+    for (let round = 0; round < 10; round++) {
+      for (let index = 0; index < 10_000; index++) held.push(create(index));
+      gc({ type: 'minor' });
+    }
+    %OptimizeFunctionOnNextCall(create);
+    console.log(%InYoungGeneration(create(0)));`;
+  const flags = ['--allow-natives-syntax', '--expose-gc', '--max-semi-space-size=1'];
+  const isYoung = (beginning: string): boolean => outputOf(`${beginning}; ${program}`, flags).trim() === 'true';
+  expect([isYoung(''), isYoung(`${MODULE}.disablePretenuring()`)]).toEqual([false, true]);
 });

@@ -19,3 +19,12 @@ const HEAP_GROWTH = '--heap-growing-percent=200';
 export function tuneV8(): void {
   for (const flag of [...INLINING, HEAP_GROWTH]) setFlagsFromString(flag);
 }
+
+/**
+ * Makes V8 allocate every object in the young generation. V8 otherwise switches an allocation site to the old generation once
+ * most of its objects have survived a collection, as those of requests in flight do in a small heap. Every finished request then
+ * keeps its young objects alive until the next full collection. Use it in a process whose objects live for one request.
+ */
+export function disablePretenuring(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring');
+}

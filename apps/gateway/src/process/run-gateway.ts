@@ -3,7 +3,7 @@ import type { DynamicModule, Type } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { Logger } from 'pino';
 import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
-import { requireRecentNode, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
+import { disablePretenuring, requireRecentNode, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
 import { Drain } from '../http/drain.js';
@@ -35,6 +35,7 @@ export async function runGateway(
     const log = app.get<Logger>(LOGGER);
     stopOnSignals(app, app.get(Drain), drainNoticeMs, log);
     tuneV8();
+    disablePretenuring();
     log.info({ host, ...ports, release: app.get(ProcessName).release }, 'listening');
     process.send?.({ type: 'listening', ports });
     return app;
