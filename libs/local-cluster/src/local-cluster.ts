@@ -18,8 +18,11 @@ import { launcherOf } from './plan/launcher.js';
 import { openClusterDirectory, planStart } from './plan/prepare-cluster.js';
 import { KeptBuilds } from './restarts/kept-builds.js';
 import { Lifecycle } from './startup/lifecycle.js';
-import { startProcesses } from './startup/start-processes.js';
+import { gatewaysReady, startProcesses } from './startup/start-processes.js';
 import { Supervisor } from './supervisor/supervisor.js';
+
+/** Short, because the development loop does not pick up the next save while it waits. */
+const RESTART_READY_MS = 10_000;
 
 export type ClusterHandle = Awaited<ReturnType<typeof assemble>>;
 
@@ -137,6 +140,18 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
     recorder.schedule();
     lifecycle.markReady();
   };
+  /** Restarts all gateways at once with a team's program. Returns null when they are ready, and otherwise the reason. */
+  const restartGateways = async (application: string): Promise<string | null> => {
+    const names = supervisor.processes.flatMap(({ name, role }) => (role === 'gateway' ? name : []));
+    const restart = (): Promise<string | null> => supervisor.restart(names, (child) => ({ ...child.launch, application }));
+    return (
+      (await lifecycle.withoutReports(names, restart)) ??
+      gatewaysReady({ children: supervisor.children, connection, timeoutMs: RESTART_READY_MS, output, signal }).then(
+        () => null,
+        (error: Error) => error.message,
+      )
+    );
+  };
   return {
     ...auth,
     ...operations,
@@ -157,11 +172,7 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
       return supervisor.processes;
     },
     launch: () => lifecycle.orStop(launch),
-    /** Restarts all gateways at once with a team's program. Returns null if all of them listen, and otherwise the reason. */
-    restartGateways: (application: string): Promise<string | null> => {
-      const names = supervisor.processes.flatMap(({ name, role }) => (role === 'gateway' ? name : []));
-      return lifecycle.withoutReports(names, () => supervisor.restart(names, (child) => ({ ...child.launch, application })));
-    },
+    restartGateways,
     /** Gracefully stops a zone, a role or a process. Without a target, stops the whole cluster. */
     stop: (target?: string) => (target === undefined ? lifecycle.stop().then(() => []) : operations.act('stop', target)),
     /** Stops the cluster with SIGKILL. */

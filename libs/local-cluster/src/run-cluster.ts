@@ -58,7 +58,9 @@ export async function runCluster(
     const cluster = await opening;
     if (stopping.signal.aborted) return void (await stopped);
     await cluster.launch();
-    await whenReady(cluster, stopping.signal);
+    await whenReady(cluster, stopping.signal).catch((error: unknown) => {
+      if (!stopping.signal.aborted) throw error;
+    });
   } catch (error) {
     if (stopping.signal.aborted) return void (await stopped);
     await whenOpen((cluster) => cluster.stop());

@@ -53,7 +53,7 @@ async function reloadUntil(
       const beganMs = performance.now();
       const failure = await logs.showingOnlyFirst(() => cluster.restartGateways(application));
       stopping.throwIfAborted();
-      if (failure !== null) output.print(`${failure}. Fix the error and save again.`);
+      if (failure !== null) output.print(`${failure}. The next save restarts the gateways.`);
       else if (isAnnounced) output.print(`Restarted the gateways in ${((performance.now() - beganMs) / 1000).toFixed(1)} s.`);
       else announce(cluster, output);
       isAnnounced ||= failure === null;

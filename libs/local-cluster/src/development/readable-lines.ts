@@ -9,13 +9,13 @@ interface Entry {
 /** The fields that every entry has, or that are printed separately. */
 const PRINTED = new Set(['level', 'time', 'role', 'node', 'zone', 'msg']);
 /** Every restart logs these messages. */
-const ROUTINE = new Set(['listening', 'draining', 'stopped']);
+const ROUTINE = new Set(['listening', 'not ready', 'membership changed', 'settings applied', 'ready', 'draining', 'stopped']);
 const FOREIGN_FRAME = /^\s+at .*(?:node_modules|[ (]node:|<anonymous>\)$)/;
 
 /** Returns a JSON entry as its level, message and fields, followed by its stack trace. Frames outside the project are omitted. */
 export function readableLines(line: string): string[] {
   const entry = entryIn(line);
-  if (entry !== null && entry.level === 'info' && ROUTINE.has(entry.msg ?? '')) return [];
+  if (entry !== null && ROUTINE.has(entry.msg ?? '')) return [];
   return (entry === null ? line : textOf(entry)).split('\n').filter((text) => text !== '' && !FOREIGN_FRAME.test(text));
 }
 

@@ -10,6 +10,7 @@ import { shellQuoted } from '../shell-quoted.js';
 import type { ProjectTools } from './project-tools.js';
 
 const COMPILED = /^--enable-source-maps (.+?)(?:\.js)?$/;
+const ECHO_EXITED = 'The application exited with code 0';
 
 /**
  * Starts the compiler, and returns a function that resolves with the path of the program once there is a build that it has not
@@ -22,7 +23,7 @@ export function watchProject(tools: ProjectTools, print: (line: string) => void)
   const exit = tools.run(command, (line) => {
     const program = COMPILED.exec(line)?.[1];
     if (program !== undefined) build.resolve(path.resolve(tools.directory, `${program}.js`));
-    else if (line !== '') print(line);
+    else if (line !== '' && !line.includes(ECHO_EXITED)) print(line);
   });
   return async () => {
     const program = await Promise.race([

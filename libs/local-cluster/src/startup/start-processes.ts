@@ -17,6 +17,8 @@ export interface ClusterStart {
   readonly signal: AbortSignal;
 }
 
+type GatewayStart = Omit<ClusterStart, 'beforeGateways'>;
+
 const POLL_MS = 50;
 const SYNC_POLL_MS = 1_000;
 
@@ -35,12 +37,17 @@ export async function startProcesses(start: ClusterStart): Promise<void> {
     report();
     await unlessAborted(Promise.all(stage.map((child) => child.start(timeoutMs).then(report))), signal).finally(progress.end);
   }
-  const progress = output.progress({ label: 'starting' });
-  await waitForGateways(start, progress).finally(progress.end);
+  await gatewaysReady(start);
+}
+
+/** @throws CommandError on a timeout; the reason of `signal` if it is aborted */
+export function gatewaysReady(start: GatewayStart): Promise<void> {
+  const progress = start.output.progress({ label: 'starting' });
+  return waitForGateways(start, progress).finally(progress.end);
 }
 
 /** After a restore, the store nodes may take a long time to compare their rows, so any progress resets the timeout. */
-async function waitForGateways({ children, connection, timeoutMs, signal }: ClusterStart, progress: Progress): Promise<void> {
+async function waitForGateways({ children, connection, timeoutMs, signal }: GatewayStart, progress: Progress): Promise<void> {
   let waiting = children.map(({ record }) => record).filter(({ role }) => role === 'gateway');
   let deadlineMs = performance.now() + timeoutMs;
   let nextSyncPollMs = 0;
