@@ -41,6 +41,7 @@ it('installs fast, without telemetry or Nest, and leaves the Node of the project
     'deploy',
     'dist',
     'docs',
+    'examples',
     'monitoring',
     'package.json',
     'scripts',

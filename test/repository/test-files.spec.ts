@@ -7,7 +7,9 @@ import long from '../../vitest.config.long.js';
 import { filesBelow } from './source-tree.js';
 
 it('every file that looks like a test is run by exactly one configuration', () => {
-  const tests = filesBelow().filter((file) => /([.-]spec|\.test)\.[cm]?[jt]sx?$/.test(file));
+  // The tests of the example application run in its own project; see test/e2e/because-you-liked.long-spec.ts.
+  const files = filesBelow().filter((file) => !/^examples\/(new-app|because-you-liked)\//.test(file));
+  const tests = files.filter((file) => /([.-]spec|\.test)\.[cm]?[jt]sx?$/.test(file));
   const globs = [unit, endToEnd, long, load].flatMap(({ test }) => test!.include!);
   expect(tests).toContain('test/repository/test-files.spec.ts');
   expect(tests.filter((file) => globs.filter((glob) => path.matchesGlob(file, glob)).length !== 1)).toEqual([]);

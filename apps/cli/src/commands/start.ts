@@ -25,7 +25,7 @@ export function dev(context: Context): CommandUnknownOpts {
     .option(
       '--with <command>',
       'also run this shell command, such as a stand-in for a service; can be repeated',
-      (one: string, earlier: string[] = []) => [...earlier, one],
+      (one: string, earlier: string[] | undefined) => [...(earlier ?? []), one],
     );
   const configuration = addFlags(command, DEV_FLAGS, context);
   return command.action(({ with: commands = [] }) =>

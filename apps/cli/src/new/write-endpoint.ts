@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { CommandError, UsageError } from '@app/terminal';
 import { endpointText, inClone, installed, testText } from './endpoint-templates.js';
+import { requireValidName } from './valid-name.js';
 
-const NAME = /^[a-z][a-z0-9]*(?:-[a-z0-9]+)*$/;
 /** The built-in routes below /v1/users/{userId}. A gateway does not start with a duplicate route. */
 const TAKEN = ['bookmarks', 'continue-watching', 'favorites', 'home', 'ratings'];
 
@@ -13,11 +13,7 @@ const TAKEN = ['bookmarks', 'continue-watching', 'favorites', 'home', 'ratings']
  * @throws CommandError if the name is invalid or one of the files exists; nothing is written in that case
  */
 export function writeEndpoint(name: string, { root, isClone }: { readonly root: string; readonly isClone: boolean }): string {
-  if (!NAME.test(name)) {
-    throw new UsageError(
-      `${JSON.stringify(name)} is not a valid name: use lowercase letters, digits and hyphens, as in top-films`,
-    );
-  }
+  requireValidName(name, 'top-films');
   if (TAKEN.includes(name)) throw new UsageError(`gateways already serve /v1/users/{userId}/${name}: choose another name`);
   // Without the suffix, a name such as "new" or "map" would not compile.
   const camel = `${name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase())}Endpoint`;

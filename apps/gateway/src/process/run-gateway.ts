@@ -45,9 +45,13 @@ export async function runGateway(
   }
 }
 
-/** Problems that the operator can fix (a setting, a file, a port in use) are printed as one line, others with their stack. */
+/**
+ * Problems that the operator can fix (a setting, a file, a port in use) are printed as one line, others with their stack. With
+ * source maps, as under `triptych dev`, only configuration errors omit the stack, because a team's own code throws plain errors too.
+ */
 function describeFailure(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const isFixable = error instanceof ConfigurationError || 'syscall' in error || error.name === 'Error';
+  const isPlain = 'syscall' in error || error.name === 'Error';
+  const isFixable = error instanceof ConfigurationError || (isPlain && !process.sourceMapsEnabled);
   return isFixable ? error.message : (error.stack ?? error.message);
 }

@@ -3,14 +3,16 @@
 interface Entry {
   readonly level: string;
   readonly msg?: string;
+  /** The stack trace that was passed to Nest's `Logger`. */
+  readonly stack?: string;
   readonly err?: { readonly stack?: string };
 }
 
 /** The fields that every entry has, or that are printed separately. */
-const PRINTED = new Set(['level', 'time', 'role', 'node', 'zone', 'msg']);
+const PRINTED = new Set(['level', 'time', 'role', 'node', 'zone', 'msg', 'stack']);
 /** Every restart logs these messages. */
 const ROUTINE = new Set(['listening', 'not ready', 'membership changed', 'settings applied', 'ready', 'draining', 'stopped']);
-const FOREIGN_FRAME = /^\s+at .*(?:node_modules|[ (]node:|<anonymous>\)$)/;
+const FOREIGN_FRAME = /^\s+at .*(?:node_modules|[ (]node:|\((?:<anonymous>|index \d+)\)$)/;
 
 /** Returns a JSON entry as its level, message and fields, followed by its stack trace. Frames outside the project are omitted. */
 export function readableLines(line: string): string[] {
@@ -20,7 +22,7 @@ export function readableLines(line: string): string[] {
 }
 
 function textOf(entry: Entry): string {
-  const stack = entry.err?.stack;
+  const stack = entry.err?.stack ?? entry.stack;
   const fields = Object.entries(entry)
     .filter(([name]) => !PRINTED.has(name) && (name !== 'err' || stack === undefined))
     .map(([name, value]) => `${name}=${JSON.stringify(value)}`);

@@ -1,0 +1,37 @@
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { type PackageSource, writeApp } from './write-app.js';
+
+let parent: string;
+let installed: PackageSource;
+beforeEach(() => {
+  parent = mkdtempSync(path.join(tmpdir(), 'triptych-app-'));
+  installed = { root: path.join(parent, 'node_modules/triptych'), isClone: false };
+  cpSync('examples/new-app', path.join(installed.root, 'examples/new-app'), { recursive: true });
+  mkdirSync(path.join(installed.root, 'node_modules/lmdb'), { recursive: true });
+});
+afterEach(() => rmSync(parent, { recursive: true }));
+
+it('writes a project that depends on its own copy of the package', () => {
+  writeApp('my-gateway', parent, installed);
+  const project = path.join(parent, 'my-gateway');
+  expect(readdirSync(project)).toEqual(expect.arrayContaining(['.gitignore', 'nest-cli.json', 'tsconfig.json', 'src']));
+  const { name, dependencies } = JSON.parse(readFileSync(path.join(project, 'package.json'), 'utf8'));
+  const tarball = dependencies['@triptych-queue/triptych'].replace('file:', '');
+  const packed = execFileSync('tar', ['-tzf', tarball], { cwd: project, encoding: 'utf8' });
+  expect(name).toBe('my-gateway');
+  expect(packed).toContain('triptych/examples/new-app/src/main.ts');
+  expect(packed).not.toContain('lmdb');
+});
+
+it('writes nothing if the name is invalid or taken, or if a step fails', () => {
+  mkdirSync(path.join(parent, 'taken'));
+  for (const name of ['', '../up', 'My App', '-x'])
+    expect(() => writeApp(name, parent, installed)).toThrow('is not a valid name');
+  expect(() => writeApp('taken', parent, installed)).toThrow('taken already exists');
+  expect(() => writeApp('fails', parent, { ...installed, root: path.join(parent, 'none') })).toThrow('could not write fails');
+  expect([readdirSync(parent), readdirSync(path.join(parent, 'taken'))]).toEqual([['node_modules', 'taken'], []]);
+});

@@ -1,0 +1,142 @@
+/** Follows docs/start/your-gateway.md with the packed tarball. Each test continues where the previous one ended. */
+import type { ChildProcess } from 'node:child_process';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { readClusterFile } from '@app/cluster-admin';
+import { freePortBlock } from '@app/local-cluster';
+import type { Rows } from '../../examples/because-you-liked/src/because-you-liked/because-you-liked.service.js';
+import { eventually, isAlive } from '../../libs/local-cluster/src/testing/condition.js';
+import { installPackage, type InstalledPackage } from '../support/installed-package.js';
+
+const START_MS = 90_000;
+const RELOAD_MS = 20_000;
+/** The `deadlineMs` of the example's controller. */
+const DEADLINE_MS = 500;
+const SERVICE = 'src/because-you-liked/because-you-liked.service.ts';
+
+let installed: InstalledPackage;
+let project: string;
+let dev: ChildProcess | undefined;
+let printed = '';
+let standInPid: number;
+
+const npm = (...words: string[]): Promise<string> => installed.run('npm', '--prefix', project, ...words);
+const triptych = (...words: string[]): Promise<string> =>
+  installed.run('npx', 'triptych', ...words, '--data', `${project}/.triptych`);
+const processes = () => readClusterFile(path.join(project, '.triptych'))!.processes;
+
+function send(through: string, route: string, method = 'GET'): Promise<Response> {
+  const { port } = processes().find(({ name }) => name === through)!;
+  return fetch(`http://127.0.0.1:${port}/v1/users/ann/${route}`, { method });
+}
+
+async function rowsThrough(through: string): Promise<Rows> {
+  const response = await send(through, 'because-you-liked');
+  expect(response.status).toBe(200);
+  return (await response.json()) as Rows;
+}
+
+/** Runs `action`, and returns the first match in what the terminal shows from then on. */
+async function shows(pattern: RegExp, action: () => unknown, withinMs = RELOAD_MS): Promise<RegExpExecArray> {
+  printed = '';
+  await action();
+  return eventually(String(pattern), () => pattern.exec(printed), withinMs).catch((error: Error) => {
+    throw new Error(`${error.message}\n${printed}`);
+  });
+}
+
+/** Sends 20 requests per second through the round robin: for 1 s, during `action`, and for 2 s more. All must succeed on time. */
+async function underLoad(action: () => unknown = () => {}): Promise<Rows[]> {
+  const responses: Promise<{ rows: Rows; tookMs: number }>[] = [];
+  const timer = setInterval(() => {
+    const beganMs = performance.now();
+    responses.push(rowsThrough('round-robin').then((rows) => ({ rows, tookMs: performance.now() - beganMs })));
+  }, 50);
+  await delay(1_000)
+    .then(action)
+    .then(() => delay(2_000))
+    .finally(() => clearInterval(timer));
+  const all = await Promise.all(responses);
+  expect(Math.max(...all.map(({ tookMs }) => tookMs))).toBeLessThan(DEADLINE_MS);
+  return all.map(({ rows }) => rows);
+}
+
+beforeAll(async () => {
+  installed = await installPackage();
+  project = path.join(installed.project, 'my-gateway');
+  await installed.run('npx', 'triptych', 'new', 'app', 'my-gateway');
+  await npm('install', '--no-audit', '--no-fund', '--prefer-offline');
+});
+
+afterAll(() => {
+  if (dev?.exitCode === null && dev.signalCode === null) process.kill(-dev.pid!, 'SIGKILL');
+  installed?.remove();
+});
+
+it('the new project passes its tests, and runs with its stand-in', async () => {
+  expect(await npm('test')).toMatch(/Tests +3 passed/);
+  const environment = { RECOMMENDATIONS_URL: `http://127.0.0.1:${await freePortBlock('127.0.0.1', 1)}` };
+  const start = (): void => {
+    dev = installed.start(environment, 'npm', '--prefix', project, 'run', 'dev', '--', '--port', '0');
+    dev.stdout!.on('data', (chunk: Buffer) => (printed += String(chunk)));
+  };
+  standInPid = Number((await shows(/Its pid is (\d+)[^]*^ready$/m, start, START_MS))[1]);
+  await expect
+    .poll(async () => (await send('round-robin', 'similar/heat-1995')).json(), { timeout: RELOAD_MS })
+    .toMatchObject({ films: expect.arrayContaining(['alien-1979']), degraded: false });
+});
+
+it('a save restarts only the gateways, and keeps the data', async () => {
+  const stores = (): unknown => processes().filter(({ role }) => role === 'store');
+  const before = stores();
+  expect((await send('gateway-a', 'favorites/inception-2010', 'PUT')).ok).toBe(true);
+  await shows(/^Restarted/m, () => cpSync('examples/because-you-liked/src', path.join(project, 'src'), { recursive: true }));
+  await expect
+    .poll(() => rowsThrough('gateway-b'), { timeout: RELOAD_MS })
+    .toMatchObject({ rows: [{ because: 'inception-2010' }] });
+  expect(stores()).toEqual(before);
+  expect(await npm('test')).toMatch(/Tests +4 passed/);
+});
+
+it('errors appear with their file and line, and the next good save recovers', async () => {
+  const good = readFileSync(path.join(project, SERVICE), 'utf8');
+  const save = (text: string): void => writeFileSync(path.join(project, SERVICE), text);
+  const positionOf = (text: string): string => `${SERVICE}:${good.slice(0, good.indexOf(text)).split('\n').length}:`;
+  const [constructorEnd, mapper] = ['  ) {}', 'const liked ='];
+
+  await shows(new RegExp(`${positionOf(mapper)}.* error TS`), () => save(good.replace(mapper, 'const liked: number =')));
+  await shows(new RegExp(`no key[^]*${positionOf(constructorEnd)}[^]*The next save`), () =>
+    save(good.replace(constructorEnd, "  ) { throw new Error('no key'); }")),
+  );
+  await shows(/^Restarted/m, () => save(good.replace(mapper, `console.log('for', user); JSON.parse('null').film; ${mapper}`)));
+  await shows(new RegExp(`gateway-b  for ann[^]*TypeError[^]*${positionOf(mapper)}`), async () =>
+    expect((await send('gateway-b', 'because-you-liked')).status).toBe(500),
+  );
+  await shows(/^Restarted/m, () => save(good));
+});
+
+it('is not degraded when all is well, and a film on the list disappears in another zone', async () => {
+  const titles = async (): Promise<unknown> => (await rowsThrough('gateway-c')).rows[0]?.films.map(({ title }) => title);
+  // The first requests after a restart run cold code, and may time out.
+  await expect.poll(async () => (await underLoad()).some(({ degraded }) => degraded), { timeout: RELOAD_MS }).toBe(false);
+  expect(await titles()).toEqual(['The Matrix', 'Memento', 'Alien', 'The Prestige', 'Minority Report']);
+  expect((await send('gateway-a', 'not-interested/alien-1979', 'PUT')).status).toBe(200);
+  expect(await titles()).toEqual(['The Matrix', 'Memento', 'The Prestige', 'Minority Report']);
+});
+
+it('responds on time and degraded while the service is slow or dead, and a zone is killed', async () => {
+  process.kill(standInPid, 'SIGSTOP');
+  const whileSlow = await underLoad(() => triptych('process', 'kill', 'zone-b'));
+  process.kill(standInPid, 'SIGKILL');
+  const whileDead = await underLoad();
+  expect([...whileSlow, ...whileDead].filter(({ degraded }) => !degraded)).toEqual([]);
+  expect(whileDead.at(-1)).toMatchObject({ rows: [{ films: [{ title: 'The Godfather' }, { title: 'Toy Story' }] }] });
+});
+
+it('Ctrl-C stops everything', async () => {
+  await shows(/^stopped$/m, () => process.kill(-dev!.pid!, 'SIGINT'));
+  expect(processes().filter(({ pid }) => pid !== null)).toEqual([]);
+  await eventually('npm exits', () => !isAlive(dev!.pid!));
+});
