@@ -14,7 +14,7 @@ import { timedStart } from './start-time.js';
 import { add, fillShort, halfAndHalf, list, startTriptych, throughOneGateway, type TriptychServer } from './targets.js';
 
 const RELEASE = '8aafa1c';
-/** Each round of the other parts is divided into this many short rounds. */
+/** This benchmark runs this many short rounds for each round of the other benchmarks. */
 const TURNS = 8;
 const READY_WITHIN_MS = 60_000;
 const POLL_MS = 20;
@@ -62,8 +62,10 @@ export async function release(bench: Bench): Promise<Finding | null> {
     name: `Comparison with release ${RELEASE}`,
     how: [
       `Release ${RELEASE} routed requests without Nest. Both builds use the same Node and the same packages.`,
-      `The mixed workload runs through one gateway and ${size.ownZones} store nodes, with ${size.inFlight} requests in flight, in interleaved rounds of ${roundSeconds(bench)} s.`,
-      'A gateway is timed from its restart in that cluster until it is ready. A cluster is timed as in `npm start`, but without npm and the build check.',
+      `The mixed workload runs through one gateway and ${size.ownZones} store nodes, with ${size.inFlight} requests in flight, ` +
+        `in interleaved rounds of ${roundSeconds(bench)} s.`,
+      'A gateway is timed from its restart in that cluster until it is ready. A cluster is timed as in `npm start`, ' +
+        'but without npm and the build check.',
       'The change is the median over the rounds: a ratio for CPU, and a difference for times.',
       `Failed requests: ${failuresText(loads.flat().flatMap(({ failures }) => failures))}.`,
     ].join('\n'),
@@ -123,7 +125,7 @@ async function mixedLoads(bench: Bench, servers: Pair<TriptychServer>): Promise<
   };
   const loads = [await loadOf(servers[0]), await loadOf(servers[1])] as const;
   bench.log('warming up');
-  // Four processes compile their code in half the time that nine need.
+  // The warm-up is halved, because only four processes compile their code under this load, instead of nine.
   await pairedRounds(loads, TURNS, (load) => measureLoad(load, inFlight, warmSeconds / 2 / TURNS));
   const results = await pairedRounds(loads, rounds * TURNS, async (load, round) => {
     const measured = await measureLoad(load, inFlight, roundSeconds(bench));
@@ -148,7 +150,7 @@ async function restartGateway({ log }: Bench, { name, cluster }: TriptychServer)
   return seconds;
 }
 
-/** Bypasses `npm start`, which would replace the shared packages with those of the release. */
+/** Returns the seconds until the cluster is ready. It bypasses `npm start`, which would replace the shared packages. */
 async function startCluster({ root, directory, log, size }: Bench, { name, start }: Build): Promise<number> {
   const layout = ['--zones', String(size.ownZones), '--nodes-per-zone', String(size.nodesPerZone)];
   const data = mkdtempSync(path.join(directory, 'start-'));

@@ -18,7 +18,7 @@ function write(file, text) {
   writeFileSync(file, text);
 }
 
-/** Each library's two entry files only re-export its chunk. */
+/** Writes the bundle. Each library's two entry files only re-export its chunk. */
 async function writeCode() {
   const output = await bundleLibraries();
   for (const { fileName, code } of output) write(path.join(folder, 'bundle', fileName), code);
@@ -27,7 +27,7 @@ async function writeCode() {
     const at = path.join(folder, name);
     const code = importPath(at, path.join(folder, 'bundle', chunks[0].fileName));
     write(`${at}.cjs`, `module.exports = require('${code}');\n`);
-    // Browsers need real ES module code, so the client has its own in dist/client.
+    // Browsers need a real ES module, so the client has a separate build in dist/client.
     if (name === 'client') continue;
     const nest = new Set(externals.map(packageOf).filter((external) => external.startsWith('@nestjs/')));
     const load = nest.size === 0 ? `import library from '${code}';` : loadAfter(nest, code);
@@ -70,7 +70,7 @@ function emitDeclarations(outDir) {
 
 const SPECIFIER = /(?<=(?:^(?:import|export) .*from |^import |import\()['"])[^'"]+/g;
 
-/** Copies the declarations that the entry points lead to, with relative paths in place of the aliases in tsconfig.json. */
+/** Copies the declarations that are reachable from the entry points, and replaces tsconfig.json's aliases with relative paths. */
 function writeTypes() {
   const [emitted, types] = ['emitted', 'types'].map((name) => path.join(folder, name));
   emitDeclarations(emitted);

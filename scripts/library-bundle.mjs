@@ -22,7 +22,7 @@ const bundlesOfPrograms = {
   resolveId: (id) => (Object.hasOwn(LAZY_IMPORTS, id) ? { id: `../../apps/${LAZY_IMPORTS[id]}.js`, external: true } : null),
 };
 
-/** Only a gateway creates a Fastify server itself, for its admin API. It uses the copy of Nest's adapter, loaded on first use. */
+/** Resolves `fastify` to the copy that Nest's adapter uses, on first use. Only a gateway needs it, for its admin API. */
 const fastifyOfNest = {
   name: 'fastify-of-nest',
   resolveId: (id) => (id === 'fastify' ? 'virtual:fastify' : null),
@@ -50,7 +50,7 @@ export async function bundleLibraries() {
     // Swagger looks for optional packages, which are not installed.
     onLog: (level, log, show) => void (log.code === 'UNRESOLVED_IMPORT' || log.code === 'EVAL' || show(level, log)),
   });
-  // Like the programs, all chunks are three levels below the root, so `import.meta` leads to the same files of the package.
+  // All chunks are three levels below the root, like the programs, so paths relative to `import.meta` work in both.
   const { output } = await bundle.generate({
     format: 'cjs',
     entryFileNames: '[name].cjs',

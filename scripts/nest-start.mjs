@@ -1,6 +1,6 @@
 /**
- * `nest start` runs this script in place of `node` (see `exec` in nest-cli.json). It runs the application on the pinned Node.
- * Variables that are not set get defaults, with which the two applications form a cluster of one store node and one gateway.
+ * `nest start` runs this script in place of `node` (see `exec` in nest-cli.json). The script runs the application on the pinned
+ * Node. Unset variables get defaults that make the two applications form a cluster of one store node and one gateway.
  */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -54,12 +54,13 @@ await reportSetupErrors(async () => {
   // Nest has built only the application. The files that it loads, such as the pages of /docs, come from a full build.
   if (!builtGroups().includes('cluster')) await ensureBuilt(['cluster']);
   const args = process.argv.slice(2);
-  // Node would not let the variables in these files replace the defaults.
+  // Load these files now, because Node would not let their variables override the defaults in the child's environment.
   for (const arg of args.toReversed()) if (arg.startsWith(ENV_FILE)) process.loadEnvFile(arg.slice(ENV_FILE.length));
   const isStore = args.some((arg) => arg.endsWith('favorites-service/main'));
   const env = { ...defaultsOf(isStore), ...process.env, ...environment };
   const child = spawn(pinnedNode, args, { env, stdio: ['inherit', 'inherit', 'inherit', 'ipc'] });
-  // The application often receives the same signal itself, and a second one would kill it. It also stops when the channel closes.
+  // Disconnecting stops the application. The signal is not forwarded, because the application often receives it too, and a second
+  // signal would kill it.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.connected && child.disconnect());
   child.on('exit', (code) => process.exit(code ?? 1));
 });

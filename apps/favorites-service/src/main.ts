@@ -1,4 +1,4 @@
-/** Entry point of a store node. Everything that affects the whole process is here: variables, signals, V8 flags and exit codes. */
+/** Entry point of a store node. It handles everything that is process-wide: variables, signals, V8 flags and exit codes. */
 import 'reflect-metadata';
 import path from 'node:path';
 import { adminToken } from '@app/admin-api';
@@ -46,7 +46,7 @@ async function main(): Promise<void> {
   const close = async (graceMs: number): Promise<void> => {
     await app.get(StoreTransport).close(graceMs);
     await app.close();
-    // Nest catches the errors of shutdown hooks. This second call returns the outcome of closing the storage.
+    // Nest swallows the errors of shutdown hooks, so call `stop` again to learn whether the storage closed successfully.
     await running.stop();
     await tracing?.stop();
   };

@@ -9,9 +9,9 @@ const ORPHAN_GRACE_MS = 500;
 export class StopRequest {
   readonly #requested = new AbortController();
   readonly #grace = Promise.withResolvers<number>();
-  /** Is aborted by the request. */
+  /** Aborted when a stop is requested. */
   readonly signal = this.#requested.signal;
-  /** Resolves on the request, with the time that calls in flight may take to finish. */
+  /** Resolves when a stop is requested, with the time in ms that calls in flight may take to finish. */
   readonly graceMs = this.#grace.promise;
 
   constructor(private readonly log: Pick<Logger, 'info'>) {

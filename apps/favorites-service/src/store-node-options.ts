@@ -5,7 +5,7 @@ import type { Logger } from 'pino';
 /** Injects the `StoreNodeOptions`. */
 export const STORE_NODE_OPTIONS = Symbol('STORE_NODE_OPTIONS');
 
-/** The settings of a store node, and the parts that belong to the process in which it runs. */
+/** The configuration of a store node, and the dependencies that its process supplies. */
 export interface StoreNodeOptions {
   readonly configuration: StoreConfiguration;
   readonly adminToken: string;
@@ -16,6 +16,6 @@ export interface StoreNodeOptions {
   readonly release: string | null;
   /** Null if tracing is off. The caller stops it after closing the application. */
   readonly tracing: Tracing | null;
-  /** Ends the warm-up early when it is aborted. */
+  /** Aborting this signal ends the warm-up early. */
   readonly signal: AbortSignal;
 }

@@ -1,6 +1,6 @@
 import { Module } from '@nestjs/common';
 import { GatewayModule } from './gateway.module.js';
 
-/** The shipped gateway. A team's gateway is the same module with more imports. */
+/** The root module of the built-in gateway. A custom gateway has the same module with additional imports. */
 @Module({ imports: [GatewayModule.forRoot()] })
 export class AppModule {}

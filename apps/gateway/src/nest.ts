@@ -1,43 +1,35 @@
 /** `@triptych-queue/triptych/nest`: the Nest modules. Loading this file must need only @nestjs/common and @nestjs/core. */
-export { CircuitRegistry } from '@app/circuit';
+export { CircuitRegistry, type Served } from '@app/circuit';
 export { AttemptSignal, CircuitModule, type CircuitModuleOptions, Protect, type ProtectOptions } from '@app/circuit/nest';
 export { type CallContext, TriptychError } from '@app/contracts';
 export {
   type Addresses,
-  type HttpMapping,
-  type HttpOptions,
-  overClientProxy,
-  overHttp,
-  overWire,
-  type Transport,
-} from '@app/services';
-export type { Served } from '@app/circuit';
-export {
+  type Client,
   type ClientCall,
   type ClientClass,
   clientOf,
-  defineService,
-  optional,
-  type ServiceDeclaration,
-  type Client,
-  type Implementation,
-  type MethodDeclaration,
-  read,
-  type ServicePolicy,
-  stream,
-  type WithFallback,
-  write,
-} from '@app/services';
-export { BookmarksService, FavoritesService, FilmsService, RatingsService, RowsService } from './services/built-in-services.js';
-export { orMissing } from './services/or-missing.js';
-export { implementationOf, type ServiceProvider, ServicesModule } from './services/services.module.js';
-export {
   defineList,
+  defineService,
+  type HttpMapping,
+  type HttpOptions,
+  type Implementation,
   type ListDeclaration,
   type ListEntry,
   type ListEvent,
   type MapService,
+  type MethodDeclaration,
+  optional,
+  overClientProxy,
+  overHttp,
+  overWire,
+  read,
+  type ServiceDeclaration,
+  type ServicePolicy,
   type SetService,
+  stream,
+  type Transport,
+  type WithFallback,
+  write,
 } from '@app/services';
 export { BookmarksModule } from './bookmarks/bookmarks.module.js';
 export { CONFIGURATION, type GatewayModuleOptions, LOGGER } from './configuration/gateway-options.js';
@@ -60,7 +52,10 @@ export { Operation, type OperationOptions } from './request/operation.js';
 export { Pages } from './request/pages.js';
 export { RequestContext } from './request/request-context.js';
 export { contextOf } from './request/request-contexts.js';
+export { BookmarksService, FavoritesService, FilmsService, RatingsService, RowsService } from './services/built-in-services.js';
+export { orMissing } from './services/or-missing.js';
+export { implementationOf, type ServiceProvider, ServicesModule } from './services/services.module.js';
 export { StoreConnection } from './store/store-connection.js';
-export { TriptychModule } from './store/triptych.module.js';
 export type { TriptychModuleOptions } from './store/triptych-options.js';
+export { TriptychModule } from './store/triptych.module.js';
 export { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from './tokens.js';

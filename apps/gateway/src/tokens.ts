@@ -1,17 +1,17 @@
 /** Injection tokens for values that have no class. `TriptychModule` provides all of them. */
 import type { ZoneId } from '@app/contracts';
 
-/** A `Clock`. Use it for timers, so that tests can run in virtual time. */
+/** Injects a `Clock`. Use it for timers, so that tests can run in virtual time. */
 export const CLOCK = Symbol.for('triptych.clock');
-/** A `Random`. */
+/** Injects a `Random`. */
 export const RANDOM = Symbol.for('triptych.random');
-/** A `Log`. */
+/** Injects a `Log`. */
 export const LOG = Symbol.for('triptych.log');
-/** A `Tracing`, or null if tracing is off. */
+/** Injects a `Tracing`, or null if tracing is off. */
 export const TRACING = Symbol.for('triptych.tracing');
-/** An `AccessPolicy`. */
+/** Injects the `AccessPolicy`. */
 export const ACCESS_POLICY = Symbol.for('triptych.access-policy');
-/** The `Circuit` implementation of services: `'opossum'`, or `'own'` for tests in virtual time. */
+/** Selects the `Circuit` implementation of services: `'opossum'`, or `'own'` for tests in virtual time. */
 export const CIRCUIT_MACHINE = Symbol.for('triptych.circuit-machine');
 
 /** A structured logger. A pino logger has this shape. */

@@ -24,7 +24,8 @@ export type Evidence = 'good' | 'bad' | 'none';
 
 /**
  * The default classifier, which follows the error table in libs/contracts. An unknown error is a failure. A 4xx `HttpException`
- * is a mistake. So is a programming error: if it opened the circuit, a fallback would hide it behind CIRCUIT_OPEN.
+ * is a mistake. A programming error is also a mistake, because an open circuit would hide the bug behind CIRCUIT_OPEN and a
+ * fallback.
  */
 export function judgeByErrorTable(error: unknown): ErrorVerdict {
   return isTransient(error) ? 'failure' : 'mistake';

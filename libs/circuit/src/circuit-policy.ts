@@ -93,7 +93,7 @@ export const serviceRead: CircuitPolicy = Object.freeze({
   judge: judgeCoordinator,
 });
 
-/** For a dependency whose latency is unknown. It is the default of `CircuitModule`. */
+/** The policy for a dependency whose latency is unknown. `CircuitModule` uses it by default. */
 export const generalCall: CircuitPolicy = Object.freeze({
   timeoutMs: 10_000,
   timeoutUntil: 'end',

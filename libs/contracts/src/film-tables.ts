@@ -4,7 +4,7 @@ export const FILM_TABLES = [
   { name: 'catalog', siblings: 'latest', maxItemsPerRow: 10_000 },
   { name: 'bookmarks', siblings: 'latest', maxItemsPerRow: 10_000 },
   { name: 'ratings', siblings: 'latest', maxItemsPerRow: 10_000 },
-  // These two hold all declared lists (user-rows.ts).
+  // These two tables hold all declared lists (user-rows.ts).
   { name: 'user-sets', siblings: 'earliest', maxItemsPerRow: 10_000, addedLater: true, activatedByUse: true },
   { name: 'user-maps', siblings: 'latest', maxItemsPerRow: 10_000, addedLater: true, activatedByUse: true },
 ] as const;

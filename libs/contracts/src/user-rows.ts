@@ -1,6 +1,7 @@
 /**
- * The rows that belong to a user. In the table of a built-in list, the row's name is the user id. Declared lists share two tables,
- * where the name is `USER:LIST`. Neither part can contain a colon, and a user's lists are adjacent when rows are sorted by name.
+ * Names the rows that belong to a user. In the table of a built-in list, the row name is the user id. Declared lists share two
+ * tables, where the row name is `USER:LIST`. Neither part can contain a colon, so a user's lists are adjacent when rows are
+ * sorted by name.
  */
 import type { RowKey } from './store-messages.js';
 
@@ -13,7 +14,7 @@ export type UserTable = (typeof USER_TABLES)[number];
 
 export const LIST_NAME_PATTERN = /^[a-z][a-z0-9-]{0,39}$/;
 
-/** Returns the start of the row names of all declared lists of a user. */
+/** Returns the prefix that the row names of a user's declared lists share. */
 export const listRowPrefix = (user: string): string => `${user}:`;
 
 /** Returns the user and the list that a row of a declared list belongs to, or null for any other row. */

@@ -32,7 +32,7 @@ export interface ClusterOptions extends ClusterLayout {
   /** Connects the gateways to both the store nodes and an existing Cassandra cluster. */
   readonly migration?: MigrationOptions | undefined;
   readonly entries: Entries;
-  /** The absolute path of a program that calls `runGateway`. The gateways run it instead of their entry. */
+  /** The absolute path of a program that calls `runGateway`. It replaces the built-in gateway in `entries`. */
   readonly application?: string | undefined;
   /**
    * The build that contains `entries`. If the build has a build.json, the cluster runs from a copy of the build and can be

@@ -1,4 +1,4 @@
-/** `Map.groupBy`, which Node 20 lacks. scripts/libraries.mjs substitutes this function for it in the libraries. */
+/** `Map.groupBy`, which Node 20 lacks. scripts/library-bundle.mjs substitutes this function for it in the libraries. */
 export function groupBy<K, T>(items: Iterable<T>, keyOf: (item: T, index: number) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();
   let index = 0;

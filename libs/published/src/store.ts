@@ -5,7 +5,6 @@ import { type RunningNode, startNode as startUnchecked, type StartNodeOptions } 
 export { type CallContext, type ConsistencyLevel, type NodeId, nodeId, TriptychError, type ZoneId, zoneId } from '@app/contracts';
 export type { ListStore, RowReply, WriteRequest } from '@app/list-store';
 export type { StoreNode, StoreNodeStats, Survival, TableSchema } from '@app/store';
-export type { ClusterMember, RunningNode, StartNodeOptions } from '@app/store/server';
 export {
   connectListStore,
   type ListStoreConnection,
@@ -13,8 +12,9 @@ export {
   type ListStoreState,
   whenReady,
 } from '@app/store-client';
+export type { ClusterMember, RunningNode, StartNodeOptions } from '@app/store/server';
 export { type Clock, systemClock } from '@app/time';
-export { tlsNetwork, type TlsNetwork, type TlsNetworkOptions } from '@app/wire';
+export { type TlsNetwork, tlsNetwork, type TlsNetworkOptions } from '@app/wire';
 
 /**
  * Starts a store node in this process, and resolves once the node is listening.

@@ -20,6 +20,7 @@ export function requireRecentNode(feature: string): void {
   const version = process.versions.node;
   if (Number.parseInt(version, 10) >= OLDEST_NODE_MAJOR) return;
   throw new Error(
-    `${feature} needs Node ${OLDEST_NODE_MAJOR} or newer, and this is Node ${version}. To use a suitable version, run your program with: npx triptych node FILE`,
+    `${feature} needs Node ${OLDEST_NODE_MAJOR} or newer, and this is Node ${version}. ` +
+      `To use a suitable version, run your program with: npx triptych node FILE`,
   );
 }

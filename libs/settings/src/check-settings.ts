@@ -23,7 +23,8 @@ export function checkSettings(set: SettingTexts, copies: number, isMigration = f
     const definition = definitionOf(name);
     if (definition === undefined) {
       faults.push(
-        `unknown setting ${JSON.stringify(name.slice(0, 80))}: choose one of ${Object.keys(DEFINITIONS).join(', ')}, ${PATTERNS_EXPECTED}`,
+        `unknown setting ${JSON.stringify(name.slice(0, 80))}: ` +
+          `choose one of ${Object.keys(DEFINITIONS).join(', ')}, ${PATTERNS_EXPECTED}`,
       );
       return [name, null];
     }

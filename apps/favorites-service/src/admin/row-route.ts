@@ -19,8 +19,9 @@ export function rowRoutes(node: RowNode): AdminRoute[] {
       method: 'GET',
       path: 'rows/:table/:row',
       description:
-        'Returns this node\'s copy of a row, such as `favorites/ann` or `user-sets/ann:not-interested`, as `{"digest": ..., "vote": true, "items": [...]}`. ' +
-        'Each item lists its `versions`. A node that is not a replica of the row returns an empty row.',
+        'Returns this node\'s copy of a row, such as `favorites/ann` or `user-sets/ann:not-interested`, as `{"digest": ..., ' +
+        '"vote": true, "items": [...]}`. Each item lists its `versions`. A node that is not a replica of the row returns an ' +
+        'empty row.',
       handle: (_, parameters) => node.heldRow(keyIn(parameters)),
     },
     {

@@ -9,7 +9,7 @@ import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options
 import { watchStorage } from './storage-watch.js';
 import { storeMonitor } from './store-monitor.js';
 
-/** Watches the node and its storage from when the node listens until it drains. Its methods require a node that has listened. */
+/** Monitors the node and its storage until the node drains. Call its methods only after the node has started to listen. */
 @Injectable()
 export class HealthService {
   #monitor: ProcessMonitor;

@@ -1,6 +1,6 @@
 /**
- * Authenticates each request before it reaches a route. Every route requires a token unless it is a health check or the documentation, so new routes are
- * protected by default.
+ * Authenticates each request before it reaches a route. Every route except the health checks and the documentation requires a
+ * token, so new routes are protected by default.
  *
  * Access to rows is decided by the access policy (policy.ts). In addition, this file checks that the caller may act for the user
  * in the path. That check protects endpoints that read none of the user's rows, and therefore never consult the policy.

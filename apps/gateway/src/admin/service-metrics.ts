@@ -1,4 +1,4 @@
-/** The metrics of each declared service. Its circuit is reported with the other circuits, in gateway-metrics.ts. */
+/** Writes the metrics of the declared services. gateway-metrics.ts reports their circuits together with the other circuits. */
 import type { MetricsText, Sample } from '@app/metrics';
 import type { RegistryStatistics, ServiceStatistics } from '@app/services';
 

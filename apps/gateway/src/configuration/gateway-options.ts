@@ -4,11 +4,11 @@ export interface GatewayModuleOptions {
   readonly environment?: Readonly<Record<string, string | undefined>>;
 }
 
-/** The `GatewayModuleOptions`. */
+/** Injects the `GatewayModuleOptions`. */
 export const GATEWAY_OPTIONS = Symbol.for('triptych.gateway-options');
-/** The parsed `GatewayConfiguration`. */
+/** Injects the parsed `GatewayConfiguration`. */
 export const CONFIGURATION = Symbol.for('triptych.configuration');
-/** The pino logger of the process. */
+/** Injects the pino logger of the process. */
 export const LOGGER = Symbol.for('triptych.logger');
-/** The cluster's `SealSecret[]`, for tokens and cursors. The first key seals new values, and all keys can open values. */
+/** Injects the cluster's `SealSecret[]`, for tokens and cursors. The first key seals new values, and every key can open them. */
 export const SECRETS = Symbol.for('triptych.secrets');

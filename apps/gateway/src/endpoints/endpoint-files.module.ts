@@ -5,12 +5,12 @@ import { ServicesModule } from '../services/services.module.js';
 import { EndpointsModule } from './endpoints.module.js';
 import { exportsIn } from './own-endpoints.js';
 
-/** Serves the values that the files in `TRIPTYCH_ENDPOINTS` export. */
+/** Registers the endpoints, services and lists that the files in `TRIPTYCH_ENDPOINTS` export. */
 @Module({})
 export class EndpointFilesModule {
   /**
    * @param from the absolute path of a file or a directory
-   * @throws ConfigurationError if a file cannot be loaded
+   * @throws ConfigurationError if a file cannot be loaded, or if no file exports an endpoint, a service or a list
    */
   static async load(from: string): Promise<DynamicModule> {
     const { endpoints, services, lists } = await exportsIn(from);

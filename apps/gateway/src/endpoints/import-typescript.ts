@@ -1,4 +1,4 @@
-/** Imports a module that may use all of TypeScript. Node itself only strips types, which rules out enums and decorators. */
+/** Imports a module that may use any TypeScript feature. Node itself only strips types, which rules out enums and decorators. */
 
 /**
  * jiti miscompiles decorated fields, because it lacks Babel's plugin for class properties. This Babel plugin runs first, and
@@ -25,7 +25,7 @@ const decorateFields = ({ types, template }: any): object => ({
  */
 export async function importTypeScript(file: string): Promise<object> {
   const { createJiti } = await import('jiti');
-  // Without node_modules, jiti would cache executable code in the temporary directory, which other users can write.
+  // Without a node_modules directory, jiti would cache executable code in the temporary directory, where other users can write.
   const jiti = createJiti(file, { fsCache: false, transformOptions: { babel: { plugins: [decorateFields] } } });
   const exported = await jiti.import<{ readonly 'module.exports'?: object }>(file);
   return exported['module.exports'] ?? exported;

@@ -22,7 +22,7 @@ const PROGRAM = /^[^.].*(?<!\.(?:test|spec|d))\.[cm]?[jt]s$/;
 /**
  * Returns the values that the files export, by name or in an array. A value that is exported twice is returned once.
  * @param from the absolute path of a file or a directory
- * @throws ConfigurationError if a file cannot be loaded, or if no file exports an endpoint
+ * @throws ConfigurationError if a file cannot be loaded, or if no file exports an endpoint, a service or a list
  */
 export async function exportsIn(from: string): Promise<OwnExports> {
   const rejected = (why: string, cause?: unknown): ConfigurationError =>
@@ -45,7 +45,7 @@ export async function exportsIn(from: string): Promise<OwnExports> {
   return own;
 }
 
-/** Returns the message and the innermost stack frame in the team's code. The message of a syntax error has its own position. */
+/** Returns the message and the innermost stack frame in the user's code. A syntax error has its position in its message. */
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const frames = (error.stack ?? '').split('\n').filter((line) => /^ +at .*:\d+:\d+\)?$/.test(line));

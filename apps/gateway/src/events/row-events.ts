@@ -25,7 +25,7 @@ import { EventStream, type Step } from './event-stream.js';
 import { Turns } from './turns.js';
 import { endWithUnavailable } from './unavailable-event.js';
 
-/** A longer list is prepared in its own turn of the event loop, because that takes about 2 ms per thousand items. */
+/** A list with more items than this is prepared in its own event loop turn, because 1,000 items take about 2 ms. */
 const LONG_LIST = 500;
 /** How long a stream stays open after a degraded event. The client then reconnects and receives the missing data. */
 const DEGRADED_MS = 10_000;
@@ -76,7 +76,7 @@ export interface RowFeed<E extends { readonly seen: Uint8Array }> {
   watch(from: { readonly seen?: Uint8Array; readonly atLeast?: Uint8Array }, context: RequestContext): Observable<E>;
   /** Returns the number of items in an event that contains the whole list, or 0. */
   lengthOf(event: E): number;
-  /** Converts an event of the row. `context` has a new deadline for each event. */
+  /** Converts an event of the row into client events. `context` has a new deadline for each event. */
   eventsOf(event: E, context: RequestContext): Observable<ClientEvents>;
 }
 
@@ -120,7 +120,7 @@ export class RowEvents {
     }
     const header = request.headers['last-event-id'];
     const lastId = typeof header === 'string' && header !== '' ? header : feed.lastEventId;
-    // Readiness is checked only when the stream starts. After that, the store client keeps the stream alive through short failures.
+    // Readiness is checked only when the stream starts. The store client then keeps the stream alive through short failures.
     const obstacle = this.readiness.obstacle();
     const steps$ =
       obstacle === null ? this.#stepsOf(feed, this.#lastSeenOf(lastId, feed.row, context), context) : throwError(() => obstacle);
@@ -169,7 +169,7 @@ export class RowEvents {
     );
   }
 
-  /** A stream outlives its request's deadline, and must not keep results in the request's cache. */
+  /** Creates a new context, because a stream outlives its request's deadline and must not fill the request's cache. */
   #renewed({ traceId, span, priority, principal, scope }: RequestContext, timeoutMs: number): RequestContext {
     const nowMs = this.clock.monotonicMs();
     return new RequestContext(

@@ -30,13 +30,14 @@ export class FavoriteEventsController {
     tag: 'favorites',
     summary: 'Streams changes to the list as server-sent events',
     description:
-      'The first event is `list`, with `{"items": [favorite, ...]}`. It is followed by `added` and `moved`, each with a favorite, and ' +
-      '`removed`, with `{"filmId"}`. Favorites have an additional `position`: sort the list by `position`, then `filmId`, both as ' +
-      'plain ASCII. `added` replaces a film that is already known. After a reconnect with the id of the last event, the stream ' +
-      'continues with the changes missed, or starts again with `list` if they are no longer known. Requests with `Accept: ' +
-      'text/event-stream`, which EventSource sends, receive temporary errors (5xx) as status 200 with an `unavailable` event that contains ' +
-      'the problem and ends the stream; `retry` gives the reconnection delay. With `include=film` each favorite has its `film`, and the data ' +
-      'has `degraded`: true if the catalog was not available. Such a stream ends after ten seconds, and the next one starts with `list`.',
+      'The first event is `list`, with `{"items": [favorite, ...]}`. It is followed by `added` and `moved`, each with a ' +
+      'favorite, and `removed`, with `{"filmId"}`. Favorites have an additional `position`: sort the list by `position`, then ' +
+      '`filmId`, both as plain ASCII. `added` replaces a film that is already known. After a reconnect with the id of the last ' +
+      'event, the stream continues with the changes missed, or starts again with `list` if they are no longer known. Requests ' +
+      'with `Accept: text/event-stream`, which EventSource sends, receive temporary errors (5xx) as status 200 with an ' +
+      '`unavailable` event that contains the problem and ends the stream; `retry` gives the reconnection delay. With ' +
+      '`include=film` each favorite has its `film`, and the data has `degraded`: true if the catalog was not available. Such a ' +
+      'stream ends after ten seconds, and the next one starts with `list`.',
     events: FAVORITES_EVENTS,
   })
   watchFavorites(

@@ -24,8 +24,8 @@ export class FavoritesController {
   @Operation({
     summary: 'Returns a page of the list, optionally filtered by device or genre',
     description:
-      'With a filter, each page searches at most 2,000 films of the list. It may therefore hold fewer films than `limit`, or none, and ' +
-      'still have a `nextCursor`. The filter uses the genre that a film had when it was added.',
+      'With a filter, each page searches at most 2,000 films of the list. It may therefore hold fewer films than `limit`, or ' +
+      'none, and still have a `nextCursor`. The filter uses the genre that a film had when it was added.',
     output: FavoritesPage,
     direct: true,
   })

@@ -26,7 +26,8 @@ export class HealthController {
   @Get('ready')
   @Operation({
     summary:
-      'Succeeds if the gateway can serve requests: it knows the ring, can read lists at a quorum, and is neither starting nor shutting down',
+      'Succeeds if the gateway can serve requests: it knows the ring, can read lists at a quorum, and is neither starting nor ' +
+      'shutting down',
     output: Health,
     refusals: [503],
   })

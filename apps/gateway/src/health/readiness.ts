@@ -19,14 +19,14 @@ export class Readiness {
     return this.access.obstacle() ?? this.connection.obstacle();
   }
 
-  /** Keeps the gateway from being ready until the warm-up is over. */
+  /** Delays readiness until the warm-up is over. */
   waitFor(warmUp: { readonly isOver: boolean }): void {
     this.#warmUp = warmUp;
   }
 
   /**
-   * Returns why the gateway is not ready, or null. Readiness fails as soon as a shutdown is announced, so that load balancers stop
-   * sending requests.
+   * Returns why the gateway is not ready, or null. Readiness fails as soon as a shutdown is announced, so that load balancers
+   * stop sending requests.
    */
   notReadyReason(): TriptychError | null {
     if (this.drain.announced) return new TriptychError('STORE_DRAINING', 'this gateway is shutting down');

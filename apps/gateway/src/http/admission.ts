@@ -97,7 +97,7 @@ export class Admission {
     this.#problems = { write: problemsOf('write'), read: problemsOf('read'), prefetch: problemsOf('prefetch') };
   }
 
-  /** Adds admission control to a route, unless it is a health check or the documentation. Call it when Fastify registers the route. */
+  /** Adds admission control to a route, unless the route is public. Call it when Fastify registers the route. */
   guard(route: RouteOptions): void {
     if (isPublic(route.url)) return;
     const isStream = route.url.endsWith('/events');

@@ -8,7 +8,7 @@ import { BODY_MAX_BYTES, HEADERS_MAX_BYTES, RECEIVE_TIMEOUT_MS } from './limits.
 import { parseQuery } from './query.js';
 
 export class GatewayAdapter extends FastifyAdapter {
-  /** Nest needs the adapter before it creates any provider, so Fastify's callbacks find the layer here. */
+  /** Holds the layer for Fastify's callbacks. The layer is attached later, because Nest needs the adapter before any provider. */
   readonly #attached: { layer: HttpLayer };
 
   constructor() {
@@ -33,13 +33,13 @@ export class GatewayAdapter extends FastifyAdapter {
     };
     super(options);
     this.#attached = attached;
-    // Added now, so that it runs before any Nest middleware.
+    // The hook is added here, so that it runs before any Nest middleware.
     this.getInstance<FastifyInstance>().addHook('onRequest', (request, reply, done) =>
       attached.layer.onRequest(request, reply, done),
     );
   }
 
-  /** Call it before any route is added. */
+  /** Installs the layer's hooks. Call it before any route is added. */
   attach(layer: HttpLayer): void {
     this.#attached.layer = layer;
     layer.install(this.getInstance());
@@ -48,12 +48,12 @@ export class GatewayAdapter extends FastifyAdapter {
   /** Does nothing, because the layer installs a parser for JSON only. Nest's parsers would also accept form data. */
   override registerParserMiddleware(): void {}
 
-  /** Gives the errors of the layer below Nest their status, for a team's exception filters. */
+  /** Gives the errors of `HttpLayer` their HTTP status, so that custom exception filters respond correctly. */
   override mapException(error: unknown): unknown {
     return withHttpStatus(super.mapException(error));
   }
 
-  /** Nest awaits this before its first shutdown hook, so every provider still works while the last requests are served. */
+  /** Drains the server. Nest awaits this before its first shutdown hook, so the last requests can still use every provider. */
   override beforeClose(): any {
     return this.#attached.layer.listener.drain(this.getHttpServer() as Server).then(() => super.beforeClose());
   }

@@ -22,7 +22,7 @@ import { HttpLayer } from './http-layer.js';
 import { Listener } from './listener.js';
 import { ProblemFilter } from './problem.filter.js';
 
-/** Provides what all routes of a gateway share. */
+/** Provides the components that all routes of a gateway share. */
 @Global()
 @Module({
   providers: [
@@ -57,8 +57,9 @@ export class HttpLayerModule implements NestModule {
   constructor(private readonly application: ApplicationConfig) {}
 
   /**
-   * A team's filter expects an `HttpException`, and would respond with 500 to any other error. The conversion needs an interceptor,
-   * whose cost only gateways with such a filter pay. Nest calls this method just before it registers the routes.
+   * Adds an interceptor that converts errors to `HttpException`s, because a custom filter would respond to any other error with
+   * 500. Gateways without a custom filter skip the interceptor and its cost. Nest calls this method just before it registers the
+   * routes.
    */
   configure(): void {
     if (this.application.getGlobalFilters().every((filter) => filter instanceof ProblemFilter)) return;

@@ -1,7 +1,7 @@
 /**
- * The layer below Nest, which every request passes, whichever controller serves it: counting, tracing, rate limits,
- * authentication, admission control and the common response headers. It consists of Fastify hooks instead of Nest guards, so that
- * a rejection is cheap and no controller can opt out.
+ * Every request passes through this layer before it reaches Nest. The layer handles counting, tracing, rate limits,
+ * authentication, admission control and the common response headers. It uses Fastify hooks instead of Nest guards, so that a
+ * rejection is cheap and no controller can opt out.
  */
 import { Inject, Injectable, MethodNotAllowedException, type OnModuleInit } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
@@ -68,7 +68,7 @@ export class HttpLayer implements OnModuleInit {
     this.#servedBy = servedBy(name);
   }
 
-  /** On any other adapter, the routes would be served without authentication. */
+  /** Fails startup on any adapter other than `GatewayAdapter`, where the routes would be served without authentication. */
   onModuleInit(): void {
     if (!this.#isInstalled)
       throw new Error(

@@ -16,7 +16,7 @@ import { AccessFailureLog } from '../access/access-failures.js';
 import { RejectionLog } from '../monitor/rejection-log.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
 
-/** The codes of the HTTP exceptions that controllers and guards throw. Other statuses get the framework's codes. */
+/** Error codes by status, for the `HttpException`s that controllers and guards throw. `errorOf` handles other statuses. */
 const CODES: Readonly<Record<number, ErrorCode>> = {
   403: 'ACCESS_DENIED',
   404: 'ITEM_NOT_FOUND',
@@ -66,11 +66,11 @@ export class ProblemFilter implements ExceptionFilter, OnApplicationShutdown {
 }
 
 function errorOf(exception: HttpException): unknown {
-  // See `withHttpStatus`.
+  // `withHttpStatus` created this exception, and its cause is the original error.
   if (exception instanceof TriptychError) return exception.cause;
   const status = exception.getStatus();
   const code = CODES[status] ?? (status >= 500 ? 'INTERNAL' : null);
-  // Nest's ValidationPipe lists its findings in the response, not in the message.
+  // Nest's ValidationPipe lists the validation errors in the exception's response, not in its message.
   const { message: findings } = exception.getResponse() as { readonly message?: unknown };
   if (status === 400 && Array.isArray(findings)) return new TriptychError('REQUEST_INVALID', findings.join('; '));
   return code === null ? exception : new TriptychError(code, exception.message, {}, { cause: exception });

@@ -20,7 +20,7 @@ export interface PreparedProblem {
   readonly textFor: (traceId: string) => string;
 }
 
-/** The events of favorites or of a declared list. Bookmarks and ratings have no stream, so there `events` is a film id. */
+/** Matches the event stream of favorites or of a declared list. Under bookmarks and ratings, `events` is a film id. */
 const STREAM = /\/users\/[^/]*\/(?!bookmarks\/|ratings\/)[^/]+\/events\/?$/;
 /** A cheap test that rules out most paths before they are decoded. Its cost matters, because every request is checked twice. */
 const MAY_BE_STREAM = /events|%/;

@@ -22,8 +22,8 @@ const PUBLIC =
   /^\/(?:health\/(?:live|ready)|docs(?:\/(?:json|index\.html|LICENSE|swagger-ui-init\.js|docs\/swagger-ui-init\.js|\*)?)?)$/;
 
 /**
- * Tests for the built-in health checks and the API documentation. They contain no user data, and need neither a token nor
- * admission. A team's routes below the same paths are not public.
+ * Returns whether a route is a built-in health check or part of the API documentation. These routes contain no user data, and
+ * bypass authentication and admission control. Custom routes under the same paths are not public.
  * @param route a Fastify route pattern, such as `/v1/films/:filmId`
  */
 export const isPublic = (route: string): boolean => PUBLIC.test(route);

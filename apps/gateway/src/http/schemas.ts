@@ -25,7 +25,7 @@ export type Page = z.output<typeof Page>;
 
 export const NextCursor = z.string().nullable().describe('Pass it as `cursor` to get the next page. Null on the last page.');
 
-/** Returns the schema of a place in an ordered list of films or other items. */
+/** Returns the schema of a position in an ordered list of films or other items. */
 export const positionOf = (noun: 'film' | 'item') =>
   z
     .union([z.literal('first'), z.literal('last'), z.strictObject({ before: Id }), z.strictObject({ after: Id })], {

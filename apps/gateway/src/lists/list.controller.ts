@@ -56,8 +56,8 @@ export function listController(service: Type & { readonly declaration: ListDecla
       ...named('watch', 'Entries'),
       summary: 'Streams changes to the list as server-sent events',
       description:
-        'The first event is `list`, with all entries. It is followed by `added`, `moved` and `removed`. `added` replaces an entry ' +
-        'that is already known. Reconnects and errors work as in the events of favorites.',
+        'The first event is `list`, with all entries. It is followed by `added`, `moved` and `removed`. `added` replaces an ' +
+        'entry that is already known. Reconnects and errors work as in the event stream of favorites.',
       events: views.events,
     })
     watch(

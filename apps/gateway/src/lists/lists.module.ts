@@ -13,7 +13,7 @@ import { TableActivation } from './table-activation.js';
 type ListClass = Type & { readonly declaration: ListDeclaration };
 
 export interface ListFeature {
-  /** The list's client class. Its declaration is enough if no class injects the client. */
+  /** The list's client class. You can pass the declaration instead if no class injects the client. */
   readonly service: ListClass | ListDeclaration;
   /** Whether to serve the list at `/v1/users/:userId/NAME`, which needs `GatewayModule`. Default: true. */
   readonly routes?: boolean;
@@ -34,7 +34,7 @@ const requireGateway: Provider = {
 @Module({ providers: [requireGateway] })
 class ListRoutesModule {}
 
-/** Shared by all `forFeature` calls. */
+/** All `forFeature` calls share this module, so the tables are activated once. */
 @Module({ providers: [TableActivation] })
 class TableActivationModule {}
 
@@ -55,7 +55,7 @@ export class ListsModule {
     );
     const controllers = features.filter(({ routes }) => routes).map(({ service }) => listController(service));
     const routes = controllers.length === 0 ? [] : [{ module: ListRoutesModule, controllers }];
-    // Activation prevents a rollback of the store nodes, so it must not happen without a list.
+    // Activating the tables prevents a rollback of the store nodes, so do it only if a list is registered.
     const activation = lists.length === 0 ? [] : [TableActivationModule];
     return { module: ListsModule, imports: [...services, ...routes, ...activation] };
   }

@@ -1,6 +1,6 @@
 /**
- * Reads an unused row at startup, until the store has the tables of declared lists. The built-in engine activates them on their
- * first use, and needs every store node for that. Waiting for the first user would risk that a zone is down by then.
+ * Activates the tables of declared lists at startup, by reading an unused row until the read succeeds. The built-in engine
+ * activates these tables on first use, which requires every store node to be up. By the first user request, a zone might be down.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
 import { defer, retry, type Subscription } from 'rxjs';
@@ -28,7 +28,7 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
   onApplicationBootstrap(): void {
     const { connection, clock, log } = this;
     const delay = (err: unknown, failures: number) => {
-      if (failures === WARN_AFTER_FAILURES) log.warn({ err }, 'declared lists are not available yet; still trying');
+      if (failures === WARN_AFTER_FAILURES) log.warn({ err }, 'declared lists are not available yet; will retry');
       return pause(clock, RETRY_MS);
     };
     this.#reading = defer(() =>

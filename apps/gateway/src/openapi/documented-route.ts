@@ -1,4 +1,4 @@
-/** Collects the facts about a route from its decorators, and fills in the defaults of `@Operation`. */
+/** Collects a route's documentation from its decorators, and fills in the defaults of `@Operation`. */
 import type { ParameterObject } from '@nestjs/swagger';
 import type { RouteOptions } from 'fastify';
 import { z } from 'zod';
@@ -26,7 +26,7 @@ export interface DocumentedRoute extends OperationOptions {
   readonly refusals: readonly number[];
 }
 
-/** Nest's metadata of a method's parameters, keyed by `TYPE:INDEX`, and its numbers for the types. */
+/** Nest's metadata key for a method's parameters. Its entries are keyed by `TYPE:INDEX`, with the type numbers below. */
 const ROUTE_ARGUMENTS = '__routeArguments__';
 const PARAMETER_TYPES = { body: 3, query: 4, path: 5 };
 

@@ -7,7 +7,7 @@ import { buildDirectory } from '../configuration/package-files.js';
 import { documentedRoute } from './documented-route.js';
 import { describe } from './openapi.js';
 
-/** Call it before the application is initialized. */
+/** Adds the documentation routes. Call it before the application is initialized. */
 export function serveDocs(app: NestFastifyApplication, hasAccessControl: boolean): void {
   const routes: RouteOptions[] = [];
   const server: FastifyInstance = app.getHttpAdapter().getInstance();

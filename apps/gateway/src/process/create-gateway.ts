@@ -38,8 +38,9 @@ export async function gatewayOf(create: Create): Promise<NestFastifyApplication>
 /** Creates an application on the gateway's adapter. */
 export async function applicationOf(create: Create): Promise<NestFastifyApplication> {
   // Nest 11 ignores the schemas of parameters, and would pass unvalidated input to the controllers.
-  if (!('StandardSchemaValidationPipe' in nestCommon)) throw new Error('A gateway needs Nest 12.5 or later.');
-  // Loaded only now, because applications that use this package without a gateway may not have Fastify.
+  if (!('StandardSchemaValidationPipe' in nestCommon))
+    throw new Error('A gateway needs Nest 12.5 or later. Upgrade the @nestjs packages.');
+  // The adapter is loaded lazily, because applications that use this package without a gateway may not have Fastify.
   const { GatewayAdapter } = await import('../http/gateway-adapter.js');
   const adapter = new GatewayAdapter();
   const app = await create(adapter);

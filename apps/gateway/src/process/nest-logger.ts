@@ -1,7 +1,7 @@
 import type { LoggerService } from '@nestjs/common';
 import type { Level, Logger } from 'pino';
 
-/** The parts of Nest that report each step of a normal startup. */
+/** The logger contexts in which Nest reports each step of a normal startup. */
 const STARTUP = /^(?:NestFactory|InstanceLoader|RoutesResolver|RouterExplorer|NestApplication|NestMicroservice)$/;
 const STACK = /\n\s+at /;
 

@@ -6,7 +6,7 @@ import type { Cancel, Clock } from '@app/time';
 import { CLOCK } from '../tokens.js';
 import { contextOf } from './request-contexts.js';
 
-/** Cancels a request's work at its deadline, and fails it with DEADLINE_EXCEEDED. */
+/** Cancels a request's work at its deadline, and fails the request with DEADLINE_EXCEEDED. */
 @Injectable()
 export class DeadlineInterceptor implements NestInterceptor {
   readonly #clock: Clock;

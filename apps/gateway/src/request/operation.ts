@@ -37,7 +37,7 @@ declare module 'fastify' {
   }
 }
 
-/** The key of `@RouteConfig`. That decorator cannot be imported here, because its package is optional. */
+/** The metadata key of `@RouteConfig`. That decorator cannot be imported here, because its package is optional. */
 const ROUTE_CONFIG = '__fastify_route_config__';
 export const HTTP_CODE = '__httpCode__';
 const PARAMETER_TYPES = 'design:paramtypes';
@@ -67,8 +67,8 @@ export function Operation(options: OperationOptions): MethodDecorator {
 }
 
 /**
- * If a type has the same name as its schema, SWC and Oxc record the schema as the parameter's class. Nest's `ValidationPipe` would
- * try to instantiate it.
+ * Removes schemas from a method's parameter types. If a type has the same name as its schema, SWC and Oxc record the schema as
+ * the parameter's class, which Nest's `ValidationPipe` would try to instantiate.
  */
 function forgetSchemaTypes(target: object, key: string | symbol): void {
   const types = (Reflect.getOwnMetadata(PARAMETER_TYPES, target, key) ?? []) as unknown[];

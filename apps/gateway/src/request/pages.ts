@@ -20,7 +20,7 @@ export interface RowPage<T> {
 export class Pages {
   constructor(@Inject(SECRETS) private readonly secrets: readonly SealSecret[]) {}
 
-  /** Cold; unsubscribing cancels the read. Errors: CURSOR_INVALID, and those of `read`. */
+  /** Reads one page of a row. Cold; unsubscribing cancels the read. Errors: CURSOR_INVALID, and those of the `read` argument. */
   read<T, V>(
     row: RowKey,
     { limit, cursor }: Page,

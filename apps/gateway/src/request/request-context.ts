@@ -13,7 +13,7 @@ export class RequestContext implements ScopedContext {
   readonly priority: Priority;
   readonly principal: Principal;
 
-  /** @param startMs when the request's time began, on the same clock as the deadline */
+  /** @param startMs the time from which `by` counts, in ms on the same monotonic clock as the deadline */
   constructor(
     { deadlineMs, traceId, span, priority, principal }: CallContext,
     readonly scope: RequestScope,
@@ -30,6 +30,7 @@ export class RequestContext implements ScopedContext {
   /**
    * Returns the same context with an earlier deadline, which reserves time for later calls and for the response.
    * @param share a fraction of the request's time, counted from its start, in (0, 1]
+   * @throws InvariantViolation if `share` is out of range
    */
   by(share: number): RequestContext {
     assert(share > 0 && share <= 1, `a share of the time must be in (0, 1], not ${share}`);

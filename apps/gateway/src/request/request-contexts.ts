@@ -44,16 +44,17 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** Undefined if the request is not traced. */
     trace: Required<Pick<CallContext, 'traceId' | 'span'>> | undefined;
-    /** Undefined until it is first used. */
+    /** Undefined until `contextOf` is first called. */
     requestContext: RequestContext | undefined;
-    /** The terms of the route, if it has an `@Operation`. */
+    /** The route's deadline and `direct` option. Undefined if the route has no `@Operation`. */
     terms: RouteTerms | undefined;
   }
 }
 
 /**
  * Returns the context that `@Context()` injects, for guards and interceptors that call services.
- * @throws see `Context`
+ * @throws TriptychError if a request header is invalid. `Context` lists the codes.
+ * @throws Error if the application does not import `GatewayModule`
  */
 export function contextOf(request: FastifyRequest): RequestContext {
   const contexts = (request.server as FastifyInstance | undefined)?.requestContexts;
@@ -78,7 +79,7 @@ export class RequestContexts {
     server.decorateRequest('terms');
     server.addHook('onSend', (request, reply, payload, done) => {
       const { requestContext } = request;
-      // A hook does this, because a team's exception filter may have written the response.
+      // The headers are set in a hook, because a custom exception filter may have written the response.
       if (reply.statusCode >= 400 && requestContext?.scope.isRetryInvalid !== true) void reply.headers(echoRetryToken(request));
       if (requestContext !== undefined) this.#setHeaders(reply, requestContext);
       done(null, payload);

@@ -46,7 +46,7 @@ export class RequestScope implements CallScope {
     this.session = terms.session;
   }
 
-  /** The request takes precedence over the settings, and the settings over the table's default. */
+  /** The request's level overrides the settings, and the settings override the table's default. */
   consistencyOf(action: 'read' | 'write', row: RowKey): ConsistencyOptions {
     const { levels, settings } = this.terms;
     const ofTables: Readonly<Record<string, RequestedLevels>> = action === 'write' ? settings.writeLevels : settings.readLevels;
@@ -92,7 +92,7 @@ export class RequestScope implements CallScope {
     return values.get(key) as T;
   }
 
-  /** An empty `seen` is ignored. It comes from hosted services that do not track sessions. */
+  /** Adds `seen` to the session. An empty value, which comes from a hosted service that does not track sessions, is ignored. */
   #see(row: RowKey, seen: Uint8Array): void {
     if (seen.length === 0) return;
     this.session = this.session.after(row, this.isDirect ? seen : this.#merged(row, seen));

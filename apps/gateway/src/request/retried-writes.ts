@@ -1,6 +1,7 @@
 /**
- * The writes of one request that must be resumed instead of repeated: those for which the client sent a retry token, and those whose
- * outcome is unknown. Repeating such a write as a new operation could bring back a film that was removed in the meantime.
+ * Tracks the writes of one request that must be resumed instead of repeated: those for which the client sent a retry token, and
+ * those whose outcome is unknown. Repeating such a write as a new operation could restore a film that was removed in the
+ * meantime.
  */
 import type { RowKey } from '@app/contracts';
 import type { PendingWrite } from '@app/list-store';

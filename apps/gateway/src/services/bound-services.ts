@@ -1,6 +1,6 @@
 /**
- * The services bound to one request, as request-services.ts defines them. The protected clients do the batching, sharing and
- * session handling. This file adds the reading of whole lists, and the last good results of the catalog and the rows.
+ * The services bound to one request, as request-services.ts defines them. The protected clients handle batching, sharing and
+ * sessions. This file reads whole lists, and falls back to the last good results of the catalog and the rows.
  */
 import { catchError, defer, map, type Observable, of, tap, throwError } from 'rxjs';
 import { isUnavailable, type LastAnswers, type Served, withDeadline, withFallback } from '@app/circuit';
@@ -40,7 +40,10 @@ import type { ServiceLayer } from './service-layer.js';
 const CATALOG_AGE_MAX_MS = 60_000;
 const AT_ONE: ConsistencyOptions = { level: 'ONE' };
 
-/** In a direct request, the services get their own scope, so that their calls are protected and leave the response headers alone. */
+/**
+ * Binds the services to a request. In a direct request they get a separate scope, so that their calls are protected and do not
+ * change the response headers.
+ */
 export function servicesFor(layer: ServiceLayer, context: RequestContext): BoundServices {
   const { scope, startMs } = context;
   if (!scope.isDirect) return new BoundServices(layer, context, context);
@@ -152,7 +155,7 @@ export class BoundServices implements RequestServices {
     return films.length === 0 ? of([]) : this.call(method, { ...fields, films }, context).pipe(map(({ found }) => found));
   }
 
-  /** The call has the deadline of the whole request, because a part of the page with more time may share it. */
+  /** Looks up one film. The call gets the whole request's deadline, because a part of the page with more time may share it. */
   lookUpOne<Fields, T>(
     method: ClientCall<Fields & { readonly films: readonly string[] }, LookupReply<T>>,
     fields: Fields,

@@ -33,7 +33,7 @@ import { BUILT_IN_SERVICES } from './built-in-services.js';
 import { ServiceLayer } from './service-layer.js';
 import { storedServices } from './stored-services.js';
 
-/** A `GenreOf`, which finds the genre that is stored with a new favorite. */
+/** Injects a `GenreOf`, which finds the genre that is stored with a new favorite. */
 export const GENRE_OF = Symbol.for('triptych.genre-of');
 const DEFAULT_IMPLEMENTATIONS = Symbol('default implementations');
 
@@ -61,7 +61,7 @@ export function implementationOf({ declaration }: { readonly declaration: Declar
 const genreOfProvider: Provider = {
   provide: GENRE_OF,
   inject: [FilmIndex, StoreConnection, CLOCK],
-  // The index comes first, so that most adds need no extra call to the store.
+  // The index is checked first, so that most adds need no extra call to the store.
   useFactory(index: FilmIndex, { store }: StoreConnection, clock: Clock): GenreOf {
     const { genreOf } = genreLookup(storedFilms(store), clock);
     return (film, context) => {
@@ -118,7 +118,7 @@ const builtInProviders: Provider[] = BUILT_IN_SERVICES.flatMap((service) => [
   },
 ]);
 
-/** Nest creates a request-scoped provider anew for each request, but a service has one circuit for the whole process. */
+/** Fails startup if an implementation is request-scoped, because a service has one client and one circuit per process. */
 function singletonCheck({ declaration }: { readonly declaration: Declaration }): Provider {
   const problem = `the implementation of the service ${declaration.name} must not be request-scoped; use its context argument`;
   return {
@@ -156,8 +156,8 @@ export class ServicesModule implements OnApplicationShutdown {
   constructor(@Inject(ServiceRegistry) private readonly registry: ServiceRegistry) {}
 
   /**
-   * Registers services. Their clients can be injected in every module, so register each service once. Startup fails if two services
-   * have the same name.
+   * Registers services. Their clients can be injected in every module, so register each service once. Startup fails if two
+   * services have the same name.
    */
   static forFeature<const Declarations extends readonly Declaration[]>(
     ...services: { readonly [At in keyof Declarations]: ServiceProvider<Declarations[At]> }

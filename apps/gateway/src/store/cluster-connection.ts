@@ -99,7 +99,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     if (obstacle !== null) this.log.warn({ reason: obstacle.message }, 'the cluster is not available yet');
   }
 
-  /** Runs after the HTTP server has closed, so no request writes after this process has left a migration. */
+  /** Runs after the HTTP server has closed, so that no request can write after this process has left a migration. */
   async onApplicationShutdown(): Promise<void> {
     await lastValueFrom((this.engine.migration?.leave() ?? EMPTY).pipe(catchError(() => EMPTY)), { defaultValue: null });
     this.#following.unsubscribe();
@@ -107,7 +107,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     await this.tracing?.stop();
   }
 
-  /** During a migration, the settings determine which of the two stores serves requests, so the process cannot start without them. */
+  /** Waits for the settings, because during a migration they determine which of the two stores serves requests. */
   async #untilSettingsAreRead(timeoutMs: number): Promise<void> {
     if (this.settings.version !== null) return;
     const read$ = this.settings.versions$.pipe(takeUntil(timeoutMs === 0 ? NEVER : timer(timeoutMs)));
@@ -122,6 +122,6 @@ function seedsOf({ seeds }: TriptychModuleOptions): Address[] {
     typeof seeds === 'string' ? readAddresses(seeds) : Array.isArray(seeds) ? [...(seeds as Address[])] : undefined;
   if (addresses !== undefined && addresses.length > 0) return addresses;
   throw new ConfigurationError(
-    `the seeds of TriptychModule are ${JSON.stringify(seeds)}: expected host:port, separated by commas`,
+    `the seeds option of TriptychModule is ${JSON.stringify(seeds)}: expected host:port addresses, separated by commas`,
   );
 }

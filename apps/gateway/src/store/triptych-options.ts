@@ -4,7 +4,7 @@ import type { Settings } from '@app/settings';
 import type { Log } from '../tokens.js';
 
 export interface TriptychModuleOptions {
-  /** Some of the store nodes, or the contact points of Cassandra: `host:port`, separated by commas. */
+  /** The addresses of some store nodes, or Cassandra's contact points: an array, or `host:port` separated by commas. */
   readonly seeds: string | readonly Address[];
   readonly clusterId: string;
   /** The zone of this process. Calls prefer nodes and services in the same zone. */
@@ -23,7 +23,7 @@ export interface TriptychModuleOptions {
   readonly hostedServices?: GatewayConfiguration['hostedServices'];
   /**
    * How long startup waits for the cluster, in ms. The application then starts even if the cluster is down. During a migration,
-   * startup fails instead, and 0 means that it waits indefinitely. Default: 5,000.
+   * startup fails if the settings cannot be read within this time, and 0 waits for them indefinitely. Default: 5,000.
    */
   readonly connectTimeoutMs?: number;
   /** Default: Nest's logger. */
@@ -40,5 +40,5 @@ export interface TriptychModuleOptions {
   readonly faults?: boolean;
 }
 
-/** The `TriptychModuleOptions`. */
+/** Injects the `TriptychModuleOptions`. */
 export const TRIPTYCH_OPTIONS = Symbol.for('triptych.options');

@@ -39,8 +39,8 @@ const ENVIRONMENT: readonly (FactoryProvider | ValueProvider)[] = [
 ];
 
 /**
- * Connects a Nest application to a Triptych cluster, and provides the favorites, bookmarks, ratings and films services to all of
- * its modules. It adds no routes, and works on any HTTP platform. `GatewayModule` includes it.
+ * Connects a Nest application to a Triptych cluster, and provides the favorites, bookmarks, ratings, films and rows services to
+ * all of the application's modules. It adds no routes, and works on any HTTP platform. `GatewayModule` includes it.
  */
 @Global()
 @Module({

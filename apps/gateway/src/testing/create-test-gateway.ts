@@ -30,7 +30,10 @@ const ENVIRONMENT = {
 };
 
 export interface TestGatewayOptions {
-  /** The built-in services and the store, which the test can fill or make fail. Create them with `systemClock`. Default: empty. */
+  /**
+   * The built-in services and the store, to which a test can add data and faults. Create them with `systemClock`. Default: an
+   * empty store.
+   */
   readonly fakes?: FakeServices<Clock>;
   /** TRIPTYCH_* variables, such as those that enable access control. `process.env` is ignored. */
   readonly environment?: Readonly<Record<string, string>>;

@@ -14,7 +14,8 @@ export class FakeServices<C extends Clock = SimClock> extends UnprotectedFakes<C
   readonly #registry = serviceLayerOver(this).registry;
 
   /**
-   * Returns the client that Nest would inject, with its circuit, batching and fallbacks. All clients of a service share its circuit.
+   * Returns the client that Nest would inject, with its circuit, batching and fallbacks. All clients of a service share its
+   * circuit.
    * @param service a class that extends `clientOf(declaration)`, for a built-in or hosted service
    */
   client<Instance>(service: { readonly declaration: ServiceDeclaration<unknown> } & (new (client: never) => Instance)): Instance {

@@ -1,8 +1,8 @@
 /**
- * Gives each TriptychError its HTTP status in any Nest application, and leaves the application's own filters in charge.
+ * Gives each TriptychError its HTTP status in any Nest application. The application's own filters take precedence.
  *
- * An interceptor converts the errors of handlers and pipes to `HttpException`s, so that a catch-all filter responds with the right
- * status. Guards and middleware run outside of interceptors, so a filter converts their errors if no other filter matches.
+ * An interceptor converts the errors of handlers and pipes to `HttpException`s, so that a catch-all filter responds with the
+ * correct status. Guards and middleware run outside interceptors, so a filter converts their errors if no other filter matches.
  */
 import type { ServerResponse } from 'node:http';
 import {
@@ -22,7 +22,7 @@ import { TriptychError } from '@app/contracts';
 import { PROBLEMS } from '@app/http';
 import { catchError, type Observable, throwError } from 'rxjs';
 
-/** An application that provides this token globally has its own responses for every TriptychError, as a gateway does. */
+/** Provide this token globally to disable the conversion, if the application handles every TriptychError as a gateway does. */
 export const OWN_ERROR_RESPONSES = Symbol.for('triptych.own-error-responses');
 
 @Catch(TriptychError)
@@ -41,9 +41,9 @@ class HttpErrors extends BaseExceptionFilter implements NestInterceptor {
   }
 
   override catch(error: TriptychError, host: ArgumentsHost): Observable<never> | void {
-    // oxlint-disable-next-line promise/valid-params -- this is not the method of a Promise
+    // oxlint-disable-next-line promise/valid-params -- This is the filter's method, not a promise's.
     if (host.getType() === 'http') return super.catch(asHttpException(error, host), host);
-    // A filter cannot decline an error, so this repeats what Nest does without a filter.
+    // A filter cannot pass an error on to the next filter, so this code repeats Nest's default behavior.
     new Logger('ExceptionsHandler').error(error);
     if (host.getType() === 'rpc') return throwError(() => ({ status: 'error', message: 'Internal server error' }));
     throw error;
@@ -67,7 +67,7 @@ function asHttpException(error: unknown, host: ArgumentsHost): unknown {
 
 /**
  * Returns an `HttpException` that is also a TriptychError, so that filters for either class match it. Its cause is the original
- * error. Other errors are returned unchanged. So are errors with the status 500, which Nest then logs.
+ * error. Errors of other classes are returned unchanged, as are errors with status 500, so that Nest logs them.
  */
 export function withHttpStatus(error: unknown): unknown {
   if (!(error instanceof TriptychError) || error instanceof HttpException) return error;

@@ -20,7 +20,7 @@ export interface MethodPolicy {
    * `backoffMaxMs` of four times `backoffMs`.
    */
   readonly retry?: boolean | Partial<RetryPolicy>;
-  /** Calls the method a second time if the first call is slow, so the method must be idempotent. */
+  /** Starts a second, concurrent call if the first call is slow, so the method must be idempotent. */
   readonly hedge?: HedgePolicy;
   /** Limits the concurrent calls of this method, across all instances of its class. Defaults: `shortLine`. */
   readonly bulkhead?: Partial<BulkheadPolicy>;
@@ -59,7 +59,8 @@ export class MethodProtections {
     const { timeoutMs: longestMs, timeoutUntil: until } = circuit.policy;
     assert(
       timeoutMs === undefined || timeoutMs <= longestMs,
-      `the timeoutMs of ${name} exceeds the ${longestMs} ms of its circuit; raise policies.${circuitName}.timeoutMs in CircuitModule`,
+      `the timeoutMs of ${name} exceeds the ${longestMs} ms of its circuit; ` +
+        `raise policies.${circuitName}.timeoutMs in CircuitModule`,
     );
     // The method's timeout is inside the circuit, so that the circuit counts it.
     const timed = timeoutMs === undefined ? identity : withTimeout(clock, circuitName, { timeoutMs, until });

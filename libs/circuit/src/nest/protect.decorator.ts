@@ -47,7 +47,7 @@ export function Protect(circuit: string, { fallback, ...policy }: ProtectOptions
     const original: Method = descriptor.value;
     assert(
       typeof original === 'function' && typeof prototype !== 'function',
-      `@Protect needs an instance method: ${String(key)}`,
+      `@Protect can only decorate an instance method, and ${String(key)} is not one`,
     );
     const isPromise = returnsPromise(original, Reflect.getOwnMetadata('design:returntype', prototype, key), name);
     const signalIndex: number | undefined = Reflect.getOwnMetadata(SIGNAL_INDEX, prototype, key);

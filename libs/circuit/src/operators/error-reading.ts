@@ -17,8 +17,10 @@ export function isHttpClientError(error: unknown): boolean {
 
 /**
  * Returns whether the error is a bug in this process: an `InvariantViolation`, `TypeError`, `ReferenceError`, `RangeError` or
- * `SyntaxError`. A failing dependency can cause the last four too, so they are not bugs if they have a `cause` (a network error
- * of `fetch`), have a `code` (an error of Node, other than an invalid argument), or come from parsing JSON.
+ * `SyntaxError`. A failing dependency can also cause the last four, so they do not count as bugs in these cases:
+ * - The error has a `cause`, as a network error of `fetch` does.
+ * - The error has a Node `code`, other than the codes for an invalid argument.
+ * - The error comes from parsing JSON.
  */
 export function isProgrammingError(error: unknown): boolean {
   // Unlike `instanceof`, this also recognizes errors from another realm, such as those of Node's own modules under Jest.

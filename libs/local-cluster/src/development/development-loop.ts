@@ -20,7 +20,7 @@ export interface Project {
 }
 
 /**
- * Resolves when a stop signal has stopped everything.
+ * Resolves after a stop signal, once the cluster and all commands have stopped.
  * @throws CommandError if the cluster cannot start, or if the compiler is missing or exits
  */
 export async function runDevelopmentLoop(configuration: ClusterConfiguration, project: Project, ports: RunPorts): Promise<void> {

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { readableLines } from './readable-lines.js';
 
 const POLL_MS = 100;
-/** A gateway that logs more than this between two polls has its earlier lines skipped. They remain in its log file. */
+/** If a gateway logs more than this between two polls, its earlier lines are skipped. They remain in its log file. */
 const MAX_READ_BYTES = 256 * 1024;
 
 /** Prints the lines that gateways append to their log files from now on. */

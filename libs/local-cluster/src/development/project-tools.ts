@@ -11,7 +11,7 @@ const STOP_TIMEOUT_MS = 3_000;
 /** Runs shell commands in a project. Each command has its own process group, which does not outlive this process. */
 export class ProjectTools {
   readonly #guard = new OrphanGuard();
-  /** The exit of each running command, by its process group. A negative pid denotes a group. */
+  /** A promise for the exit of each running command, keyed by its negated pid, which denotes its process group. */
   readonly #running = new Map<number, Promise<void>>();
   #isStopping = false;
 

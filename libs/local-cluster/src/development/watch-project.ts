@@ -1,6 +1,7 @@
 /**
  * Compiles a project in watch mode with its own Nest CLI, so that its builder, plugins and assets apply. After each successful
- * compilation, `nest start --watch` runs its `--exec` command with the path of the program. Here that command only prints the path.
+ * compilation, `nest start --watch` runs its `--exec` command with the path of the program. Here that command only prints the
+ * path.
  */
 import { existsSync } from 'node:fs';
 import { findPackageJSON } from 'node:module';
@@ -13,8 +14,8 @@ const COMPILED = /^--enable-source-maps (.+?)(?:\.js)?$/;
 const ECHO_EXITED = 'The application exited with code 0';
 
 /**
- * Starts the compiler, and returns a function that resolves with the path of the program once there is a build that it has not
- * yet returned. The function rejects with a CommandError if the compiler has exited.
+ * Starts the compiler, and returns a function that waits for the next new build and resolves with the path of its program. That
+ * function rejects with a CommandError if the compiler has exited.
  * @throws CommandError if the directory is not a Nest project with its packages installed
  */
 export function watchProject(tools: ProjectTools, print: (line: string) => void): () => Promise<string> {

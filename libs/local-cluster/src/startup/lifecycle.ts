@@ -46,7 +46,7 @@ export class Lifecycle {
       throw new CommandError(`the cluster is ${this.#phase === 'starting' ? 'still starting' : 'stopping'}`);
   }
 
-  /** Runs an operation that restarts the named processes and reports the outcome itself. */
+  /** Runs an operation without reporting the exits and restarts of the named processes. The caller reports the outcome. */
   async withoutReports<T>(names: readonly string[], operation: () => Promise<T>): Promise<T> {
     this.#unreported = names;
     for (const name of names) this.#exited.delete(name);

@@ -18,7 +18,7 @@ const CONNECT_EVERY_MS = 200;
 
 export interface Launch {
   readonly entry: string;
-  /** A team's program, which runs instead of `entry`, with source maps. An upgrade does not replace it. */
+  /** A custom program that runs instead of `entry`, with source maps enabled. An upgrade does not replace it. */
   readonly application?: string | undefined;
   readonly environment: NodeJS.ProcessEnv;
   readonly logFile: string;

@@ -60,7 +60,9 @@ export class BatchedMethod {
     return this.#collapser.statistics();
   }
 
-  /** Calls outside a request never share a batch with a request, because their timeouts differ. */
+  /**
+   * Returns a key for the calls that may share a batch. Calls outside a request are kept apart, because their timeouts differ.
+   */
   #sharerOf(context: ScopedContext): string {
     const { scope } = context;
     if (this.method.public) return scope === undefined ? 'process' : 'requests';

@@ -19,8 +19,8 @@ export function processContext({ name, clock, random }: ClientEnvironment, timeo
 }
 
 /**
- * Returns the context of a protected call. If the request is direct, its response describes only its direct call, so further
- * reads use its session but are not recorded.
+ * Returns the context of a protected call. The response to a direct request describes only the direct call, so any other read
+ * uses the request's session but is not recorded in it.
  */
 export function indirect(context: ScopedContext): ScopedContext {
   const { scope } = context;

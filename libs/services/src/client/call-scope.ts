@@ -5,8 +5,8 @@ import type { ConsistencyOptions, ReplyMetadata } from '../service.js';
 
 export interface CallScope {
   /**
-   * True if the route only forwards one call. That call skips the circuit, the request cache and batching: without a fallback, they
-   * could only turn a slow success into an error.
+   * True if the route only forwards one call. That call skips the circuit, the request cache and batching, because without a
+   * fallback they could only turn a slow success into an error.
    */
   readonly isDirect: boolean;
   /** Returns the consistency options of a call on this row. */

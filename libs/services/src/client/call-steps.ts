@@ -88,7 +88,7 @@ export function inSession(
   );
 }
 
-/** Makes equal reads once per request. Each caller keeps its own deadline. */
+/** Makes equal reads in one request share a single call. Each caller keeps its own deadline. */
 export function sharing(name: string, clock: Clock, next: Step): Step {
   return (request, context) => {
     const { scope, deadlineMs } = context;
@@ -144,7 +144,7 @@ export function fallingBack(method: MethodDeclaration, clock: Clock, onFallback:
   };
 }
 
-/** Logs the errors that the error table does not explain, because a fallback or a partial response may be their only trace. */
+/** Logs unexpected errors, because a fallback or a partial response would otherwise hide them. */
 export function logging(name: string, log: ClientEnvironment['log'], next: Step): Step {
   return (request, context) =>
     next(request, context).pipe(

@@ -13,7 +13,10 @@ export function clientOf<D extends ServiceDeclaration<unknown>>(declaration: D):
     static readonly declaration = declaration;
 
     constructor(client: object | undefined) {
-      assert(client !== undefined, `${new.target.name} is not a provider; register it with ServicesModule.forFeature`);
+      assert(
+        client !== undefined,
+        `${new.target.name} cannot be listed in providers; register it with ServicesModule.forFeature`,
+      );
       Object.assign(this, client);
     }
   } as unknown as ClientClass<D>;

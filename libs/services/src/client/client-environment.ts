@@ -6,7 +6,7 @@ import type { ScopedContext } from './call-scope.js';
 
 /** The parts of a process that its protected clients use. */
 export interface ClientEnvironment extends TransportEnvironment {
-  /** The name of this process. It is the principal of the calls that are not made for one caller. */
+  /** The name of this process. It is the principal of calls without a context, and of batches that several callers share. */
   readonly name: string;
   readonly makeCircuit: CircuitMaker;
   /** The run-time settings. Each change replaces `current`. */

@@ -1,7 +1,7 @@
 /**
  * One method of a protected client. A call passes through these steps, outermost first: request validation, access check,
- * fallback, sharing within the request, batching, span, `ServiceProtection`, reply validation and session. docs/extend/circuits.md
- * explains the order.
+ * fallback, sharing within the request, batching, span, `ServiceProtection`, reply validation and session.
+ * docs/extend/circuits.md explains the order.
  */
 import { defer, from, isObservable, map, type Observable, of, take, throwIfEmpty } from 'rxjs';
 import { type CollapseStatistics, withDeadline } from '@app/circuit';
@@ -16,8 +16,9 @@ import type { ClientEnvironment } from './client-environment.js';
 import type { ServiceProtection } from './service-protection.js';
 
 /**
- * The deadline of a write, as a fraction of the circuit's timeout or the caller's time, whichever is shorter. If the implementation writes to the store, that write then
- * ends by itself and reports its retry token. The circuit still counts the call as a timeout, which it does from 0.95.
+ * The deadline of a write, as a fraction of the circuit's timeout or of the caller's remaining time, whichever is shorter. A
+ * store write that the implementation makes then ends before it is cancelled, and can report its retry token. The circuit still
+ * counts the call as a timeout, because its threshold is 0.95.
  */
 const WRITE_TIME_SHARE = 0.97;
 
@@ -79,7 +80,7 @@ export class ClientMethod {
     return this.#batches?.statistics();
   }
 
-  /** This is the hot path of the REST API. The implementation gets no scope, so that its own calls are not direct. */
+  /** Calls without protection, on the hot path of the REST API. The scope is removed, so that nested calls are not direct. */
   #callDirectly(request: any, context: CallContext, scope: CallScope): Observable<unknown> {
     const row = (): RowKey => this.#allowedRow(request, context);
     const send = (sent: unknown): Observable<any> => this.#invoke(sent, unscoped(context, this.#priorityOf(context)));
@@ -102,9 +103,9 @@ export class ClientMethod {
     // Cancelling the slower attempt of a local write could lose the retry token of a store write that it made.
     const mayHedge = kind === 'read' || transport !== 'local';
     if (this.#rowOf === undefined) return protection.protect(attempt$, terms, mayHedge);
-    // The timeouts of stored services are meant for pages, not for jobs.
+    // A call outside a request skips the circuit, because the timeouts of stored services are meant for pages, not for jobs.
     if (scope === undefined) return protection.unlessForcedOpen(attempt$).pipe(withDeadline(this.environment.clock, deadlineMs));
-    // Such a read is as slow as the slowest zone even if the service is healthy.
+    // A read from every zone skips the circuit, because it is as slow as the slowest zone even if the service is healthy.
     if (this.#needsEveryZone(request, scope)) return protection.limit(attempt$, terms);
     return protection.protectEachAttempt(attempt$, terms);
   }
@@ -114,7 +115,7 @@ export class ClientMethod {
     const { kind, row, reply, batch } = method;
     const scope = method.public || kind === 'stream' ? undefined : context.scope;
     const passed: ScopedContext = { ...unscoped(context, this.#priorityOf(context)), deadlineMs: this.#deadlineOf(context) };
-    // A service in this process makes its own calls within the request. A store needs no scope.
+    // A local implementation gets the scope, so that its own calls belong to the request. A stored service needs no scope.
     const send = (sent: unknown): Observable<any> => this.#invoke(sent, scope && !this.#rowOf ? { ...passed, scope } : passed);
     let reply$: Observable<any> = scope && row ? inSession(method, () => row(request), scope, request, send) : send(request);
     if (kind !== 'stream' && this.#rowOf === undefined) {
@@ -165,7 +166,10 @@ export class ClientMethod {
     return nowMs + WRITE_TIME_SHARE * Math.min(deadlineMs - nowMs, this.service.protection.policy.timeoutMs);
   }
 
-  /** Longer than the circuit's timeout, so that a hanging service opens its circuit. */
+  /**
+   * Returns the timeout of a call without a context. It exceeds the circuit's timeout, so that a hanging service opens its
+   * circuit.
+   */
   #defaultTimeoutMs(): number {
     if (this.method.kind === 'stream') return Infinity;
     return Math.max(this.environment.settings.current.requestTimeoutMs, 2 * this.service.protection.policy.timeoutMs);

@@ -7,7 +7,9 @@ export interface ProvidedService {
   readonly implementation: object;
 }
 
-/** Pairs a declaration with its implementation. Export the result from an endpoint file, and the gateway registers the service. */
+/**
+ * Pairs a declaration with its implementation. Export the result from an endpoint file, and the gateway registers the service.
+ */
 export function provideService<D extends ServiceDeclaration<unknown>>(
   declaration: D,
   implementation: NoInfer<Implementation<D>> | Transport,

@@ -21,9 +21,9 @@ import { TriptychError } from '@app/contracts';
 import type { PolicyOverrides, ServicePolicy } from '../declaration/service-policy.js';
 import type { ClientEnvironment } from './client-environment.js';
 
-/** Leaves a 300 ms page a third of its time for the calls before and after this one. */
+/** The default timeout. It leaves a third of a 300 ms page's time for the calls before and after this one. */
 const TIMEOUT_MS = 200;
-/** Low, so that the circuit of a hanging service opens even at a few calls per second. */
+/** The threshold is low, so that the circuit of a hanging service opens even at a few calls per second. */
 const VOLUME_THRESHOLD = 10;
 
 export type PolicyInForce = Required<PolicyOverrides>;
@@ -65,11 +65,11 @@ export class ServiceProtection {
   /** Protects a call. The first timeout ends the call, so that the caller has time to use a fallback. */
   protect<T>(call$: Observable<T>, terms: CallTerms, mayHedge: boolean): Observable<T> {
     const { clock } = this.environment;
-    // A timeout travels as a value, so that it ends the hedged attempt too and is not retried.
+    // A timeout is emitted as a value, so that it also cancels the hedged attempt and is not retried.
     const attempt$ = protect(call$, { clock, circuit: this.#circuit, bulkhead: this.#bulkhead }).pipe(
       catchError((error: unknown) => (isTimeout(error) ? of(new TimedOut(error)) : throwError(() => error))),
     );
-    // An error that had no effect may come from the second step of a write, so it does not prove that a retry is safe.
+    // Only idempotent calls are retried. Even an error that had no effect may come from a write whose first step succeeded.
     const extraLoad = terms.idempotent ? this.#extraLoad(mayHedge) : undefined;
     return this.unlessForcedOpen(protect(attempt$, { clock, extraLoad }, terms)).pipe(
       map((reply) => {

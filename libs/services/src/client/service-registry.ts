@@ -80,7 +80,10 @@ export class ServiceRegistry {
     return this.#registered(name).client as Client<D>;
   }
 
-  /** Returns the implementation without protection or access checks. Throws like `client`. */
+  /**
+   * Returns the implementation without protection or access checks.
+   * @throws InvariantViolation if the service is not registered
+   */
   unprotected<S>({ name }: ServiceDeclaration<S>): S {
     return this.#registered(name).implementation as S;
   }
@@ -123,7 +126,7 @@ export class ServiceRegistry {
     const service = this.#services.get(name);
     assert(
       service !== undefined,
-      `the service ${name} is not registered; use ServicesModule.forFeature or export provideService`,
+      `the service ${name} is not registered; use ServicesModule.forFeature, or provideService in an endpoint file`,
     );
     return service;
   }

@@ -17,7 +17,7 @@ export interface MethodOptions<Request, Reply, RequestInput = Request, ReplyInpu
   readonly reply?: z.ZodType<Reply, ReplyInput>;
   /** The route to call if the service is implemented by `overHttp`, such as `GET /films/{film}/similar`. */
   readonly http?: HttpMapping<NoInfer<Request>>;
-  /** The stored row that a request concerns. Calls then get the access check, consistency level and session of that row. */
+  /** Returns the stored row that a request accesses. Calls then use that row's access check, consistency level and session. */
   readonly row?: (request: NoInfer<Request>) => RowKey;
   /** Like `row`, but calls get only the access check. */
   readonly access?: (request: NoInfer<Request>) => RowKey;
@@ -30,15 +30,18 @@ export interface ReadOptions<Request, Reply, RequestInput = Request, ReplyInput 
   ReplyInput
 > {
   /**
-   * Merges concurrent calls into one. `keys` names the request's array of keys, and `values` names the reply's array, which has one
-   * value per key in the same order. Only calls whose other request fields are equal are merged. `keysMax` defaults to 50.
+   * Merges concurrent calls into one. `keys` names the request's array of keys, and `values` names the reply's array, which has
+   * one value per key in the same order. Only calls whose other request fields are equal are merged. `keysMax` defaults to 50.
    */
   readonly batch?: {
     readonly keys: NoInfer<keyof Request & string>;
     readonly values: NoInfer<keyof Reply & string>;
     readonly keysMax?: number;
   };
-  /** The reply to use if the service is unavailable: computed from the request, or the `'last'` good reply to the same request. */
+  /**
+   * The reply to use if the service is unavailable. Pass a function of the request, or `'last'` for the last successful reply to
+   * the same request within the past hour.
+   */
   readonly fallback?: 'last' | ((request: Request) => NoInfer<Reply>);
   /**
    * Whether the reply is the same for every caller. Batches and `'last'` replies are then shared between requests and
@@ -55,7 +58,7 @@ export interface WriteOptions<Request, Reply, RequestInput = Request, ReplyInput
 > {
   /** Whether repeating a call is harmless, which allows retries and hedging. Default: false. */
   readonly idempotent?: boolean;
-  /** The item that a request writes in `row`. Calls then get retry tokens. */
+  /** Returns the item that a request writes in `row`. Setting this option enables retry tokens. */
   readonly item?: (request: NoInfer<Request>) => string;
 }
 
@@ -80,7 +83,7 @@ export function read(options: ReadOptions<any, any>): MethodDeclaration {
   return { ...options, kind: 'read', idempotent: true, ...(options.fallback !== undefined && { hasFallback: true }) };
 }
 
-/** Declares a method that changes something. */
+/** Declares a method that changes state. It is neither retried nor hedged unless it is `idempotent`. */
 export function write<Request, Reply, RequestInput = Request, ReplyInput = Reply>(
   options: WriteOptions<Request, Reply, RequestInput, ReplyInput>,
 ): MethodDeclaration<Request, Reply, RequestInput, ReplyInput> {

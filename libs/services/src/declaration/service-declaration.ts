@@ -55,7 +55,7 @@ type ClientOfMethods<Methods> = {
     : never;
 };
 
-/** A fallback would change the client's type, which an interface cannot express. */
+/** These methods cannot have a fallback, because a fallback changes the client's type and an interface cannot express that. */
 type MethodsOfInterface<S> = {
   readonly [M in keyof S]:
     | MethodKind

@@ -5,11 +5,11 @@ export interface ServicePolicy {
    * `page-time` setting scales it. Default: 200.
    */
   readonly timeoutMs?: number;
-  /** Calls that take this long count against the circuit even if they succeed, in ms, at most `timeoutMs`. Default: none do. */
+  /** A successful call that takes this long counts against the circuit. In ms, at most `timeoutMs`. Default: no threshold. */
   readonly slowMs?: number;
-  /** Maximum number of concurrent calls from one process. Up to 128 more wait for 50 ms. Default: 64. */
+  /** Maximum number of concurrent calls from one process. Up to 128 more calls can wait, for at most 50 ms. Default: 64. */
   readonly concurrency?: number;
-  /** Whether a failed call gets up to two more attempts, if it is idempotent or had no effect. Default: true. */
+  /** Whether a failed read or idempotent write gets up to two more attempts. Default: true. */
   readonly retry?: boolean;
   /** Whether an idempotent call gets a second, concurrent attempt after half of the timeout. Default: true. */
   readonly hedge?: boolean;

@@ -22,7 +22,8 @@ const TAKEN = [...Object.keys(serviceDeclarations), 'continue-watching', 'home']
 /**
  * Declares a list that every user has. The name and the kind identify the stored data, so changing either starts an empty list.
  * @param name 1 to 40 characters of a-z, 0-9 and -, starting with a letter
- * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, or if the schema's output is not JSON
+ * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, or if the schema's output is not
+ *   JSON
  */
 export function defineList(name: string, options: { readonly kind: 'set' }): ListDeclaration<SetService<null, undefined>>;
 export function defineList<Value, Input>(

@@ -27,7 +27,7 @@ export type ListEvent<Value> =
   | { readonly kind: 'list'; readonly entries: readonly PlacedEntry<Value>[]; readonly seen: Uint8Array }
   | { readonly kind: 'changes'; readonly changes: readonly ListChange<Value>[]; readonly seen: Uint8Array };
 
-/** `pending` resumes or supersedes an earlier write of unknown outcome: `WriteRequest.pending`. */
+/** `pending` resumes or supersedes an earlier write whose outcome is unknown. See `WriteRequest.pending`. */
 export interface ListWrite extends ConsistencyOptions {
   readonly user: string;
   readonly item: string;

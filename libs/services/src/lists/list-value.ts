@@ -1,4 +1,4 @@
-/** Encodes the values of a declared list. Format: version 1, then the output of the list's schema as JSON. */
+/** Encodes the values of a declared list as a version byte (1), followed by the output of the list's schema as JSON. */
 import { z } from 'zod';
 import { TriptychError } from '@app/contracts';
 import { parsed } from '../client/call-steps.js';

@@ -83,7 +83,7 @@ export function storedList<S>(
   return Object.fromEntries(Object.entries(service).filter(([method]) => method in declaration.methods)) as S;
 }
 
-/** Repeats a request while the tables are inactive and there is time. A rejected request had no effect. */
+/** Retries a request while the tables are inactive and the deadline allows. This is safe: a rejected request has no effect. */
 function onceActive<T>(call$: Observable<T>, clock: Clock, context: CallContext, retries = ACTIVATION.retries): Observable<T> {
   return call$.pipe(
     catchError((error: unknown) => {

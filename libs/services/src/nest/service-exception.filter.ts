@@ -1,6 +1,7 @@
 /**
- * Lets callers see a handler's TriptychError, or the status of its 4xx HttpException, on any transport. Nest's default filter replaces
- * both with "Internal server error", so a caller's mistake would count against the circuit. Install it with `useGlobalFilters`.
+ * Lets callers see a handler's TriptychError, or the status of its 4xx HttpException, on any transport. Nest's default filter
+ * replaces both with "Internal server error", so a caller's mistake would count against the circuit. Install it with
+ * `useGlobalFilters`.
  */
 import { type ArgumentsHost, Catch, type HttpException } from '@nestjs/common';
 import { BaseRpcExceptionFilter } from '@nestjs/microservices';

@@ -11,13 +11,13 @@ import { inEnvelopes, withTimeToReply } from '../remote/serve-service.js';
 import { microserviceError } from '../transports/service-errors.js';
 
 export interface ServiceTransportOptions {
-  /** Callers from other clusters are rejected. */
+  /** The id of the cluster. Callers from other clusters are rejected. */
   readonly clusterId: string;
   /** The name of this process. With TLS, its certificate must be issued for `service/NAME`. */
   readonly name: string;
-  /** Default: 127.0.0.1. */
+  /** The address to listen on. Default: 127.0.0.1. */
   readonly host?: string;
-  /** With 0, a free port is chosen. */
+  /** The port to listen on. 0 selects a free port. */
   readonly port: number;
   /** Enables mutual TLS. The directory contains ca.crt, tls.crt and tls.key. */
   readonly tls?: Omit<TlsNetworkOptions, 'clock'>;

@@ -57,7 +57,7 @@ type NewEntry<S> = S extends
 type Methods = Readonly<Record<string, ((request: unknown, context: CallContext) => unknown) | undefined>>;
 
 export interface When {
-  /** Only calls whose request has this value, such as a user or a film, in a field or in an array field. */
+  /** Restricts the rule to calls whose request has this value, such as a user or a film, in a field or an array field. */
   readonly key?: string;
 }
 
@@ -172,7 +172,10 @@ export class FakeServices<C extends Clock = SimClock> {
     return this.#rule({ ...when, target, afterMs, ends: 'answer' });
   }
 
-  /** Makes calls fail, by default immediately: with STORE_QUORUM_UNAVAILABLE if the service is built in, or else SERVICE_FAILED. */
+  /**
+   * Makes calls fail, by default immediately. The default error is STORE_QUORUM_UNAVAILABLE for a built-in service, and
+   * SERVICE_FAILED for any other service.
+   */
   failing(
     target: Target,
     { error, afterMs = 0, ...when }: When & { readonly error?: Error; readonly afterMs?: number } = {},
@@ -251,7 +254,7 @@ export class FakeServices<C extends Clock = SimClock> {
     return counter;
   }
 
-  /** A misspelled target would otherwise make a test pass without the fault that it describes. */
+  /** Rejects an unknown target, because a misspelled target would let a test pass without the intended fault. */
   #known(target: Target): Target {
     const targets = [...this.#declarations.values()].flatMap(({ name, methods }) => [
       name,

@@ -1,10 +1,10 @@
 /**
  * Chooses the address for each attempt: a healthy one, in the caller's zone if possible, with the fewest calls in flight.
  *
- * An address is avoided after it fails, or after several calls in a row were abandoned without a response. The second rule detects
- * an address that hangs, because timeouts and hedges are outside the transport and only unsubscribe. After a while, one call probes
- * the address, and any response restores it. If all addresses are avoided, they take turns, because rejecting calls is the
- * circuit's job.
+ * An address is avoided after it fails, or after several consecutive calls were abandoned without a response. The second rule
+ * detects an address that hangs, because the transport sees a timeout or a hedge only as an unsubscription. After a while, one
+ * call probes the address, and any response restores it. If all addresses are avoided, they take turns, because only the circuit
+ * rejects calls.
  *
  * Source: Envoy's zone-aware routing, least-request balancing and outlier detection.
  */
@@ -14,7 +14,10 @@ import type { Located } from './addresses.js';
 /** How long an address is avoided. The time doubles with each probe. */
 const AVOID_MIN_MS = 1_000;
 const AVOID_MAX_MS = 8_000;
-/** Time alone would make every call a probe if calls are rare, including each trial call of a half-open circuit. */
+/**
+ * A probe also waits for this many responses. Otherwise, at a low call rate every call would be a probe, including each trial
+ * call of a half-open circuit.
+ */
 const RESPONSES_BETWEEN_PROBES = 10;
 const ABANDONED_MAX = 3;
 /** A call that is abandoned sooner says nothing about the address. */

@@ -1,6 +1,6 @@
 /**
- * Implements a service on several instances. When an instance fails, the call moves to the next one, provided that the request was
- * not sent or the method is idempotent. A stream moves only before its first value.
+ * Implements a service on several instances. When an instance fails, the call moves to the next one, provided that the request
+ * was not sent or the method is idempotent. A stream moves only before its first value.
  */
 import { catchError, defer, finalize, type Observable, tap } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
@@ -86,8 +86,8 @@ function endOf(error: unknown): AttemptEnd {
 }
 
 /**
- * Remembers where each request was sent until it has a reply, so that a retry or a hedge goes to another instance. Both repeat the
- * same request object with the same trace id.
+ * Remembers where each request was sent until it has a reply, so that a retry or a hedge goes to another instance. Retries and
+ * hedges are recognized by their request object and trace id, which are those of the first attempt.
  */
 class UnansweredRequests {
   readonly #sent = new WeakMap<object, { readonly traceId: string; readonly instances: Set<Instance> }>();

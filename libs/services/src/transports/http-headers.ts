@@ -27,7 +27,7 @@ const VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
 const RESERVED = /^(connection|keep-alive|upgrade|expect|content-length|transfer-encoding|accept-encoding)$/i;
 
 /**
- * Returns a team's headers with lowercase names, and without the undefined ones.
+ * Returns the custom headers with lowercase names, and omits those whose value is undefined.
  * @throws TypeError if a header cannot be sent. The message omits the value, which may be a credential.
  */
 export function checkedHeaders(headers: HttpHeaders): HttpHeaders {

@@ -26,15 +26,15 @@ const PARAMETER = /\{(\w+)\}/g;
 
 export interface MappedRequest {
   readonly method: string;
-  /** Includes the query. */
+  /** The path, including the query string. */
   readonly path: string;
   /** JSON text. */
   readonly body: string | undefined;
 }
 
 /**
- * Checks a mapping, and returns the function that applies it. That function throws REQUEST_INVALID if a path parameter is missing,
- * empty, `.` or `..`, because the request would then reach another route.
+ * Checks a mapping, and returns the function that applies it. That function throws REQUEST_INVALID if a path parameter is
+ * missing, empty, `.` or `..`, because the request would then reach another route.
  * @param name `service.method`, for messages
  * @param fields the fields of the request schema, if they are known
  * @throws Error if the mapping is invalid

@@ -18,8 +18,10 @@ export interface ClientProxyLike {
 }
 
 /**
- * Nest's own transports carry neither the context nor cancellation, so the handler continues after the caller has left.
- * @param proxy remains owned by the caller. `ClientsModule` closes its proxies when the application stops.
+ * Returns a transport that calls a service through a Nest ClientProxy. Nest's own transports carry neither the context nor
+ * cancellation, so a handler continues to run after its caller has unsubscribed.
+ * @param proxy is not closed by this transport. `ClientsModule` closes its proxies when the application stops.
+ * @throws Error if `proxy` is not a ClientProxy
  */
 export function overClientProxy(proxy: ClientProxyLike): Transport {
   if (typeof proxy?.send !== 'function') throw new Error('overClientProxy needs a ClientProxy. Check the `inject` option.');

@@ -29,8 +29,9 @@ const ACCEPT: HttpHeaders = { accept: 'application/json', 'accept-encoding': 'id
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
- * @param addresses each is an http or https URL, which may have a base path
- * @throws Error if an address or an option is invalid. `connect` throws if a method's `http` mapping is invalid.
+ * Returns a transport that calls a service over HTTP. It does not support streams.
+ * @param addresses http or https URLs, each of which may have a base path
+ * @throws Error if an address or an option is invalid. `connect` throws if a method is a stream or has an invalid `http` mapping.
  */
 export function overHttp(addresses: Addresses, { headers = {}, responseMaxBytes = 2 ** 20 }: HttpOptions = {}): Transport {
   const urls = readAddresses(addresses, urlOf);

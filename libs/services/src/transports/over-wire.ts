@@ -1,4 +1,4 @@
-/** Calls a service that is hosted with `serveService`, or as a Nest microservice on our transport. */
+/** Calls a service that is hosted with `serveService`, or as a Nest microservice on `ServiceTransport` or `WireTransport`. */
 import { catchError, map, type Observable, take, throwIfEmpty } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
 import { type WireAddress, WireClient } from '@app/wire';
@@ -10,7 +10,8 @@ import { serviceError } from './service-errors.js';
 import type { Transport } from './transport.js';
 
 /**
- * @param addresses each is `'host:port'` or `{ host, port }`
+ * Returns a transport that calls a service over the wire protocol.
+ * @param addresses addresses in the form `'host:port'` or `{ host, port }`
  * @throws Error if an address is invalid
  */
 export function overWire(addresses: Addresses<string | WireAddress>): Transport {
@@ -59,7 +60,7 @@ export function wireCalls(
   };
 }
 
-/** Wire errors name addresses and peers, which devices must not see. Their codes are kept, because released clients know them. */
+/** Removes addresses and peer names, which devices must not see. Wire error codes are kept, because released clients use them. */
 function withoutAddresses(cause: unknown, service: string, method: string): unknown {
   if (!(cause instanceof TriptychError)) return cause;
   if (cause.code === 'ROUTE_UNKNOWN') return serviceError('WIRE_UNREACHABLE', service, `has no handler for ${method}`, cause);

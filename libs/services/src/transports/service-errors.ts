@@ -1,4 +1,4 @@
-/** Converts the failures of other teams' services to errors that devices may see. They contain no address and no response body. */
+/** Converts the failures of remote services to errors that devices may see, without addresses or response bodies. */
 import { ERRORS, type ErrorCode, type ErrorDetails, TriptychError } from '@app/contracts';
 
 /** @param happened completes the sentence "the service NAME ..." */

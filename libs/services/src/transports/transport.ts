@@ -19,7 +19,7 @@ export interface Connection<S> {
 }
 
 export interface Transport {
-  /** Distinguishes a transport from an implementation in this process, and names it in the console. */
+  /** The transport's name in `GET /admin/services`. This field also distinguishes a transport from a local implementation. */
   readonly transport: string;
   /** Returns immediately. Connections open in the background, and reopen after a failure. */
   connect<S>(declaration: ServiceDeclaration<S>, environment: TransportEnvironment): Connection<S>;

@@ -20,7 +20,7 @@ import { StoreNode } from '../node/store-node.js';
 import { KnownTablePipe } from './known-table.pipe.js';
 import { RoleGuard } from './role.guard.js';
 
-/** Handles the client messages that are not hot (see ../server/node-messages.ts). The node validates the requests. */
+/** Handles the client messages that are not on the hot path (see ../server/node-messages.ts). The node validates requests. */
 @Controller()
 @UseGuards(RoleGuard)
 @UseFilters(WireExceptionFilter)

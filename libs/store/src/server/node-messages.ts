@@ -1,8 +1,8 @@
 /**
  * A store node's wire message handlers. Each returns the node's Observable, so the work stops when the caller cancels.
  *
- * The hot messages are always registered directly with the server, because Nest's dispatch costs 15 to 25 microseconds per
- * message. In a Nest microservice, the controllers in ../nest handle the other messages.
+ * Messages on the hot path are always registered directly with the server, because Nest's dispatch costs 15 to 25 microseconds
+ * per message. In a Nest microservice, the controllers in ../nest handle the other messages.
  */
 import { of, type Observable } from 'rxjs';
 import {
@@ -55,7 +55,7 @@ export function handleHotMessages(
   server.handle(PATTERNS.peer, answerPeer, encodePeerReply);
 }
 
-/** Wraps a server, so that the handlers that are registered through the wrapper check the caller's role first. */
+/** Wraps a server, so that every handler registered through the wrapper first checks the caller's role. */
 export function checkingRoles(server: Pick<WireServer, 'handle'>): Pick<WireServer, 'handle'> {
   return {
     handle(pattern, handler, encode) {

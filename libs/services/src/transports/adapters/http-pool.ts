@@ -1,4 +1,4 @@
-/** Keep-alive connections to one HTTP origin. undici is loaded with the first pool, so programs without HTTP services never load it. */
+/** Keep-alive connections to one HTTP origin. undici is loaded only when the first pool is created. */
 import { from, mergeMap, Observable } from 'rxjs';
 import type { Dispatcher, Pool } from 'undici';
 import type { HttpHeaders } from '../http-headers.js';
@@ -27,8 +27,8 @@ export class HttpPool {
   }
 
   /**
-   * Sends the request on subscription, and aborts it on unsubscription. Redirects are not followed. Fails with SERVICE_UNREACHABLE if
-   * nothing was sent, and otherwise with SERVICE_FAILED.
+   * Sends the request on subscription, and aborts it on unsubscription. Redirects are not followed. Fails with
+   * SERVICE_UNREACHABLE if nothing was sent, and otherwise with SERVICE_FAILED.
    */
   send(request: MappedRequest, headers: HttpHeaders): Observable<HttpResponse> {
     return from(this.#pool).pipe(mergeMap((pool) => this.#dispatch(pool, { ...request, headers })));
