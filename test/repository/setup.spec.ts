@@ -54,7 +54,10 @@ describe('package.json', () => {
   const { packages } = JSON.parse(readSource('package-lock.json').text) as Lock;
 
   it('has users install only what the built programs and libraries import; everything in the bundles is a development dependency', () => {
-    expect(Object.keys(manifest.dependencies)).toEqual(['@fastify/static', 'jiti', 'lmdb', 'msgpackr', 'pino', 'rxjs', 'zod']);
+    expect(Object.keys(manifest.dependencies)).toEqual(['@fastify/static', 'jiti', 'lmdb', 'msgpackr', 'pino', 'zod']);
+    expect(Object.keys(manifest.peerDependencies).filter((name) => !manifest.peerDependenciesMeta[name]?.optional)).toEqual([
+      'rxjs',
+    ]);
   });
 
   it('allows or forbids the install script of every package that has one', () => {

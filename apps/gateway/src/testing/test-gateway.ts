@@ -46,7 +46,7 @@ export interface TestGateway {
   readonly rejections: Record<string, any>[];
   /** The other log lines. */
   readonly logged: Record<string, any>[];
-  ask(method: string, url: string, options?: AskOptions): Promise<Reply>;
+  readonly ask: (method: string, url: string, options?: AskOptions) => Promise<Reply>;
   /** Listens on a loopback port and returns the URL. */
   listen(): Promise<string>;
   close(): Promise<void>;
