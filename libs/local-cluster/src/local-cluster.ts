@@ -21,7 +21,7 @@ import { Lifecycle } from './startup/lifecycle.js';
 import { gatewaysReady, startProcesses } from './startup/start-processes.js';
 import { Supervisor } from './supervisor/supervisor.js';
 
-/** Short, because the development loop does not pick up the next save while it waits. */
+/** The timeout is short, because the development loop does not pick up the next save while it waits. */
 const RESTART_READY_MS = 10_000;
 
 export type ClusterHandle = Awaited<ReturnType<typeof assemble>>;
@@ -140,7 +140,7 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
     recorder.schedule();
     lifecycle.markReady();
   };
-  /** Restarts all gateways at once with a team's program. Returns null when they are ready, and otherwise the reason. */
+  /** Restarts all gateways at once with a custom program. Returns the reason for a failure, or null once they are ready. */
   const restartGateways = async (application: string): Promise<string | null> => {
     const names = supervisor.processes.flatMap(({ name, role }) => (role === 'gateway' ? name : []));
     const restart = (): Promise<string | null> => supervisor.restart(names, (child) => ({ ...child.launch, application }));

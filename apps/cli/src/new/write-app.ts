@@ -38,7 +38,10 @@ export function writeApp(name: string, parent: string, source: PackageSource): s
   return `Wrote ${name}. Install, test and run it:\n    cd ${name}\n    npm install\n    npm test\n    npm run dev`;
 }
 
-/** A leading underscore hides a template file from npm, git and TypeScript, which would otherwise apply it to this repository. */
+/**
+ * Copies the template, and removes the leading underscore from file names. The underscore keeps npm, git and TypeScript from
+ * applying those files to this repository.
+ */
 function copyTemplate(template: string, project: string, name: string): void {
   cpSync(template, project, { recursive: true });
   for (const file of readdirSync(project).filter((one) => one.startsWith('_')))
@@ -47,7 +50,10 @@ function copyTemplate(template: string, project: string, name: string): void {
     writeFileSync(file, readFileSync(file, 'utf8').replace('new-app', name).replace('triptych.tgz', TARBALL));
 }
 
-/** `npm pack` runs the build scripts, which an installed package lacks. Its directory already has the contents of a tarball. */
+/**
+ * Writes the package's tarball. An installed package is archived with tar, because it lacks the build scripts that `npm pack`
+ * runs.
+ */
 function pack({ root, isClone }: PackageSource, destination: string): void {
   mkdirSync(destination);
   const folder = path.basename(root);

@@ -46,8 +46,9 @@ export async function runGateway(
 }
 
 /**
- * Problems that the operator can fix (a setting, a file, a port in use) are printed as one line, others with their stack. With
- * source maps, as under `triptych dev`, only configuration errors omit the stack, because a team's own code throws plain errors too.
+ * Returns only the message if the operator can fix the problem, such as a port in use, and otherwise the stack trace. With source
+ * maps, as under `triptych dev`, only configuration errors omit the stack trace, because application code also throws plain
+ * errors.
  */
 function describeFailure(error: unknown): string {
   if (!(error instanceof Error)) return String(error);

@@ -1,3 +1,3 @@
-/** `@triptych-queue/triptych/nest/testing`: tests of Nest modules. It needs @nestjs/testing. */
+/** `@triptych-queue/triptych/nest/testing`: test support for Nest modules. It requires @nestjs/testing. */
 export { createTestGateway, type TestGatewayOptions } from './create-test-gateway.js';
 export { aFilm, failingByCode, FakeServices, marbles } from './library.js';
