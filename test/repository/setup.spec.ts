@@ -45,6 +45,8 @@ describe('package.json', () => {
   interface Manifest {
     readonly dependencies: Record<string, string>;
     readonly devDependencies: Record<string, string>;
+    readonly peerDependencies: Record<string, string>;
+    readonly peerDependenciesMeta: Record<string, { readonly optional: boolean }>;
     readonly allowScripts: Record<string, boolean>;
   }
   interface Lock {

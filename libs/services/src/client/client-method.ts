@@ -102,7 +102,7 @@ export class ClientMethod {
     if (kind === 'write' && row !== undefined) return attempt$;
     // Cancelling the slower attempt of a local write could lose the retry token of a store write that it made.
     const mayHedge = kind === 'read' || transport !== 'local';
-    if (this.#rowOf === undefined) return protection.protect(attempt$, terms, mayHedge);
+    if (kind === 'write' || this.#rowOf === undefined) return protection.protect(attempt$, terms, mayHedge);
     // A call outside a request skips the circuit, because the timeouts of stored services are meant for pages, not for jobs.
     if (scope === undefined) return protection.unlessForcedOpen(attempt$).pipe(withDeadline(this.environment.clock, deadlineMs));
     // A read from every zone skips the circuit, because it is as slow as the slowest zone even if the service is healthy.
@@ -161,7 +161,7 @@ export class ClientMethod {
   #deadlineOf({ deadlineMs, scope }: ScopedContext): number {
     // The stream of a request lasts until the client disconnects.
     if (this.method.kind === 'stream' && scope !== undefined) return Infinity;
-    if (this.#action !== 'write' || this.#rowOf !== undefined) return deadlineMs;
+    if (this.#action !== 'write' || this.method.row !== undefined) return deadlineMs;
     const nowMs = this.environment.clock.monotonicMs();
     return nowMs + WRITE_TIME_SHARE * Math.min(deadlineMs - nowMs, this.service.protection.policy.timeoutMs);
   }
