@@ -44,6 +44,16 @@ export interface ClientSessionOwner {
   down(session: ClientSession, reason: TriptychError): void;
 }
 
+/** The errors that peers have sent in response to calls. */
+const peerErrors = new WeakSet<TriptychError>();
+
+/**
+ * Returns whether a call that failed with `error` certainly did not reach its peer. The code alone cannot tell, because a handler
+ * may pass on a wire error from one of its own dependencies.
+ */
+export const wasNotSent = (error: unknown): boolean =>
+  error instanceof TriptychError && error.applied === 'no' && !peerErrors.has(error);
+
 type Phase = 'connecting' | 'open' | 'draining' | 'dead';
 
 export class ClientSession implements LinkOwner {
@@ -147,9 +157,12 @@ export class ClientSession implements LinkOwner {
       case FrameKind.complete:
         call?.completed();
         return;
-      case FrameKind.error:
-        call?.failed(decodeError(this.link.decodePayload(bytes, start, end)));
-        return;
+      case FrameKind.error: {
+        if (call === undefined) return;
+        const error = decodeError(this.link.decodePayload(bytes, start, end));
+        peerErrors.add(error);
+        return call.failed(error);
+      }
       default:
         throw new TriptychError('WIRE_PROTOCOL', 'The server sent an unexpected kind of frame.', { kind });
     }

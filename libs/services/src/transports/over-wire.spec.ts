@@ -1,5 +1,5 @@
 /** Behavior specific to the wire protocol, in virtual time. transports-contract.spec.ts has the rest. */
-import { EMPTY, NEVER, of, throwError } from 'rxjs';
+import { EMPTY, NEVER, of, Subject, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { TriptychError } from '@app/contracts';
 import type { WireHandler } from '@app/wire';
@@ -33,7 +33,7 @@ function twoZones(handler: WireHandler) {
     wire.clock.advance(50);
     return seen.error?.code ?? seen.values[0];
   }
-  return { run, stop: () => wire.server.close() };
+  return { run, stop: () => wire.server.close(), drain: () => wire.server.drain(10_000).subscribe(), clock: wire.clock };
 }
 
 describe('overWire', () => {
@@ -61,6 +61,17 @@ describe('overWire', () => {
   it("does not move a write after the service's own dependency was unreachable", () => {
     const { run } = twoZones(() => throwError(() => new TriptychError('WIRE_UNREACHABLE', 'no store')));
     expect(run('change')).toBe('WIRE_UNREACHABLE');
+  });
+
+  it.each(['WIRE_UNREACHABLE', 'CIRCUIT_OPEN'] as const)('does not move a write that fails with %s during a drain', (code) => {
+    const handler$ = new Subject<never>();
+    const { run, drain, clock } = twoZones(() => handler$);
+    const drainAndFail = (): void => {
+      drain();
+      clock.advance(50);
+      handler$.error(new TriptychError(code, 'no store'));
+    };
+    expect([run('change', drainAndFail), run('change')]).toEqual([code, 'far']);
   });
 
   it.each(['localhost', 'localhost:0', 'localhost:65536', 'tcp://localhost:4100', '', { host: '', port: 1 }])(

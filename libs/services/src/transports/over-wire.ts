@@ -1,7 +1,7 @@
 /** Calls a service that is hosted with `serveService`, or as a Nest microservice on `ServiceTransport` or `WireTransport`. */
 import { catchError, map, type Observable, take, throwIfEmpty } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
-import { type WireAddress, WireClient } from '@app/wire';
+import { wasNotSent, type WireAddress, WireClient } from '@app/wire';
 import { methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
 import { isEnvelope, openEnvelope } from '../remote/reply-envelope.js';
 import { type Addresses, readAddresses } from './addresses.js';
@@ -24,8 +24,8 @@ export function overWire(addresses: Addresses<string | WireAddress>): Transport 
         client.connect();
         const instance: Instance = {
           call: wireCalls(declaration, (pattern, request, context) => client.call(pattern, request, context)),
-          // An error that arrives on an open connection may come from the service's own dependencies.
-          wasNotSent: ({ applied }) => applied === 'no' && !client.isConnected,
+          // `wireCalls` replaces each wire error, and keeps the original as the cause.
+          wasNotSent: ({ cause }) => wasNotSent(cause),
         };
         return { address: instance, zone, client };
       });
