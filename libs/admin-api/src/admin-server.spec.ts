@@ -106,6 +106,13 @@ describe('the admin port', () => {
     expect((await ask('/admin/state', { ...AUTHORIZED, host, origin: `http://${host}` })).status).toBe(200);
   });
 
+  it('accepts a path parameter as long as the row name of a declared list', async () => {
+    const word = `${'u'.repeat(128)}:${'l'.repeat(40)}`;
+    const headers = { ...AUTHORIZED, host: '127.0.0.1' };
+    const reply = await server.inject({ method: 'POST', url: `/admin/echo/${encodeURIComponent(word)}`, headers });
+    expect([reply.statusCode, reply.json()]).toEqual([200, { word }]);
+  });
+
   it('serves its routes with their path parameters, and nothing else', async () => {
     expect((await ask('/admin/state', AUTHORIZED)).body).toEqual({ node: 'a1' });
     expect((await post('/admin/echo/hello', '{"rate":1}')).json()).toEqual({ body: { rate: 1 }, word: 'hello' });

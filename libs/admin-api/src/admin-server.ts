@@ -3,6 +3,7 @@
  * `Host` and `Origin`, because a web page on this machine can reach loopback too, directly or through DNS rebinding.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
+import { maxHeaderSize } from 'node:http';
 import { fastify, type FastifyInstance, type FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { type Principal, TriptychError } from '@app/contracts';
@@ -49,7 +50,13 @@ const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/i;
 export function adminServer(routes: readonly AdminHandler[], { token, random, log, pages = [] }: AdminPorts): FastifyInstance {
   const expected = sha256(`Bearer ${token}`);
   const traceIdOf = traceIds(random);
-  const server = fastify({ logger: false, genReqId: ({ headers }) => traceIdOf(headers), bodyLimit: BODY_MAX_BYTES });
+  const server = fastify({
+    logger: false,
+    genReqId: ({ headers }) => traceIdOf(headers),
+    bodyLimit: BODY_MAX_BYTES,
+    // Row names can exceed the default of 100 characters.
+    routerOptions: { maxParamLength: maxHeaderSize },
+  });
   acceptJsonOnly(server);
 
   server.addHook('onRequest', (request, reply, done) => {
