@@ -4,7 +4,7 @@
 import { serviceContext, TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { counted, type Output } from '@app/terminal';
-import { systemClock } from '@app/time';
+import { type Clock, systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 
 const PAGE = 500;
@@ -12,6 +12,8 @@ const LISTS_AT_ONCE = 8;
 /** These errors affect only one list. */
 const HAS_NO_ROOM: ReadonlySet<string> = new Set(['LIST_FULL', 'POSITION_EXHAUSTED']);
 const CALL_TIMEOUT_MS = 10_000;
+/** The first request for a declared list starts the activation of its table, which takes about a second. */
+const ACTIVATION = { retries: 20, pauseMs: 250 };
 
 export interface Change {
   readonly key: RowKey;
@@ -38,6 +40,7 @@ export class ListChanges {
   constructor(
     private readonly isDryRun: boolean,
     private readonly output: Output,
+    private readonly clock: Clock = systemClock,
   ) {}
 
   get isEmpty(): boolean {
@@ -60,8 +63,9 @@ export class ListChanges {
   ): Promise<void> {
     const changeSome = async (): Promise<void> => {
       for await (const row of rows) {
+        const options = { isDryRun: this.isDryRun, onChange: this.#counterOfOneList(), warn: this.output.warn };
         try {
-          await change(row, { isDryRun: this.isDryRun, onChange: this.#counterOfOneList(), warn: this.output.warn });
+          await this.#onceActive(() => change(row, options));
         } catch (error) {
           if (!(error instanceof TriptychError && HAS_NO_ROOM.has(error.code))) throw error;
           this.fullLists++;
@@ -72,6 +76,18 @@ export class ListChanges {
     // All changes must finish before the caller closes the backup.
     const outcomes = await Promise.allSettled(Array.from({ length: LISTS_AT_ONCE }, changeSome));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  }
+
+  /** Repeats the whole change, which resumes where it failed, because nodes learn of an activation at different times. */
+  async #onceActive(change: () => Promise<void>): Promise<void> {
+    for (let retries = ACTIVATION.retries; ; retries--) {
+      try {
+        return await change();
+      } catch (error) {
+        if (retries === 0 || !(error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN')) throw error;
+        await new Promise<void>((resolve) => this.clock.after(ACTIVATION.pauseMs, resolve));
+      }
+    }
   }
 
   #counterOfOneList(): ChangeOptions['onChange'] {

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { TriptychError, type CallContext, type Item, type Operation } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { plainOutput } from '@app/terminal';
@@ -96,4 +97,22 @@ it('continues with all other lists if some have no room, and names those', async
   expect(printed).toEqual(['user-1', 'user-30'].map((user) => `favorites of ${user}: could not restore all items: no room`));
   codes.set('user-2', 'STORE_FAILED');
   await expect(fill()).rejects.toThrow('no room');
+});
+
+it('gives up on a table that is still inactive after 5 seconds', async () => {
+  const clock = new SimClock();
+  const changes = new ListChanges(
+    false,
+    plainOutput(() => {}),
+    clock,
+  );
+  const rows = function* () {
+    yield { key };
+  };
+  let failure: unknown;
+  changes
+    .apply(rows(), () => Promise.reject(new TriptychError('STORE_TABLE_UNKNOWN', 'not active')))
+    .catch((error: unknown) => (failure = error));
+  for (await setImmediate(); failure === undefined && clock.monotonicMs() < 10_000; await setImmediate()) clock.advance(250);
+  expect([failure, clock.monotonicMs()]).toMatchObject([{ code: 'STORE_TABLE_UNKNOWN' }, 5_000]);
 });

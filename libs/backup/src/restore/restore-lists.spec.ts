@@ -100,6 +100,21 @@ it.concurrent('declared lists are exported, restored with --user and --undo-remo
   expect(await lists()).toEqual([stored, stored, stored]);
 });
 
+it.concurrent('--user waits for the cluster to activate the tables of declared lists', async ({ cluster }) => {
+  const hidden = { table: 'user-sets', row: 'ann:hidden' };
+  const withoutListsMs = await cluster.backUp();
+  await vi.waitFor(() => cluster.list(hidden.table, hidden.row), WAIT);
+  await vi.waitFor(() => cluster.write('alien', { kind: 'add', value: Buffer.from('seen') }, hidden), WAIT);
+  await cluster.backUp();
+  for (const { node } of cluster.members) await cluster.stopNode(node);
+  await cluster.restoreNodes(withoutListsMs);
+  await cluster.startAll();
+  await vi.waitFor(() => cluster.list(), WAIT);
+
+  expect(cluster.nodes.get('a1')!.node.members.status().features.active).toEqual([]);
+  expect(await restore(cluster, '--user', 'ann')).toEqual(['1 item put back, in 1 list']);
+});
+
 it.concurrent('--undo-removals works beside a continuous backup: it waits for the next run, and `backup` can be run too', async ({
   cluster,
 }) => {
