@@ -1,12 +1,12 @@
 /** The safety rules of the migration steps, with two gateways and in-memory stores, in virtual time. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import type { ListEngine } from '@app/engines';
-import { type MigrationPlan, readList, type Side } from '@app/migration';
+import { isUnmarkedCutover, type MigrationPlan, readList, type Side } from '@app/migration';
 import { type Output, plainOutput } from '@app/terminal';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { context, SimulatedMigration } from '../../migration/src/testing/simulated-migration.js';
 import type { Connection } from './connection.js';
 import { Migration } from './migration.js';
@@ -102,6 +102,35 @@ describe('a cutover', () => {
     expect(await finish(command().migration.cutOver('new'))).toBe(true);
     for (const key of keys)
       expect(cluster.run(readList(cluster.sides.new.store, key, context))).toMatchObject([{ item: 'alien' }, { item: 'brazil' }]);
+  });
+
+  it('is accepted by a gateway with declared lists, and completes a backfill that omitted them', async () => {
+    const { migrating, settings } = cluster.gateways[0]!;
+    migrating.blockStepsWhile(() => isUnmarkedCutover(settings.changes));
+    const key = { table: 'user-sets', row: 'ann:hidden' };
+    cluster.run(migrating.store.write({ ...key, item: 'alien', operation: { kind: 'add', value: Uint8Array.of(1) } }, context()));
+    const { migration } = command();
+    await finish(migration.copy({ once: true }));
+    // An earlier release leaves the same checkpoints, except for those of the list tables.
+    cluster.run(cluster.sides.new.store.write({ ...key, item: 'alien', operation: { kind: 'remove' } }, context()));
+    for (const file of globSync(`${directory}/migration/*/user-*`)) rmSync(file);
+    await turnOnDualWrites();
+    expect(await finish(migration.cutOver('new'))).toBe(true);
+    expectPlans({ serving: 'new', holdsWrites: false });
+    expect(cluster.run(readList(cluster.sides.new.store, key, context))).toMatchObject([{ item: 'alien' }]);
+  });
+
+  it('makes no request that activates the tables of declared lists, if there are none', async () => {
+    add('old', 'alien');
+    const spies = Object.values(cluster.sides).flatMap(({ store }) =>
+      (['list', 'get', 'count', 'watch', 'write', 'addAll'] as const).map((method) => vi.spyOn(store, method)),
+    );
+    await turnOnDualWrites();
+    const { migration } = command();
+    await finish(migration.check({ report: path.join(directory, 'report'), repair: true }));
+    await finish(migration.cutOver('new'));
+    const tables = new Set(spies.flatMap(({ mock }) => mock.calls.map(([{ table }]) => table)));
+    expect(tables).toEqual(new Set(['catalog', 'favorites']));
   });
 
   it('does nothing if the store is already serving', async () => {

@@ -2,6 +2,7 @@
 import path from 'node:path';
 import type { ConfiguredEngine } from '@app/engines';
 import {
+  CUTOVER_MARK,
   type GatewayReport,
   isComplete,
   type MigratingStore,
@@ -62,7 +63,13 @@ export class Migration {
     });
     this.#changes = new PlanChanges({
       clock: ports.clock,
-      change: (change) => this.#store.changePlan(change, { by: user, copies: replicationFactor }),
+      // Only `cutOver` holds writes, and only after it has copied every table.
+      change: (change) =>
+        this.#store.changePlan(change, {
+          by: user,
+          copies: replicationFactor,
+          ...(change.holdsWrites && { reason: CUTOVER_MARK }),
+        }),
       reports: () => this.#reports().pipe(map((all) => [...all.filter(({ gateway }) => gateway !== COPYING), ownReport()])),
     });
   }

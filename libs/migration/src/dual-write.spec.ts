@@ -1,4 +1,4 @@
-import type { CallContext, Operation } from '@app/contracts';
+import { type CallContext, type Operation, TriptychError } from '@app/contracts';
 import type { ListStore, UncertainWrite, WriteReply, WriteRequest } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SimClock } from '@app/time';
@@ -125,4 +125,11 @@ it('a repeated write that is late delays the step to double writes, and cannot b
   clock.advance(5_000);
   await copied;
   expect(await films()).toEqual([[], []]);
+});
+
+it('reports the remedy if the other store lacks the table', () => {
+  change({ writesBoth: true });
+  const missing = new TriptychError('STORE_TABLE_UNKNOWN', 'create the table');
+  stores.new.failNext(missing, missing);
+  expect(write(ADD).error).toMatchObject({ code: 'STORE_WRITE_UNCERTAIN', message: expect.stringContaining('create the table') });
 });

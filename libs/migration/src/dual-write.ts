@@ -10,7 +10,7 @@
  * write has undone it. If a cutover has happened in the meantime and the write has not been undone, it is then sent to the new
  * serving store as a new write.
  */
-import type { CallContext, Item, RowKey } from '@app/contracts';
+import { type CallContext, type Item, type RowKey, TriptychError } from '@app/contracts';
 import { type PendingWrite, UncertainWrite, type WriteReply, type WriteRequest } from '@app/list-store';
 import { catchError, concatMap, forkJoin, map, type Observable, of, throwError } from 'rxjs';
 import { hasSameContent } from './list-difference.js';
@@ -58,7 +58,9 @@ export function dualWrite(
         map(() => reply),
         catchError((error: unknown) => {
           const left: PendingWrite = { ...key, operation, delta: HALF_DONE[first.engine], result: reply.item };
-          const message = 'the write may have reached only one of the two stores';
+          // A missing table needs an operator, and its message says what to do.
+          const remedy = error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN' ? `: ${error.message}` : '';
+          const message = `the write may have reached only one of the two stores${remedy}`;
           throw new UncertainWrite('STORE_WRITE_UNCERTAIN', message, {}, left, reply.seen, { cause: error });
         }),
       );

@@ -6,6 +6,7 @@ import { Pages } from '../request/pages.js';
 import { ServicesModule } from '../services/services.module.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK } from '../tokens.js';
+import { CutoverCheck } from './cutover-check.js';
 import { listController } from './list.controller.js';
 import { TableActivation } from './table-activation.js';
 
@@ -35,8 +36,8 @@ const requireGateway: Provider = {
 class ListRoutesModule {}
 
 /** All `forFeature` calls share this module, so the tables are activated once. */
-@Module({ providers: [TableActivation] })
-class TableActivationModule {}
+@Module({ providers: [TableActivation, CutoverCheck] })
+class ListTablesModule {}
 
 @Module({})
 export class ListsModule {
@@ -56,8 +57,8 @@ export class ListsModule {
     const controllers = features.filter(({ routes }) => routes).map(({ service }) => listController(service));
     const routes = controllers.length === 0 ? [] : [{ module: ListRoutesModule, controllers }];
     // Activating the tables prevents a rollback of the store nodes, so do it only if a list is registered.
-    const activation = lists.length === 0 ? [] : [TableActivationModule];
-    return { module: ListsModule, imports: [...services, ...routes, ...activation] };
+    const tables = lists.length === 0 ? [] : [ListTablesModule];
+    return { module: ListsModule, imports: [...services, ...routes, ...tables] };
   }
 }
 

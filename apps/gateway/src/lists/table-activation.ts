@@ -1,11 +1,13 @@
 /**
  * Activates the tables of declared lists at startup, by reading an unused row until the read succeeds. The built-in engine
  * activates these tables on first use, which requires every store node to be up. By the first user request, a zone might be down.
+ * During a migration, both stores need the tables, because dual writes and the cutover use both.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { defer, retry, type Subscription } from 'rxjs';
+import { defer, retry, Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
 import { DECLARED_LIST_TABLES, serviceContext } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
@@ -14,10 +16,14 @@ const UNUSED_ROW = { table: DECLARED_LIST_TABLES.set, row: 'activation' };
 const TIMEOUT_MS = 2_000;
 const RETRY_MS = 500;
 const WARN_AFTER_FAILURES = 20;
+const REMEDIES = {
+  triptych: 'make sure that every store node is running and upgraded',
+  cassandra: 'if the keyspace lacks their tables, start one gateway with TRIPTYCH_CASSANDRA_SCHEMA=create',
+};
 
 @Injectable()
 export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy {
-  #reading: Subscription | undefined;
+  readonly #reading = new Subscription();
 
   constructor(
     @Inject(StoreConnection) private readonly connection: StoreConnection,
@@ -26,19 +32,27 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
   ) {}
 
   onApplicationBootstrap(): void {
-    const { connection, clock, log } = this;
-    const delay = (err: unknown, failures: number) => {
-      if (failures === WARN_AFTER_FAILURES) log.warn({ err }, 'declared lists are not available yet; will retry');
-      return pause(clock, RETRY_MS);
-    };
-    this.#reading = defer(() =>
-      connection.store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, serviceContext('lists', clock.monotonicMs() + TIMEOUT_MS)),
-    )
-      .pipe(retry({ delay }))
-      .subscribe();
+    const { store, migration } = this.connection;
+    if (migration === undefined) return this.#activate(store, 'declared lists are not available yet; will retry');
+    for (const [name, side] of Object.entries(migration.sides)) {
+      const problem = `declared lists are not available yet in the ${name} store (${side.engine})`;
+      this.#activate(side.store, `${problem}: ${REMEDIES[side.engine]}`);
+    }
   }
 
   onModuleDestroy(): void {
-    this.#reading?.unsubscribe();
+    this.#reading.unsubscribe();
+  }
+
+  #activate(store: ListStore, warning: string): void {
+    const { clock, log } = this;
+    const delay = (err: unknown, failures: number) => {
+      if (failures === WARN_AFTER_FAILURES) log.warn({ err }, warning);
+      return pause(clock, RETRY_MS);
+    };
+    const read$ = defer(() =>
+      store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, serviceContext('lists', clock.monotonicMs() + TIMEOUT_MS)),
+    );
+    this.#reading.add(read$.pipe(retry({ delay })).subscribe());
   }
 }

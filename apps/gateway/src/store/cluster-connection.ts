@@ -23,6 +23,7 @@ const POLL_MS = 10;
 export class ClusterConnection implements StoreConnection, OnModuleInit, OnApplicationBootstrap, OnApplicationShutdown {
   readonly engine: ConfiguredEngine;
   readonly store: ListStore;
+  readonly migration: StoreConnection['migration'];
   readonly sessionMemory: SessionMemory;
   readonly wire: StoreConnection['wire'];
   readonly replacements: StoreConnection['replacements'];
@@ -54,6 +55,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     const cluster = { seeds, clusterId, nodeId: nodeId(name), zone, replicationFactor, cassandra, migration };
     this.engine = configuredEngine(cluster, { ...link, ...named }, settings);
     this.store = this.engine.store;
+    this.migration = this.engine.migration ?? undefined;
     this.sessionMemory = this.engine.sessionMemory;
     const identity = processIdentity({ clusterId, name, role: 'gateway', ...named });
     this.wire = { ...link, identity, clock: systemClock, random: systemRandom };

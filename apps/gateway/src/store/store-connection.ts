@@ -1,10 +1,13 @@
 import type { TriptychError } from '@app/contracts';
 import type { ListStore, SessionMemory } from '@app/list-store';
+import type { MigratingStore } from '@app/migration';
 import type { Services, Transport, TransportEnvironment } from '@app/services';
 
 /** The connection to the cluster, whichever engine stores the lists. */
 export abstract class StoreConnection {
   abstract readonly store: ListStore;
+  /** Present only while a migration is configured. */
+  abstract readonly migration?: Pick<MigratingStore, 'sides' | 'blockStepsWhile'> | undefined;
   /** Defines how sessions record what they have seen, which depends on the engine. */
   abstract readonly sessionMemory: SessionMemory;
   /** The identity and network of this process, for connections to other services. */
