@@ -40,7 +40,14 @@ function setAt(cluster: TestCluster, value: string, reaching: readonly string[])
 describe('[L10] a table whose adds set a value', () => {
   it('bookmarks, ratings and the catalog are such tables; a favorite stays as it was first added', () => {
     const rules = Object.fromEntries(TABLES.map(({ name, siblings }) => [name, siblings]));
-    expect(rules).toEqual({ favorites: 'earliest', catalog: 'latest', bookmarks: 'latest', ratings: 'latest' });
+    expect(rules).toEqual({
+      favorites: 'earliest',
+      catalog: 'latest',
+      bookmarks: 'latest',
+      ratings: 'latest',
+      'user-sets': 'earliest',
+      'user-maps': 'latest',
+    });
   });
 
   it('an acknowledged set is in every later quorum read through any zone, and in the end on every replica', () => {
