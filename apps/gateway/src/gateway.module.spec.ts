@@ -110,7 +110,12 @@ describe("a team's enhancers apply to built-in routes and endpoints", () => {
           .send({ ours: true });
       }
     }
-    const { http } = await gatewayWith({ providers: [{ provide: APP_FILTER, useClass: OwnFilter }], ...knownCallers() });
+    const { http } = await gatewayWith({
+      providers: [{ provide: APP_FILTER, useClass: OwnFilter }],
+      controllers: [WatchedController],
+      ...knownCallers(),
+    });
+    await http.post('/team/errors/open').set('Authorization', 'ada').expect(503, { ours: true }).expect('Retry-After', '1');
     await http.get('/v1/users/ada/ratings/heat').set('Authorization', 'ada').expect(404, { ours: true });
     const { headers } = await http.put(`${LIST}/heat`).set('Retry-Token', 'earlier').expect(401, { ours: true });
     expect(headers['retry-token']).toBe('earlier');

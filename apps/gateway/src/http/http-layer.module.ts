@@ -1,7 +1,7 @@
 import { Global, Module, type NestModule } from '@nestjs/common';
 import { APP_PIPE, ApplicationConfig } from '@nestjs/core';
 import { catchError, throwError } from 'rxjs';
-import { OWN_ERROR_RESPONSES, withHttpStatus } from '@app/circuit/nest';
+import { asHttpException, OWN_ERROR_RESPONSES } from '@app/circuit/nest';
 import type { GatewayConfiguration } from '@app/environment';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
@@ -64,7 +64,8 @@ export class HttpLayerModule implements NestModule {
   configure(): void {
     if (this.application.getGlobalFilters().every((filter) => filter instanceof ProblemFilter)) return;
     this.application.addGlobalInterceptor({
-      intercept: (_, next) => next.handle().pipe(catchError((error: unknown) => throwError(() => withHttpStatus(error)))),
+      intercept: (execution, next) =>
+        next.handle().pipe(catchError((error: unknown) => throwError(() => asHttpException(error, execution)))),
     });
   }
 }

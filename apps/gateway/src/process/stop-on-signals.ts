@@ -1,4 +1,4 @@
-import type { INestApplication } from '@nestjs/common';
+import type { NestApplicationContext } from '@nestjs/core';
 import type { Logger } from 'pino';
 import type { Drain } from '../http/drain.js';
 
@@ -6,13 +6,18 @@ import type { Drain } from '../http/drain.js';
  * Stops the gateway and exits on SIGTERM, on SIGINT, or when the supervisor disconnects.
  * @param drainNoticeMs how long the gateway keeps serving after the first SIGTERM, while it reports that it is not ready
  */
-export function stopOnSignals(app: INestApplication, drain: Drain, drainNoticeMs: number, log: Logger): void {
+export function stopOnSignals(
+  app: Pick<NestApplicationContext, 'close'>,
+  drain: Drain,
+  drainNoticeMs: number,
+  log: Logger,
+): void {
   let isStopping = false;
-  const stop = (why: string): void => {
+  const stop = (why: string, signal?: NodeJS.Signals): void => {
     if (isStopping) return;
     isStopping = true;
     log.info({ why }, 'draining');
-    app.close().then(
+    app.close(signal).then(
       () => {
         log.info('stopped');
         process.exit(0);
@@ -24,12 +29,12 @@ export function stopOnSignals(app: INestApplication, drain: Drain, drainNoticeMs
     );
   };
   process.once('SIGTERM', () => {
-    process.once('SIGTERM', () => stop('a second SIGTERM'));
-    if (drainNoticeMs === 0 || isStopping) return stop('SIGTERM');
+    process.once('SIGTERM', () => stop('a second SIGTERM', 'SIGTERM'));
+    if (drainNoticeMs === 0 || isStopping) return stop('SIGTERM', 'SIGTERM');
     log.info({ drainNoticeMs }, 'reporting not ready, still serving');
-    const cancelNotice = drain.announce(drainNoticeMs, () => stop('SIGTERM'));
+    const cancelNotice = drain.announce(drainNoticeMs, () => stop('SIGTERM', 'SIGTERM'));
     drain.onBegin(cancelNotice);
   });
-  process.once('SIGINT', () => stop('SIGINT'));
+  process.once('SIGINT', () => stop('SIGINT', 'SIGINT'));
   process.once('disconnect', () => stop('the supervisor disconnected'));
 }

@@ -54,7 +54,7 @@ class HttpErrors extends BaseExceptionFilter implements NestInterceptor {
 export class HttpErrorsModule {}
 
 /** Converts an error with `withHttpStatus`, and sets Retry-After. */
-function asHttpException(error: unknown, host: ArgumentsHost): unknown {
+export function asHttpException(error: unknown, host: ArgumentsHost): unknown {
   const converted = withHttpStatus(error);
   if (converted === error) return error;
   const reply = host.switchToHttp().getResponse<ServerResponse & { raw?: ServerResponse }>();

@@ -1,4 +1,4 @@
 export type { CircuitModuleOptions } from './circuit-options.js';
 export { CircuitModule } from './circuit.module.js';
-export { HttpErrorsModule, OWN_ERROR_RESPONSES, withHttpStatus } from './http-errors.module.js';
+export { asHttpException, HttpErrorsModule, OWN_ERROR_RESPONSES, withHttpStatus } from './http-errors.module.js';
 export { AttemptSignal, Protect, type ProtectOptions } from './protect.decorator.js';

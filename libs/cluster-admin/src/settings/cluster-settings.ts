@@ -39,6 +39,10 @@ export async function readSettings(
   const all = await callAnyGateway<{ settings: DescribedSetting[] }>(cluster, versions, { method: 'GET', path });
   const settings = all.settings.filter((setting) => name === undefined || setting.name === name);
   if (settings.length === 0) {
+    if (name?.startsWith('service.'))
+      throw new CommandError(
+        `${JSON.stringify(name)} is not set; GET /admin/services on a gateway shows the policy of each service`,
+      );
     const names = all.settings.map((setting) => setting.name).join(', ');
     throw new CommandError(`there is no setting ${JSON.stringify(name)}: choose one of ${names}`);
   }

@@ -13,27 +13,37 @@ import type { ProjectTools } from './project-tools.js';
 const COMPILED = /^--enable-source-maps (.+?)(?:\.js)?$/;
 const ECHO_EXITED = 'The application exited with code 0';
 
+export interface Builds {
+  /** Waits for the next new build, and resolves with the path of its program. Rejects with a CommandError if the compiler exits. */
+  readonly next: () => Promise<string>;
+  /** Returns whether a build has finished since `next` last resolved. */
+  readonly isOutdated: () => boolean;
+}
+
 /**
- * Starts the compiler, and returns a function that waits for the next new build and resolves with the path of its program. That
- * function rejects with a CommandError if the compiler has exited.
+ * Starts the compiler.
  * @throws CommandError if the directory is not a Nest project with its packages installed
  */
-export function watchProject(tools: ProjectTools, print: (line: string) => void): () => Promise<string> {
+export function watchProject(tools: ProjectTools, print: (line: string) => void): Builds {
+  let isOutdated = false;
   let build = Promise.withResolvers<string>();
   const command = `node ${shellQuoted(nestCliOf(tools.directory))} start --watch --preserveWatchOutput --exec echo`;
   const exit = tools.run(command, (line) => {
     const program = COMPILED.exec(line)?.[1];
+    isOutdated ||= program !== undefined;
     if (program !== undefined) build.resolve(path.resolve(tools.directory, `${program}.js`));
     else if (line !== '' && !line.includes(ECHO_EXITED)) print(line);
   });
-  return async () => {
+  const next = async (): Promise<string> => {
     const program = await Promise.race([
       exit.then((reason) => Promise.reject(new CommandError(`the compiler ${reason}`))),
       build.promise,
     ]);
     build = Promise.withResolvers();
+    isOutdated = false;
     return program;
   };
+  return { next, isOutdated: () => isOutdated };
 }
 
 function nestCliOf(directory: string): string {

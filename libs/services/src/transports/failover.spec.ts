@@ -193,6 +193,11 @@ describe('failover within one call', () => {
     expect(run(serviceOn('a1', 'b1').put)).toBe('SERVICE_FAILED');
   });
 
+  it('reports the failure of an instance rather than a later failure to connect', () => {
+    behavior = { a1: failing('SERVICE_FAILED'), b1: failing('SERVICE_UNREACHABLE') };
+    expect([run(serviceOn('a1', 'b1').ask), called]).toEqual(['SERVICE_FAILED', ['a1', 'b1']]);
+  });
+
   it('stops at the deadline', () => {
     behavior.a1 = new Observable((subscriber) => clock.after(50, () => failing('SERVICE_FAILED').subscribe(subscriber)));
     expect([run(serviceOn('a1', 'b1').ask, {}, 50), called]).toEqual(['SERVICE_FAILED', ['a1']]);

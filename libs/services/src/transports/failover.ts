@@ -39,6 +39,8 @@ export function withFailover<S>(
         let hasValue = false;
         /** The failure of an earlier attempt at a write that may have taken effect. A later failure must not hide it. */
         let doubt: TriptychError | undefined;
+        /** The last failure of an instance that was reached. It explains more than a later failure to connect. */
+        let reached: TriptychError | undefined;
 
         const attempt = (): Observable<unknown> => {
           const { address: instance, end } = choice.begin(failed, tried);
@@ -62,10 +64,12 @@ export function withFailover<S>(
               if (!(error instanceof TriptychError)) throw error;
               failed.add(instance);
               if (kind === 'write' && error.applied === 'unknown') doubt = error;
-              const mayRepeat = instance.wasNotSent(error) || (idempotent === true && ++sentCount < SENT_MAX);
+              const wasSent = !instance.wasNotSent(error);
+              if (wasSent) reached = error;
+              const mayRepeat = !wasSent || (idempotent === true && ++sentCount < SENT_MAX);
               const hasChance = failed.size < instances.length && clock.monotonicMs() < context.deadlineMs;
               if (how === 'failed' && mayRepeat && hasChance && !hasValue) return attempt();
-              throw doubt ?? error;
+              throw doubt ?? reached ?? error;
             }),
             // A stream may have nothing to emit, so its silence says nothing about the instance.
             finalize(() => end(kind === 'stream' ? 'unknown' : 'abandoned')),

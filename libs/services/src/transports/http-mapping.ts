@@ -14,8 +14,11 @@ export interface HttpRoute<Request> {
   readonly query?: (request: Request) => Readonly<Record<string, QueryValue | readonly QueryValue[]>>;
   /** Returns the value to send as JSON. */
   readonly body?: (request: Request) => unknown;
-  /** Treats a status as a success. The function's result replaces the response body, as in `{ 404: () => ({ films: [] }) }`. */
-  readonly onStatus?: Readonly<Record<number, (request: Request) => unknown>>;
+  /**
+   * Handles a status. The function returns the reply, as in `{ 404: () => ({ films: [] }) }`, or throws an error of its choice.
+   * `body` is the response's parsed JSON, or undefined if the response has no valid JSON.
+   */
+  readonly onStatus?: Readonly<Record<number, (request: Request, body: unknown) => unknown>>;
 }
 
 type QueryValue = string | number | bigint | boolean | Date | null | undefined;

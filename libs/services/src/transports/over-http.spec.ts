@@ -16,7 +16,7 @@ type Films = Record<'similar' | 'lenient' | 'report', ServiceCall<any, unknown>>
 const declaration = defineService<Films>('films', {
   similar: read({ http: 'GET /films/{film}/similar' }),
   lenient: read<{ film: string }, unknown>({
-    http: { route: 'GET /{film}', onStatus: { 404: ({ film }) => ({ unknown: film }) } },
+    http: { route: 'GET /{film}', onStatus: { 404: ({ film }) => ({ unknown: film }), 402: (_, body) => ({ body }) } },
   }),
   report: 'write',
 });
@@ -139,6 +139,14 @@ describe('a response over HTTP', () => {
   it('is replaced if the route handles its status', async () => {
     respond = (response) => response.writeHead(404).end('<html>');
     expect(await outcomeOf(connect().service.lenient)).toEqual({ unknown: 'a/b' });
+  });
+
+  it.each([
+    ['{"reason":"declined"}', { reason: 'declined' }],
+    ['<html>', undefined],
+  ])('with the body %s is passed to the handler of its status', async (text, body) => {
+    respond = (response) => response.writeHead(402).end(text);
+    expect(await outcomeOf(connect().service.lenient)).toEqual({ body });
   });
 
   it('is aborted as soon as it exceeds the maximum size', async () => {

@@ -62,7 +62,7 @@ export function overHttp(addresses: Addresses, { headers = {}, responseMaxBytes 
             withDeadline(environment.clock, context.deadlineMs),
             map((response) => {
               const replace = route.onStatus?.[response.status];
-              return replace === undefined ? replyOf(service, response, responseMaxBytes) : replace(request);
+              return replace === undefined ? replyOf(service, response, responseMaxBytes) : replace(request, jsonIn(response));
             }),
           );
         }
@@ -94,6 +94,14 @@ function replyOf(service: string, { status, body }: HttpResponse, maxBytes: numb
     return text.trim() === '' ? undefined : JSON.parse(text);
   } catch (cause) {
     throw serviceError('SERVICE_REPLY_INVALID', service, 'sent a response that is not JSON', cause);
+  }
+}
+
+function jsonIn({ body }: HttpResponse): unknown {
+  try {
+    return JSON.parse(utf8.decode(body ?? undefined));
+  } catch {
+    return undefined;
   }
 }
 
