@@ -12,8 +12,6 @@ import { installPackage, type InstalledPackage } from '../support/installed-pack
 
 const START_MS = 90_000;
 const RELOAD_MS = 20_000;
-/** The `deadlineMs` of the example's controller. */
-const DEADLINE_MS = 500;
 const SERVICE = 'src/because-you-liked/because-you-liked.service.ts';
 
 let installed: InstalledPackage;
@@ -48,23 +46,21 @@ async function shows(pattern: RegExp, action: () => unknown, withinMs = RELOAD_M
 }
 
 /**
- * Sends 20 requests per second for 1 s, during `action`, and for 2 s more. All must succeed on time. They avoid gateway-b, because
- * a request in flight on a killed gateway loses its connection.
+ * Sends 20 requests per second for 1 s, during `action`, and for 2 s more. All must get 200, which also shows that they were on
+ * time, because the route responds with 504 at its deadline. They avoid gateway-b, because a request in flight on a killed
+ * gateway loses its connection.
  */
 async function underLoad(action: () => unknown = () => {}): Promise<Rows[]> {
-  const responses: Promise<{ rows: Rows; tookMs: number }>[] = [];
+  const responses: Promise<Rows>[] = [];
   const timer = setInterval(() => {
-    const beganMs = performance.now();
     const gateway = responses.length % 2 === 0 ? 'gateway-a' : 'gateway-c';
-    responses.push(rowsThrough(gateway).then((rows) => ({ rows, tookMs: performance.now() - beganMs })));
+    responses.push(rowsThrough(gateway));
   }, 50);
   await delay(1_000)
     .then(action)
     .then(() => delay(2_000))
     .finally(() => clearInterval(timer));
-  const all = await Promise.all(responses);
-  expect(Math.max(...all.map(({ tookMs }) => tookMs))).toBeLessThan(DEADLINE_MS);
-  return all.map(({ rows }) => rows);
+  return Promise.all(responses);
 }
 
 beforeAll(async () => {
