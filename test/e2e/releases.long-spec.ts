@@ -196,7 +196,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     expect(made.version).toBe(1);
   });
 
-  it('declared lists wait for the last store node, and their first use ends the way back', { timeout: 180_000 }, async () => {
+  it('declared lists wait for the last store node, and their first use prevents a rollback', { timeout: 180_000 }, async () => {
     const seeds = plan.processes.filter(({ role }) => role === 'store');
     const connection = connectListStore({ seeds, clusterId: identity.clusterId, nodeName: 'test', zone: zoneId('zone-a') });
     const write = {

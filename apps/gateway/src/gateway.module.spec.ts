@@ -115,7 +115,7 @@ describe("a team's enhancers apply to built-in routes and endpoints", () => {
       controllers: [WatchedController],
       ...knownCallers(),
     });
-    await http.post('/team/errors/open').set('Authorization', 'ada').expect(503, { ours: true }).expect('Retry-After', '1');
+    await http.post('/team/errors/open').set('Authorization', 'ada').expect(503, { ours: true }).expect('Retry-After', '30');
     await http.get('/v1/users/ada/ratings/heat').set('Authorization', 'ada').expect(404, { ours: true });
     const { headers } = await http.put(`${LIST}/heat`).set('Retry-Token', 'earlier').expect(401, { ours: true });
     expect(headers['retry-token']).toBe('earlier');
@@ -196,7 +196,7 @@ class WatchedController {
     throw {
       conflict: new ConflictException('taken'),
       forbidden: new ForbiddenException(),
-      open: new TriptychError('CIRCUIT_OPEN', 'open'),
+      open: new TriptychError('CIRCUIT_OPEN', 'open', { retryAfterMs: 29_500 }),
     }[kind];
   }
 
@@ -295,7 +295,7 @@ describe("a team's controller", () => {
       code: 'REQUEST_CONFLICT',
       detail: 'taken',
     });
-    expect((await http.post('/team/errors/open').expect(503).expect('Retry-After', '1')).body.code).toBe('CIRCUIT_OPEN');
+    expect((await http.post('/team/errors/open').expect(503).expect('Retry-After', '30')).body.code).toBe('CIRCUIT_OPEN');
   });
 
   it("writes Nest's log lines to the gateway's log", async () => {

@@ -50,3 +50,4 @@ export { ownCircuit } from './own-circuit.js';
 export type { TimedCall } from './timeout-queue.js';
 export { TimeoutQueue } from './timeout-queue.js';
 export * from '../../compat/src/renamed/circuit.js';
+export { observableOf } from './observable-of.js';

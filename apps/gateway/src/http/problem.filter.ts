@@ -9,6 +9,7 @@ import {
 } from '@nestjs/common';
 import { ApplicationConfig } from '@nestjs/core';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { retryAfterSeconds } from '@app/circuit/nest';
 import { readRestBeforeClosing, refuse } from '@app/http';
 import { type ErrorCode, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -46,9 +47,10 @@ export class ProblemFilter implements ExceptionFilter, OnApplicationShutdown {
 
   refuse(thrown: unknown, request: FastifyRequest, reply: FastifyReply): void {
     const error = thrown instanceof HttpException && !request.is404 ? errorOf(thrown) : thrown;
-    const code = error instanceof TriptychError ? error.code : null;
+    const isCircuitError =
+      error instanceof TriptychError && (error.code === 'CIRCUIT_OPEN' || error.code === 'CIRCUIT_SATURATED');
     this.#accessFailures.record(error, request);
-    if ((code === 'CIRCUIT_OPEN' || code === 'CIRCUIT_SATURATED') && !reply.sent) void reply.header('retry-after', '1');
+    if (isCircuitError && !reply.sent) void reply.header('retry-after', retryAfterSeconds(error));
     if (!request.raw.complete && !reply.sent) {
       // Keep the connection open until the rest of the body is read. If the body is too large, Fastify would otherwise close the
       // connection while the client is still sending.

@@ -19,7 +19,7 @@ import { allowEverything } from '../access/policy.js';
 import { CONFIGURATION, LOGGER, SECRETS } from '../configuration/gateway-options.js';
 import { FavoritesModule } from '../favorites/favorites.module.js';
 import { HttpLayerModule } from '../http/http-layer.module.js';
-import { ServicesModule } from '../services/services.module.js';
+import { GENRE_OF, ServicesModule } from '../services/services.module.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '../tokens.js';
 import { applicationOf } from './create-gateway.js';
@@ -71,6 +71,8 @@ class RehearsalModule {
       { provide: CONFIGURATION, useValue: { ...configuration, auth: null } },
       { provide: ProcessName, useValue: { name: configuration.nodeId, zone: configuration.zone, release: null } },
       { provide: SECRETS, useValue: [{ id: 'warm-up', key: systemRandom.bytes(32) }] },
+      // A running gateway finds the genre in its index. Without this value, every add would rehearse a failed lookup instead.
+      { provide: GENRE_OF, useValue: () => 'drama' },
       { provide: LiveSettings, useValue: new LiveSettings() },
       { provide: ACCESS_POLICY, useValue: allowEverything },
       { provide: CIRCUIT_MACHINE, useValue: 'opossum' },

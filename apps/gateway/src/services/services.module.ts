@@ -33,7 +33,7 @@ import { BUILT_IN_SERVICES } from './built-in-services.js';
 import { ServiceLayer } from './service-layer.js';
 import { storedServices } from './stored-services.js';
 
-/** Injects a `GenreOf`, which finds the genre that is stored with a new favorite. */
+/** An optional `GenreOf` that replaces the catalog as the source of a new favorite's genre. */
 export const GENRE_OF = Symbol.for('triptych.genre-of');
 const DEFAULT_IMPLEMENTATIONS = Symbol('default implementations');
 
@@ -58,18 +58,14 @@ export function implementationOf({ declaration }: { readonly declaration: Declar
   return Symbol.for(`triptych.implementation.${declaration.name}`);
 }
 
-const genreOfProvider: Provider = {
-  provide: GENRE_OF,
-  inject: [FilmIndex, StoreConnection, CLOCK],
-  // The index is checked first, so that most adds need no extra call to the store.
-  useFactory(index: FilmIndex, { store }: StoreConnection, clock: Clock): GenreOf {
-    const { genreOf } = genreLookup(storedFilms(store), clock);
-    return (film, context) => {
-      const indexed = index.genreOf(film);
-      return indexed === undefined ? genreOf(film, context) : indexed;
-    };
-  },
-};
+/** The index is checked first, so that most adds need no extra call to the store. */
+function indexedGenreOf(index: FilmIndex, store: StoreConnection['store'], clock: Clock): GenreOf {
+  const { genreOf } = genreLookup(storedFilms(store), clock);
+  return (film, context) => {
+    const indexed = index.genreOf(film);
+    return indexed === undefined ? genreOf(film, context) : indexed;
+  };
+}
 
 const layerProvider: Provider = {
   provide: ServiceLayer,
@@ -136,14 +132,16 @@ class ServicesFeatureModule {}
 @Module({
   providers: [
     { provide: FilmIndex, useFactory: () => new FilmIndex() },
-    genreOfProvider,
     {
       provide: DEFAULT_IMPLEMENTATIONS,
-      inject: [StoreConnection, ProcessName, CLOCK, GENRE_OF],
-      useFactory: ({ store, replacements }: StoreConnection, { zone }: ProcessName, clock: Clock, genreOf: GenreOf) => ({
-        ...storedServices(store, zone, clock, genreOf),
-        ...replacements,
-      }),
+      inject: [StoreConnection, ProcessName, CLOCK, FilmIndex, { token: GENRE_OF, optional: true }],
+      useFactory: (
+        { store, replacements }: StoreConnection,
+        { zone }: ProcessName,
+        clock: Clock,
+        index: FilmIndex,
+        genreOf: GenreOf = indexedGenreOf(index, store, clock),
+      ) => ({ ...storedServices(store, zone, clock, genreOf), ...replacements }),
     },
     layerProvider,
     { provide: ServiceRegistry, inject: [ServiceLayer], useFactory: ({ registry }: ServiceLayer) => registry },

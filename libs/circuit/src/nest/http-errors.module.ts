@@ -59,9 +59,9 @@ export function asHttpException(error: unknown, host: ArgumentsHost): unknown {
   if (converted === error) return error;
   const reply = host.switchToHttp().getResponse<ServerResponse & { raw?: ServerResponse }>();
   const response = reply.raw ?? reply;
-  const { code, details } = error as TriptychError;
+  const { code } = error as TriptychError;
   if ([503, 429].includes(PROBLEMS[code].status) && !response.headersSent)
-    response.setHeader('Retry-After', Math.max(1, Math.ceil(Number(details['retryAfterMs'] ?? 0) / 1_000)));
+    response.setHeader('Retry-After', retryAfterSeconds(error as TriptychError));
   return converted;
 }
 
@@ -79,3 +79,7 @@ export function withHttpStatus(error: unknown): unknown {
   const fields = { name, message, code, details, applied, breaker, about };
   return Object.assign(new HttpException(body, status, { cause: error }), fields);
 }
+
+/** Returns the value of Retry-After: the time until the error's circuit admits calls again, and at least one second. */
+export const retryAfterSeconds = ({ details }: TriptychError): number =>
+  Math.max(1, Math.ceil(Number(details['retryAfterMs'] ?? 0) / 1_000));

@@ -1,4 +1,10 @@
 export type { CircuitModuleOptions } from './circuit-options.js';
 export { CircuitModule } from './circuit.module.js';
-export { asHttpException, HttpErrorsModule, OWN_ERROR_RESPONSES, withHttpStatus } from './http-errors.module.js';
+export {
+  asHttpException,
+  HttpErrorsModule,
+  OWN_ERROR_RESPONSES,
+  retryAfterSeconds,
+  withHttpStatus,
+} from './http-errors.module.js';
 export { AttemptSignal, Protect, type ProtectOptions } from './protect.decorator.js';

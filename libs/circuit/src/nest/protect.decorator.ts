@@ -4,19 +4,8 @@
  */
 import { Inject } from '@nestjs/common';
 import { assert } from '@app/contracts';
-import {
-  defer,
-  from,
-  fromEvent,
-  isObservable,
-  lastValueFrom,
-  map,
-  type MonoTypeOperatorFunction,
-  Observable,
-  of,
-  takeUntil,
-  tap,
-} from 'rxjs';
+import { defer, fromEvent, lastValueFrom, map, type MonoTypeOperatorFunction, Observable, takeUntil, tap } from 'rxjs';
+import { observableOf } from '../observable-of.js';
 import { withFallback } from '../operators/with-fallback.js';
 import { type MethodPolicy, MethodProtections, type ProtectedMethod } from './method-protections.js';
 
@@ -122,13 +111,6 @@ function injectOperator(prototype: object, method: ProtectedMethod): (instance: 
     );
     return instance[operator];
   };
-}
-
-function observableOf(result: unknown): Observable<unknown> {
-  if (isObservable(result)) return result;
-  return typeof (result as Partial<PromiseLike<unknown>> | null)?.then === 'function'
-    ? from(result as PromiseLike<unknown>)
-    : of(result);
 }
 
 /** Aborts the signal only if the attempt is abandoned, because a result such as a `Response` may still be in use. */

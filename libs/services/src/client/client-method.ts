@@ -3,8 +3,8 @@
  * fallback, sharing within the request, batching, span, `ServiceProtection`, reply validation and session.
  * docs/extend/circuits.md explains the order.
  */
-import { defer, from, isObservable, map, type Observable, of, take, throwIfEmpty } from 'rxjs';
-import { type CollapseStatistics, withDeadline } from '@app/circuit';
+import { defer, map, type Observable, take, throwIfEmpty } from 'rxjs';
+import { type CollapseStatistics, observableOf, withDeadline } from '@app/circuit';
 import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
 import type { ConsistencyOptions } from '../service.js';
@@ -136,9 +136,7 @@ export class ClientMethod {
   }
 
   #invoke(request: unknown, context: CallContext): Observable<unknown> {
-    const result = this.service.implementation[this.name]!(request, context);
-    if (isObservable(result)) return result;
-    return 'then' in Object(result) ? from(result as PromiseLike<unknown>) : of(result);
+    return observableOf(this.service.implementation[this.name]!(request, context));
   }
 
   #allowedRow(request: unknown, context: CallContext): RowKey {
