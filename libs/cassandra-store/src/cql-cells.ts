@@ -97,7 +97,8 @@ export class CqlCells implements Cells {
       map(({ rows }) =>
         rows.map(({ list, place, stamp }) => ({ row: String(list), token: BigInt(place as bigint), stamp: Number(stamp ?? 0) })),
       ),
-      // A table that was never created has no rows to copy or compare. A failure on any other table must not look like no rows.
+      // A table that was never created has no rows to copy or compare. A failure on any other table must not be
+      // mistaken for an empty result.
       catchError((error: TriptychError) =>
         error.code === 'STORE_TABLE_UNKNOWN' && this.absentTables.includes(table) ? of([]) : throwError(() => error),
       ),

@@ -9,6 +9,6 @@ export interface ListTable {
   readonly attributes?: boolean;
   /** Whether the table supports `count`. */
   readonly counted?: boolean;
-  /** Whether an existing keyspace may lack the table. If it does, only the requests for that table fail. */
+  /** Whether an existing keyspace may lack the table. If the table is missing, only the requests for that table fail. */
   readonly addedLater?: boolean;
 }

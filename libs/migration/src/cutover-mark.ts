@@ -1,9 +1,9 @@
 /**
- * `triptych migrate` of release 0.2.0 or earlier does not copy declared lists, so its cutover would lose them. Later releases
+ * In release 0.2.0 and earlier, `triptych migrate` does not copy declared lists, so its cutover would lose them. Later releases
  * mark the first step of a cutover, which holds writes. A gateway with declared lists does not confirm that step without the
  * mark. The command then releases the writes and fails, before any gateway has switched stores.
  *
- * Rejecting the switch itself would be unsafe, because the gateways without lists would still make it.
+ * Rejecting the switch itself would be unsafe, because the gateways without declared lists would still switch stores.
  */
 import type { LiveSettings } from '@app/settings';
 

@@ -58,7 +58,7 @@ export function dualWrite(
         map(() => reply),
         catchError((error: unknown) => {
           const left: PendingWrite = { ...key, operation, delta: HALF_DONE[first.engine], result: reply.item };
-          // A missing table needs an operator, and its message says what to do.
+          // An operator must fix a missing table, and the error message explains how.
           const remedy = error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN' ? `: ${error.message}` : '';
           const message = `the write may have reached only one of the two stores${remedy}`;
           throw new UncertainWrite('STORE_WRITE_UNCERTAIN', message, {}, left, reply.seen, { cause: error });

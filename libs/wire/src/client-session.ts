@@ -48,8 +48,8 @@ export interface ClientSessionOwner {
 const peerErrors = new WeakSet<TriptychError>();
 
 /**
- * Returns whether a call that failed with `error` certainly did not reach its peer. The code alone cannot tell, because a handler
- * may pass on a wire error from one of its own dependencies.
+ * Returns whether a call that failed with `error` certainly did not reach its peer. The error code is not sufficient, because a
+ * handler may propagate a wire error from one of its own dependencies.
  */
 export const wasNotSent = (error: unknown): boolean =>
   error instanceof TriptychError && error.applied === 'no' && !peerErrors.has(error);

@@ -1,4 +1,4 @@
-/** Stops a cutover that would lose the declared lists. See cutover-mark.ts in the migration library. */
+/** Blocks a cutover that would lose the declared lists. See cutover-mark.ts in the migration library. */
 import { Inject, Injectable, type OnModuleInit } from '@nestjs/common';
 import { isUnmarkedCutover } from '@app/migration';
 import { LiveSettings } from '@app/settings';

@@ -1,7 +1,7 @@
 /**
  * Activates the tables of declared lists at startup, by reading an unused row until the read succeeds. The built-in engine
- * activates these tables on first use, which requires every store node to be up. By the first user request, a zone might be down.
- * During a migration, both stores need the tables, because dual writes and the cutover use both.
+ * activates these tables on first use, which requires every store node to be up. A zone might be down when the first user request
+ * arrives. During a migration, both stores need the tables, because dual writes and the cutover use both.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
 import { defer, retry, Subscription } from 'rxjs';

@@ -1,6 +1,6 @@
 /**
  * The services bound to one request, as request-services.ts defines them. The protected clients handle batching, sharing and
- * sessions. This file reads whole lists, and falls back to the last good results of the catalog and the rows.
+ * sessions. This file reads whole lists, and falls back to the last successful results of the catalog and the rows.
  */
 import { catchError, defer, map, type Observable, of, tap, throwError } from 'rxjs';
 import { isUnavailable, type LastAnswers, type Served, withDeadline, withFallback } from '@app/circuit';

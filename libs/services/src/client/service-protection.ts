@@ -21,7 +21,7 @@ import { TriptychError } from '@app/contracts';
 import type { PolicyOverrides, ServicePolicy } from '../declaration/service-policy.js';
 import type { ClientEnvironment } from './client-environment.js';
 
-/** The default timeout. It leaves a third of a 300 ms page's time for the calls before and after this one. */
+/** The default timeout. It leaves a third of a page's 300 ms deadline for the calls before and after this one. */
 const TIMEOUT_MS = 200;
 /** The threshold is low, so that the circuit of a hanging service opens even at a few calls per second. */
 const VOLUME_THRESHOLD = 10;

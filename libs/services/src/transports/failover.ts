@@ -39,7 +39,7 @@ export function withFailover<S>(
         let hasValue = false;
         /** The failure of an earlier attempt at a write that may have taken effect. A later failure must not hide it. */
         let doubt: TriptychError | undefined;
-        /** The last failure of an instance that was reached. It explains more than a later failure to connect. */
+        /** The last failure of an instance that was reached. It is more informative than a later connection failure. */
         let reached: TriptychError | undefined;
 
         const attempt = (): Observable<unknown> => {
