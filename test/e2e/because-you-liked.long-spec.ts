@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
 import { freePortBlock } from '@app/local-cluster';
@@ -40,7 +41,7 @@ async function rowsThrough(through: string): Promise<Rows> {
 async function shows(pattern: RegExp, action: () => unknown, withinMs = RELOAD_MS): Promise<RegExpExecArray> {
   printed = '';
   await action();
-  return eventually(String(pattern), () => pattern.exec(printed), withinMs).catch((error: Error) => {
+  return eventually(String(pattern), () => pattern.exec(stripVTControlCharacters(printed)), withinMs).catch((error: Error) => {
     throw new Error(`${error.message}\n${printed}`);
   });
 }

@@ -6,7 +6,7 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { promisify } from 'node:util';
+import { promisify, stripVTControlCharacters } from 'node:util';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 
@@ -14,7 +14,7 @@ export interface InstalledPackage {
   /** The directory of the project. */
   readonly project: string;
   readonly installMs: number;
-  /** Runs a command in the project and returns its output. Rejects if the exit code is not 0. */
+  /** Runs a command in the project and returns its output without colors. Rejects if the exit code is not 0. */
   run(command: string, ...words: string[]): Promise<string>;
   /** Starts a command in the project, in its own process group. */
   start(environment: NodeJS.ProcessEnv, command: string, ...words: string[]): ChildProcess;
@@ -119,7 +119,8 @@ async function runIn(cwd: string, env: NodeJS.ProcessEnv, command: string, words
       throw new Error(error.message + error.stdout, { cause: error });
     },
   );
-  return stdout + stderr;
+  // Many tools print colors when the variable CI is set, even into a pipe.
+  return stripVTControlCharacters(stdout + stderr);
 }
 
 /** Returns the environment of a user's shell, without the variables that npm and vitest added. */
