@@ -132,6 +132,42 @@ describe('the view of the ring', () => {
     expect(view.ring!.reply).toEqual(restored);
   });
 
+  describe('when a member reports that c1 has another address in the same epoch', () => {
+    const moved = { ...ringOf([]), members: [member('a1'), member('b1'), { ...member('c1'), host: 'elsewhere' }] };
+    function told(by: string) {
+      const { view, transport, clock } = scene();
+      view.start();
+      transport.tells = (node) => (node === by ? moved : transport.ring);
+      const hostAfter = (durationMs: number): string => {
+        clock.advance(durationMs);
+        return view.ring!.reply.members[2]!.host;
+      };
+      return { transport, hostAfter };
+    }
+
+    it('keeps a working address, because the report may be outdated', () => {
+      expect(told('b1').hostAfter(5_000)).toBe('c1');
+    });
+
+    it('switches if the current address is unreachable, and ignores later reports of the old address', () => {
+      const { transport, hostAfter } = told('b1');
+      transport.down.add(member('c1').node);
+      expect([hostAfter(5_000), hostAfter(5_000), hostAfter(5_000)]).toEqual(['elsewhere', 'elsewhere', 'elsewhere']);
+    });
+
+    it('switches if the member is c1 itself', () => {
+      expect(told('c1').hostAfter(10_000)).toBe('elsewhere');
+    });
+  });
+
+  it('finds the cluster through the current seeds after all members and seeds were replaced', () => {
+    const { view, transport, clock } = scene({ currentSeeds: () => transport.ring.members });
+    view.start();
+    transport.ring = ringOf(['a2', 'b2', 'c2'], 7);
+    clock.advance(5_000);
+    expect(view.ring!.reply).toEqual(transport.ring);
+  });
+
   it('[C34] never forgets the last good ring', () => {
     const { view, transport, clock } = scene();
     view.start();

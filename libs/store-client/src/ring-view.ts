@@ -8,7 +8,11 @@
  * different ring, with no member confirming the current ring in between.
  *
  * Each refresh starts with a different member, so that a partitioned node cannot keep the client on an old ring. The seeds are
- * tried last, in case all known members have been replaced.
+ * tried last, in case all known members have been replaced or have moved.
+ *
+ * A member can change its address within an epoch, so responses do not show which of two addresses is newer. The client switches
+ * to another address if the current one is unreachable, or if the member itself reports the other address. A node with outdated
+ * addresses therefore cannot disrupt a working connection.
  */
 import { type CallContext, PATTERNS, type RingReply, serviceContext } from '@app/contracts';
 import { backoffMs, type Cancel, type Clock, type Random } from '@app/time';
@@ -27,6 +31,8 @@ export interface RingPolicy {
 export interface RingViewOptions {
   /** Nodes from which to fetch the initial ring. */
   readonly seeds: readonly NodeAddress[];
+  /** Returns the store nodes at their current addresses, from a source other than the ring. They are tried before `seeds`. */
+  readonly currentSeeds?: () => readonly NodeAddress[];
   /** Rings from other clusters are ignored. Defaults to the cluster of the first response. */
   readonly clusterId?: string;
   /** The name that the client presents to the nodes. */
@@ -142,8 +148,19 @@ export class RingView {
     if (this.#ring === null || reply.epoch > this.#ring.reply.epoch || this.#isGivenUp(this.#ring.reply, reply, source)) {
       this.#ring = new PlacedRing(reply);
       this.#dissenters.clear();
+    } else if (reply.epoch === this.#ring.reply.epoch) {
+      this.#ring = this.#withNewAddresses(this.#ring, reply, source);
     }
     this.options.onRing?.(this.#ring);
+  }
+
+  #withNewAddresses(ring: PlacedRing, reply: RingReply, source: NodeAddress): PlacedRing {
+    const members = ring.reply.members.map((member) => {
+      const { host, port } = reply.members.find(({ node }) => node === member.node) ?? member;
+      if (host === member.host && port === member.port) return member;
+      return source.node === member.node || this.options.transport.isDown(member) ? { ...member, host, port } : member;
+    });
+    return members.every((member, at) => member === ring.reply.members[at]) ? ring : new PlacedRing({ ...ring.reply, members });
   }
 
   #isGivenUp({ epoch, members }: RingReply, reply: RingReply, source: NodeAddress): boolean {
@@ -161,15 +178,16 @@ export class RingView {
 
   /** Returns the nodes to try: reachable members in rotating order, then members that are down, then the seeds. */
   #sources(): readonly NodeAddress[] {
-    const { seeds, transport } = this.options;
+    const { seeds, currentSeeds, transport } = this.options;
     const members: readonly NodeAddress[] = this.#ring?.reply.members ?? [];
-    const turn = this.#rounds++ % Math.max(1, members.length);
-    const turned = [...members.slice(turn), ...members.slice(0, turn)];
-    const known = new Set(members.map(addressText));
+    const round = this.#rounds++;
+    const turned = rotated(members, round);
+    const isNew = (seed: NodeAddress): boolean =>
+      !members.some((member) => addressText(member) === addressText(seed) && (seed.node ?? member.node) === member.node);
     return [
       ...turned.filter((member) => !transport.isDown(member)),
       ...turned.filter((member) => transport.isDown(member)),
-      ...seeds.filter((seed) => !known.has(addressText(seed))),
+      ...[...rotated(currentSeeds?.() ?? [], round), ...seeds].filter(isNew),
     ];
   }
 
@@ -177,6 +195,11 @@ export class RingView {
     const { clock, nodeName, policy } = this.options;
     return { ...serviceContext(nodeName, clock.monotonicMs() + policy.requestTimeoutMs), traceId: `ring-${this.#rounds}` };
   }
+}
+
+function rotated<T>(items: readonly T[], round: number): T[] {
+  const first = round % Math.max(1, items.length);
+  return [...items.slice(first), ...items.slice(0, first)];
 }
 
 const namesOf = (members: RingReply['members']): string => members.map(({ node }) => node).join();

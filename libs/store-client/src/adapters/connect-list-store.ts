@@ -17,6 +17,8 @@ import { WireStoreTransport } from './wire-store-transport.js';
 export interface ListStoreConnectionOptions {
   /** Nodes from which to fetch the initial ring: at least one, and preferably one per zone. */
   readonly seeds: readonly NodeAddress[];
+  /** Returns the store nodes at their current addresses. The client asks them for the ring if it cannot reach any known member. */
+  readonly currentSeeds?: () => readonly NodeAddress[];
   readonly clusterId: string;
   /** The name that this process presents to the nodes. It must be unique in the cluster, including among node names. */
   readonly nodeName: string;
@@ -83,6 +85,7 @@ export function connectListStore(
   const transport = new WireStoreTransport({ identity, network, clock, random, ...optional });
   const store = new ReplicatedListStore({
     seeds,
+    currentSeeds: options.currentSeeds,
     clusterId,
     nodeName,
     zone,

@@ -30,6 +30,7 @@ export class WirePeerTransport implements PeerTransport {
   readonly #clients = new Map<NodeId, { readonly client: WireClient; readonly address: string }>();
   #members: readonly RingMember[] = [];
   readonly #newcomers = new Set<RingMember>();
+  #isClosed = false;
 
   constructor(private readonly options: WirePeerTransportOptions) {
     this.reach(options.members);
@@ -37,6 +38,7 @@ export class WirePeerTransport implements PeerTransport {
 
   /** Replaces the set of peers. In-flight calls to a removed peer fail. */
   reach(members: readonly RingMember[]): void {
+    if (this.#isClosed) return;
     const { self, members: _, ...shared } = this.options;
     this.#members = members;
     const wanted = new Map(
@@ -85,7 +87,7 @@ export class WirePeerTransport implements PeerTransport {
   }
 
   close(): void {
-    this.#newcomers.clear();
+    this.#isClosed = true;
     for (const { client } of this.#clients.values()) client.close();
   }
 }

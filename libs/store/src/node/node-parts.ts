@@ -4,11 +4,11 @@
  */
 import { Observable } from 'rxjs';
 import { TriptychError } from '@app/contracts';
-import type { CallContext, ListReply, ListRequest, NodeId, RingMember, RowKey } from '@app/contracts';
+import type { CallContext, ListReply, ListRequest, NodeId, RowKey } from '@app/contracts';
 import { type Clock, type Random, TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
 import { featuresKnown, featuresOnDemand, isTableInUse } from '../core/membership/features.js';
-import { allMembers, type Membership } from '../core/membership/membership.js';
+import type { Membership } from '../core/membership/membership.js';
 import { RowHasher } from '../core/row/row-header.js';
 import { namesOf } from '../core/row/row-names.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
@@ -71,8 +71,8 @@ export interface StoreNodeOptions {
   readonly founding: Membership | null;
   /** Nodes to ask for the membership, in addition to the known members. */
   readonly seeds?: readonly NodeId[];
-  /** Called with the members at startup (if they are known) and whenever they change. */
-  readonly onMembers?: (members: readonly RingMember[]) => void;
+  /** Called at startup (if the members are known) and whenever the members change. */
+  readonly onMembers?: () => void;
 }
 
 export interface StoreNodeStats {
@@ -166,8 +166,8 @@ export class NodeParts {
         return { slotsLeft, rowsPulled };
       },
       beginSync: (slots, record, settled) => this.slotSync.markUnsynced(slots, 'joining', { beside: [record], settled }),
-      onEpoch: (_from, to) => {
-        options.onMembers?.(allMembers(to));
+      onEpoch: () => {
+        options.onMembers?.();
         useTables();
         this.slotSync.sourcesChanged();
         this.#release.epochChanged();
@@ -176,7 +176,7 @@ export class NodeParts {
         this.watches.recheckAll();
       },
     });
-    if (view.membership !== null) options.onMembers?.(allMembers(view.membership));
+    if (view.membership !== null) options.onMembers?.();
     useTables();
     const siblingRuleOf = (table: string): TableSchema['siblings'] => tables.get(table)?.siblings ?? 'latest';
     const onDamage = (key: RowKey, isNew: boolean): void => {

@@ -30,11 +30,11 @@ import { processIdentity } from '../adapters/process-identity.js';
 import { readRestorePoint } from '../adapters/restore-point-file.js';
 import { ServedBackups } from '../adapters/served-backups.js';
 import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
-import { initialMembership } from '../core/membership/membership.js';
+import { allMembers, initialMembership } from '../core/membership/membership.js';
 import { checkLayout, type Survival } from '../core/ring/check-layout.js';
 import { digestKeyOf } from '../core/row/row-header.js';
 import type { TableSchema } from '../core/row/table-schema.js';
-import { ClusterView } from '../node/membership/cluster-view.js';
+import { ClusterView, type MemberAddress } from '../node/membership/cluster-view.js';
 import type { StoreNodeOptions } from '../node/node-parts.js';
 import { StoreNode } from '../node/store-node.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
@@ -116,6 +116,11 @@ export interface RunningNode {
   /** Requests received from peers, by peer and kind: `{ b1: { apply: 3 } }`. */
   readonly peerMessages: () => Record<string, Record<string, number>>;
   readonly peerCalls: () => CallAccount;
+  /**
+   * Sets the addresses that the nodes currently advertise, and reconnects to the peers that have moved. These addresses override
+   * `members` and the addresses that nodes joined with. They are not stored, so set them again after a restart.
+   */
+  readonly setAddresses: (current: readonly MemberAddress[]) => void;
   /** Tells clients to use other nodes, and waits up to `graceMs` for in-flight calls to finish. */
   readonly drain: (graceMs?: number) => Promise<void>;
   /** Drains the node, then closes everything. Resolves once the storage engine is closed. */
@@ -169,12 +174,16 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     members,
     ...(options.onConnection && { onConnection: options.onConnection }),
   });
+  const view = new ClusterView(own ?? self, clusterId, replicationFactor, options.members === undefined ? [onlyMember] : members);
+  const reachPeers = (): void => {
+    const peers = [...(view.membership === null ? [] : allMembers(view.membership)), ...members];
+    transport.reach(peers.map((peer) => view.located(peer)));
+  };
   const nodeOptions: StoreNodeOptions = {
-    view: new ClusterView(own ?? self, clusterId, replicationFactor, options.members === undefined ? [onlyMember] : members),
+    view,
     founding: own === undefined ? null : initialMembership(members, replicationFactor, survive),
     seeds: members.map((member) => member.node),
-    // A node's configured address overrides the address that was recorded when the node joined.
-    onMembers: (all) => transport.reach([...all, ...members]),
+    onMembers: reachPeers,
     engine,
     transport,
     clock,
@@ -222,6 +231,10 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     context: (timeoutMs = CALL_TIMEOUT_MS) => serviceContext(self.node, clock.monotonicMs() + timeoutMs, 'write'),
     peerMessages: () => counts.counts(),
     peerCalls: () => transport.account(),
+    setAddresses: (current) => {
+      view.setAddresses(current);
+      reachPeers();
+    },
     drain,
     stop,
     backups,

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { nodeId, PATTERNS, zoneId } from '@app/contracts';
 import type { MemberChange } from '@app/store';
-import { connectListStore } from '@app/store-client';
+import { connectListStore, defaultListStorePolicy } from '@app/store-client';
 import { systemClock, systemRandom } from '@app/time';
 import { tlsNetwork, WireClient, type WireReport } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
@@ -213,6 +213,50 @@ it('refuses a join at another address than the configured one, which all nodes w
   });
   await started({ zone: 'zone-b', ...options });
   expect(await change({ kind: 'join', member: { ...member, port: leavingPort! } })).toMatchObject({ ok: true });
+});
+
+it('members move to other addresses in the same epoch, and their peers and clients follow', async () => {
+  const ports = await freePorts(4);
+  const members = ports.slice(0, 2).map((port, i): ClusterMember => ({ zone: `zone-${'ab'[i]}`, host: HOST, port }));
+  let current = members.map(({ zone, port }) => ({ node: nodeId(zone), host: HOST, port }));
+  const nodes = await Promise.all(members.map(({ zone }) => started({ zone, members })));
+  const ring = { ...defaultListStorePolicy.ring, refreshMs: 20, retryMs: [20, 20] } as const;
+  const client = connectListStore({
+    seeds: current,
+    currentSeeds: () => current,
+    clusterId: 'store',
+    zone: zoneId('zone-a'),
+    nodeName: 'app',
+    tables: TABLES,
+    policy: { ...defaultListStorePolicy, ring },
+  });
+  cleanups.push(() => client.close());
+  await vi.waitFor(() => expect(client.ready()).toBe(true), 10_000);
+  const move = async (at: number): Promise<void> => {
+    await nodes[at]!.stop(0);
+    current = current.with(at, { ...current[at]!, port: ports[at + 2]! });
+    nodes[at] = await started({ zone: members[at]!.zone, members, port: ports[at + 2] });
+    for (const node of nodes) node.setAddresses(current);
+  };
+
+  await move(1);
+  const a = nodes[0]!;
+  await vi.waitFor(() => write(a, 'milk'), 10_000);
+  expect(a.node.members.status()).toMatchObject({ epoch: 1, members: current });
+  expect(a.node.ring().members).toMatchObject(current);
+  const member = { ...a.node.ring().members[1]!, node: nodeId('b2') };
+  expect(await new Promise((resolve) => a.node.members.change({ kind: 'join', member }, 'test', 1_000, resolve))).toEqual({
+    ok: false,
+    reason: `${HOST}:${ports[3]} is already the address of zone-b`,
+  });
+
+  await move(0);
+  await vi.waitFor(
+    () => expect(client.state().nodes).toMatchObject(current.map(({ port }) => ({ address: `${HOST}:${port}` }))),
+    10_000,
+  );
+  const list = () => firstValueFrom(client.store.list({ ...ROW, limit: 1 }, a.context()));
+  expect(await vi.waitFor(list, 10_000)).toMatchObject({ items: [{ item: 'milk' }] });
 });
 
 it('tells its peers how far its log is when it stops', async () => {

@@ -79,7 +79,14 @@ export function initialMembership(
   return { epoch: 1, replicationFactor, survive, members: sorted(members), next: null, history: [entry] };
 }
 
-export function beginChange(now: Membership, change: MemberChange, by: string, atMs: number): ChangeVerdict {
+/** @param advertised returns a member with its current address, which may differ from the recorded one */
+export function beginChange(
+  now: Membership,
+  change: MemberChange,
+  by: string,
+  atMs: number,
+  advertised = (member: RingMember): RingMember => member,
+): ChangeVerdict {
   const underWay = now.history.at(-1);
   if (now.next !== null)
     return refused(
@@ -87,7 +94,7 @@ export function beginChange(now: Membership, change: MemberChange, by: string, a
     );
   const stranger = change.gone?.find((gone) => !now.members.some(({ node }) => node === gone));
   if (stranger !== undefined) return refused(`${stranger} is not a member`);
-  const after = membersAfter(now.members, change);
+  const after = membersAfter(now.members, change, advertised);
   if (typeof after === 'string') return refused(after);
   const layout = checkLayout(rowHolders(after), now.replicationFactor, now.survive);
   if (!layout.ok) return refused(`the remaining members cannot hold the data: ${layout.reason}`);
@@ -144,7 +151,11 @@ export const electorates = ({ members, next }: Membership): readonly (readonly N
 export const isMajorityOfEach = (sets: readonly (readonly NodeId[])[], voters: ReadonlySet<NodeId>): boolean =>
   sets.every((set) => 2 * set.filter((node) => voters.has(node)).length > set.length);
 
-function membersAfter(members: readonly RingMember[], change: MemberChange): RingMember[] | string {
+function membersAfter(
+  members: readonly RingMember[],
+  change: MemberChange,
+  advertised: (member: RingMember) => RingMember,
+): RingMember[] | string {
   const rest = change.kind === 'join' ? [...members] : members.filter(({ node }) => node !== change.node);
   if (change.kind !== 'join' && rest.length === members.length) return `${change.node} is not a member`;
   if (change.kind === 'leave') return rest;
@@ -156,7 +167,7 @@ function membersAfter(members: readonly RingMember[], change: MemberChange): Rin
   }
   const { member } = change;
   if (members.some(({ node }) => node === member.node)) return `${member.node} is already a member`;
-  const sameAddress = rest.find(({ host, port }) => host === member.host && port === member.port);
+  const sameAddress = rest.map(advertised).find(({ host, port }) => host === member.host && port === member.port);
   if (sameAddress !== undefined) return `${member.host}:${member.port} is already the address of ${sameAddress.node}`;
   if (!(member.weight > 0 && Number.isFinite(member.weight)))
     return `weight ${member.weight} of node ${member.node} must be positive`;

@@ -48,6 +48,7 @@ export interface MembershipStatus {
   readonly epoch: number;
   readonly phase: 'unknown' | 'stable' | 'joint';
   readonly survive: Membership['survive'] | null;
+  /** The members have the addresses that they currently advertise, if those are known. */
   readonly members: Membership['members'];
   readonly next: Membership['next'];
   readonly adopted: readonly NodeId[];
@@ -122,7 +123,8 @@ export class ClusterMembers {
       gossip,
       isDown,
       gaining: () => view.gaining,
-      addressOf: (member) => view.addressOf(member),
+      located: (member) => view.located(member),
+      advertised: (member) => view.advertised(member),
       connectTo,
       syncProgress,
     });
@@ -151,12 +153,13 @@ export class ClusterMembers {
 
   status(): MembershipStatus {
     const membership = this.#keeper.known?.membership;
+    const advertised = (member: RingMember): RingMember => this.ports.view.advertised(member);
     return {
       epoch: this.#keeper.epoch,
       phase: membership === undefined ? 'unknown' : membership.next === null ? 'stable' : 'joint',
       survive: membership?.survive ?? null,
-      members: membership?.members ?? [],
-      next: membership?.next ?? null,
+      members: membership?.members.map(advertised) ?? [],
+      next: membership?.next?.map(advertised) ?? null,
       adopted: [...this.#gossip.adopted].sort(),
       slotsLeft: this.#changes.slotsLeft,
       change: this.#changes.status(),

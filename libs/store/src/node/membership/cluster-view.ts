@@ -26,6 +26,8 @@ export interface RowPlacement {
   readonly epoch: number;
 }
 
+export type MemberAddress = Pick<RingMember, 'node' | 'host' | 'port'>;
+
 export class ClusterView {
   readonly self: NodeId;
   readonly zone: ZoneId;
@@ -34,6 +36,7 @@ export class ClusterView {
   #everyone: readonly NodeId[] = [];
   #peers: readonly NodeId[] = [];
   #witnesses: readonly NodeId[] = [];
+  #currentAddresses: readonly MemberAddress[] = [];
   /** The zone of each node. Includes nodes that have left, because their responses may still arrive. */
   readonly #zones = new Map<NodeId, ZoneId>();
   #sharedSlots: ReadonlyMap<NodeId, Uint8Array> | null = null;
@@ -52,7 +55,7 @@ export class ClusterView {
     self: RingMember,
     private readonly clusterId: string,
     readonly replicationFactor: number,
-    private readonly addresses: readonly Pick<RingMember, 'node' | 'host' | 'port'>[] = [],
+    private readonly addresses: readonly MemberAddress[] = [],
     private readonly witnessCount = WITNESSES,
   ) {
     this.self = self.node;
@@ -171,14 +174,26 @@ export class ClusterView {
       clusterId: this.clusterId,
       epoch: this.epoch,
       replicationFactor: this.replicationFactor,
-      members: rowHolders(members).map((member) => ({ ...member, ...this.addressOf(member) })),
+      members: rowHolders(members).map((member) => this.located(member)),
     };
   }
 
-  /** Returns the address at which nodes and clients reach a member. */
-  addressOf({ node, host, port }: RingMember): { readonly host: string; readonly port: number } {
-    const configured = this.addresses.find((address) => address.node === node);
-    return configured === undefined ? { host, port } : { host: configured.host, port: configured.port };
+  /**
+   * Sets the addresses that the nodes currently advertise. They override both the recorded and the configured addresses. They need
+   * no epoch, because every connection verifies the peer's name: a wrong address only makes a node unreachable.
+   */
+  setAddresses(current: readonly MemberAddress[]): void {
+    this.#currentAddresses = current;
+  }
+
+  /** Returns the member with the address at which nodes and clients reach it. */
+  located(member: RingMember): RingMember {
+    return this.advertised(withAddress(member, this.addresses));
+  }
+
+  /** Returns the member with the address that it currently advertises, if that is known. */
+  advertised(member: RingMember): RingMember {
+    return withAddress(member, this.#currentAddresses);
   }
 
   #replicas(token: Token): readonly RingMember[] {
@@ -235,6 +250,11 @@ export function imbalancesOf(membership: Membership | null): { node: NodeId; sha
   return ringOf(membership.members, membership.replicationFactor)
     .imbalances()
     .map(({ member, share, deviation }) => ({ node: member.node, share, deviation }));
+}
+
+function withAddress(member: RingMember, addresses: readonly MemberAddress[]): RingMember {
+  const { host, port } = addresses.find(({ node }) => node === member.node) ?? member;
+  return { ...member, host, port };
 }
 
 /** Returns a mask with 1 for each slot that the node holds in any of the rings. */

@@ -24,8 +24,10 @@ export interface MemberChangesPorts extends Omit<EpochAgreementPorts, 'onAdopted
   readonly gossip: Gossip;
   readonly isDown: (node: NodeId) => boolean;
   readonly gaining: () => readonly NodeId[];
-  /** Returns the address at which peers will reach a new member. A configured address overrides the member's own. */
-  readonly addressOf: (member: RingMember) => Pick<RingMember, 'host' | 'port'>;
+  /** See ClusterView. */
+  readonly located: (member: RingMember) => RingMember;
+  /** See ClusterView. */
+  readonly advertised: (member: RingMember) => RingMember;
   /** See PeerTransport. */
   readonly connectTo: (member: RingMember) => Cancel;
   readonly syncProgress: () => SyncProgress;
@@ -65,7 +67,7 @@ export class MemberChanges {
     const { keeper, gossip } = this.ports;
     const { known } = keeper;
     if (known === null) return settle(refused('this node has not heard of its cluster yet'));
-    const verdict = beginChange(known.membership, change, by, this.ports.clock.wallMs());
+    const verdict = beginChange(known.membership, change, by, this.ports.clock.wallMs(), this.ports.advertised);
     if (!verdict.ok) return settle(verdict);
     const misplaced = 'member' in change ? this.#misplacement(change.member) : null;
     if (misplaced !== null) return settle(refused(misplaced));
@@ -199,7 +201,7 @@ export class MemberChanges {
    * reuses the name of an initial member.
    */
   #misplacement(member: RingMember): string | null {
-    const { host, port } = this.ports.addressOf(member);
+    const { host, port } = this.ports.located(member);
     if (host === member.host && port === member.port) return null;
     return `the other nodes are configured to reach ${member.node} at ${host}:${port}, not at ${member.host}:${member.port}: use the configured address, or another name`;
   }
