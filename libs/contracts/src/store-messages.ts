@@ -277,6 +277,7 @@ export const PATTERNS = {
   watch: 'store.watch',
   peer: 'store.peer',
   backup: 'store.backup',
+  restore: 'store.restore',
 } as const;
 
 /**

@@ -22,6 +22,7 @@ export { sipHash128 } from './core/codec/sip-hash.js';
 export { initialMembership, type HistoryEntry, type MemberChange, type Membership } from './core/membership/membership.js';
 export type { ChangeStatus } from './core/membership/change-progress.js';
 export type { BackupStanding, MarkAnswer } from './core/backup/backup-messages.js';
+export type { RestoreStanding } from './core/backup/restore-messages.js';
 export type { Mark } from './core/backup/mark.js';
 export { missingFor } from './core/backup/mark-coverage.js';
 export { backupStanding, markNode } from './node/backup/backup-standing.js';

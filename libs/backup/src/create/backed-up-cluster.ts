@@ -89,7 +89,11 @@ async function readLocalCluster(record: ClusterRecord, dataDirectory: string): P
   };
 }
 
-async function readRing(seeds: readonly Address[], wire: Pick<BackedUpCluster, 'identity' | 'network'>): Promise<RingReply> {
+/** @throws CommandError if no seed responds */
+export async function readRing(
+  seeds: readonly Address[],
+  wire: Pick<BackedUpCluster, 'identity' | 'network'>,
+): Promise<RingReply> {
   const reasons: string[] = [];
   for (const address of seeds) {
     const client = new WireClient({ ...wire, address, clock: systemClock, random: systemRandom });

@@ -11,4 +11,5 @@ export { RemoteNode, type CopiedFiles } from './remote-node.js';
 export { RemovedItems } from './removed-items.js';
 export { RestoredRows } from './restored-rows.js';
 export { restoreDirectory } from './restore-directory.js';
+export { RestoreTarget } from './restore-target.js';
 export { restoreNodes, type ArchivedChain } from './restore-nodes.js';

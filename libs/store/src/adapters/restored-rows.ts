@@ -2,8 +2,10 @@
 import type { Item, RowKey } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { LostWrites } from '../core/backup/lost-writes.js';
-import type { RowKnowledge } from '../core/row/causal-map.js';
+import type { RowPart } from '../core/backup/restore-messages.js';
+import { knowledgeOfIntact, mergeKnowledge, NOTHING_KNOWN, type RowKnowledge } from '../core/row/causal-map.js';
 import type { LiveDelta } from '../core/row/delta.js';
+import { encodeDifference } from '../core/row/row-difference.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { rowsIn } from '../node/backup/merge-rows.js';
 import type { RowStore } from '../node/rows/row-store.js';
@@ -56,6 +58,19 @@ export class RestoredRows {
 
   versions(key: RowKey, item: string): readonly LiveDelta[] {
     return this.store.versions(key, item);
+  }
+
+  /** Yields a whole row with its causal context, in parts of about 1 MiB. Only the last part has the context (row model, C7). */
+  *partsOf(key: RowKey): Generator<RowPart> {
+    for (let sent = NOTHING_KNOWN; ;) {
+      const difference = this.store.difference(key, sent);
+      if (difference === null) return;
+      const deltas = difference.kind === 'deltas' ? difference.deltas : difference.snapshot.versions;
+      const hlc = deltas.reduce((highest, delta) => Math.max(highest, delta.hlc), 0);
+      yield { table: key.table, row: key.row, difference: encodeDifference(difference), hlc };
+      if (difference.kind === 'snapshot' || !difference.isPartial) return;
+      sent = mergeKnowledge(sent, knowledgeOfIntact(deltas as readonly LiveDelta[]));
+    }
   }
 
   /** Finds the writes to a row that a running cluster has lost. `seen` comes from a quorum read in that cluster. */

@@ -16,6 +16,7 @@ import { WireContext, WireExceptionFilter } from '@app/wire/nest';
 import { Controller, UseFilters, UseGuards } from '@nestjs/common';
 import { Ctx, MessagePattern, Payload } from '@nestjs/microservices';
 import { type Observable, of } from 'rxjs';
+import type { RestoreStanding } from '../core/backup/restore-messages.js';
 import { StoreNode } from '../node/store-node.js';
 import { KnownTablePipe } from './known-table.pipe.js';
 import { RoleGuard } from './role.guard.js';
@@ -50,6 +51,11 @@ export class StoreController {
   @MessagePattern(PATTERNS.watch)
   watch(@Payload(KnownTablePipe) request: WatchRequest, @Ctx() wire: WireContext): Observable<WatchEvent> {
     return this.node.watch(request, wire.call, wire.demand);
+  }
+
+  @MessagePattern(PATTERNS.restore)
+  restore(@Payload() request: unknown): Observable<RestoreStanding | null> {
+    return this.node.restore(request);
   }
 
   @MessagePattern(PATTERNS.ring)

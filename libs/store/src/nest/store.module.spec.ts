@@ -72,6 +72,8 @@ it('responds to every message and role as a node without Nest does, and keeps th
     'store store.backup 0': { code: 'ACCESS_DENIED', message: 'Only backup processes may send this message.' },
     'backup store.backup 0': { code: 'REQUEST_INVALID' },
     'backup store.scan 1': { code: 'ACCESS_DENIED', message: 'Backup processes may not send this message.' },
+    'backup store.restore 0': { code: 'ACCESS_DENIED', message: 'Backup processes may not send this message.' },
+    'gateway store.restore 1': { code: 'REQUEST_INVALID' },
     'backup store.peer 1': { code: 'ACCESS_DENIED', message: 'Backup processes may not send this message.' },
     'backup store.ring 0': expect.arrayContaining(['members']) as unknown,
   });

@@ -114,6 +114,8 @@ export class NodeParts {
   readonly #release: RowRelease;
   readonly watches: RowWatches;
   readonly witness: Witness;
+  /** Returns whether a known table is active. If it is not, and is activated by use, starts to activate it. */
+  readonly requestTable: (table: string) => boolean;
   readonly #latencies: LatencyTracker;
   readonly detector: FailureDetector;
   readonly #hlc = new HybridLogicalClock();
@@ -137,6 +139,7 @@ export class NodeParts {
       if (tables.get(table)!.activatedByUse === true) this.members.demandFeatures();
       return false;
     };
+    this.requestTable = requestTable;
     this.#latencies = new LatencyTracker(clock);
     this.#calls = new PeerCalls({
       view,
@@ -382,6 +385,10 @@ export class NodeParts {
   }
 
   hasTable = (table: string): boolean => this.#tables.has(table);
+
+  tablesWithRows(): string[] {
+    return [...this.#tables.keys()].filter((table) => rowsIn(this.options.engine, table).next().done !== true);
+  }
 
   stats(): StoreNodeStats {
     return {

@@ -2,7 +2,7 @@
  * The API that a store node offers to clients, peers and administrators. The components that do the work are in node-parts.ts.
  * startNode (server/start-node.ts) runs a node over TCP and LMDB.
  */
-import { Observable } from 'rxjs';
+import { Observable, throwError } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import type {
   AddAllRequest,
@@ -30,9 +30,11 @@ import type {
   WatchRequest,
 } from '@app/contracts';
 import type { Cancel } from '@app/time';
+import type { RestoreStanding } from '../core/backup/restore-messages.js';
 import { SLOT_COUNT } from '../core/ring/token-allocator.js';
 import type { UnsyncedReason } from '../core/sync/unsynced-slots.js';
 import type { PeerReply, PeerRequest } from '../ports/transport.js';
+import { answerRestore } from './backup/answer-restore.js';
 import { NodeParts, type StoreNodeOptions, type StoreNodeStats } from './node-parts.js';
 import type { ClusterMembers } from './membership/cluster-members.js';
 import { scanRows } from './rows/scan-rows.js';
@@ -45,6 +47,7 @@ import type { Standing } from './membership/witness.js';
 
 export class StoreNode {
   readonly #parts: NodeParts;
+  #rejectionOf: ((table: string) => TriptychError | null) | null = null;
 
   constructor(private readonly options: StoreNodeOptions) {
     this.#parts = new NodeParts(options, this.list);
@@ -65,17 +68,17 @@ export class StoreNode {
   }
 
   list = (request: ListRequest, context: CallContext): Observable<ListReply> =>
-    this.#coordinate((call) => this.#parts.coordinator.list(request, context, call));
+    this.#coordinate(request, (call) => this.#parts.coordinator.list(request, context, call));
   get = (request: GetRequest, context: CallContext): Observable<GetReply> =>
-    this.#coordinate((call) => this.#parts.coordinator.get(request, context, call));
+    this.#coordinate(request, (call) => this.#parts.coordinator.get(request, context, call));
   prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> =>
-    this.#coordinate((call) => this.#parts.coordinator.prepare(request, context, call));
+    this.#coordinate(request, (call) => this.#parts.coordinator.prepare(request, context, call));
   prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> =>
-    this.#coordinate((call) => this.#parts.coordinator.prepareAll(request, context, call));
+    this.#coordinate(request, (call) => this.#parts.coordinator.prepareAll(request, context, call));
   commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> =>
-    this.#coordinate((call) => this.#parts.coordinator.commitAll(request, context, call), true);
+    this.#coordinate(request, (call) => this.#parts.coordinator.commitAll(request, context, call), true);
   commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> =>
-    this.#coordinate((call) => this.#parts.coordinator.commit(request, context, call), true);
+    this.#coordinate(request, (call) => this.#parts.coordinator.commit(request, context, call), true);
 
   /**
    * Streams changes to this replica's copy of a row (row-watch.ts), and never completes. Fails with WATCH_LIMIT or
@@ -83,7 +86,18 @@ export class StoreNode {
    * STORE_QUORUM_UNAVAILABLE, STORE_DRAINING or a read error.
    */
   watch = (request: WatchRequest, _context: CallContext, demand: Demand = UNLIMITED_DEMAND): Observable<WatchEvent> =>
-    this.#whenKnown(() => this.#parts.watches.watch(request, demand));
+    this.#rejection(request) ?? this.#whenKnown(() => this.#parts.watches.watch(request, demand));
+
+  /**
+   * Rejects new client reads, writes and watches of each table for which `rejectionOf` returns an error. Peer and restore requests
+   * are still served. Pass null to serve all clients again.
+   */
+  rejectClients(rejectionOf: ((table: string) => TriptychError | null) | null): void {
+    this.#rejectionOf = rejectionOf;
+  }
+
+  /** Responds to a request of a restore into the running cluster (answer-restore.ts). */
+  restore = (request: unknown): Observable<RestoreStanding | null> => answerRestore(this.#parts, this.ring, request);
 
   /** Ends all watch streams before a clean stop, so that subscribers resume on other replicas. */
   endWatches(): void {
@@ -172,7 +186,14 @@ export class StoreNode {
     this.#parts.stop();
   }
 
-  #coordinate<T>(begin: (call: ClientCall<T>) => void, isCommit = false): Observable<T> {
+  #rejection(key: RowKey): Observable<never> | null {
+    const error = this.#rejectionOf?.(key.table) ?? null;
+    return error && throwError(() => error);
+  }
+
+  #coordinate<T>(key: RowKey, begin: (call: ClientCall<T>) => void, isCommit = false): Observable<T> {
+    const rejection$ = this.#rejection(key);
+    if (rejection$ !== null) return rejection$;
     const { operations, witness } = this.#parts;
     return operations.run<T>(
       (call) => (witness.isHoldingRequests ? call.onCancel(witness.whenKnown(() => call.attempt(begin))) : begin(call)),

@@ -68,7 +68,7 @@ export function checkingRoles(server: Pick<WireServer, 'handle'>): Pick<WireServ
   };
 }
 
-type PlainNode = Pick<StoreNode, 'prepareAll' | 'commitAll' | 'count' | 'scan' | 'watch' | 'ring' | 'hasTable'>;
+type PlainNode = Pick<StoreNode, 'prepareAll' | 'commitAll' | 'count' | 'scan' | 'watch' | 'ring' | 'restore' | 'hasTable'>;
 
 /** Registers the remaining messages for a node that runs without Nest. */
 export function handleOtherMessages(
@@ -88,5 +88,6 @@ export function handleOtherMessages(
     node.watch(ofKnownTable(node, request as WatchRequest), context, demand),
   );
   server.handle(PATTERNS.ring, () => of(node.ring()));
+  server.handle(PATTERNS.restore, (request) => node.restore(request));
   server.handle(PATTERNS.backup, (request) => backups.answer(request));
 }

@@ -25,6 +25,10 @@ export class EpochOperations {
     });
   }
 
+  get isIdle(): boolean {
+    return this.#running.oldest === undefined;
+  }
+
   epochChanged(): void {
     for (const operation of this.#running.values()) operation.beginAnew();
   }

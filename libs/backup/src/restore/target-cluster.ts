@@ -1,0 +1,129 @@
+/** The store nodes of a running cluster into which a whole backup is restored. Every replica must acknowledge every row. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { FILM_TABLES, type TriptychError } from '@app/contracts';
+import type { Address } from '@app/environment';
+import { ringOf, tokenOf, type RestoreStanding } from '@app/store';
+import { RestoreTarget, type RestoredRows } from '@app/store/adapters';
+import { CommandError, type Output } from '@app/terminal';
+import type { WireIdentity, WireNetwork } from '@app/wire';
+import { readRing } from '../create/backed-up-cluster.js';
+import { countRows, inTurns } from './read-backup.js';
+
+export interface TargetOptions {
+  readonly seeds: readonly Address[];
+  readonly identity: WireIdentity;
+  readonly network: WireNetwork;
+  /** How long to wait until all store nodes can take rows. Default: 60 s. */
+  readonly readyTimeoutMs?: number;
+}
+
+/** The table of the catalog, the settings and the gateways' own rows. A new cluster may have written to it already. */
+const SHARED_TABLE = 'catalog';
+const READY_TIMEOUT_MS = 60_000;
+const POLL_MS = 200;
+
+export class TargetCluster {
+  readonly #nodes = new Map<string, RestoreTarget>();
+
+  constructor(
+    private readonly options: TargetOptions,
+    private readonly output: Output,
+  ) {}
+
+  /**
+   * @param isBlocked whether the nodes already reject clients. If so, the check first waits for the requests in flight.
+   * @throws CommandError if a node has a row of a user, or the nodes are not ready in time
+   */
+  async requireEmpty(isBlocked: boolean): Promise<void> {
+    const standings = await this.#untilReady([], isBlocked);
+    const table = standings.flatMap(({ tablesWithRows }) => tablesWithRows).find((name) => name !== SHARED_TABLE);
+    if (table === undefined) return;
+    throw new CommandError(
+      `the cluster is not empty: users have written to ${table}. Restore into a new cluster, or restore some lists with ` +
+        '--user, --table or --undo-removals',
+    );
+  }
+
+  /**
+   * Merges all rows into all their replicas. It is safe to call this again after a failure.
+   * @returns the number of rows
+   * @throws CommandError
+   */
+  async fill(rows: RestoredRows): Promise<number> {
+    const tables = FILM_TABLES.map(({ name }) => name).filter((table) => rows.rowsOf(table).next().done !== true);
+    let total = 0;
+    for (const table of tables) total += await countRows(rows, table);
+    const [{ ring: current, epochMark }] = (await this.#untilReady(tables, false)) as [RestoreStanding];
+    const ring = ringOf(current.members, current.replicationFactor);
+    const progress = this.output.progress({ label: 'restoring', unit: 'lists', total });
+    let done = 0;
+    try {
+      for (const table of tables) {
+        for await (const key of inTurns(rows.rowsOf(table))) {
+          const replicas = ring.replicas(tokenOf(key.table, key.row));
+          for (const part of rows.partsOf(key))
+            for (const { node } of replicas) await this.#nodes.get(node)!.add(part, epochMark);
+          progress.update({ done: ++done });
+        }
+      }
+      await Promise.all([...this.#nodes.values()].map((node) => node.flush(epochMark)));
+      return total;
+    } catch (error) {
+      const { code, message } = error as TriptychError;
+      throw new CommandError(code === 'STORE_EPOCH_OLD' ? 'the membership changed during the restore' : message, {
+        cause: error,
+      });
+    } finally {
+      progress.end();
+    }
+  }
+
+  close(): void {
+    for (const node of this.#nodes.values()) node.close();
+    this.#nodes.clear();
+  }
+
+  /** Waits until all nodes can take rows of the tables in `activate`, and agree on the membership. */
+  async #untilReady(activate: readonly string[], mustBeIdle: boolean): Promise<RestoreStanding[]> {
+    const progress = this.output.progress({ label: 'waiting for the store nodes' });
+    const untilMs = performance.now() + (this.options.readyTimeoutMs ?? READY_TIMEOUT_MS);
+    try {
+      for (; ; await delay(POLL_MS)) {
+        const outcome = await this.#inspect(activate, mustBeIdle);
+        if (typeof outcome !== 'string') return outcome;
+        if (performance.now() > untilMs) throw new CommandError(`a restore needs every store node, but ${outcome}`);
+        progress.update({ detail: outcome });
+      }
+    } finally {
+      progress.end();
+    }
+  }
+
+  /** Connects to the current members. Returns their standings, or the reason why they are not ready. */
+  async #inspect(activate: readonly string[], mustBeIdle: boolean): Promise<RestoreStanding[] | string> {
+    this.close();
+    const ring = await readRing(this.options.seeds, this.options).catch((error: unknown) => (error as Error).message);
+    if (typeof ring === 'string') return ring;
+    if (ring.members.length === 0) return 'the cluster has no members yet';
+    for (const member of ring.members) this.#nodes.set(member.node, new RestoreTarget(member, this.options));
+    const inspect = async ([name, node]: [string, RestoreTarget]): Promise<RestoreStanding | string> => {
+      try {
+        const standing = await node.inspect(activate);
+        const reason = standing.notReadyReason ?? (mustBeIdle && !standing.isIdle ? 'it is still serving requests' : null);
+        return reason === null ? standing : `${name} is not ready: ${reason}`;
+      } catch (error) {
+        const { code, message } = error as TriptychError;
+        if (code !== 'ROUTE_UNKNOWN' && code !== 'STORE_TABLE_UNKNOWN') return `${name} does not respond: ${message}`;
+        throw new CommandError(`${name} runs a release that cannot be restored while it is running: upgrade it`, {
+          cause: error,
+        });
+      }
+    };
+    const outcomes = await Promise.all([...this.#nodes].map(inspect));
+    const reason = outcomes.find((outcome) => typeof outcome === 'string');
+    if (reason !== undefined) return reason;
+    const standings = outcomes as RestoreStanding[];
+    const isAgreed = standings.every((one) => one.ring.epoch === ring.epoch && one.epochMark === standings[0]!.epochMark);
+    return isAgreed ? standings : 'the store nodes do not agree on the membership yet';
+  }
+}

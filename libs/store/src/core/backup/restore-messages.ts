@@ -1,0 +1,37 @@
+/**
+ * The requests that `triptych restore` sends to the nodes of a running cluster, under the pattern `store.restore`.
+ *
+ *     inspect  reports whether the node can take rows and which tables have rows, and starts to activate the given tables
+ *     merge    merges rows with their causal contexts, and responds once all of them are durable
+ *
+ * Every request is safe to retry. Older releases reject the pattern with ROUTE_UNKNOWN.
+ */
+import type { RingReply, RowKey } from '@app/contracts';
+
+/** Maximum number of parts in one `merge`. */
+export const PARTS_MAX_COUNT = 500;
+
+/** A whole row, or one part of a large row. The parts of a row must be merged in order. */
+export interface RowPart extends RowKey {
+  /** Encoded by row-difference.ts. */
+  readonly difference: Uint8Array;
+  /** The highest clock reading of the versions in this part. */
+  readonly hlc: number;
+}
+
+export type RestoreRequest =
+  | { readonly kind: 'inspect'; readonly activate: readonly string[] }
+  /** Fails with STORE_EPOCH_OLD unless `epochMark` is the one that `inspect` currently reports. */
+  | { readonly kind: 'merge'; readonly epochMark: number; readonly parts: readonly RowPart[] };
+
+export interface RestoreStanding {
+  /** Why the node cannot take rows yet, or null if it can. */
+  readonly notReadyReason: string | null;
+  /** Identifies the membership (KnownEpoch.mark). */
+  readonly epochMark: number;
+  readonly ring: RingReply;
+  /** A row counts even if all its items have been removed. */
+  readonly tablesWithRows: readonly string[];
+  /** Whether the node is coordinating no client request. */
+  readonly isIdle: boolean;
+}
