@@ -5,7 +5,19 @@ import { cacheDirectory } from './pinned-node.mjs';
 import { environment, pinnedNode } from './setup.mjs';
 
 /** Commands that operate a running cluster. They reuse the existing build, so they start at once and change no packages. */
-const OPERATING = ['status', 'process', 'token', 'members', 'settings', 'tls', 'backup', 'restore', 'export', 'cluster'];
+const OPERATING = [
+  'status',
+  'ok-to-stop',
+  'process',
+  'token',
+  'members',
+  'settings',
+  'tls',
+  'backup',
+  'restore',
+  'export',
+  'cluster',
+];
 
 /** @param {string[]} args the command line  @throws SetupError */
 export async function prepareClone(args) {

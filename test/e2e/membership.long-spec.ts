@@ -137,7 +137,7 @@ it('[M22] a node is added, another removed, a third replaced under load: nothing
     'b1 is up, so it cannot be declared gone',
   );
   lines.length = 0;
-  await command('status');
+  await command('status', '--wait', '30s');
   expect(lines.join('\n')).toContain('epoch 9, 6 members, created with --survive zone');
 });
 

@@ -123,7 +123,7 @@ describe('settings at run time', () => {
     await settings('read-level', '--at', between);
     expect(lines[1]).toMatch(/^read-level +two +changed +20\S+Z +\S.* zone-c is down$/);
     lines = [];
-    await runOn(cluster.dataDirectory, ['status'], (line) => lines.push(line));
+    await runOn(cluster.dataDirectory, ['status', '--wait', '30s'], (line) => lines.push(line));
     expect(lines.filter((line) => line.includes('settings'))).toEqual([]);
   });
 });

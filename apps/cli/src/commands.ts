@@ -10,7 +10,7 @@ import { members } from './commands/members.js';
 import { processCommand } from './commands/process.js';
 import { settings } from './commands/settings.js';
 import { dev, start } from './commands/start.js';
-import { status } from './commands/status.js';
+import { okToStop, status } from './commands/status.js';
 import { tls } from './commands/tls.js';
 import { token } from './commands/token.js';
 import { upgrade } from './commands/upgrade.js';
@@ -24,7 +24,7 @@ type CommandFactory = (context: Context) => CommandUnknownOpts;
 
 /** The commands, grouped by their heading in the help. */
 export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
-  'Local cluster': [start, status, processCommand, token, upgrade, tls, members, settings],
+  'Local cluster': [start, status, okToStop, processCommand, token, upgrade, tls, members, settings],
 
   'Production deployment': [gateway, store, certificates],
 

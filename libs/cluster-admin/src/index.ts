@@ -39,7 +39,11 @@ export { readMembers } from './membership/read-members.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
-export { describeCluster, historyLines, problemLines, readProblems } from './status-report.js';
+export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
+export { healthOf, lastBackupLine, lastBackupOf, localLines, productionLines } from './status/process-table.js';
+export { surveyCluster } from './status/survey.js';
+export { stopVerdict, survivalVerdict, verdictLines } from './status/verdicts.js';
+export { waitForVerdict } from './status/wait-for-verdict.js';
 export {
   type Action,
   type ActionOutcome,

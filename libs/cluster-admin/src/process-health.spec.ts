@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { runOn } from '../../../apps/cli/src/testing/cluster-commands.js';
+import { triptych } from '../../../apps/cli/src/testing/triptych.js';
 import { notServingReason } from './process-health.js';
 import { stubClusters } from '../../local-cluster/src/testing/stub-clusters.js';
 
@@ -7,14 +7,14 @@ vi.setConfig({ testTimeout: 60_000 });
 const stubs = stubClusters();
 
 async function status(...options: string[]): Promise<string[]> {
-  const lines: string[] = [];
-  await runOn(stubs.directory, ['status', ...options], (line) => lines.push(line));
+  const { code, lines } = await triptych(['status', ...options, '--data', stubs.directory]);
+  expect(code).toBe(1);
   return lines;
 }
 
 it('a store node that is not ready holds up zone restarts, and `status` shows it with its problems', async () => {
   const cluster = await stubs.cluster({ STUB_TROUBLED: 'b1' });
-  expect((await status()).slice(-2)).toEqual(['b1 is not ready: it is cut off', 'b1 has a problem: it has expired']);
+  expect((await status()).slice(-3, -1)).toEqual(['b1 has a problem: it has expired', 'b1 is not ready: it is cut off']);
   expect(JSON.parse((await status('--json')).join('\n'))).toMatchObject({
     problems: [
       { process: 'b1', kind: 'not-ready' },

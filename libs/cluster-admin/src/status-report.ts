@@ -1,13 +1,10 @@
-/** Collects and formats what `triptych status` and `triptych members history` show. */
-import type { ProcessStatus } from '@app/metrics';
+/** Formats what `triptych status` and `triptych members history` show. */
 import type { HistoryEntry } from '@app/store';
-import { commandTo, counted, tableOf } from '@app/terminal';
-import type { AdminConnection } from './cluster-connection.js';
-import { cellsOf, type ClusterRecord, type ProcessRecord } from './cluster-file.js';
-import { type MembersState, readMembers } from './membership/read-members.js';
-import { pollProcesses, runningProcesses } from './poll-processes.js';
-import { readFeatures } from './process-health.js';
-import { lagLines, readVersions } from './settings/gateway-versions.js';
+import { counted, tableOf } from '@app/terminal';
+import type { MembersState } from './membership/read-members.js';
+import { featuresOf } from './process-health.js';
+import { lagLines, versionOf } from './settings/gateway-versions.js';
+import type { Survey } from './status/survey.js';
 
 export interface ReportedProblem {
   readonly process: string;
@@ -17,53 +14,28 @@ export interface ReportedProblem {
 }
 
 /** Returns the problems that gateways and store nodes report. Unresponsive processes and older releases report none. */
-export async function readProblems(cluster: AdminConnection): Promise<ReportedProblem[]> {
-  const processes = await runningProcesses(cluster, 'store', 'gateway');
-  return (await pollProcesses<Partial<ProcessStatus>>(cluster, processes, 'state')).flatMap((status, i) => {
-    const readiness = status?.notReadyReason ? [{ kind: 'not-ready', detail: status.notReadyReason }] : [];
-    return [...readiness, ...(status?.problems ?? [])].map((problem) => ({ process: processes[i]!.name, ...problem }));
+export function problemsOf({ record, stores, gateways }: Survey): ReportedProblem[] {
+  return record.processes.flatMap(({ name }) => {
+    const { notReadyReason, problems = [] } = stores.get(name) ?? gateways.get(name) ?? {};
+    const readiness = notReadyReason ? [{ kind: 'not-ready', detail: notReadyReason }] : [];
+    return [...readiness, ...problems].map((problem) => ({ process: name, ...problem }));
   });
 }
 
 export const problemLines = (problems: readonly ReportedProblem[]): string[] =>
   problems.map(({ process, kind, detail }) => `${process} ${kind === 'not-ready' ? 'is not ready' : 'has a problem'}: ${detail}`);
 
-/** Describes the processes, the membership, inactive features, and gateways whose settings are out of date. */
-export async function describeCluster(cluster: AdminConnection): Promise<string[]> {
-  const [record, members, features, versions] = await Promise.all([
-    cluster.status(),
-    readMembers(cluster).catch(() => null),
-    readFeatures(cluster),
-    readVersions(cluster),
-  ]);
+/** Describes the membership, inactive features, and gateways whose settings are out of date. */
+export function detailLines({ record, stores, gateways }: Survey, members: MembersState | null): string[] {
+  const running = record.processes.filter(({ role, state }) => role === 'gateway' && state === 'running');
   return [
-    ...processLines(record),
-    ...(members === null ? [] : memberLines(members)),
-    ...(features?.waiting ?? []).map((one) => `${one.feature} is not active yet: waiting for ${one.for.join(', ')}`),
-    ...lagLines(versions),
+    ...(members === null || members.epoch === 0 ? [] : memberLines(members)),
+    ...(featuresOf([...stores.values()])?.waiting ?? []).map(
+      (one) => `${one.feature} is not active yet: waiting for ${one.for.join(', ')}`,
+    ),
+    ...lagLines(running.map((gateway) => versionOf(gateway, gateways.get(gateway.name) ?? null))),
   ];
 }
-
-function processLines({ clusterId, supervisor, processes, builds, tls, engine }: ClusterRecord): string[] {
-  const header = ['name', 'role', 'zone', 'pid', 'port', 'state', 'since', builds ? 'release' : ''];
-  const rows = processes.map((one) => [...cellsOf(one), stateOf(one), one.since, builds ? (one.release ?? '-') : '']);
-  const notes = [
-    engine === 'cassandra' && 'the lists are in Apache Cassandra',
-    builds &&
-      supervisor?.release !== builds.release &&
-      `the supervisor runs release ${supervisor?.release ?? 'unknown'} until the next ${commandTo('start')}`,
-    builds?.unfinished &&
-      `${builds.unfinished} is being upgraded to ${builds.release}: if the upgrade was interrupted, repeat it or use --rollback`,
-    tls && `TLS between processes is ${tls}`,
-    supervisor?.auth && `access control is on: ${commandTo('token', 'USER')} prints a token`,
-    supervisor?.tv && `TV ${supervisor.tv}`,
-    supervisor?.console && `console ${supervisor.console}`,
-  ];
-  const title = `cluster ${clusterId}, supervisor pid ${supervisor?.pid ?? '-'}`;
-  return [title, ...tableOf([header, ...rows]), ...notes.flatMap((note) => note || [])];
-}
-
-const stateOf = ({ state, exit }: ProcessRecord): string => (exit ? `${state} (${exit.signal ?? `code ${exit.code}`})` : state);
 
 function memberLines(state: MembersState): string[] {
   const percent = (part: number): string => `${Math.abs(Math.round(100 * part))}%`;

@@ -21,15 +21,38 @@ describe('the command line', () => {
     const one = await cluster();
     await one.kill('b1');
     const { code, lines } = await command('status');
-    expect(code).toBe(0);
+    expect(code).toBe(1);
     expect(lines[0]).toBe(`cluster ${one.clusterId}, supervisor pid ${process.pid}`);
     expect(lines[1]).toMatch(/^name +role +zone +pid +port +state +since$/);
-    expect(lines).toHaveLength(2 + ALL.length);
+    expect(lines.slice(2 + ALL.length)).toEqual([
+      'b1 is not running',
+      '  run npx triptych process start b1',
+      'verdict: some lists may be unavailable now',
+    ]);
     expect(lines.find((line) => line.startsWith('a1 '))).toMatch(
       new RegExp(`^a1 +store +zone-a +${pidOf(one, 'a1')} +\\d+ +running +20`),
     );
     expect(lines.find((line) => line.startsWith('b1 '))).toMatch(/^b1 +store +zone-b +- +\d+ +exited \(SIGKILL\) +20/);
-    expect(JSON.parse((await command('status', '--json')).lines.join('\n'))).toEqual(one.status());
+    expect(JSON.parse((await command('status', '--json')).lines.join('\n'))).toEqual({
+      ...one.status(),
+      health: expect.objectContaining({ b1: { state: 'unreachable', release: null, disk: null } }),
+      verdict: expect.objectContaining({ ok: false, survive: 'nothing' }),
+    });
+  });
+
+  it('ok-to-stop and status follow the state of the cluster, and wait for it', async () => {
+    const one = await cluster({}, { zones: 3 });
+    expect(await command('ok-to-stop', 'zone-a')).toEqual({ code: 0, lines: ['ok to stop a1, gateway-a'] });
+    expect((await command('ok-to-stop', 'x1', '--wait', '1h')).code).toMatch(/^there is no zone, store node or gateway "x1"/);
+    await one.kill('b1');
+    const rejected = await command('ok-to-stop', 'zone-a', '--json', '--wait', '1s');
+    expect([rejected.code, JSON.parse(rejected.lines.join(''))]).toMatchObject([1, { ok: false, findings: [{ process: 'b1' }] }]);
+    const waiting = Promise.all([command('ok-to-stop', 'zone-a', '--wait', '30s'), command('status', '--wait', '30s')]);
+    await one.start('b1');
+    expect((await waiting).map(({ code, lines }) => [code, lines.at(-1)])).toEqual([
+      [0, 'ok to stop a1, gateway-a'],
+      [0, 'verdict: survives the loss of any zone'],
+    ]);
   });
 
   it('kills, stops, starts, pauses and resumes', async () => {

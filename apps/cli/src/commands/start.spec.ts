@@ -105,9 +105,10 @@ describe('triptych start', () => {
 
     const status = await cli('status');
     expect(status).toMatchObject({ code: 0, err: [] });
-    expect(status.out).toHaveLength(14);
-    expect(status.out.at(-2)).toMatch(/^TV http:\/\/127\.0\.0\.1:\d+\/tv$/);
-    expect(status.out.at(-1)).toMatch(/^console http:\/\/127\.0\.0\.1:\d+\/#token=[\w-]{43}$/);
+    expect(status.out).toHaveLength(15);
+    expect(status.out.at(-3)).toMatch(/^TV http:\/\/127\.0\.0\.1:\d+\/tv$/);
+    expect(status.out.at(-2)).toMatch(/^console http:\/\/127\.0\.0\.1:\d+\/#token=[\w-]{43}$/);
+    expect(status.out.at(-1)).toBe('verdict: survives the loss of any zone');
     expect(await cli('process', 'kill', 'a1')).toEqual({ code: 0, out: ['a1  killed'], err: [] });
     expect(processes.filter(({ pid }) => !isAlive(pid!)).map(({ name }) => name)).toEqual(['a1']);
   });

@@ -1,6 +1,8 @@
 import type { AdminRoute } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { StoreConfiguration } from '@app/environment';
+import { lastBackupMs } from '@app/store';
+import { diskSpaceOf } from '@app/store/adapters';
 import type { RunningNode } from '@app/store/server';
 import type { TlsNetwork } from '@app/wire';
 
@@ -18,7 +20,8 @@ export function adminState(
     description:
       'Returns the state of the store node. The response includes `release`, `problems` (conditions that need an ' +
       'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
-      '`unprotectedConnections`), `recovery` (what the node found at startup), `restorePoint`, and `peers.NAME.state` ' +
+      '`unprotectedConnections`), `recovery` (what the node found at startup), `restorePoint`, `disk` (`usedBytes` and ' +
+      '`freeBytes` of the file system), `lastBackupMs` (Unix time, or null), and `peers.NAME.state` ' +
       '(`up`, `suspect` or `down`). `store` includes `slotSync.waitingSlots`, `damagedRows`, ' +
       '`hints.targets.NAME.waitingCount`, and `membership.features` with the `active` and `waiting` features.',
     handle: () => {
@@ -40,6 +43,8 @@ export function adminState(
         /** Null unless the data directory was restored from a backup. */
         restorePoint,
         storage: { state: engine.state, failure: engine.failure?.message ?? null, durableLsn: engine.durableLsn },
+        disk: diskOf(configuration.dataDirectory),
+        lastBackupMs: lastBackupMs(engine),
         store,
         wire: {
           connections: server.connections,
@@ -53,4 +58,13 @@ export function adminState(
       };
     },
   };
+}
+
+/** Returns null if the file system fails, because the rest of the state is needed most in that case. */
+function diskOf(directory: string): ReturnType<typeof diskSpaceOf> | null {
+  try {
+    return diskSpaceOf(directory);
+  } catch {
+    return null;
+  }
 }

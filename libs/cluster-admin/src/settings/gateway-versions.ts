@@ -14,11 +14,16 @@ const RESPONSE_TIMEOUT_MS = 1_000;
 export async function readVersions(cluster: AdminConnection): Promise<GatewayVersion[]> {
   const gateways = await runningProcesses(cluster, 'gateway');
   const states = await pollProcesses<{ settingsVersion?: number | null }>(cluster, gateways, 'state', RESPONSE_TIMEOUT_MS);
-  return states.map((state, i) => ({
-    gateway: gateways[i]!,
-    version: state === null ? 'silent' : state.settingsVersion === undefined ? 'older' : (state.settingsVersion ?? 'unread'),
-  }));
+  return states.map((state, i) => versionOf(gateways[i]!, state));
 }
+
+export const versionOf = (
+  gateway: ProcessRecord,
+  state: { readonly settingsVersion?: number | null } | null,
+): GatewayVersion => ({
+  gateway,
+  version: state === null ? 'silent' : state.settingsVersion === undefined ? 'older' : (state.settingsVersion ?? 'unread'),
+});
 
 /** Returns a line for each gateway that has not applied version `latest`, with the reason. */
 export function lagLines(versions: readonly GatewayVersion[], latest: number = latestOf(versions)): string[] {

@@ -30,24 +30,27 @@ const server = createServer((_, response) => {
 
 /** Returns the parts of a store node's admin state that commands and the console read. All peers are up. */
 function storeState() {
-  const peers = JSON.parse(process.env.TRIPTYCH_MEMBERS).map(({ node }) => [node, { state: 'up' }]);
+  const members = JSON.parse(process.env.TRIPTYCH_MEMBERS);
+  const membership = { epoch: 1, phase: 'stable', survive: process.env.TRIPTYCH_SURVIVE, members, next: null };
+  const peers = members.map(({ node }) => [node, { state: 'up' }]);
   const store = {
     damagedRows: 0,
     slotSync: { waitingSlots: isListedIn('BEHIND') ? 3 : 0 },
     hints: { waitingCount: 0, replayed: 0, targets: {} },
     antiEntropy: { rowsRepaired: 0, agreedAgoMs: {} },
-    membership: { epoch: 1, phase: 'stable', members: [], ...JSON.parse(process.env.STUB_MEMBERSHIP ?? '{}') },
+    membership: { ...membership, ...JSON.parse(process.env.STUB_MEMBERSHIP ?? '{}') },
   };
   const trouble = isListedIn('TROUBLED') && {
     notReadyReason: 'it is cut off',
     problems: [{ kind: 'certificate', detail: 'it has expired' }],
   };
-  return { storage: { state: 'open' }, store, peers: Object.fromEntries(peers), ...trouble };
+  const replicationFactor = Number(process.env.TRIPTYCH_REPLICATION_FACTOR);
+  return { replicationFactor, storage: { state: 'open' }, store, peers: Object.fromEntries(peers), ...trouble };
 }
 const admin = createServer((request, response) => {
   const isKnown = request.url === '/admin/state';
   response.statusCode = isKnown ? 200 : 404;
-  response.end(JSON.stringify(isKnown ? storeState() : {}));
+  response.end(JSON.stringify(isKnown && process.env.TRIPTYCH_DATA_DIR !== undefined ? storeState() : {}));
 });
 
 process.on('SIGTERM', () => {
@@ -61,6 +64,6 @@ process.on('disconnect', () => {
 server.listen(Number(process.env.TRIPTYCH_PORT_HTTP ?? process.env.TRIPTYCH_PORT_WIRE), host, () => {
   note('started');
   const report = () => isListedIn('SILENT') || process.send?.({ type: 'listening', ports: {} });
-  if (process.env.TRIPTYCH_DATA_DIR === undefined) report();
+  if (process.env.TRIPTYCH_PORT_ADMIN === undefined) report();
   else admin.listen(Number(process.env.TRIPTYCH_PORT_ADMIN), host, report);
 });

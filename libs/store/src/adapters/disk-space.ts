@@ -7,10 +7,13 @@ const TRIAL_FILE = 'trial.tmp';
 const PIECE_BYTES = 1024 * 1024;
 
 /** Returns the bytes available to this user on the directory's file system, ignoring quotas. */
-export function freeBytesIn(directory: string): number {
+export const freeBytesIn = (directory: string): number => diskSpaceOf(directory).freeBytes;
+
+/** Returns the bytes in use on the directory's file system, and the bytes available to this user, as `df` does. */
+export function diskSpaceOf(directory: string): { readonly usedBytes: number; readonly freeBytes: number } {
   // Block counts are in units of frsize. bsize is only the preferred transfer size, and is 256 times larger on some mounts.
-  const { bavail, frsize } = fs.statfsSync(directory);
-  return bavail * frsize;
+  const { blocks, bfree, bavail, frsize } = fs.statfsSync(directory);
+  return { usedBytes: (blocks - bfree) * frsize, freeBytes: bavail * frsize };
 }
 
 /** Tests whether `byteCount` bytes fit in the directory by writing a temporary file. */

@@ -4,7 +4,7 @@ export { removeUnfinishedFiles } from './archive-folder.js';
 export { FullableDisk } from './fullable-disk.js';
 export { openLmdbEngine, type LmdbEngineOptions } from './lmdb-engine.js';
 export { decodePeerRequest, encodePeerReply, encodePeerRequest } from './peer-messages.js';
-export { freeBytesIn, takesBytes } from './disk-space.js';
+export { diskSpaceOf, freeBytesIn, takesBytes } from './disk-space.js';
 export { openOrSetAside, type SetAside } from './open-or-set-aside.js';
 export { WirePeerTransport, type WirePeerTransportOptions } from './wire-peer-transport.js';
 export { RemoteNode, type CopiedFiles } from './remote-node.js';

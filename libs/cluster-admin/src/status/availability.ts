@@ -1,0 +1,86 @@
+/**
+ * Decides whether a cluster would serve every list without some of its processes. The decision uses the replica sets of the real
+ * ring rather than a count of nodes per zone, which is wrong for more zones than copies and during a membership change.
+ *
+ * It errs on the safe side: a store node that cannot vote for some of its rows counts for none of them.
+ */
+import { nodeId, type RingMember } from '@app/contracts';
+import { replicaSets, replicasRequired, ringOf } from '@app/store';
+import type { ClusterRecord } from '../cluster-file.js';
+import { gatewayFault, storeFault } from './process-faults.js';
+import { type GatewayReport, membershipOf, type Survey } from './survey.js';
+
+/** The replica sets of a range of the ring. During a membership change there are two, and each needs a quorum (F18). */
+type Range = readonly (readonly string[])[];
+
+/** Returns why the cluster would fail some requests without the named processes, or null if it would serve all lists. */
+export type OutageCheck = (stopped: ReadonlySet<string>) => string | null;
+
+/** The caller must first check that the survey has a membership, unless the lists are in Cassandra. */
+export function outageCheckOf(survey: Survey): OutageCheck {
+  const { record, stores, gateways } = survey;
+  const membership = membershipOf(survey);
+  const cassandra = cassandraRingOf(record);
+  const ranges = [membership, cassandra].flatMap((ring) => (ring === null ? [] : rangesOf(ring)));
+  const voters = new Set([
+    ...[...stores].flatMap(([name, report]) => (storeFault(name, report) === null ? name : [])),
+    ...record.processes.flatMap(({ name, role, state }) => (role === 'cassandra' && state === 'running' ? name : [])),
+  ]);
+  const ready = [...gateways].filter(([name, report]) => gatewayFault(name, report) === null);
+  const areLinked = (a: string, b: string): boolean => a === b || !(isCutOff(survey, a, b) || isCutOff(survey, b, a));
+
+  return (stopped) => {
+    // A request needs a replica that coordinates it, and that reaches a quorum of each set.
+    const lostRange = (isReached: (node: string) => boolean): Range | undefined => {
+      const counts = (node: string): boolean => voters.has(node) && !stopped.has(node) && isReached(node);
+      const coordinates = (range: Range, node: string): boolean =>
+        counts(node) && range.every((set) => set.filter((peer) => counts(peer) && areLinked(node, peer)).length >= quorumOf(set));
+      return ranges.find((range) => !range.flat().some((node) => coordinates(range, node)));
+    };
+    const lost = lostRange(() => true);
+    if (lost !== undefined) return `the lists on ${[...new Set(lost.flat())].join(', ')} would have no quorum`;
+    const remaining = ready.filter(([name]) => !stopped.has(name));
+    if (remaining.length === 0) return 'no gateway would be ready';
+    const serves = remaining.some(([, report]) => lostRange((node) => !unreachedBy(report).includes(node)) === undefined);
+    return serves ? null : 'no gateway would reach a quorum of every list';
+  };
+}
+
+/** Returns whether the store node `from` reports that it cannot reach `to`. A suspect peer is only slow. */
+export function isCutOff({ stores }: Survey, from: string, to: string): boolean {
+  const peers = stores.get(from)?.peers;
+  return peers !== undefined && (peers[to]?.state ?? 'down') === 'down';
+}
+
+/** Returns the store nodes to which a gateway has lost its connection. */
+export const unreachedBy = ({ store }: GatewayReport): string[] =>
+  (store?.nodes ?? []).flatMap(({ node, connection }) => (connection === 'up' || connection === 'idle' ? [] : node));
+
+const quorumOf = (set: readonly string[]): number => replicasRequired('QUORUM', set.length);
+
+export interface Ring {
+  readonly members: readonly RingMember[];
+  readonly next: readonly RingMember[] | null;
+  readonly replicationFactor: number;
+}
+
+/** A local cluster runs one Cassandra node per zone, so the built-in ring yields the same replica sets. Null without such nodes. */
+export function cassandraRingOf({ processes, replicationFactor }: ClusterRecord): Ring | null {
+  const members = processes.flatMap(({ name, role, zone, region, host, port }) =>
+    role === 'cassandra' && zone !== null ? { node: nodeId(name), zone, region, host, port, weight: 1 } : [],
+  );
+  return members.length === 0 ? null : { members, next: null, replicationFactor: Math.min(replicationFactor, members.length) };
+}
+
+/** Returns each distinct combination of replica sets once. */
+function rangesOf({ members, next, replicationFactor }: Ring): Range[] {
+  const rings = (next === null ? [members] : [members, next]).map((set) => replicaSets(ringOf(set, replicationFactor)));
+  const ranges = new Map<string, Range>();
+  for (const slot of rings[0]!.setOfSlot.keys()) {
+    const key = rings.map(({ setOfSlot }) => setOfSlot[slot]).join();
+    if (ranges.has(key)) continue;
+    const range = rings.map(({ sets, setOfSlot }) => sets[setOfSlot[slot]!]!.nodes);
+    ranges.set(key, range);
+  }
+  return [...ranges.values()];
+}

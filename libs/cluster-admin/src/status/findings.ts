@@ -1,0 +1,63 @@
+/** Lists what is missing in a cluster, and what an operator can do about it. */
+import { commandTo } from '@app/terminal';
+import type { ProcessRecord } from '../cluster-file.js';
+import { isCutOff, unreachedBy } from './availability.js';
+import { type Fault, gatewayFault, storeFault } from './process-faults.js';
+import { membershipOf, type Survey } from './survey.js';
+
+export interface Finding {
+  readonly process: string;
+  readonly detail: string;
+  /** Null if the detail says all that is known. */
+  readonly remedy: string | null;
+}
+
+const NETWORK_REMEDY = 'check the network between them, and the addresses that they advertise';
+
+export function findingsOf(survey: Survey): Finding[] {
+  const { processes } = survey.record;
+  const { members = [], next } = membershipOf(survey) ?? {};
+  const everyone = new Set<string>([...members, ...(next ?? [])].map(({ node }) => node));
+  const unlisted = [...everyone].filter((node) => !processes.some(({ name }) => name === node));
+  const voters = [...everyone].filter((node) => storeFault(node, survey.stores.get(node)) === null);
+  return [
+    ...processes.flatMap((process) => processFinding(survey, process, everyone.has(process.name), voters) ?? []),
+    ...unlisted.map((node) => ({
+      process: node,
+      detail: `${node} is a member, but has no known admin port`,
+      remedy: `start it with TRIPTYCH_CLUSTER_DIR and TRIPTYCH_ADMIN_SEEDS. ${replacement(node)}`,
+    })),
+  ];
+}
+
+/** A broken link to a node that is not among the `voters` is not listed, because that node has its own finding. */
+function processFinding(survey: Survey, process: ProcessRecord, isMember: boolean, voters: readonly string[]): Finding | null {
+  const { name, role, state } = process;
+  const finding = (detail: string, remedy: string | null): Finding => ({ process: name, detail, remedy });
+  if (role === 'round-robin') return null;
+  if (state === 'paused') return finding(`${name} is paused`, `run ${commandTo('process', 'resume', name)}`);
+  if (state === 'exited') return finding(`${name} is not running`, `run ${commandTo('process', 'start', name)}`);
+  if (state !== 'running') return finding(`${name} is ${state}`, null);
+  if (role === 'cassandra') return null;
+  const gateway = survey.gateways.get(name);
+  const fault = role === 'store' ? storeFault(name, survey.stores.get(name)) : gatewayFault(name, gateway);
+  if (fault !== null) return finding(fault.detail, remedyFor(fault, process, isMember));
+  const unreached = voters.filter((node) =>
+    gateway === undefined ? node !== name && isCutOff(survey, name, node) : unreachedBy(gateway).includes(node),
+  );
+  return unreached.length === 0 ? null : finding(`${name} cannot reach ${unreached.join(', ')}`, NETWORK_REMEDY);
+}
+
+function remedyFor({ kind }: Fault, { name, host }: ProcessRecord, isMember: boolean): string | null {
+  const start = `check that it is running${host && ` on ${host}`}, and that its admin port is reachable`;
+  const remedies: Readonly<Record<Fault['kind'], string | null>> = {
+    unresponsive: isMember ? `${start}. ${replacement(name)}` : start,
+    storage: `free some space on its disk. If the disk has failed, run ${commandTo('members', 'replace', name)}`,
+    syncing: `wait for it with ${commandTo('status', '--wait', '1h')}`,
+    damage: 'it repairs them from the other replicas. If the number does not fall, see docs/operate/recovery.md',
+    'not-ready': null,
+  };
+  return remedies[kind];
+}
+
+const replacement = (name: string): string => `If it is permanently lost, run ${commandTo('members', 'replace', name)}`;

@@ -1,0 +1,233 @@
+import { nodeId, type RingMember, zoneId } from '@app/contracts';
+import { ringOf, type Survival } from '@app/store';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { firstTokenOfSlot, SLOT_COUNT } from '../../../store/src/core/ring/token-allocator.js';
+import type { ProcessRecord } from '../cluster-file.js';
+import { lastBackupLine, lastBackupOf, productionLines } from './process-table.js';
+import type { GatewayReport, StoreReport, Survey } from './survey.js';
+import { stopVerdict, survivalVerdict, verdictLines } from './verdicts.js';
+
+const FAULTS = ['silent', 'full', 'syncing', 'damaged', 'not-ready'] as const;
+
+/** The zone of a process is the letter before the digit in its name. */
+interface World {
+  readonly members?: readonly string[];
+  readonly next?: readonly string[] | null;
+  readonly replicationFactor?: number;
+  readonly survive?: Survival;
+  readonly gateways?: readonly string[];
+  readonly faults?: Readonly<Record<string, (typeof FAULTS)[number]>>;
+  /** `x>y` means that x reports that it cannot reach y. */
+  readonly cuts?: readonly string[];
+  /** `x>y` means that x holds hints for y. */
+  readonly hints?: readonly string[];
+}
+
+const THREE = ['a1', 'b1', 'c1'];
+const GATEWAYS = ['gateway-a1', 'gateway-b1', 'gateway-c1'];
+const zoneOf = (name: string) => zoneId(name.at(-2)!);
+const membersOf = (names: readonly string[]): RingMember[] =>
+  names.map((name) => ({ node: nodeId(name), zone: zoneOf(name), region: 'r', host: 'h', port: 1, weight: 1 }));
+const processOf = (name: string, role: ProcessRecord['role']): ProcessRecord => {
+  const place = { zone: zoneOf(name), region: 'r', host: `${zoneOf(name)}.example`, port: 3000, adminPort: 1 };
+  return { name, role, ...place, dataDirectory: null, pid: null, state: 'running', since: '', exit: null };
+};
+
+function surveyOf(world: World): Survey {
+  const { members = THREE, next = null, replicationFactor = 3, survive = 'zone', gateways = GATEWAYS } = world;
+  const { faults = {}, cuts = [], hints = [] } = world;
+  const nodes = [...new Set([...members, ...(next ?? [])])];
+  const reach = (from: string, to: string): string => (cuts.includes(`${from}>${to}`) ? 'down' : 'up');
+  const store = (name: string): StoreReport => ({
+    replicationFactor,
+    notReadyReason: faults[name] === 'not-ready' ? 'it is cut off' : null,
+    storage: { state: faults[name] === 'full' ? 'failed' : 'open' },
+    store: {
+      damagedRows: faults[name] === 'damaged' ? 2 : 0,
+      slotSync: { waitingSlots: faults[name] === 'syncing' ? 7 : 0 },
+      hints: { targets: Object.fromEntries(nodes.map((to) => [to, { waitingCount: hints.includes(`${name}>${to}`) ? 5 : 0 }])) },
+      membership: { epoch: 1, phase: 'stable', survive, members: membersOf(members), next: next && membersOf(next) },
+    },
+    peers: Object.fromEntries(nodes.filter((to) => to !== name).map((to) => [to, { state: reach(name, to) }])),
+  });
+  const gateway = (name: string): GatewayReport => ({
+    notReadyReason: faults[name] ? 'it awaits a restore' : null,
+    store: { nodes: nodes.map((node) => ({ node, connection: reach(name, node) })) },
+  });
+  const reports = <T>(names: readonly string[], reportOf: (name: string) => T) =>
+    new Map(names.filter((name) => faults[name] !== 'silent').map((name) => [name, reportOf(name)]));
+  const processes = [...nodes.map((name) => processOf(name, 'store')), ...gateways.map((name) => processOf(name, 'gateway'))];
+  const record = { format: 1, clusterId: 'films', zones: 3, nodesPerZone: 1, replicationFactor, supervisor: null, processes };
+  return { record, stores: reports(nodes, store), gateways: reports(gateways, gateway) };
+}
+
+const summaryOf = (world: World): string => survivalVerdict(surveyOf(world)).summary;
+const stopLines = (world: World, ...targets: string[]): string[] => verdictLines(stopVerdict(surveyOf(world), targets));
+
+describe('the verdict of status', () => {
+  it('says what is missing and what to do', () => {
+    expect(verdictLines(survivalVerdict(surveyOf({})))).toEqual(['survives the loss of any zone']);
+    expect(verdictLines(survivalVerdict(surveyOf({ faults: { b1: 'silent' }, cuts: ['a1>b1'] })))).toEqual([
+      'b1 does not respond',
+      '  check that it is running on b.example, and that its admin port is reachable. If it is permanently lost, run npx triptych members replace b1',
+      'does not survive the loss of zone a or zone c',
+    ]);
+    expect(verdictLines(survivalVerdict(surveyOf({ cuts: ['a1>b1'] })))).toEqual([
+      'a1 cannot reach b1',
+      expect.stringContaining('check the network'),
+      'does not survive the loss of zone c',
+    ]);
+    expect(summaryOf({ faults: { a1: 'full', b1: 'damaged' } })).toBe('some lists may be unavailable now');
+  });
+
+  it('names a gateway that is not ready, and fails once only one zone has a ready gateway', () => {
+    const one = survivalVerdict(surveyOf({ faults: { 'gateway-a1': 'not-ready' } }));
+    expect(one).toMatchObject({ ok: true, findings: [{ detail: 'gateway-a1 is not ready: it awaits a restore' }] });
+    expect(summaryOf({ faults: { 'gateway-a1': 'not-ready', 'gateway-b1': 'silent' } })).toBe(
+      'does not survive the loss of zone c',
+    );
+  });
+
+  it('judges a cluster against the loss that it was created to survive', () => {
+    const oneZone: World = { members: ['a1', 'a2', 'a3'], gateways: ['gateway-a1'], faults: { a2: 'syncing' } };
+    expect(summaryOf({ ...oneZone, survive: 'node', faults: {} })).toMatch(/^survives the loss of any store node/);
+    expect(summaryOf({ ...oneZone, survive: 'node' })).toBe('does not survive the loss of node a1 or node a3');
+    expect(summaryOf({ ...oneZone, survive: 'nothing' })).toMatch(/^serves all lists/);
+  });
+
+  it('is negative if no store node responds, or the cluster has not bootstrapped', () => {
+    const silent = surveyOf({ faults: { a1: 'silent', b1: 'silent', c1: 'silent' } });
+    expect(survivalVerdict(silent)).toMatchObject({ ok: false, summary: 'cannot tell, because no store node responds' });
+    expect(stopVerdict(silent, ['gateway-a1']).ok).toBe(false);
+    const stores = new Map([['a1', { notReadyReason: 'waiting for 2 more zones' }]]);
+    expect(verdictLines(survivalVerdict({ ...surveyOf({ members: ['a1'], gateways: [] }), stores }))).toEqual([
+      'a1 is not ready: waiting for 2 more zones',
+      'the cluster is not serving yet',
+    ]);
+  });
+
+  it('does not count a member whose admin port is unknown', () => {
+    const { record, gateways, stores } = surveyOf({ faults: { c1: 'silent' } });
+    const processes = record.processes.filter(({ name }) => name !== 'c1');
+    expect(survivalVerdict({ record: { ...record, processes }, gateways, stores })).toMatchObject({
+      ok: false,
+      findings: [{ detail: 'c1 is a member, but has no known admin port' }],
+    });
+  });
+
+  it('counts the running Cassandra nodes of a local cluster, and says so if Cassandra runs elsewhere', () => {
+    const { record, gateways } = surveyOf({ members: [] });
+    const summaryWith = (...states: ProcessRecord['state'][]): string => {
+      const nodes = states.map((state, i) => ({ ...processOf(`cassandra-${THREE[i]}`, 'cassandra'), state }));
+      const processes = [...record.processes, ...nodes];
+      return survivalVerdict({ record: { ...record, survive: 'zone', processes }, gateways, stores: new Map() }).summary;
+    };
+    expect(summaryWith('running', 'running', 'running')).toBe('survives the loss of any zone');
+    expect(summaryWith('running', 'paused', 'running')).toBe('does not survive the loss of zone a or zone c');
+    expect(summaryWith()).toContain('provided that Cassandra does');
+  });
+});
+
+describe('the verdict of ok-to-stop', () => {
+  it('says why not', () => {
+    expect(stopLines({}, 'a')).toEqual(['ok to stop a1, gateway-a1']);
+    expect(stopLines({}, 'a1', 'b1')).toEqual(['not ok to stop a1, b1: the lists on a1, b1, c1 would have no quorum']);
+    expect(stopLines({ gateways: ['gateway-a1'] }, 'a')).toEqual(['not ok to stop a1, gateway-a1: no gateway would be ready']);
+    expect(() => stopLines({}, 'a', 'x1')).toThrow('there is no zone, store node or gateway "x1": choose from a, b, c, a1,');
+  });
+
+  it('waits until a restarted node has received its hints, which status does not', () => {
+    const world = { hints: ['b1>a1'] };
+    expect(stopLines(world, 'b')).toEqual(['b1 still has 5 hints for a1', expect.stringMatching(/^not ok/)]);
+    expect(stopLines(world, 'a1')).toEqual(['ok to stop a1']);
+    expect(summaryOf(world)).toBe('survives the loss of any zone');
+  });
+
+  it('allows stopping a node that is cut off', () => {
+    const world: World = { faults: { c1: 'not-ready' }, cuts: ['c1>a1', 'c1>b1', 'a1>c1', 'b1>c1'] };
+    expect(stopLines(world, 'c1')).toEqual(['ok to stop c1']);
+  });
+
+  it('needs a quorum of both the old and the new replicas during a membership change', () => {
+    const world: World = { next: ['a1', 'b1', 'c2'], faults: { c2: 'syncing' } };
+    expect(stopLines(world, 'a1').at(-1)).toMatch(/^not ok/);
+    expect(stopLines(world, 'c1').at(-1)).toBe('ok to stop c1');
+  });
+});
+
+it('both verdicts agree with a model that tries every gateway and coordinator for every slot', () => {
+  const layouts = [
+    { members: THREE, next: null, replicationFactor: 3 },
+    { members: ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'], next: null, replicationFactor: 3 },
+    { members: ['a1', 'b1', 'c1', 'd1'], next: ['a1', 'b1', 'b2', 'c1', 'd1'], replicationFactor: 3 },
+    { members: ['a1', 'a2', 'b1', 'b2', 'c1'], next: ['a1', 'a2', 'b1', 'b2', 'c2'], replicationFactor: 5 },
+    { members: ['a1', 'b1', 'c1', 'd1', 'e1', 'e2'], next: null, replicationFactor: 5 },
+  ].map((layout) => {
+    const rings = [layout.members, ...(layout.next ? [layout.next] : [])].map((set) =>
+      ringOf(membersOf(set), layout.replicationFactor),
+    );
+    const setsOf = (slot: number) => rings.map((ring) => ring.replicas(firstTokenOfSlot(slot)).map(({ node }) => node));
+    const distinct = new Set(Array.from({ length: SLOT_COUNT }, (_, slot) => JSON.stringify(setsOf(slot))));
+    return { ...layout, slots: [...distinct].map((text) => JSON.parse(text) as string[][]) };
+  });
+  const worlds = fc.constantFrom(...layouts).chain((layout) => {
+    const nodes = [...new Set([...layout.members, ...(layout.next ?? [])])];
+    const name = fc.constantFrom(...nodes, ...GATEWAYS);
+    const cut = fc.tuple(name, fc.constantFrom(...nodes)).map(([from, to]) => `${from}>${to}`);
+    return fc.record({
+      layout: fc.constant(layout),
+      faults: fc.dictionary(name, fc.constantFrom(...FAULTS), { maxKeys: 2 }),
+      cuts: fc.array(cut, { maxLength: 3 }),
+      stopped: fc.array(name, { minLength: 1, maxLength: 3 }),
+    });
+  });
+  const seen = new Set<string>();
+  const property = fc.property(worlds, ({ layout, faults, cuts, stopped }) => {
+    const serves = (isLost: (name: string) => boolean): boolean =>
+      GATEWAYS.some((gateway) => {
+        const isUp = (name: string): boolean => !isLost(name) && !faults[name] && !cuts.includes(`${gateway}>${name}`);
+        const talk = (a: string, b: string): boolean => a === b || !(cuts.includes(`${a}>${b}`) || cuts.includes(`${b}>${a}`));
+        const hasQuorum = (coordinator: string, set: string[]): boolean =>
+          2 * set.filter((node) => isUp(node) && talk(coordinator, node)).length > layout.replicationFactor;
+        const isServed = (sets: string[][]): boolean =>
+          sets.flat().some((one) => isUp(one) && sets.every((set) => hasQuorum(one, set)));
+        return isUp(gateway) && layout.slots.every(isServed);
+      });
+    const survey = surveyOf({ ...layout, faults, cuts });
+    const survives = ['a', 'b', 'c', 'd', 'e'].every((zone) => serves((name) => zoneOf(name) === zone));
+    expect(survivalVerdict(survey).ok).toBe(survives);
+    // ok-to-stop also waits for every node that a healthy peer cannot reach.
+    const isBehind = (name: string): boolean =>
+      cuts.some(
+        (cut) => cut.endsWith(`>${name}`) && !cut.startsWith('gateway') && !cut.startsWith(name) && !faults[cut.slice(0, 2)],
+      );
+    const mayStop = serves((name) => stopped.includes(name) || isBehind(name));
+    expect(stopVerdict(survey, stopped).ok).toBe(mayStop);
+    seen.add(`${survives} ${mayStop}`);
+  });
+  fc.assert(property, { numRuns: 250 });
+  expect(seen.size).toBe(4);
+});
+
+it('the table of a production cluster is sorted by zone, and tolerates releases that report less', () => {
+  const survey = surveyOf({
+    members: ['b1', 'a1'],
+    gateways: ['gateway-a1'],
+    replicationFactor: 1,
+    faults: { 'gateway-a1': 'silent' },
+  });
+  expect(lastBackupOf(survey)).toBeUndefined();
+  const disk = { usedBytes: 5 * 2 ** 20, freeBytes: 1.5 * 2 ** 30 };
+  const stores = new Map(survey.stores).set('a1', { ...survey.stores.get('a1'), release: '0.3.0', disk, lastBackupMs: 1_000 });
+  expect(productionLines({ ...survey, stores })).toEqual([
+    'cluster films',
+    'name        role     zone  address         release  state        disk used  disk free',
+    'a1          store    a     a.example:3000  0.3.0    ready        5 MiB      1.5 GiB',
+    'gateway-a1  gateway  a     a.example:3000  -        unreachable  -          -',
+    'b1          store    b     b.example:3000  -        ready        -          -',
+  ]);
+  expect(lastBackupLine(lastBackupOf({ ...survey, stores })!, 601_000)).toBe(
+    'last backup: 10 min ago, at 1970-01-01T00:00:01.000Z',
+  );
+});

@@ -1,0 +1,109 @@
+/** The verdicts of `triptych status` and `triptych ok-to-stop`. Both are negative if the survey is not enough to decide. */
+import { checkLayout, type Survival } from '@app/store';
+import { UsageError } from '@app/terminal';
+import { cassandraRingOf, outageCheckOf } from './availability.js';
+import { type Finding, findingsOf } from './findings.js';
+import { catchUpProblem, storeFault } from './process-faults.js';
+import { membershipOf, type Survey } from './survey.js';
+
+export interface Verdict {
+  readonly ok: boolean;
+  readonly summary: string;
+  /** A positive verdict has findings too, if the cluster can do without the processes that they name. */
+  readonly findings: readonly Finding[];
+}
+
+export interface SurvivalVerdict extends Verdict {
+  /** The loss that the cluster was created to survive. */
+  readonly survive: Survival;
+}
+
+const SURVIVES: Readonly<Record<Survival, string>> = {
+  zone: 'survives the loss of any zone',
+  node: 'survives the loss of any store node, but was not created to survive the loss of a zone',
+  nothing: 'serves all lists, but was not created to survive any loss',
+};
+
+/** Decides whether the cluster would survive the loss that it was created to survive. */
+export function survivalVerdict(survey: Survey): SurvivalVerdict {
+  const survive = survivalOf(survey);
+  const verdict = (ok: boolean, summary: string): SurvivalVerdict => ({ ok, survive, summary, findings: findingsOf(survey) });
+  const unknown = unknownMembersReason(survey);
+  if (unknown !== null) return verdict(false, unknown);
+  const outageWithout = outageCheckOf(survey);
+  if (outageWithout(new Set()) !== null) return verdict(false, 'some lists may be unavailable now');
+  const places = placesOf(survey);
+  const losses = {
+    zone: places.map(({ zone }) => zone),
+    node: places.flatMap((one) => (one.isGateway ? [] : one.name)),
+    nothing: [],
+  };
+  const fatal = [...new Set(losses[survive])].filter((loss) => {
+    const lost = places.filter(({ name, zone }) => (survive === 'zone' ? zone : name) === loss);
+    return outageWithout(new Set(lost.map(({ name }) => name))) !== null;
+  });
+  const named = (loss: string): string => (loss.startsWith(survive) ? loss : `${survive} ${loss}`);
+  if (fatal.length > 0) return verdict(false, `does not survive the loss of ${fatal.sort().map(named).join(' or ')}`);
+  const isExternal = places.every(({ isGateway }) => isGateway);
+  return verdict(true, `${SURVIVES[survive]}${isExternal ? ', provided that Cassandra does, which is not checked' : ''}`);
+}
+
+/**
+ * Decides whether every list would keep its quorums, and a gateway would remain ready, without the given processes and zones.
+ * A store node counts only after it has caught up, so that a rolling restart does not continue too early.
+ * @throws UsageError if a target is not the name of a process or zone
+ */
+export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict & { readonly processes: readonly string[] } {
+  const places = placesOf(survey);
+  const unknown = targets.find((target) => !places.some(({ name, zone }) => name === target || zone === target));
+  if (unknown !== undefined) {
+    const known = [...new Set([...places.map(({ zone }) => zone), ...places.map(({ name }) => name)])].join(', ');
+    throw new UsageError(`there is no zone, store node or gateway ${JSON.stringify(unknown)}: choose from ${known}`);
+  }
+  const processes = places.flatMap(({ name, zone }) => (targets.includes(name) || targets.includes(zone) ? name : []));
+  const behind = nodesCatchingUp(survey);
+  const outage =
+    unknownMembersReason(survey) ?? outageCheckOf(survey)(new Set([...processes, ...behind.map(({ process }) => process)]));
+  const findings = [...findingsOf(survey), ...behind].filter(({ process }) => !processes.includes(process));
+  const summary = outage === null ? `ok to stop ${processes.join(', ')}` : `not ok to stop ${processes.join(', ')}: ${outage}`;
+  return { ok: outage === null, summary, findings, processes };
+}
+
+/** Returns the verdict as the last line, below its findings. */
+export const verdictLines = ({ summary, findings }: Verdict, prefix: string = ''): string[] => [
+  ...findings.flatMap(({ detail, remedy }) => (remedy === null ? detail : [detail, `  ${remedy}`])),
+  `${prefix}${summary}`,
+];
+
+function unknownMembersReason(survey: Survey): string | null {
+  if (membershipOf(survey) !== null || survey.record.processes.every(({ role }) => role !== 'store')) return null;
+  return survey.stores.size === 0 ? 'cannot tell, because no store node responds' : 'the cluster is not serving yet';
+}
+
+function survivalOf(survey: Survey): Survival {
+  const survive = membershipOf(survey)?.survive ?? survey.record.survive ?? 'zone';
+  const cassandra = cassandraRingOf(survey.record);
+  // `--survive` was checked against the planned store nodes, but a zone has only one Cassandra node.
+  return cassandra === null || checkLayout(cassandra.members, cassandra.replicationFactor, survive).ok ? survive : 'nothing';
+}
+
+/** Returns the gateways and nodes. A node that runs in another zone than its membership says is placed where it runs. */
+function placesOf(survey: Survey): { readonly name: string; readonly zone: string; readonly isGateway: boolean }[] {
+  const { members = [], next } = membershipOf(survey) ?? {};
+  const places = [
+    ...[...members, ...(next ?? [])].map(({ node, zone }) => ({ name: node, zone, isGateway: false })),
+    ...survey.record.processes.flatMap(({ name, zone, role }) =>
+      zone === null ? [] : { name, zone, isGateway: role === 'gateway' },
+    ),
+  ];
+  return [...new Map(places.map((place) => [place.name, place])).values()];
+}
+
+/** Only the view of healthy nodes counts, because a node that is cut off cannot reach any of its peers. */
+function nodesCatchingUp({ stores }: Survey): Finding[] {
+  const healthy = [...stores].filter(([name, report]) => storeFault(name, report) === null);
+  return healthy.flatMap(([name]) => {
+    const [detail] = healthy.flatMap(([peer, report]) => (peer === name ? null : catchUpProblem(name, peer, report)) ?? []);
+    return detail === undefined ? [] : { process: name, detail, remedy: null };
+  });
+}
