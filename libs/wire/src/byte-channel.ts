@@ -43,6 +43,10 @@ export interface ChannelEvents {
   closed(error?: Error): void;
   /** Called if the network rejects an incoming peer. Sends the reason to the peer and closes the channel. */
   refuse?(reason: TriptychError): void;
+  /** Called if the network no longer accepts the peer, at either end and at any time. Sends the reason and closes the channel. */
+  reject?(reason: TriptychError): void;
+  /** Called repeatedly while the connection uses outdated certificates and should be replaced with a new connection. */
+  outdated?(): void;
 }
 
 export interface WireNetwork {

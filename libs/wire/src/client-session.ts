@@ -9,7 +9,7 @@ import { TriptychError, type CallContext } from '@app/contracts';
 import { afterReading, type Cancel, InFlightMap } from '@app/time';
 import type { CreditWindow } from './credit.js';
 import type { Expiring } from './deadline-queue.js';
-import { FrameKind } from './frame.js';
+import { FrameKind, GOAWAY_REPLACE } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
 import {
   certificateRefusal,
@@ -40,6 +40,8 @@ export interface ClientSessionOwner {
   up(session: ClientSession): void;
   /** Called when the peer is shutting down. Calls in flight finish, but no new calls may start. */
   drains(session: ClientSession): void;
+  /** Called when either end wants a new connection. Calls can still be made. */
+  outdated(): void;
   /** Called when the connection is lost, before the calls in flight fail. */
   down(session: ClientSession, reason: TriptychError): void;
 }
@@ -53,6 +55,9 @@ const peerErrors = new WeakSet<TriptychError>();
  */
 export const wasNotSent = (error: unknown): boolean =>
   error instanceof TriptychError && error.applied === 'no' && !peerErrors.has(error);
+
+/** How long calls may continue on a connection that has been replaced. The limit is needed because a stream may never end. */
+const RETIRE_GRACE_MS = 10_000;
 
 type Phase = 'connecting' | 'open' | 'draining' | 'dead';
 
@@ -68,6 +73,7 @@ export class ClientSession implements LinkOwner {
   #lastId = 0;
   readonly #calls = new InFlightMap<number, ClientCall>();
   readonly #cancelConnectTimeout: Cancel;
+  #cancelGrace: Cancel = () => {};
 
   /** @param peer the name that the peer must have, or undefined to accept any process in the cluster */
   constructor(
@@ -133,13 +139,26 @@ export class ClientSession implements LinkOwner {
     if (this.#phase === 'draining' && this.#calls.size === 0) this.link.end();
   }
 
+  /** Closes the connection once its calls in flight have ended. Called when another connection has replaced this one. */
+  retire(): void {
+    this.#phase = 'draining';
+    if (this.#calls.size === 0) return this.link.end();
+    const replaced = new TriptychError('WIRE_CONNECTION_LOST', 'The connection was replaced.', { peer: this.link.peer });
+    this.#cancelGrace = this.ports.clock.after(RETIRE_GRACE_MS, () => this.link.close(replaced));
+  }
+
   // --- link events ---
+
+  outdated(): void {
+    if (this.#phase === 'open') this.owner.outdated();
+  }
 
   opened(): void {
     this.link.sendBody(FrameKind.hello, encodeGreeting(this.#greeting));
   }
 
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void {
+    if (kind === FrameKind.goaway && id === GOAWAY_REPLACE) return this.outdated();
     if (kind === FrameKind.goaway) return this.#goaway(bytes, start, end);
     if (this.#phase === 'connecting') return this.#handshake(kind, bytes, start, end);
     const call = this.#calls.get(id);
@@ -172,6 +191,7 @@ export class ClientSession implements LinkOwner {
     this.hasFailedHandshake = this.#phase === 'connecting' && isHandshakeFailure(reason, this.link.hasBegunTls);
     this.#phase = 'dead';
     this.#cancelConnectTimeout();
+    this.#cancelGrace();
     this.owner.down(this, this.#refusedWith ?? reason);
     for (const call of this.#calls.values()) call.failed(this.#lossOf(call, reason));
   }

@@ -24,6 +24,8 @@ import type { CallCounts } from './wire-calls.js';
 export interface LinkOwner {
   readonly callsInFlight: number;
   opened(): void;
+  /** See `ChannelEvents.outdated`. */
+  outdated(): void;
   /** @throws TriptychError WIRE_PROTOCOL if the peer violated the protocol, which closes the connection */
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void;
   /** Called once, when the connection ends. */
@@ -248,6 +250,14 @@ export class FrameLink implements ChannelEvents {
 
   refuse(reason: TriptychError): void {
     this.closeWithReason(FrameKind.refuse, reason, redacted(reason));
+  }
+
+  reject(reason: TriptychError): void {
+    this.closeWithReason(FrameKind.goaway, reason);
+  }
+
+  outdated(): void {
+    if (!this.#closed) this.owner.outdated();
   }
 
   close(reason: TriptychError, gently = false): void {

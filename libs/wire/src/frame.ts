@@ -10,7 +10,8 @@
  *     CANCEL                 the caller unsubscribed
  *     CREDIT                 the number of additional values that may be sent (4 bytes)
  *     PING PONG              heartbeat
- *     GOAWAY                 finish the calls in flight and start no more; an error payload gives the reason for closing
+ *     GOAWAY                 finish the calls in flight and start no more; an error payload gives the reason for closing.
+ *                            With the id GOAWAY_REPLACE, the client may first open another connection.
  *
  * Frames have a checksum because TCP's misses about one corrupt segment in ten thousand, and a replica would store the corrupt
  * data under a valid checksum. A corrupt frame closes the connection. Nest's JSON transport was rejected because it measures
@@ -46,6 +47,9 @@ export const FrameKind = {
   pong: 12,
   goaway: 13,
 } as const;
+
+/** The id of a GOAWAY from a server that keeps running. Older clients ignore the id, and disconnect before they reconnect. */
+export const GOAWAY_REPLACE = 1;
 
 const CHECKSUM_AT = 4;
 /** The checksum covers everything from this offset: kind, id and body. */

@@ -148,7 +148,7 @@ const goldens: Record<string, Golden> = {
 function sentBy(send: Send): Buffer {
   const sent: Uint8Array[] = [];
   const clock = new SimClock();
-  const owner = { callsInFlight: 0, opened: () => {}, frame: () => {}, lost: () => {} };
+  const owner = { callsInFlight: 0, outdated: () => {}, opened: () => {}, frame: () => {}, lost: () => {} };
   const link = new FrameLink(
     {
       clock,

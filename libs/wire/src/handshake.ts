@@ -61,6 +61,7 @@ export type RefusalReason =
   | 'certificate'
   | 'tls'
   | 'untrusted'
+  | 'distrusted'
   | 'restore-point';
 
 const MAGIC = Buffer.from('TRIP', 'latin1');
@@ -165,6 +166,7 @@ const REFUSALS: Record<RefusalReason, string> = {
   'restore-point':
     'The peer was restored from a different restore point. Restore every node from the same backup with the same --at.',
   untrusted: 'The client certificate is missing, expired, or signed by an unknown authority.',
+  distrusted: 'The connection used a certificate from an authority that is no longer trusted.',
 };
 
 /**
@@ -184,6 +186,10 @@ export function received(error: TriptychError): TriptychError {
   const swapped = { ...(theirs !== undefined && { ours: theirs }), ...(ours !== undefined && { theirs: ours }) };
   return new TriptychError(error.code, error.message, { ...rest, ...swapped });
 }
+
+/** The message names the certificate, because both ends report it. */
+export const revocation = (uri: string): TriptychError =>
+  new TriptychError('WIRE_HANDSHAKE_REFUSED', `The certificate of ${uri} has been revoked.`, { reason: 'revoked' });
 
 export function refusal(reason: RefusalReason, ours: string, theirs: string): TriptychError {
   return new TriptychError('WIRE_HANDSHAKE_REFUSED', REFUSALS[reason], { reason, ours, theirs });

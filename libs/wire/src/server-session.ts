@@ -6,7 +6,7 @@
 import { crc32 } from 'node:zlib';
 import { TriptychError } from '@app/contracts';
 import { afterReading, type Cancel, InFlightMap } from '@app/time';
-import { FrameKind, OLDEST_WIRE_VERSION, readUint32 } from './frame.js';
+import { FrameKind, GOAWAY_REPLACE, OLDEST_WIRE_VERSION, readUint32 } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
 import {
   certificateRefusal,
@@ -104,6 +104,10 @@ export class ServerSession implements LinkOwner, CallSession {
   // --- link events ---
 
   opened(): void {}
+
+  outdated(): void {
+    if (this.#open) this.link.sendSignal(FrameKind.goaway, GOAWAY_REPLACE);
+  }
 
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void {
     if (!this.#open) return this.#hello(kind, bytes, start, end);

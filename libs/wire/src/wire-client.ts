@@ -1,6 +1,7 @@
 /**
  * Calls one peer over a single connection, which is opened on first use and reopened when lost. If a connection attempt is in
  * progress, calls wait for it. After a failed attempt, calls fail immediately, so that the caller can try another replica.
+ * A connection with outdated certificates is replaced without a gap: it serves calls until its successor is open.
  */
 import { TriptychError, type CallContext } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
@@ -55,6 +56,8 @@ export class WireClient implements ClientSessionOwner {
   #current: WireState = this.#state.value;
   /** The connection that is open or being opened. */
   #session: ClientSession | null = null;
+  /** The connection that is being opened to replace `#session`. */
+  #successor: ClientSession | null = null;
   /** Draining connections, which close after their last call. */
   readonly #drained = new Set<ClientSession>();
   #failures = 0;
@@ -155,6 +158,7 @@ export class WireClient implements ClientSessionOwner {
   // --- called by sessions ---
 
   up(session: ClientSession): void {
+    if (session === this.#successor) return this.#replaceWith(session);
     this.#failures = 0;
     this.options.onConnection?.({ kind: 'up', ...this.#target });
     this.#enter({ kind: 'up' });
@@ -173,7 +177,13 @@ export class WireClient implements ClientSessionOwner {
       this.#lost(new TriptychError('WIRE_UNREACHABLE', 'The peer is shutting down.', { peer: this.#name }));
   }
 
+  outdated(): void {
+    if (this.#successor !== null) return;
+    this.#successor = this.#open();
+  }
+
   down(session: ClientSession, reason: TriptychError): void {
+    if (session === this.#successor) this.#successor = null;
     this.#drained.delete(session);
     if (session === this.#session) this.#lost(reason, session.hasFailedHandshake);
   }
@@ -224,18 +234,31 @@ export class WireClient implements ClientSessionOwner {
 
   #connect(): void {
     this.#cancelReconnect = null;
-    const { network, address, identity, peer, faults } = this.options;
-    if (faults?.refuses(this.#name) === true) return this.#lost(this.unreachable('Refused by an injected fault.'));
-    const session = new ClientSession(this.#ports, identity, peer, this);
-    this.#session = session;
-    session.link.attach(network.connect(address, session.link));
+    if (this.options.faults?.refuses(this.#name) === true) return this.#lost(this.unreachable('Refused by an injected fault.'));
+    this.#session = this.#open();
     // Notify last, because a subscriber may synchronously make a call or close the client.
     this.#enter({ kind: 'connecting' });
+  }
+
+  #open(): ClientSession {
+    const { network, address, identity, peer } = this.options;
+    const session = new ClientSession(this.#ports, identity, peer, this);
+    session.link.attach(network.connect(address, session.link));
+    return session;
+  }
+
+  #replaceWith(successor: ClientSession): void {
+    const old = this.#session!;
+    this.#session = successor;
+    this.#successor = null;
+    this.#drained.add(old);
+    old.retire();
   }
 
   /** Schedules the reconnect before notifying subscribers, which may synchronously make another call. */
   #lost(reason: TriptychError, isHandshakeFailure = false): void {
     this.#session = null;
+    this.#successor?.link.close(reason);
     if (this.#closed) return;
     const { reconnectMinMs, reconnectMaxMs } = this.#ports.limits;
     const ceilingMs = Math.min(reconnectMaxMs, reconnectMinMs * 2 ** Math.min(this.#failures++, 30));

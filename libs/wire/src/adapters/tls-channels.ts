@@ -12,13 +12,13 @@ export class TlsChannel extends TcpChannel {
 
   /**
    * @param shown returns the peer's certificate; called only after the TLS handshake
-   * @param ownValidUntilMs when this process's certificate expires
+   * @param own this process's certificate
    */
   constructor(
     socket: TLSSocket,
     events: ChannelEvents,
     private readonly shown: () => X509Certificate | undefined,
-    private readonly ownValidUntilMs: number,
+    private readonly own: X509Certificate,
   ) {
     super(socket, events);
     this.#tls = socket;
@@ -30,7 +30,7 @@ export class TlsChannel extends TcpChannel {
   get certificate(): PeerCertificate | undefined {
     if (!this.#tls.authorized) return undefined;
     const shown = this.shown();
-    return { uris: urisOf(shown), validUntilMs: Math.min(shown?.validToDate.getTime() ?? 0, this.ownValidUntilMs) };
+    return { uris: urisOf(shown), validUntilMs: Math.min(shown?.validToDate.getTime() ?? 0, this.own.validToDate.getTime()) };
   }
 }
 
@@ -107,6 +107,8 @@ export class EitherChannel extends Delegating {
         events.opened();
       },
       received: (bytes) => events.received(bytes),
+      outdated: () => events.outdated?.(),
+      reject: (reason) => events.reject?.(reason),
       closed: (error) => {
         if (isOpen || this.#isOver || !knowsNoTls(error)) events.closed(error);
         else this.channel = plain(address, events);

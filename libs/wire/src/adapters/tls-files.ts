@@ -1,9 +1,9 @@
 /**
- * Loads a process's certificates from a directory and reloads them after renewal, for use by new connections. The files are
- * checked when a connection opens, at most every few seconds, so no timer is needed.
+ * Loads a process's certificates from a directory and reloads them when they change. The files are checked whenever the
+ * credentials are used, at most every few seconds.
  */
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import type { Clock } from '@app/time';
@@ -12,10 +12,11 @@ export interface TlsCredentials {
   readonly options: SecureContextOptions;
   /** For outgoing connections. */
   readonly context: SecureContext;
-  /** The names in the certificate. */
-  readonly uris: readonly string[];
-  readonly validFromMs: number;
-  readonly validUntilMs: number;
+  readonly certificate: X509Certificate;
+  /** The trusted CAs. */
+  readonly authorities: readonly X509Certificate[];
+  /** The certificate URIs of the peers to reject. */
+  readonly revoked: ReadonlySet<string>;
 }
 
 const URI = 'URI:';
@@ -26,8 +27,13 @@ export function urisOf(certificate: X509Certificate | undefined): string[] {
   return names.filter((name) => name.startsWith(URI)).map((name) => name.slice(URI.length));
 }
 
-const LOOK_EVERY_MS = 10_000;
+/** Returns the name of a CA on one line, given the `subject` of its certificate or the `issuer` of one that it signed. */
+export const authorityName = (name: string = ''): string => name.replaceAll('\n', ', ');
+
+export const LOOK_EVERY_MS = 10_000;
 const FILES = ['ca.crt', 'tls.crt', 'tls.key'] as const;
+const REVOKED_FILE = 'revoked.txt';
+const PEM_CERTIFICATE = /-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----[^-]+-----END \1CERTIFICATE-----/g;
 
 export class TlsFiles {
   #texts: readonly string[];
@@ -36,10 +42,14 @@ export class TlsFiles {
   /** Why the last reload failed, or null. After a failure, the previous certificates remain in use. */
   failure: string | null = null;
 
-  /** @throws Error if the files cannot be read or are invalid */
+  /**
+   * @param changed called after new credentials have been loaded
+   * @throws Error if the files cannot be read or are invalid
+   */
   constructor(
     private readonly directory: string,
     private readonly clock: Clock,
+    private readonly changed: () => void,
   ) {
     this.#lookedAtMs = clock.monotonicMs();
     this.#texts = this.#read();
@@ -47,15 +57,13 @@ export class TlsFiles {
   }
 
   get current(): TlsCredentials {
-    const nowMs = this.clock.monotonicMs();
-    if (nowMs - this.#lookedAtMs >= LOOK_EVERY_MS) {
-      this.#lookedAtMs = nowMs;
-      this.#look();
-    }
+    if (this.clock.monotonicMs() - this.#lookedAtMs >= LOOK_EVERY_MS) this.reload();
     return this.#current;
   }
 
-  #look(): void {
+  reload(): void {
+    this.#lookedAtMs = this.clock.monotonicMs();
+    const before = this.#current;
     try {
       const texts = this.#read();
       if (texts.some((text, i) => text !== this.#texts[i])) this.#current = this.#use(texts);
@@ -65,25 +73,24 @@ export class TlsFiles {
       // The files may be in the middle of being replaced, with a new key next to the old certificate.
       this.failure = (error as Error).message;
     }
+    if (this.#current !== before) this.changed();
   }
 
   #read(): string[] {
-    return this.#orSay(() => FILES.map((name) => readFileSync(path.join(this.directory, name), 'utf8')));
+    const read = (name: string): string => readFileSync(path.join(this.directory, name), 'utf8');
+    const hasRevoked = existsSync(path.join(this.directory, REVOKED_FILE));
+    return this.#orSay(() => [...FILES.map(read), hasRevoked ? read(REVOKED_FILE) : '']);
   }
 
-  #use([ca, cert, key]: readonly string[]): TlsCredentials {
+  #use([ca, cert, key, revoked]: readonly string[]): TlsCredentials {
     const options: SecureContextOptions = { ca: ca!, cert: cert!, key: key!, minVersion: 'TLSv1.3' };
-    return this.#orSay(() => {
-      const context = createSecureContext(options);
-      const own = new X509Certificate(cert!);
-      return {
-        options,
-        context,
-        uris: urisOf(own),
-        validFromMs: own.validFromDate.getTime(),
-        validUntilMs: own.validToDate.getTime(),
-      };
-    });
+    return this.#orSay(() => ({
+      options,
+      context: createSecureContext(options),
+      certificate: new X509Certificate(cert!),
+      authorities: (ca!.match(PEM_CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem)),
+      revoked: new Set(revoked!.split('\n').map((line) => line.trim())),
+    }));
   }
 
   #orSay<T>(action: () => T): T {

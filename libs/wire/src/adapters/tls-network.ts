@@ -17,12 +17,16 @@ import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork
 import { refusal } from '../handshake.js';
 import { afterThisTurn, listening, TcpChannel } from './tcp-channel.js';
 import { ArrivingChannel, EitherChannel, TlsChannel } from './tls-channels.js';
-import { TlsFiles, type TlsCredentials } from './tls-files.js';
+import { TlsConnections } from './tls-connections.js';
+import { authorityName, TlsFiles, urisOf, type TlsCredentials } from './tls-files.js';
 import { ArrivedTls } from './tls-server.js';
 
 export interface TlsNetworkOptions {
   readonly mode: 'optional' | 'required';
-  /** Contains ca.crt, tls.crt and tls.key in PEM format. The files can be replaced at any time. */
+  /**
+   * Contains ca.crt, tls.crt and tls.key in PEM format, and optionally revoked.txt, which lists the certificate URIs of the peers to
+   * reject, one per line. The files can be replaced at any time, and take effect within 10 seconds.
+   */
   readonly directory: string;
   readonly clock: Clock;
 }
@@ -39,10 +43,18 @@ export interface TlsState {
   readonly failure: string | null;
   /** Number of open connections, incoming and outgoing, that `required` mode would reject. */
   readonly unprotectedConnections: number;
+  /** The name of the CA that issued this process's certificate. */
+  readonly issuer?: string;
+  /** The names of the CAs that this process trusts. */
+  readonly authorities?: readonly string[];
+  /** The names of the CAs that issued the certificate at either end of an open connection. */
+  readonly issuersInUse?: readonly string[];
 }
 
 export interface TlsNetwork extends WireNetwork {
   state(): TlsState;
+  /** Rereads the directory immediately and applies it to open connections. A failure is reported in `state().failure`. */
+  reload(): void;
 }
 
 const TLS_HANDSHAKE = 22;
@@ -63,13 +75,15 @@ class TlsSockets implements TlsNetwork {
   readonly defer = afterThisTurn();
   readonly #isRequired: boolean;
   readonly #files: TlsFiles;
+  readonly #connections: TlsConnections;
   readonly #unprotected = new Set<Socket>();
   /** The last TLS session for each address. Resuming it skips most of the handshake. */
   readonly #sessions = new Map<string, TlsSession>();
 
   constructor(private readonly options: TlsNetworkOptions) {
     this.#isRequired = options.mode === 'required';
-    this.#files = new TlsFiles(options.directory, options.clock);
+    this.#files = new TlsFiles(options.directory, options.clock, () => this.defer(() => this.#connections.reviewAll()));
+    this.#connections = new TlsConnections(this.#files, options.clock);
   }
 
   connect(address: WireAddress, events: ChannelEvents): ByteChannel {
@@ -87,7 +101,7 @@ class TlsSockets implements TlsNetwork {
     accept: (channel: ByteChannel, remote: string) => ChannelEvents,
     settled: (error: Error | undefined, port: number) => void,
   ): WireListener {
-    const tls = new ArrivedTls(this.#files);
+    const tls = new ArrivedTls(this.#files.current);
     const arrived = (socket: Socket): void => {
       const channel = new ArrivingChannel(socket);
       const events = accept(channel, `${socket.remoteAddress}:${socket.remotePort}`);
@@ -99,10 +113,13 @@ class TlsSockets implements TlsNetwork {
           return;
         }
         channel.hasBegunTls = true;
-        tls.secure(socket, {
-          secured: (secured, { validUntilMs }) => {
-            channel.becomes(new TlsChannel(secured, events, () => secured.getPeerX509Certificate(), validUntilMs));
-            if (secured.authorized) return;
+        const credentials = this.#files.current;
+        tls.secure(socket, credentials, {
+          secured: (secured) => {
+            const peer = secured.getPeerX509Certificate();
+            channel.becomes(new TlsChannel(secured, events, () => peer, credentials.certificate));
+            if (secured.authorized && peer !== undefined)
+              return this.#connections.add({ socket: secured, events, credentials, peer });
             if (!this.#isRequired) return this.#countUnprotected(secured);
             // Node could reject the peer itself, but would not tell either end why.
             events.refuse?.(refusal('untrusted', '', String(secured.authorizationError)));
@@ -115,15 +132,22 @@ class TlsSockets implements TlsNetwork {
     return listening(createServer({ noDelay: true }, arrived), address, settled);
   }
 
+  reload(): void {
+    this.#files.reload();
+  }
+
   state(): TlsState {
-    const { uris, validFromMs, validUntilMs } = this.#files.current;
+    const { certificate, authorities } = this.#files.current;
     return {
       mode: this.options.mode,
-      names: uris,
-      validFrom: new Date(validFromMs).toISOString(),
-      validUntil: new Date(validUntilMs).toISOString(),
+      names: urisOf(certificate),
+      validFrom: certificate.validFromDate.toISOString(),
+      validUntil: certificate.validToDate.toISOString(),
       failure: this.#files.failure,
       unprotectedConnections: this.#unprotected.size,
+      issuer: authorityName(certificate.issuer),
+      authorities: authorities.map(({ subject }) => authorityName(subject)),
+      issuersInUse: this.#connections.issuers(),
     };
   }
 
@@ -148,18 +172,19 @@ class TlsSockets implements TlsNetwork {
       checkServerIdentity: () => undefined,
       ...(last && { session: last.ticket }),
     };
+    let peer: X509Certificate | undefined;
     const socket = connectTls(options, () => {
+      peer = socket.isSessionReused() ? last?.certificate : socket.getPeerX509Certificate();
       if (!socket.authorized) this.#countUnprotected(socket);
+      // HELLO is sent first, so that a revoked server understands the rejection that follows.
       events.opened();
+      if (socket.authorized && peer !== undefined) this.#connections.add({ socket, events, credentials, peer });
     });
     socket.setNoDelay(true);
-    const shown = (): X509Certificate | undefined =>
-      socket.isSessionReused() ? last?.certificate : socket.getPeerX509Certificate();
     socket.on('session', (ticket: Buffer) => {
-      const certificate = shown();
-      if (certificate !== undefined) this.#sessions.set(place, { ticket, credentials, certificate });
+      if (peer !== undefined) this.#sessions.set(place, { ticket, credentials, certificate: peer });
     });
-    return new TlsChannel(socket, events, shown, credentials.validUntilMs);
+    return new TlsChannel(socket, events, () => peer, credentials.certificate);
   }
 
   #countUnprotected(socket: Socket): void {
