@@ -15,6 +15,7 @@ export const PROGRAMS = {
     'cli/main': 'apps/cli/src/main.ts',
     'gateway/main': 'apps/gateway/src/main.ts',
     'favorites-service/main': 'apps/favorites-service/src/main.ts',
+    'server/main': 'apps/server/src/main.ts',
     'cluster/round-robin': 'apps/round-robin/src/main.ts',
     'tracing/tracing': 'libs/tracing/src/opentelemetry/start-tracing.ts',
     'cassandra/main': 'libs/local-cluster/src/cassandra/main.ts',

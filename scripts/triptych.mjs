@@ -15,7 +15,7 @@ const isClone = existsSync(path.join(root, 'scripts/clone.mjs'));
 const args = process.argv.slice(2);
 
 /** Production processes bypass apps/cli, which would use memory for as long as they run. */
-const PROCESSES = { store: 'favorites-service/main', gateway: 'gateway/main' };
+const PROCESSES = { store: 'favorites-service/main', gateway: 'gateway/main', serve: 'server/main' };
 
 /** Returns the Node to run with, and its environment. */
 async function prepare() {
@@ -35,7 +35,8 @@ await reportSetupErrors(async () => {
   if (['--help', '-h', 'help'].includes(only) && !isClone) return console.log(read('dist/apps/cli/help.txt').trimEnd());
 
   const { node, environment } = await prepare();
-  const isProcess = Object.hasOwn(PROCESSES, only);
-  const program = path.join(root, 'dist/apps', `${isProcess ? PROCESSES[only] : 'cli/main'}.js`);
-  runProgram(node, isProcess ? [program] : [program, ...args], environment, isProcess);
+  const isServer = args[0] === 'serve' && !args.includes('--help') && !args.includes('-h');
+  const isProcess = isServer || Object.hasOwn(PROCESSES, only);
+  const program = path.join(root, 'dist/apps', `${isProcess ? PROCESSES[args[0]] : 'cli/main'}.js`);
+  runProgram(node, [program, ...args.slice(isProcess ? 1 : 0)], environment, isProcess);
 });

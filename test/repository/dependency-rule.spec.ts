@@ -54,6 +54,7 @@ describe('the import rules', () => {
     ['apps/gateway/src/main.ts', "import { Test } from '@nestjs/testing'", 'only a few files'],
     ['apps/gateway/src/main.ts', "import { SimDisk } from '@app/store/testing'", 'must not import testing/'],
     ['apps/gateway/src/main.ts', "import { runDrills } from '@app/drill'", 'only the command line'],
+    ['apps/cli/src/main.ts', "import { GatewayModule } from '@app/gateway'", 'only the server'],
     ['libs/store/src/index.ts', "export * from '../../compat/src/renamed/circuit.js'", 'by name, not by path'],
     ['libs/circuit/src/circuit.ts', "export * from '../../compat/src/renamed/circuit.js'", 'by name, not by path'],
     ['libs/compat/src/renamed/store.ts', "export { x } from '../../../circuit/src/circuit.js'", 'by name, not by path'],

@@ -73,6 +73,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   files: [],
   films: ['contracts'],
   history: ['contracts'],
+  host: ['admin-api', 'cluster-agent', 'contracts', 'environment', 'files', 'http', 'logging', 'metrics', 'terminal', 'time'],
   http: ['contracts', 'time'],
   import: [
     'cassandra-store',
@@ -242,6 +243,8 @@ function faultOf(from: string, imported: Import): string | null {
     const library = libraryOf(specifier);
     if (!(specifier in ENTRY_POINTS)) return 'import a library through one of its entry points';
     if (specifier === '@app/drill' && home !== 'apps/cli') return 'only the command line may import the drill';
+    if (['@app/gateway', '@app/favorites-service'].includes(specifier) && home !== 'apps/server')
+      return 'only the server may import a gateway or a store node';
     if (ENTRY_POINTS[specifier]!.startsWith('libs/compat/') && !isTest(from)) return 'this alias exists only for released code';
     if (specifier.endsWith('/testing') && !isTest(from)) return 'production code must not import testing/';
     const allowed = LIBRARIES[home.slice('libs/'.length)];

@@ -33,6 +33,7 @@ const CLUSTER = [
   'apps/round-robin/',
   'apps/favorites-service/',
   'apps/gateway/',
+  'apps/server/',
 ];
 const CASSANDRA = libs('cassandra-store', 'cassandra-driver', 'local-cluster');
 const PACKAGE = ['package.json', 'rspack.config.mjs', 'scripts/', 'apps/cli/', 'libs/published/'];

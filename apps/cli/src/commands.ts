@@ -5,7 +5,7 @@ import { certificates } from './commands/certificates.js';
 import { completion } from './commands/completion.js';
 import { drill } from './commands/drill.js';
 import { generate } from './commands/new.js';
-import { gateway, node, store } from './commands/processes.js';
+import { gateway, node, serve, store } from './commands/processes.js';
 import { members } from './commands/members.js';
 import { processCommand } from './commands/process.js';
 import { settings } from './commands/settings.js';
@@ -26,7 +26,7 @@ type CommandFactory = (context: Context) => CommandUnknownOpts;
 export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
   'Local cluster': [start, status, okToStop, processCommand, token, upgrade, tls, members, settings],
 
-  'Production deployment': [gateway, store, certificates],
+  'Production deployment': [serve, gateway, store, certificates],
 
   'Backup and restore': [backup, restore, exportCommand],
 

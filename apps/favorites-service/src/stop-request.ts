@@ -9,15 +9,23 @@ const ORPHAN_GRACE_MS = 500;
 export class StopRequest {
   readonly #requested = new AbortController();
   readonly #grace = Promise.withResolvers<number>();
+  readonly #handlers = {
+    SIGTERM: () => this.#request('SIGTERM', DRAIN_GRACE_MS),
+    SIGINT: () => this.#request('SIGINT', DRAIN_GRACE_MS),
+    disconnect: () => this.supervisorDisconnected(),
+  };
   /** Aborted when a stop is requested. */
   readonly signal = this.#requested.signal;
   /** Resolves when a stop is requested, with the time in ms that calls in flight may take to finish. */
   readonly graceMs = this.#grace.promise;
 
   constructor(private readonly log: Pick<Logger, 'info'>) {
-    process.once('SIGTERM', () => this.#request('SIGTERM', DRAIN_GRACE_MS));
-    process.once('SIGINT', () => this.#request('SIGINT', DRAIN_GRACE_MS));
-    process.once('disconnect', () => this.supervisorDisconnected());
+    for (const [event, handler] of Object.entries(this.#handlers)) process.once(event, handler);
+  }
+
+  /** Leaves later requests to another handler. */
+  release(): void {
+    for (const [event, handler] of Object.entries(this.#handlers)) process.off(event, handler);
   }
 
   supervisorDisconnected(): void {

@@ -13,6 +13,8 @@ export const TRACING = Symbol.for('triptych.tracing');
 export const ACCESS_POLICY = Symbol.for('triptych.access-policy');
 /** Selects the `Circuit` implementation of services: `'opossum'`, or `'own'` for tests in virtual time. */
 export const CIRCUIT_MACHINE = Symbol.for('triptych.circuit-machine');
+/** Injects the `LocalNode`. Only a process that also runs a store node provides it. */
+export const LOCAL_NODE = Symbol.for('triptych.local-node');
 
 /** A structured logger. A pino logger has this shape. */
 export type Log = Record<'debug' | 'info' | 'warn' | 'error', (fields: object, message: string) => void>;

@@ -30,7 +30,8 @@ export function configuredEngine(
   {
     warn,
     ...own
-  }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection'> & Pick<CassandraEngineOptions, 'warn'>,
+  }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection' | 'localNode'> &
+    Pick<CassandraEngineOptions, 'warn'>,
   settings: Pick<LiveSettings, 'current' | 'version' | 'take'>,
   reportsAs: string | null = configuration.nodeId,
 ): ConfiguredEngine {

@@ -2,6 +2,7 @@ export { type ClusterConfiguration, START_FLAGS, startConfiguration } from './cl
 export { type Engine } from './engine-variables.js';
 export { ENGINES_FILE, type EnginesRecord, readEnginesFile, writeEnginesFile } from './engines-file.js';
 export { isLoopback } from './hosts.js';
+export { noKeysIn, publicKeysIn } from './key-set.js';
 export { backupLocation, localPath } from './locations.js';
 export {
   gatewayConfiguration,

@@ -94,6 +94,14 @@ export function encodeSelfContained(value: unknown): EncodedPayload {
   return { format: raw ? PayloadFormat.bytes : PayloadFormat.selfContained, bytes, start: 0, end: bytes.length };
 }
 
+/** Returns the value as a peer would receive it. The result shares no memory with `value`. */
+export function copyOfPayload(value: unknown): unknown {
+  if (value === undefined) return undefined;
+  return value instanceof Uint8Array
+    ? Buffer.from(value)
+    : selfContainedPackr.unpack(Buffer.from(selfContainedPackr.pack(value)));
+}
+
 export class PayloadDecoder {
   #packr: Packr | null = null;
   readonly #range = { start: 0, end: 0 };

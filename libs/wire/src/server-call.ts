@@ -26,6 +26,17 @@ const asAnswerError = (error: unknown): unknown =>
     ? new TriptychError('WIRE_ANSWER_TOO_LARGE', 'The response exceeds the maximum frame size.', error.details)
     : error;
 
+export const deadlinePassed = (pattern: string): TriptychError =>
+  new TriptychError('WIRE_DEADLINE', 'The deadline passed before the response was complete.', { pattern });
+
+export function endSpan(span: Span | null, pattern: string, end: CallEnd, peer: Peer): void {
+  span?.end({
+    name: pattern,
+    isFailed: end === 'failed' || end === 'expired',
+    attributes: { 'triptych.outcome': end, 'network.peer.name': peer.name },
+  });
+}
+
 export interface CallSession {
   readonly peer: Peer;
   readonly version: number;
@@ -83,11 +94,7 @@ export class ServerCall extends Subscription implements Observer<unknown>, Deman
   }
 
   expire(): void {
-    if (!this.#over)
-      this.#fail(
-        new TriptychError('WIRE_DEADLINE', 'The deadline passed before the response was complete.', { pattern: this.pattern }),
-        'expired',
-      );
+    if (!this.#over) this.#fail(deadlinePassed(this.pattern), 'expired');
   }
 
   // --- Observer of the handler ---
@@ -198,11 +205,7 @@ export class ServerCall extends Subscription implements Observer<unknown>, Deman
     const { counts, clock } = this.session.ports;
     counts[end]++;
     this.#calls?.ended(end, clock.monotonicMs() - this.beganMs);
-    this.span?.end({
-      name: this.pattern,
-      isFailed: end === 'failed' || end === 'expired',
-      attributes: { 'triptych.outcome': end, 'network.peer.name': this.session.peer.name },
-    });
+    endSpan(this.span, this.pattern, end, this.session.peer);
     this.#queue = null;
     this.#drawWhenCredit = null;
     this.session.settled(this);

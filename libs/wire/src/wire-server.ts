@@ -8,8 +8,9 @@ import type { Cancel, Clock } from '@app/time';
 import { Observable } from 'rxjs';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from './byte-channel.js';
 import { DeadlineQueue } from './deadline-queue.js';
+import { DirectClient } from './direct-client.js';
 import type { LinkPorts } from './frame-link.js';
-import type { Peer, WireIdentity } from './handshake.js';
+import { greetingOf, type Peer, refusalOf, type WireIdentity } from './handshake.js';
 import type { LinkFaults } from './link-faults.js';
 import { asPayload } from './server-call.js';
 import { ServerSession, type ServerSessionOwner } from './server-session.js';
@@ -37,6 +38,8 @@ export class WireServer implements ServerSessionOwner {
   readonly #ports: LinkPorts;
   readonly #handlers = new Map<string, HandlerEntry>();
   readonly #sessions = new Set<ServerSession>();
+  readonly #directClients: DirectClient[] = [];
+  #isListening = false;
   #fallback: (pattern: string) => WireHandler | undefined = () => undefined;
   readonly #fallbackCalls = new PatternCalls();
   #listener: WireListener | null = null;
@@ -82,10 +85,35 @@ export class WireServer implements ServerSessionOwner {
       const accept = (channel: ByteChannel, remote: string) => this.#accept(channel, remote);
       this.#listener = this.options.network.listen(address, accept, (error, port) => {
         if (error !== undefined) return subscriber.error(error);
+        this.#isListening = true;
         subscriber.next(port);
         subscriber.complete();
       });
     });
+  }
+
+  /**
+   * Returns a client for a caller in this process. Its calls count, drain and expire like those of a connection. Injected faults do
+   * not affect them.
+   * @throws TriptychError WIRE_HANDSHAKE_REFUSED if a handshake with this identity would fail
+   */
+  directClient(caller: WireIdentity): DirectClient {
+    const { maxFrameBytes, maxVersion } = this.#ports.limits;
+    const refused = refusalOf(
+      greetingOf(this.identity, maxFrameBytes, maxVersion),
+      greetingOf(caller, maxFrameBytes, maxVersion),
+    );
+    if (refused !== undefined) throw refused;
+    const { name, role, release } = caller;
+    const peer = { name, role, remote: 'this process', ...(release !== undefined && { release }) };
+    const client = new DirectClient(peer, this.#ports, this);
+    this.#directClients.push(client);
+    return client;
+  }
+
+  /** Whether the server is listening, and is not draining. */
+  get isServing(): boolean {
+    return this.#isListening && !this.draining;
   }
 
   get connections(): number {
@@ -98,7 +126,7 @@ export class WireServer implements ServerSessionOwner {
   }
 
   account(): CallAccount {
-    return { counts: { ...this.#ports.counts }, oldest: oldestOf(this.#sessions) };
+    return { counts: { ...this.#ports.counts }, oldest: oldestOf([...this.#directClients, ...this.#sessions]) };
   }
 
   /** Returns statistics for each pattern registered with `handle`. */
@@ -108,7 +136,7 @@ export class WireServer implements ServerSessionOwner {
 
   get callsInFlight(): number {
     let count = 0;
-    for (const session of this.#sessions) count += session.callsInFlight;
+    for (const caller of [...this.#directClients, ...this.#sessions]) count += caller.callsInFlight;
     return count;
   }
 
@@ -123,7 +151,7 @@ export class WireServer implements ServerSessionOwner {
       this.#listener?.close();
       let cancelGrace: Cancel = () => {};
       this.#sessionOver = () => {
-        if (this.#sessions.size === 0) subscriber.complete();
+        if (this.#sessions.size === 0 && this.callsInFlight === 0) subscriber.complete();
       };
       for (const session of [...this.#sessions]) session.drain();
       if (!subscriber.closed) cancelGrace = this.options.clock.after(graceMs, () => this.close());
@@ -134,13 +162,15 @@ export class WireServer implements ServerSessionOwner {
 
   /** Stops immediately. Handlers are unsubscribed, and callers see a lost connection. */
   close(): void {
+    this.#isListening = false;
     this.#listener?.close();
     const stopped = new TriptychError('WIRE_CONNECTION_LOST', 'This process is stopping.', { name: this.identity.name });
     for (const session of [...this.#sessions]) session.link.close(stopped);
+    for (const client of this.#directClients) client.failAll(stopped);
     this.#ports.deadlines.close();
   }
 
-  // --- called by sessions ---
+  // --- called by sessions and direct clients ---
 
   handlerFor(pattern: string): HandlerEntry | undefined {
     const known = this.#handlers.get(pattern);
@@ -155,6 +185,10 @@ export class WireServer implements ServerSessionOwner {
 
   over(session: ServerSession): void {
     this.#sessions.delete(session);
+    this.#sessionOver();
+  }
+
+  directCallEnded(): void {
     this.#sessionOver();
   }
 

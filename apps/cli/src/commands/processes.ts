@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { Command } from '@commander-js/extra-typings';
 import { PROCESS_VARIABLES } from '@app/environment';
+import { SERVE_FLAGS } from '@app/host';
 import type { Context } from '../context.js';
 
 function becomeNode(args: readonly string[], { environment }: Context): never {
@@ -17,6 +18,20 @@ const productionProcess = (name: 'gateway' | 'store', program: string, what: str
 
 export const gateway = productionProcess('gateway', 'gateway', 'one gateway');
 export const store = productionProcess('store', 'favorites-service', 'one store node');
+
+export function serve(context: Context): Command {
+  const command = new Command('serve')
+    .summary("run this host's gateway and store node")
+    .description(
+      'Runs a gateway and a store node in one process until SIGTERM. A new cluster starts to serve requests once hosts in ' +
+        'three zones are running. Without a data directory, environment variables configure both roles.',
+    );
+  for (const [name, { value, help }] of Object.entries(SERVE_FLAGS)) command.option(`--${name} <${value}>`, help);
+  return command.action(() => {
+    const flags = Object.entries(command.opts() as Record<string, string>).map(([name, value]) => `--${name}=${value}`);
+    becomeNode([path.join(context.build, 'apps/server/main.js'), ...flags], context);
+  });
+}
 
 export const node = (context: Context) =>
   new Command('node')

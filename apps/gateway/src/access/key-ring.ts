@@ -3,7 +3,8 @@
  * rotation needs no restart. If a reload fails, the previous keys remain in use, so that an outage of the identity provider does
  * not lock out users with valid tokens.
  */
-import { createLocalJWKSet, type JWK } from 'jose';
+import { createLocalJWKSet } from 'jose';
+import { noKeysIn, publicKeysIn } from '@app/environment';
 import type { Cancel, Clock } from '@app/time';
 import type { Logger } from 'pino';
 
@@ -103,32 +104,5 @@ export class KeyRing {
         ? 'could not load the token verification keys; will retry'
         : 'could not reload the token verification keys; keeping the previous keys',
     );
-  }
-}
-
-/** Members of a JWK that only private and shared keys have. */
-const SECRET_MEMBERS = ['d', 'k', 'p', 'q'] as const;
-
-const noKeysIn = (name: string): Error =>
-  new Error(`${name} has no keys: expected a JSON Web Key Set, {"keys": [{"kty": ...}, ...]}`);
-
-/** Parses a key set, which may be empty. Throws a one-line Error that names the source if the set is invalid. */
-function publicKeysIn(text: string, name: string): JWK[] {
-  const keys = keysIn(text);
-  if (keys === null) throw noKeysIn(name);
-  const secret = keys.find((key) => SECRET_MEMBERS.some((member) => member in key));
-  if (secret === undefined) return keys;
-  throw new Error(
-    `${name} contains a private or shared key (${secret.kid ?? secret.kty}): remove it, because gateways need only public keys`,
-  );
-}
-
-function keysIn(text: string): JWK[] | null {
-  try {
-    const { keys } = JSON.parse(text) as { keys?: unknown };
-    const isSet = Array.isArray(keys) && keys.every((key) => typeof (key as JWK | null)?.kty === 'string');
-    return isSet ? (keys as JWK[]) : null;
-  } catch {
-    return null;
   }
 }

@@ -1,7 +1,8 @@
-import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
+import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy, Optional } from '@nestjs/common';
 import type { Logger } from 'pino';
 import { Subscription } from 'rxjs';
 import type { GatewayConfiguration } from '@app/environment';
+import type { LocalNode } from '@app/store-client';
 import type { Clock } from '@app/time';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
@@ -9,8 +10,8 @@ import { Readiness } from '../health/readiness.js';
 import { Admission } from '../http/admission.js';
 import { ServiceLayer } from '../services/service-layer.js';
 import { StoreConnection } from '../store/store-connection.js';
-import { CLOCK } from '../tokens.js';
-import { rehearse } from './rehearsal.js';
+import { CLOCK, LOCAL_NODE } from '../tokens.js';
+import { rehearse, ROUNDS } from './rehearsal.js';
 import { WarmUp } from './warm-up.js';
 
 /** Warms up the gateway, keeps the search index current, and measures the event loop's lag. */
@@ -27,6 +28,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
     private readonly catalog: CatalogReader,
     private readonly readiness: Readiness,
     private readonly admission: Admission,
+    @Optional() @Inject(LOCAL_NODE) private readonly localNode?: LocalNode,
   ) {}
 
   onApplicationBootstrap(): void {
@@ -37,7 +39,9 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
       obstacle: () => readiness.obstacle(),
     });
     readiness.waitFor(warmUp);
-    this.#running.add(warmUp.begin(configuration.warmsUp ? rehearse(configuration, connection, log) : undefined));
+    // A store node in this process has already run half as many rounds through the same services and store client.
+    const rounds = this.localNode === undefined ? ROUNDS : ROUNDS / 2;
+    this.#running.add(warmUp.begin(configuration.warmsUp ? rehearse(configuration, connection, log, rounds) : undefined));
     this.#running.add(this.catalog.following$.subscribe());
     this.admission.eventLoopLag.start();
   }

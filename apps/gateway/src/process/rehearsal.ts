@@ -25,7 +25,7 @@ import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RAND
 import { applicationOf } from './create-gateway.js';
 import { rehearsalStore } from './rehearsal-store.js';
 
-const ROUNDS = 400;
+export const ROUNDS = 400;
 
 /**
  * Returns a cold observable that logs the result and completes, even after a failure. Unsubscribe to end the warm-up early.

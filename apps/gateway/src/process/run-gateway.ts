@@ -2,7 +2,7 @@
 import type { DynamicModule, Type } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { Logger } from 'pino';
-import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
+import { ConfigurationError, type Environment, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
 import { disablePretenuring, requireRecentNode, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
@@ -24,25 +24,42 @@ export async function runGateway(
   configure: (app: NestFastifyApplication) => unknown = () => {},
 ): Promise<NestFastifyApplication> {
   answerHelp(usageOfProcess('Serves the REST API of one zone.', PROCESS_VARIABLES.gateway));
+  return runGatewayWith(process.env, module, configure);
+}
+
+/** Like `runGateway`, for a module that was given these variables in place of those of the process. */
+export async function runGatewayWith(
+  environment: Environment,
+  module: Type | DynamicModule,
+  configure: (app: NestFastifyApplication) => unknown = () => {},
+): Promise<NestFastifyApplication> {
   try {
     requireRecentNode('A gateway');
     saveMemoryWhenIdle();
-    const app = await createGateway(await ProcessModule.around(module, process.env));
+    const app = await createGateway(await ProcessModule.around(module, environment));
     await configure(app);
-    await app.init();
-    const { host, httpPort, adminPort, drainNoticeMs } = app.get<GatewayConfiguration>(CONFIGURATION);
-    const ports = { http: await app.get(Listener).listen(app, { host, port: httpPort }), admin: adminPort };
-    const log = app.get<Logger>(LOGGER);
-    stopOnSignals(app, app.get(Drain), drainNoticeMs, log);
-    tuneV8();
-    disablePretenuring();
-    log.info({ host, ...ports, release: app.get(ProcessName).release }, 'listening');
-    process.send?.({ type: 'listening', ports });
+    await startGateway(app);
     return app;
   } catch (error) {
     process.stderr.write(`${describeFailure(error)}\n`);
     process.exit(error instanceof ConfigurationError ? 2 : 1);
   }
+}
+
+/**
+ * Initializes the application, listens, and from then on handles the signals that stop the process.
+ * @param finish runs after the application has closed, and before the process exits
+ */
+export async function startGateway(app: NestFastifyApplication, finish?: () => Promise<void>): Promise<void> {
+  await app.init();
+  const { host, httpPort, adminPort, drainNoticeMs } = app.get<GatewayConfiguration>(CONFIGURATION);
+  const ports = { http: await app.get(Listener).listen(app, { host, port: httpPort }), admin: adminPort };
+  const log = app.get<Logger>(LOGGER);
+  stopOnSignals(app, app.get(Drain), drainNoticeMs, log, finish);
+  tuneV8();
+  disablePretenuring();
+  log.info({ host, ...ports, release: app.get(ProcessName).release }, 'listening');
+  process.send?.({ type: 'listening', ports });
 }
 
 /**

@@ -5,28 +5,33 @@ import type { Drain } from '../http/drain.js';
 /**
  * Stops the gateway and exits on SIGTERM, on SIGINT, or when the supervisor disconnects.
  * @param drainNoticeMs how long the gateway keeps serving after the first SIGTERM, while it reports that it is not ready
+ * @param finish runs after the application has closed
  */
 export function stopOnSignals(
   app: Pick<NestApplicationContext, 'close'>,
   drain: Drain,
   drainNoticeMs: number,
   log: Logger,
+  finish?: () => Promise<void>,
 ): void {
   let isStopping = false;
   const stop = (why: string, signal?: NodeJS.Signals): void => {
     if (isStopping) return;
     isStopping = true;
     log.info({ why }, 'draining');
-    app.close(signal).then(
-      () => {
-        log.info('stopped');
-        process.exit(0);
-      },
-      (error: unknown) => {
-        log.fatal({ err: error }, 'shutdown failed');
-        process.exit(1);
-      },
-    );
+    app
+      .close(signal)
+      .then(finish)
+      .then(
+        () => {
+          log.info('stopped');
+          process.exit(0);
+        },
+        (error: unknown) => {
+          log.fatal({ err: error }, 'shutdown failed');
+          process.exit(1);
+        },
+      );
   };
   process.once('SIGTERM', () => {
     process.once('SIGTERM', () => stop('a second SIGTERM', 'SIGTERM'));

@@ -1,4 +1,11 @@
-import { Inject, Injectable, type OnApplicationBootstrap, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
+import {
+  Inject,
+  Injectable,
+  type OnApplicationBootstrap,
+  type OnApplicationShutdown,
+  type OnModuleInit,
+  Optional,
+} from '@nestjs/common';
 import { catchError, EMPTY, filter, firstValueFrom, lastValueFrom, NEVER, Subscription, takeUntil, timer } from 'rxjs';
 import { nodeId, type Tracing, type TriptychError } from '@app/contracts';
 import { type ConfiguredEngine, configuredEngine } from '@app/engines';
@@ -8,9 +15,10 @@ import { ConnectionLog } from '@app/logging';
 import { overWire } from '@app/services';
 import { followSettings, LiveSettings } from '@app/settings';
 import { processIdentity } from '@app/store';
+import type { LocalNode } from '@app/store-client';
 import { systemClock, systemRandom } from '@app/time';
 import { LinkFaults, tcpNetwork, tlsNetwork, type TlsNetwork, type TlsState } from '@app/wire';
-import { LOG, type Log, ProcessName, TRACING } from '../tokens.js';
+import { LOCAL_NODE, LOG, type Log, ProcessName, TRACING } from '../tokens.js';
 import { FirstSettings } from './first-settings.js';
 import type { StoreConnection } from './store-connection.js';
 import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from './triptych-options.js';
@@ -40,6 +48,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     private readonly settings: LiveSettings,
     @Inject(LOG) private readonly log: Log,
     @Inject(TRACING) private readonly tracing: Tracing | null,
+    @Optional() @Inject(LOCAL_NODE) localNode?: LocalNode,
   ) {
     const { clusterId, replicationFactor = 3, tls, cassandra = null, migration = null, hostedServices = {} } = options;
     const seeds = seedsOf(options);
@@ -53,7 +62,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     };
     const named = release === null ? {} : { release };
     const cluster = { seeds, clusterId, nodeId: nodeId(name), zone, replicationFactor, cassandra, migration };
-    this.engine = configuredEngine(cluster, { ...link, ...named }, settings);
+    this.engine = configuredEngine(cluster, { ...link, ...named, localNode }, settings);
     this.store = this.engine.store;
     this.migration = this.engine.migration ?? undefined;
     this.sessionMemory = this.engine.sessionMemory;

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type Achieved, type CallContext, nodeId, PATTERNS, type RingMember, zoneId } from '@app/contracts';
 import { COMMIT, LIST, PREPARE, schemaHash } from '@app/store';
 import { type Clock, SeededRandom, SimClock, systemClock, systemRandom } from '@app/time';
-import { tcpNetwork, WireServer, type WireNetwork } from '@app/wire';
+import { LinkFaults, tcpNetwork, WireServer, type WireNetwork } from '@app/wire';
 import { SimWireNetwork } from '../../../wire/src/testing/sim-wire-network.js';
 import type { WriteRequest } from '@app/list-store';
 import { PLAIN } from '../testing/scripted-transport.js';
@@ -96,6 +96,35 @@ const contextOf = (clock: Clock): CallContext => ({
   traceId: 't',
   priority: 'read',
   principal: { kind: 'device', name: 'user-7' },
+});
+
+describe('a list store in the process of a store node', () => {
+  function beside(over = {}) {
+    const { clock, nodes, connect } = simulated();
+    const [local] = nodes.servers as [WireServer];
+    const connection = connect({ localNode: local, seeds: nodes.seeds.slice(1), ...over });
+    clock.advance(20);
+    const add = (): unknown[] => {
+      const coordinators: unknown[] = [];
+      connection.store.write(ADD, contextOf(clock)).subscribe(({ achieved }) => coordinators.push(achieved.node));
+      clock.advance(50);
+      return coordinators;
+    };
+    return { local, connection, add };
+  }
+
+  it('calls that node without a connection, and uses another node while it drains', () => {
+    const { local, connection, add } = beside();
+    expect([add(), local.connections]).toEqual([['a1'], 0]);
+    expect(connection.state().nodes[0]).toMatchObject({ node: 'a1', connection: 'up' });
+    local.drain(1_000).subscribe();
+    expect(add()).toEqual([expect.stringMatching(/^[bc]1$/)]);
+  });
+
+  it('uses a connection if faults can be injected', () => {
+    const { local, add } = beside({ faults: new LinkFaults() });
+    expect([add(), local.connections]).toEqual([['a1'], 1]);
+  });
 });
 
 describe('a connected list store', () => {

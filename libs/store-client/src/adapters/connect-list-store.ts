@@ -12,6 +12,7 @@ import {
   ReplicatedListStore,
 } from '../replicated-list-store.js';
 import type { NodeAddress } from '../store-transport.js';
+import { DirectStoreTransport, type LocalNode } from './direct-store-transport.js';
 import { WireStoreTransport } from './wire-store-transport.js';
 
 export interface ListStoreConnectionOptions {
@@ -33,6 +34,8 @@ export interface ListStoreConnectionOptions {
   readonly random?: Random;
   readonly network?: WireNetwork;
   readonly faults?: LinkFaults;
+  /** The `server` of a store node in this process. Calls to this node use no connection, unless `faults` is given. */
+  readonly localNode?: LocalNode | undefined;
   /** Called when a connection to a node opens, fails or is closed. */
   readonly onConnection?: (event: ConnectionEvent) => void;
 }
@@ -82,7 +85,9 @@ export function connectListStore(
     release: options.release,
   });
   const optional = { ...(faults && { faults }), ...(onConnection && { onConnection }) };
-  const transport = new WireStoreTransport({ identity, network, clock, random, ...optional });
+  const wire = { identity, network, clock, random, ...optional };
+  const transport =
+    options.localNode && !faults ? new DirectStoreTransport(wire, options.localNode) : new WireStoreTransport(wire);
   const store = new ReplicatedListStore({
     seeds,
     currentSeeds: options.currentSeeds,

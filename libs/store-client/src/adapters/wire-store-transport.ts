@@ -103,7 +103,8 @@ export class WireStoreTransport implements StoreTransport {
 /** Keeps heartbeats running on idle connections, so that a broken connection is detected before a request needs it. */
 const NO_REST = { keepaliveMs: 0 };
 
-class Decoding implements CallSink {
+/** Passes the decoded responses and the errors of a call to its caller. */
+export class Decoding implements CallSink {
   constructor(
     private readonly pattern: string,
     private readonly caller: Subscriber<unknown>,

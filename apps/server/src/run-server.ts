@@ -1,0 +1,56 @@
+/**
+ * Runs a gateway and a store node as one Nest hybrid application.
+ *
+ * The store node starts first. On shutdown, Nest drains the HTTP server before it closes the microservice, so the gateway's last
+ * requests can still use the node.
+ */
+import {
+  ConfigurationError,
+  type Environment,
+  gatewayConfiguration,
+  storeConfiguration,
+  type StoreConfiguration,
+} from '@app/environment';
+import { finishStoreNode, logListening, prepareStoreNode, startFailure } from '@app/favorites-service';
+import { createGateway, ProcessModule, startGateway } from '@app/gateway';
+import { saveMemoryWhenIdle, unlessAborted } from '@app/runtime';
+import { StoreTransport } from '@app/store/module';
+import { ServerModule } from './server.module.js';
+
+/** Resolves once both roles are listening. A failed start exits with code 2 for an invalid configuration, and 1 otherwise. */
+export async function runServer(store: Environment, gateway: Environment): Promise<void> {
+  let configuration: StoreConfiguration | null = null;
+  try {
+    saveMemoryWhenIdle();
+    configuration = storeConfiguration(store);
+    // Report the gateway's invalid variables before the store node opens its directory.
+    gatewayConfiguration(gateway);
+    await start(configuration, store, gateway);
+  } catch (error) {
+    process.stderr.write(`${startFailure(error, configuration)}\n`);
+    process.exit(error instanceof ConfigurationError ? 2 : 1);
+  }
+}
+
+async function start(configuration: StoreConfiguration, store: Environment, gateway: Environment): Promise<void> {
+  const { options, stop } = await prepareStoreNode(configuration, store);
+  const app = await createGateway(await ProcessModule.around(ServerModule.forRoot(options, gateway), gateway));
+  app.connectMicroservice({ strategy: app.get(StoreTransport) });
+  try {
+    await app.startAllMicroservices();
+    logListening(app);
+    // During a migration, the gateway can wait for its settings indefinitely.
+    await unlessAborted(
+      startGateway(app, () => finishStoreNode(app)),
+      stop.signal,
+    );
+  } catch (error) {
+    await app.get(StoreTransport).close(0);
+    await finishStoreNode(app);
+    if (!stop.signal.aborted) throw error;
+    options.log.info('stopped');
+    process.exit(0);
+  }
+  // The gateway handles signals from here on, because it must keep serving for TRIPTYCH_DRAIN_MS.
+  stop.release();
+}

@@ -1,0 +1,37 @@
+/** The files and ports of a host. docs/operate/hosts.md describes them. */
+import path from 'node:path';
+
+export const ROLES = ['store', 'gateway'] as const;
+export type Role = (typeof ROLES)[number];
+
+export interface HostFiles {
+  readonly settings: string;
+  readonly adminToken: string;
+  /** A copy of the key file that `init` was given, if any. */
+  readonly authKeys: string;
+  readonly rows: string;
+  readonly agent: (role: Role) => string;
+  readonly lock: (role: Role) => string;
+}
+
+export const filesOf = (directory: string): HostFiles => ({
+  settings: path.join(directory, 'triptych.env'),
+  adminToken: path.join(directory, 'admin.token'),
+  authKeys: path.join(directory, 'auth-keys.json'),
+  rows: path.join(directory, 'store'),
+  agent: (role) => path.join(directory, 'cluster', role),
+  lock: (role) => path.join(directory, `${role}.lock`),
+});
+
+export interface RolePorts {
+  /** The HTTP port of a gateway, or the wire port of a store node. */
+  readonly port: number;
+  readonly adminPort: number;
+  readonly metricsPort: number;
+}
+
+export function portsOf(httpPort: number, role: Role): RolePorts {
+  return role === 'store'
+    ? { port: httpPort + 1, adminPort: httpPort + 2, metricsPort: httpPort + 4 }
+    : { port: httpPort, adminPort: httpPort + 3, metricsPort: httpPort + 5 };
+}

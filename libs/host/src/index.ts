@@ -1,0 +1,3 @@
+/** The hosts of a production deployment: what `triptych init`, `join` and `serve` do. */
+export { type RoleVariables, rolesOfVariables } from './role-variables.js';
+export { readServeFlags, SERVE_FLAGS, type ServeFlags } from './serve-flags.js';

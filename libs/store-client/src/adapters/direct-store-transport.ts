@@ -1,0 +1,48 @@
+/**
+ * Calls the store node that runs in this process directly, which saves the socket, the framing and TLS. Every other call goes over
+ * the wire. So do watches, which need flow control, and the calls that the local node does not take, for example while it drains.
+ */
+import { type CallContext, PATTERNS } from '@app/contracts';
+import { encodeClientRequest } from '@app/store';
+import { type DirectClient, WIRE_VERSION, type WireIdentity, type WireServer, type WireState } from '@app/wire';
+import { Observable } from 'rxjs';
+import type { NodeAddress } from '../store-transport.js';
+import { Decoding, WireStoreTransport, type WireStoreTransportOptions } from './wire-store-transport.js';
+
+/** The server of a store node in this process. */
+export type LocalNode = Pick<WireServer, 'identity' | 'directClient'>;
+
+export class DirectStoreTransport extends WireStoreTransport {
+  readonly #name: string;
+  readonly #identity: WireIdentity;
+  readonly #direct: DirectClient;
+
+  /** @throws TriptychError WIRE_HANDSHAKE_REFUSED if the node belongs to another cluster or has other tables */
+  constructor(options: WireStoreTransportOptions, local: LocalNode) {
+    super(options);
+    this.#name = local.identity.name;
+    this.#identity = options.identity;
+    this.#direct = local.directClient(options.identity);
+  }
+
+  override call(to: NodeAddress, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
+    if (to.node !== this.#name || pattern === PATTERNS.watch) return super.call(to, pattern, payload, context);
+    return new Observable((caller) => {
+      const request = encodeClientRequest(pattern, payload, WIRE_VERSION);
+      const call = this.#direct.begin(pattern, request, context, new Decoding(pattern, caller, this.#identity));
+      return call ?? super.call(to, pattern, payload, context).subscribe(caller);
+    });
+  }
+
+  override isDown(node: NodeAddress): boolean {
+    return !this.#isDirect(node) && super.isDown(node);
+  }
+
+  override stateOf(node: NodeAddress): WireState['kind'] {
+    return this.#isDirect(node) ? 'up' : super.stateOf(node);
+  }
+
+  #isDirect({ node }: NodeAddress): boolean {
+    return node === this.#name && this.#direct.isOpen;
+  }
+}
