@@ -8,6 +8,7 @@ import { environment, pinnedNode } from './setup.mjs';
 const OPERATING = [
   'status',
   'ok-to-stop',
+  'console',
   'process',
   'token',
   'members',

@@ -10,6 +10,7 @@ import { lacks } from '../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../support/chromium.js';
 import { eventually } from '../support/local-cluster.js';
 
+const program = path.resolve('dist/apps/cli/main.js');
 const START_TIMEOUT_MS = 240_000;
 /** Enough for a page on a busy machine. */
 const SHOWN_WITHIN_MS = 30_000;
@@ -21,12 +22,12 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
   let url = '';
   let browser: Browser;
   let page: Page;
+  let viewer: ChildProcess | undefined;
   let load: NodeJS.Timeout | undefined;
   /** Errors in the browser's console, and failed requests. */
   const browserErrors: string[] = [];
 
   beforeAll(async () => {
-    const program = path.resolve('dist/apps/cli/main.js');
     cluster = spawn(process.execPath, [program, 'start', '--port', '0', '--data', path.join(directory, 'data'), '--faults'], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -46,6 +47,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
   }, START_TIMEOUT_MS + 60_000);
   afterAll(async () => {
     clearInterval(load);
+    viewer?.kill('SIGKILL');
     await browser?.close();
     if (cluster?.exitCode === null) {
       cluster.kill('SIGTERM');
@@ -203,6 +205,40 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
       expect(box!.height).toBeGreaterThanOrEqual(40);
     }
     await picture('phone');
+  });
+
+  it('`triptych console` has no controls, and shows service circuits and all replicas at 390 pixels', async () => {
+    viewer = spawn(process.execPath, [program, 'console', '--data', path.join(directory, 'data')], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    const [line] = (await once(viewer.stdout!, 'data')) as [Buffer];
+    const [, origin, token] = /^Console +(http:\/\/127\.0\.0\.1:\d+)\/#token=([\w-]{43})\n$/.exec(String(line))!;
+    const phone = await browser.newPage({ viewport: { width: 390, height: 844 } });
+    phone.setDefaultTimeout(SHOWN_WITHIN_MS);
+    phone.on('pageerror', (error) => void browserErrors.push(error.message));
+    await phone.goto(`${origin}/#token=${token}`);
+    await phone.getByText('This console is read-only.').waitFor();
+    expect(await phone.getByRole('button').allTextContents()).toEqual(['Watch']);
+    const kill = await fetch(`${origin}/console/zones/zone-a/kill`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${token}` },
+    });
+    expect([kill.status, (await fetch(`${origin}/console/events`)).status]).toEqual([404, 401]);
+
+    await phone.getByRole('textbox', { name: 'User' }).fill('console-tester');
+    await phone.getByRole('button', { name: 'Watch' }).click();
+    for (const name of [/^fargo-1996/, /^bookmarks/]) {
+      const cells = phone.getByRole('row', { name }).getByRole('cell');
+      await cells.nth(2).waitFor();
+      for (const cell of await cells.all()) {
+        const { x, width } = (await cell.boundingBox())!;
+        expect([x > 0, width > 80, x + width < 390]).toEqual([true, true, true]);
+      }
+    }
+
+    viewer.kill('SIGINT');
+    expect(await once(viewer, 'exit')).toEqual([0, null]);
+    await phone.close();
   });
 
   it('causes no errors in the browser, and says so when it loses the cluster', async () => {

@@ -3,6 +3,7 @@ import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { backup } from './commands/backup.js';
 import { certificates } from './commands/certificates.js';
 import { completion } from './commands/completion.js';
+import { consoleCommand } from './commands/console.js';
 import { drill } from './commands/drill.js';
 import { generate } from './commands/new.js';
 import { gateway, node, serve, store } from './commands/processes.js';
@@ -24,7 +25,7 @@ type CommandFactory = (context: Context) => CommandUnknownOpts;
 
 /** The commands, grouped by their heading in the help. */
 export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
-  'Local cluster': [start, status, okToStop, processCommand, token, upgrade, tls, members, settings],
+  'Local cluster': [start, status, okToStop, consoleCommand, processCommand, token, upgrade, tls, members, settings],
 
   'Production deployment': [serve, gateway, store, certificates],
 

@@ -1,5 +1,6 @@
 /** Renders the whole page from the model. */
 import { h, type JSX } from './preact.js';
+import type { ConsoleState } from '@app/contracts';
 import type { ConsoleActions } from './console-actions.js';
 import { summaryOf, type ConsoleModel } from './console-model.js';
 import { listView } from './list-view.js';
@@ -37,7 +38,7 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
       ? h(
           'p',
           { class: 'notice' },
-          'This page needs a token. Open the URL that the cluster printed at startup; `triptych status` shows it again.',
+          'This page needs a token. Open the URL that the cluster printed at startup, or that `triptych console` printed.',
         )
       : null,
     state === null
@@ -62,18 +63,21 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
                   zoneCard(state, { zone, index, samples: samples[zone] ?? [], nowMs }, actions),
                 ),
               ),
-              state.cluster.faults
-                ? null
-                : h('p', { key: 'no-faults', class: 'notice' }, [
-                    'To kill, pause, slow or cut zones from here, start the cluster with ',
-                    h('code', {}, '--faults'),
-                    '.',
-                  ]),
+              missingControls(state),
             ]),
-            listView({ user, list, zones: state.zones.map(({ zone }) => zone) }, actions),
+            listView({ user, list, zones: state.cluster.readOnly ? [] : state.zones.map(({ zone }) => zone) }, actions),
           ]),
           nodeTable(state),
           h('div', { key: 'lower', class: 'lower' }, [circuitTable(state), timeline(state)]),
         ],
   ]);
+}
+
+/** Explains why controls are missing, if any are. */
+function missingControls({ cluster }: ConsoleState): JSX.Element | null {
+  if (cluster.faults) return null;
+  const text = cluster.readOnly
+    ? ['This console is read-only. Only the console of ', h('code', {}, 'triptych start'), ' can change lists or inject faults.']
+    : ['To kill, pause, slow or cut zones from here, start the cluster with ', h('code', {}, '--faults'), '.'];
+  return h('p', { key: 'no-faults', class: 'notice' }, text);
 }

@@ -23,13 +23,14 @@ const FILMS = [
 export interface ListPanel {
   readonly user: string;
   readonly list: ConsoleList | null;
+  /** The zones through which the list can be changed. Empty if the console is read-only. */
   readonly zones: readonly string[];
 }
 
 export function listView({ user, list, zones }: ListPanel, actions: ConsoleActions): JSX.Element {
   return h('section', { class: 'panel list', 'aria-labelledby': 'list-title' }, [
     h('h2', { id: 'list-title' }, 'Replicas of a list'),
-    h('div', { class: 'forms' }, [watchForm(user, actions), writeForm(user, zones, actions)]),
+    h('div', { class: 'forms' }, [watchForm(user, actions), zones.length === 0 ? null : writeForm(user, zones, actions)]),
     list === null ? null : replicas(list),
   ]);
 }

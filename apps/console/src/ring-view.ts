@@ -13,6 +13,9 @@ const NODE_RADIUS = 21;
 /** Horizontal margin for zone labels. */
 const NAME_ROOM = 24;
 
+/** Replace the name of a node in these states. */
+const NODE_MARKS: Readonly<Record<string, string>> = { exited: '✕', paused: '‖', unreachable: '?' };
+
 export function ringView(state: ConsoleState, list: ReplicaTable | null, user: string): JSX.Element {
   const { zones, nodes } = ringLayout(state.nodes, RADIUS, CENTRE);
   const stateOf = (name: string) => state.processes.find((process) => process.name === name)?.state ?? 'exited';
@@ -62,11 +65,7 @@ export function ringView(state: ConsoleState, list: ReplicaTable | null, user: s
       ...nodes.map(({ node, index, x, y }) =>
         h('g', { key: node, class: `node zone-${index % 6} ${stateOf(node)}` }, [
           h('circle', { cx: x, cy: y, r: NODE_RADIUS }),
-          h(
-            'text',
-            { x, y: y + 1, 'text-anchor': 'middle', 'dominant-baseline': 'middle' },
-            stateOf(node) === 'exited' ? '✕' : stateOf(node) === 'paused' ? '‖' : node,
-          ),
+          h('text', { x, y: y + 1, 'text-anchor': 'middle', 'dominant-baseline': 'middle' }, NODE_MARKS[stateOf(node)] ?? node),
         ]),
       ),
       h('circle', { class: 'hub', cx: CENTRE, cy: CENTRE, r: 36 }),

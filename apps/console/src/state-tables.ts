@@ -126,7 +126,7 @@ export function timeline({ events }: ConsoleState): JSX.Element {
   return h('section', { class: 'panel', 'aria-labelledby': 'timeline-title' }, [
     h('h2', { id: 'timeline-title' }, 'Events'),
     events.length === 0
-      ? h('p', { class: 'quiet' }, 'No events since the cluster started.')
+      ? h('p', { class: 'quiet' }, 'No events yet.')
       : h(
           'ol',
           { class: 'timeline', tabIndex: 0, 'aria-labelledby': 'timeline-title' },

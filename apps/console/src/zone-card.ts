@@ -64,35 +64,38 @@ export function zoneCard(state: ConsoleState, { zone, index, samples, nowMs }: Z
         figure('p50', milliseconds(sample?.p50Ms ?? null)),
         figure('p99', milliseconds(sample?.p99Ms ?? null)),
       ]),
-      h('div', { class: 'buttons', role: 'group', 'aria-label': `Actions on ${zone}` }, [
-        ...HARMS.map(([action, name, title]) =>
-          h(
-            'button',
-            {
-              key: action,
-              type: 'button',
-              class: 'harm',
-              title,
-              disabled: !state.cluster.faults,
-              'aria-label': `${name} ${zone}`,
-              onClick: () => actions.act(zone, action),
-            },
-            name,
-          ),
-        ),
-        h(
-          'button',
-          {
-            key: 'heal',
-            type: 'button',
-            class: 'heal',
-            title: 'Start, resume and reconnect it',
-            'aria-label': `Heal ${zone}`,
-            onClick: () => actions.act(zone, 'heal'),
-          },
-          'Heal',
-        ),
-      ]),
+      state.cluster.readOnly ? null : buttons(zone, state.cluster.faults, actions),
     ],
   );
+}
+
+function buttons(zone: string, hasFaults: boolean, actions: ConsoleActions): JSX.Element {
+  return h('div', { class: 'buttons', role: 'group', 'aria-label': `Actions on ${zone}` }, [
+    ...(hasFaults ? HARMS : []).map(([action, name, title]) =>
+      h(
+        'button',
+        {
+          key: action,
+          type: 'button',
+          class: 'harm',
+          title,
+          'aria-label': `${name} ${zone}`,
+          onClick: () => actions.act(zone, action),
+        },
+        name,
+      ),
+    ),
+    h(
+      'button',
+      {
+        key: 'heal',
+        type: 'button',
+        class: 'heal',
+        title: 'Start, resume and reconnect it',
+        'aria-label': `Heal ${zone}`,
+        onClick: () => actions.act(zone, 'heal'),
+      },
+      'Heal',
+    ),
+  ]);
 }

@@ -1,7 +1,7 @@
 /** A zone's status. Process states take precedence over network faults: a dead zone is never shown as slow or cut off. */
 import type { ConsoleProcess, ConsoleState } from '@app/contracts';
 
-export type ZoneStatus = 'up' | 'partly up' | 'starting' | 'paused' | 'dead' | 'slow' | 'cut off';
+export type ZoneStatus = 'up' | 'partly up' | 'starting' | 'paused' | 'dead' | 'unreachable' | 'slow' | 'cut off';
 
 /** Shapes that can be told apart without colour. */
 export const MARKS: Readonly<Record<ZoneStatus, string>> = {
@@ -10,6 +10,7 @@ export const MARKS: Readonly<Record<ZoneStatus, string>> = {
   starting: '◌',
   paused: '‖',
   dead: '✕',
+  unreachable: '?',
   slow: '◔',
   'cut off': '⌿',
 };
@@ -18,6 +19,7 @@ export function zoneStatus({ processes, zones }: Pick<ConsoleState, 'processes' 
   const own = processes.filter((process) => process.zone === zone);
   const all = (state: ConsoleProcess['state']): boolean => own.length > 0 && own.every((process) => process.state === state);
   if (all('exited')) return 'dead';
+  if (all('unreachable')) return 'unreachable';
   if (all('paused')) return 'paused';
   if (own.some(({ state }) => state === 'starting' || state === 'waiting')) return 'starting';
   if (!all('running')) return 'partly up';

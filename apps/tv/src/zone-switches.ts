@@ -12,6 +12,7 @@ const OF_GATEWAY: Readonly<Record<ConsoleProcess['state'], ZoneLight['state']>> 
   paused: 'dead',
   stopping: 'dead',
   exited: 'dead',
+  unreachable: 'silent',
 };
 
 export interface ZoneStates {

@@ -21,17 +21,22 @@ export class ClusterPoller {
     private readonly connection: Pick<AdminConnection, 'admin'>,
     private readonly cluster: Pick<ProcessControl, 'processes'>,
     private readonly clock: Clock,
+    private readonly timeoutMs: number = RESPONSE_TIMEOUT_MS,
   ) {}
 
   async poll(): Promise<ClusterSnapshot> {
-    const [states, services, stores] = await Promise.all([
+    const [states, services, nodes] = await Promise.all([
       this.#states<GatewayState>('gateway', 'state'),
       this.#states<Circuits>('gateway', 'services'),
       this.#states<StoreState>('store', 'state'),
     ]);
+    // A process that is waiting for the cluster to bootstrap reports only that it is not ready.
     const gateways = Object.fromEntries(
-      Object.entries(states).map(([name, state]) => [name, { ...state, services: services[name] }]),
+      Object.entries(states).flatMap(([name, state]) =>
+        'store' in state ? [[name, { ...state, services: services[name] }]] : [],
+      ),
     );
+    const stores = Object.fromEntries(Object.entries(nodes).filter(([, state]) => 'store' in state));
     return { atMs: this.clock.wallMs(), monotonicMs: this.clock.monotonicMs(), gateways, stores };
   }
 
@@ -69,6 +74,6 @@ export class ClusterPoller {
   }
 
   #get<T>(process: ProcessRecord, path: string): Promise<T | null> {
-    return this.connection.admin<T>(process, { method: 'GET', path, timeoutMs: RESPONSE_TIMEOUT_MS }).catch(() => null);
+    return this.connection.admin<T>(process, { method: 'GET', path, timeoutMs: this.timeoutMs }).catch(() => null);
   }
 }

@@ -2,12 +2,13 @@
  * Streams the cluster's state to browsers: first the full state, then the parts that change. One poll serves all browsers. A slow
  * browser is sent nothing until it catches up, which keeps its backlog bounded. It then receives the full state again.
  */
-import type { ConsoleEvent, ConsoleList, ConsoleNode, ConsoleState, ZoneSample } from '@app/contracts';
+import type { ConsoleEvent, ConsoleList, ConsoleNode, ConsoleProcess, ConsoleState, ZoneSample } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import type { ProcessRecord } from '@app/cluster-admin';
 import type { ClusterPoller } from './cluster-poller.js';
 import {
   circuitsOf,
+  combinedTraffic,
   eventsBetween,
   membershipOf,
   sampleBetween,
@@ -32,6 +33,11 @@ export interface ConsoleFeedPorts {
   readonly hasFaults: boolean;
   readonly processes: () => readonly ProcessRecord[];
   readonly faultOf: (zone: string) => 'slow' | 'cut' | null;
+  /**
+   * Updates `processes` during each poll. Only a read-only console has this port. It has no supervisor that knows which processes
+   * are running, so it shows a process that misses a poll as unreachable.
+   */
+  readonly refreshProcesses?: () => Promise<void>;
 }
 
 export const POLL_EVERY_MS = 1_000;
@@ -104,7 +110,12 @@ export class ConsoleFeed {
 
   /** Publishes the process states immediately, without waiting for the next poll. */
   processesChanged(): void {
-    const processes = this.ports.processes().map(({ name, role, zone, state }) => ({ name, role, zone, state }));
+    const polled = this.ports.refreshProcesses === undefined ? null : this.#previous;
+    const processes = this.ports.processes().map(({ name, role, zone, state }): ConsoleProcess => {
+      const responses = role === 'store' ? polled?.stores : role === 'gateway' ? polled?.gateways : undefined;
+      const isSilent = state === 'running' && responses !== undefined && !(name in responses);
+      return { name, role, zone, state: isSilent ? 'unreachable' : state };
+    });
     this.#publish({ processes });
   }
 
@@ -164,7 +175,7 @@ export class ConsoleFeed {
     if (this.#isPolling) return;
     this.#isPolling = true;
     try {
-      const snapshot = await this.ports.poller.poll();
+      const [snapshot] = await Promise.all([this.ports.poller.poll(), this.ports.refreshProcesses?.()]);
       if (this.#viewers.size > 0) this.#update(snapshot);
     } finally {
       this.#isPolling = false;
@@ -194,32 +205,36 @@ export class ConsoleFeed {
     this.#observed = seen;
     this.#publish({ cluster: this.#cluster(membership?.phase ?? 'unknown'), zones: this.#zones(), nodes, circuits });
     this.#previous = snapshot;
+    this.processesChanged();
   }
 
   #cluster(phase: ConsoleState['cluster']['phase']): ConsoleState['cluster'] {
-    const { clusterId, replicationFactor, hasFaults } = this.ports;
-    return { clusterId, replicationFactor, epoch: this.#observed.epoch, phase, faults: hasFaults };
+    const { clusterId, replicationFactor, hasFaults, refreshProcesses } = this.ports;
+    const { epoch } = this.#observed;
+    return { clusterId, replicationFactor, epoch, phase, faults: hasFaults, ...(refreshProcesses && { readOnly: true }) };
   }
 
-  /** Computes what each gateway has served since the previous poll. */
+  /** Computes what the gateways of each zone have served since the previous poll. */
   #sample(snapshot: ClusterSnapshot): void {
     this.#samples.clear();
-    for (const [name, after] of Object.entries(snapshot.gateways)) {
-      const [zone, before] = [this.#zoneOf(name), this.#previous?.gateways[name]];
-      if (zone === null || before === undefined || this.#previous === null) continue;
-      const sample = sampleBetween(before, after, snapshot.monotonicMs - this.#previous.monotonicMs, snapshot.atMs);
-      if (sample !== null) this.#samples.set(zone, sample);
+    const previous = this.#previous;
+    if (previous === null) return;
+    const polledTwice = Object.keys(snapshot.gateways).filter((name) => name in previous.gateways);
+    for (const [zone, names] of Map.groupBy(polledTwice, (name) => this.#zoneOf(name))) {
+      const trafficIn = ({ gateways }: ClusterSnapshot) => combinedTraffic(names.map((name) => gateways[name]!));
+      const sample = sampleBetween(
+        trafficIn(previous),
+        trafficIn(snapshot),
+        snapshot.monotonicMs - previous.monotonicMs,
+        snapshot.atMs,
+      );
+      if (zone !== null && sample !== null) this.#samples.set(zone, sample);
     }
   }
 
   #zones(): ConsoleState['zones'] {
-    return this.ports
-      .processes()
-      .flatMap(({ role, zone }) =>
-        role === 'gateway' && zone !== null
-          ? [{ zone, sample: this.#samples.get(zone) ?? null, harm: this.ports.faultOf(zone) }]
-          : [],
-      );
+    const zones = [...new Set(this.ports.processes().flatMap(({ zone }) => zone ?? []))].sort();
+    return zones.map((zone) => ({ zone, sample: this.#samples.get(zone) ?? null, harm: this.ports.faultOf(zone) }));
   }
 
   #nodes(snapshot: ClusterSnapshot | null): ConsoleNode[] {

@@ -52,14 +52,16 @@ beforeEach(async () => {
         return viewerCount;
       },
     },
-    actions: {
-      act: (action, zone) => {
-        acted.push(`${action} ${zone}`);
-        return act(action, zone);
+    controls: {
+      actions: {
+        act: (action, zone) => {
+          acted.push(`${action} ${zone}`);
+          return act(action, zone);
+        },
       },
+      processes: () => [],
+      issuer: { hasAuth: true, tokenFor: async ({ user }) => `token of ${user}` },
     },
-    processes: () => [],
-    issuer: { hasAuth: true, tokenFor: async ({ user }) => `token of ${user}` },
     random: new SeededRandom(1),
     warn: () => {},
   });

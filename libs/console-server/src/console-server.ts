@@ -7,6 +7,8 @@
  *     GET    /console/users/{user}/token                                the user's access token, or null if none is needed
  *     PUT    /console/zones/{zone}/users/{user}/favorites/{film}        writes through the zone's gateway; also DELETE
  *
+ * A read-only console serves only the page and the events.
+ *
  * The token is in the fragment of the printed URL, which browsers never send. The page removes it from the address, stores it for
  * the tab, and sends it in a header. A cookie would be unsafe: cookies ignore ports, so every server on this machine would
  * receive it, and other pages could make requests with it.
@@ -31,13 +33,18 @@ export interface TokenIssuer {
   tokenFor(request: { readonly user: string }): Promise<string>;
 }
 
+export interface ConsoleControls {
+  readonly actions: Pick<ZoneActions, 'act'>;
+  readonly processes: () => readonly ProcessRecord[];
+  readonly issuer: TokenIssuer;
+}
+
 export interface ConsoleServerPorts {
   readonly token: string;
   readonly pages: readonly AdminPage[];
   readonly feed: Pick<ConsoleFeed, 'watch' | 'caughtUp' | 'refreshList' | 'addEvent' | 'zoneFaultsChanged' | 'viewerCount'>;
-  readonly actions: Pick<ZoneActions, 'act'>;
-  readonly processes: () => readonly ProcessRecord[];
-  readonly issuer: TokenIssuer;
+  /** Null for a read-only console. */
+  readonly controls: ConsoleControls | null;
   readonly random: Random;
   readonly warn: (line: string) => void;
 }
@@ -85,8 +92,7 @@ export function pagesIn(directory: string): AdminPage[] {
 
 /** Creates the server. The caller makes it listen. */
 export function consoleServer(ports: ConsoleServerPorts): FastifyInstance {
-  const { token, pages, feed, actions, issuer, random, warn } = ports;
-  const tokenOf = async (user: string): Promise<string | null> => (issuer.hasAuth ? issuer.tokenFor({ user }) : null);
+  const { token, pages, feed, controls, random, warn } = ports;
   const log = {
     error: ({ err }: { readonly err: unknown }, message: string) => warn(`console: ${message}: ${(err as Error).message}`),
   };
@@ -101,6 +107,21 @@ export function consoleServer(ports: ConsoleServerPorts): FastifyInstance {
       });
     stream(reply, feed, user ?? null);
   });
+  if (controls !== null) addControls(server, feed, controls);
+  return server;
+}
+
+/** Stops polling, and closes the server with its event streams. */
+export async function closeConsole(server: FastifyInstance, feed: Pick<ConsoleFeed, 'stop'>): Promise<void> {
+  feed.stop();
+  const closed = server.close();
+  server.server.closeAllConnections();
+  await closed;
+}
+
+function addControls(server: FastifyInstance, feed: ConsoleServerPorts['feed'], controls: ConsoleControls): void {
+  const { actions, processes, issuer } = controls;
+  const tokenOf = async (user: string): Promise<string | null> => (issuer.hasAuth ? issuer.tokenFor({ user }) : null);
 
   server.post<{ Params: { zone: string; action: string } }>(
     '/console/zones/:zone/:action',
@@ -134,7 +155,7 @@ export function consoleServer(ports: ConsoleServerPorts): FastifyInstance {
       handler: async ({ params: { zone, user, film } }): Promise<WriteAnswer> => {
         requireId(user, 'user');
         requireId(film, 'film');
-        const gateway = ports.processes().find((process) => process.role === 'gateway' && process.zone === zone);
+        const gateway = processes().find((process) => process.role === 'gateway' && process.zone === zone);
         if (gateway === undefined) throw new TriptychError('ROUTE_UNKNOWN', `there is no zone ${JSON.stringify(zone)}`, { zone });
         const result = await writeFavorite(`http://${gateway.host}:${gateway.port}`, method, user, film, await tokenOf(user));
         const summary = result.problem ?? `${result.status} ${result.achieved ?? ''}`;
@@ -144,7 +165,6 @@ export function consoleServer(ports: ConsoleServerPorts): FastifyInstance {
       },
     });
   }
-  return server;
 }
 
 function stream(reply: FastifyReply, feed: ConsoleServerPorts['feed'], user: string | null): void {

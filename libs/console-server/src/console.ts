@@ -3,7 +3,7 @@ import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluste
 import { systemClock, systemRandom } from '@app/time';
 import { ClusterPoller } from './cluster-poller.js';
 import { ConsoleFeed } from './console-feed.js';
-import { consoleServer, consoleTokenOf, pagesIn, type TokenIssuer } from './console-server.js';
+import { closeConsole, consoleServer, consoleTokenOf, pagesIn, type TokenIssuer } from './console-server.js';
 import { TV_PATH, tvPages } from './tv-page.js';
 import { ZoneActions } from './zone-actions.js';
 import { ZoneFaults } from './zone-faults.js';
@@ -48,7 +48,7 @@ export async function openConsole(options: ConsoleOptions): Promise<Console> {
   const faultOf = (zone: string) => faults.of(zone);
   const feed = new ConsoleFeed({ clock: systemClock, poller, clusterId, replicationFactor, hasFaults, processes, faultOf });
   const pages = [...pagesIn(options.directory), ...(tvDirectory ? tvPages(tvDirectory, processes(), issuer.hasAuth) : [])];
-  const server = consoleServer({ token, pages, feed, actions, processes, issuer, random: systemRandom, warn });
+  const server = consoleServer({ token, pages, feed, controls: { actions, processes, issuer }, random: systemRandom, warn });
   await server.listen(address);
   const origin = `http://${address.host}:${address.port}`;
   return {
@@ -62,11 +62,6 @@ export async function openConsole(options: ConsoleOptions): Promise<Console> {
       if (state === 'running') faults.reapply().catch((error: Error) => feed.addEvent('action', zone, error.message));
     },
     announce: (line) => feed.addEvent('action', null, line),
-    async close() {
-      feed.stop();
-      const closed = server.close();
-      server.server.closeAllConnections();
-      await closed;
-    },
+    close: () => closeConsole(server, feed),
   };
 }

@@ -1,2 +1,3 @@
 /** The server of the web console and the TV page. */
 export { type Console, openConsole } from './console.js';
+export { openReadOnlyConsole } from './read-only-console.js';

@@ -1,7 +1,7 @@
 import { zoneId, nodeId, type ConsoleCircuit, type ConsoleNode } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
 import { gatewayState, storeState } from './testing/sample-states.js';
-import { circuitsOf, eventsBetween, membershipOf, sampleBetween, nodeReport } from './process-states.js';
+import { circuitsOf, combinedTraffic, eventsBetween, membershipOf, sampleBetween, nodeReport } from './process-states.js';
 
 describe('what a gateway served between two polls', () => {
   const before = gatewayState({ ok: 100, failed: 2, abandoned: 1, latencies: { '2xx': [90, 10], '5xx': [0, 2] } });
@@ -116,4 +116,15 @@ describe('the events between two polls', () => {
   it('do not include the figures of a node that answers again', () => {
     expect(between({ nodes: [{ ...node(0), told: null }] }, { nodes: [node(7, 3)] })).toEqual([]);
   });
+});
+
+it('adds up the traffic of the gateways in a zone', () => {
+  const before = combinedTraffic([gatewayState({ ok: 10 }), gatewayState({ ok: 5, latencies: { '2xx': [5] } })]);
+  const after = combinedTraffic([
+    gatewayState({ ok: 11, inFlight: 1, latencies: { '2xx': [1] } }),
+    gatewayState({ ok: 6, failed: 2, inFlight: 2, latencies: { '2xx': [5, 0, 0, 1] } }),
+  ]);
+  const sample = sampleBetween(before, after, 1_000, 0)!;
+  expect(sample).toMatchObject({ requestsPerSecond: 4, errorsPerSecond: 2, inFlight: 3 });
+  expect(sample.p99Ms).toBeGreaterThan(4);
 });

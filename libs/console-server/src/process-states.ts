@@ -14,6 +14,8 @@ export interface GatewayState {
   readonly services?: Circuits;
 }
 
+type Traffic = Pick<GatewayState, 'requests' | 'latencies'>;
+
 export interface Circuits {
   readonly circuits: readonly { readonly circuit: string; readonly state: ConsoleCircuit['state'] }[];
 }
@@ -44,7 +46,7 @@ export interface ClusterSnapshot {
 }
 
 /** Returns what a gateway served between two polls, or null if it restarted in between. */
-export function sampleBetween(before: GatewayState, after: GatewayState, elapsedMs: number, atMs: number): ZoneSample | null {
+export function sampleBetween(before: Traffic, after: Traffic, elapsedMs: number, atMs: number): ZoneSample | null {
   const seconds = elapsedMs / 1_000;
   const [answered, answeredBefore] = [total(after.requests.answered), total(before.requests.answered)];
   const requests = answered + after.requests.abandoned - answeredBefore - before.requests.abandoned;
@@ -61,8 +63,23 @@ export function sampleBetween(before: GatewayState, after: GatewayState, elapsed
   };
 }
 
+/** Adds up the requests of several gateways. */
+export function combinedTraffic(gateways: readonly Traffic[]): Traffic {
+  const sum = (countOf: (requests: Traffic['requests']) => number): number =>
+    gateways.reduce((count, { requests }) => count + countOf(requests), 0);
+  const classes = new Set(gateways.flatMap(({ requests }) => Object.keys(requests.answered)));
+  const answered = Object.fromEntries([...classes].map((status) => [status, sum((one) => one.answered[status] ?? 0)]));
+  const latencies = gateways.flatMap((one, i) =>
+    Object.entries(one.latencies).map(([status, counts]) => [`${i} ${status}`, counts] as const),
+  );
+  return {
+    requests: { inFlight: sum((one) => one.inFlight), abandoned: sum((one) => one.abandoned), answered },
+    latencies: Object.fromEntries(latencies),
+  };
+}
+
 const total = (counts: Readonly<Record<string, number>>): number => Object.values(counts).reduce((sum, count) => sum + count, 0);
-const failed = ({ requests }: GatewayState): number => (requests.answered['5xx'] ?? 0) + requests.abandoned;
+const failed = ({ requests }: Traffic): number => (requests.answered['5xx'] ?? 0) + requests.abandoned;
 
 export function nodeReport({ storage, store, peers }: StoreState): NodeTold {
   const agreed = Object.entries(store.antiEntropy.agreedAgoMs).map(([peer, agoMs]) => ({ peer, agoMs }));

@@ -25,18 +25,21 @@ export interface ConsoleCluster {
   readonly phase: 'unknown' | 'stable' | 'joint';
   /** Whether this console may inject faults into a zone. */
   readonly faults: boolean;
+  /** Set if this console can neither control processes nor write to lists. */
+  readonly readOnly?: boolean;
 }
 
 export interface ConsoleProcess {
   readonly name: string;
   readonly role: 'gateway' | 'store' | 'cassandra' | 'round-robin';
   readonly zone: string | null;
-  readonly state: 'waiting' | 'starting' | 'running' | 'paused' | 'stopping' | 'exited';
+  /** Only a read-only console reports `unreachable`. */
+  readonly state: 'waiting' | 'starting' | 'running' | 'paused' | 'stopping' | 'exited' | 'unreachable';
 }
 
 export interface ConsoleZone {
   readonly zone: string;
-  /** Measured at the zone's gateway since the previous sample. Null unless the gateway responded both times. */
+  /** Measured at the zone's gateways since the previous sample. Null unless a gateway responded both times. */
   readonly sample: ZoneSample | null;
   /** The fault that this console has injected and not yet cleared. */
   readonly harm: 'slow' | 'cut' | null;
