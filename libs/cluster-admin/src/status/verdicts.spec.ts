@@ -1,12 +1,14 @@
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
-import { ringOf, type Survival } from '@app/store';
+import { ringOf, type Survival, type Token } from '@app/store';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { firstTokenOfSlot, SLOT_COUNT } from '../../../store/src/core/ring/token-allocator.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { lastBackupLine, lastBackupOf, productionLines } from './process-table.js';
 import type { GatewayReport, StoreReport, Survey } from './survey.js';
 import { stopVerdict, survivalVerdict, verdictLines } from './verdicts.js';
+
+const SLOT_COUNT = 4_096;
+const firstTokenOfSlot = (slot: number): Token => (BigInt(slot) << 52n) as Token;
 
 const FAULTS = ['silent', 'full', 'syncing', 'damaged', 'not-ready'] as const;
 
