@@ -1,20 +1,33 @@
 /** Renders docs/reference/admin-api.md from the routes of the gateway and the store node. */
-import type { AdminRoute } from '@app/admin-api';
+import { accessOf, type AdminRoute, templateOf } from '@app/admin-api';
 
 const INTRODUCTION = `# Admin API
 
 <!-- Generated from the admin routes of the gateway and the store node by \`npm run docs\`. Do not edit. -->
 
-Every gateway and store node serves an HTTP API for operators. The routes remain compatible across releases.
+Every gateway and store node serves an HTTP API for operators. The routes remain compatible across releases, and
+\`GET /admin/openapi.json\` describes them in OpenAPI.
 
 ## Access
 
-The API listens on 127.0.0.1, on the port in \`TRIPTYCH_PORT_ADMIN\`. In the default local cluster, the store nodes use ports 3010
-to 3015, and the gateways use 3016 to 3018. Send the contents of \`TRIPTYCH_ADMIN_TOKEN_FILE\` as a bearer token:
+The API listens on the port in \`TRIPTYCH_PORT_ADMIN\`, which is \`--port\` plus 2 for the store node of a host. There are two ways to
+authenticate.
+
+**With an [operator's credential](../operate/operators.md), over TLS.** Any store node accepts it, and forwards calls to the other
+processes. The role \`read-only\` can call the GET routes, except where noted. Servers are identified by their keys, which the file
+\`context.json\` of a context lists in base64url. curl expects standard base64, and checks the pinned key even with \`--insecure\`:
+
+    cd ~/.config/triptych/contexts/production
+    KEY=$(jq -r '.nodes[0].key' context.json | tr _- /+)=
+    NODE=$(jq -r '.nodes[0] | "\\(.host):\\(.port)"' context.json)
+    curl --cert credential.pem --insecure --pinnedpubkey "sha256//$KEY" "https://$NODE/admin/processes/b1/state"
+
+**With the admin token, over HTTP from the same machine.** In the default local cluster, the store nodes use ports 3010 to 3015, and
+the gateways use 3016 to 3018. Send the contents of \`TRIPTYCH_ADMIN_TOKEN_FILE\` as a bearer token:
 
     curl -H "Authorization: Bearer $(cat .triptych/admin.token)" http://127.0.0.1:3010/admin/state
 
-A request without the correct token fails with status 401. To prevent DNS rebinding, the API also rejects a request with status 403
+A request without a valid token or credential fails with status 401. To prevent DNS rebinding, the API rejects an HTTP request with status 403
 if its \`Host\` is not a loopback name, or if it has an \`Origin\` other than that host.
 
 Request and response bodies are JSON. A request with a body needs \`Content-Type: application/json\`, and the body can have at most
@@ -35,5 +48,7 @@ export function adminApiPage(gateway: readonly AdminRoute[], store: readonly Adm
   ].join('\n');
 }
 
-const textOf = ({ method, path, description }: AdminRoute): string =>
-  `### \`${method} /admin/${path.replaceAll(/:(\w+)/g, '{$1}')}\`\n\n${description}\n`;
+function textOf(route: AdminRoute): string {
+  const note = route.method === 'GET' && accessOf(route) === 'write' ? ' Requires the role `admin`.' : '';
+  return `### \`${route.method} ${templateOf(route)}\`\n\n${route.description}${note}\n`;
+}

@@ -1,4 +1,5 @@
-import { type AdminRoute, faultRoutes, loopDelayRoute } from '@app/admin-api';
+import { type AdminRoute, faultRoutes, isForOperators, loopDelayRoute, openApiRoute } from '@app/admin-api';
+import { storeAgentRoutes } from '@app/cluster-agent';
 import { expect, it } from 'vitest';
 import { adminState as storeState } from '../../apps/favorites-service/src/admin/admin-state.js';
 import { markRoutes } from '../../apps/favorites-service/src/admin/mark-route.js';
@@ -18,7 +19,7 @@ const STORE = [storeState, memberRoutes, rowRoutes, possibleLossRoute, markRoute
 
 /** No handler is called, so empty objects can stand in for the dependencies. */
 const routesOf = (factories: readonly RouteFactory[]): AdminRoute[] =>
-  factories.flatMap((factory) => factory(...Array.from({ length: factory.length }, () => ({}) as never)));
+  factories.flatMap((factory) => factory(...Array.from({ length: factory.length }, () => ({}) as never))).filter(isForOperators);
 
 const sources = typescriptFiles('apps', 'libs/admin-api').filter(({ path }) => !/spec\.ts$|\/testing\//.test(path));
 const factoryNames = new Set(
@@ -29,11 +30,13 @@ it.each([
   ['apps/gateway/', GATEWAY],
   ['apps/favorites-service/', STORE],
 ])('the reference includes every route that %s serves', (folder, factories) => {
-  const { text } = sources.find((file) => file.path.startsWith(folder) && file.text.includes('adminServer('))!;
+  const { text } = sources.find((file) => file.path.startsWith(folder) && file.text.includes('serveAdmin('))!;
   const served = [...factoryNames].filter((name) => text.includes(`${name}(`));
   expect(factories.map(({ name }) => name).sort()).toEqual(served.sort());
 });
 
 it('the admin API reference is up to date (npm run docs)', async () => {
-  await expect(adminApiPage(routesOf(GATEWAY), routesOf(STORE))).toMatchFileSnapshot('../../docs/reference/admin-api.md');
+  await expect(
+    adminApiPage(routesOf([...GATEWAY, openApiRoute]), routesOf([...STORE, storeAgentRoutes, openApiRoute])),
+  ).toMatchFileSnapshot('../../docs/reference/admin-api.md');
 });

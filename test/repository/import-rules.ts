@@ -37,7 +37,10 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   certificates: ['contracts', 'files', 'terminal'],
   circuit: ['contracts', 'http', 'time'],
   client: [],
+  'cluster-agent': ['admin-api', 'certificates', 'contracts', 'environment', 'files', 'terminal', 'time'],
   'cluster-admin': [
+    'cluster-agent',
+    'http',
     'cassandra-store',
     'files',
     'certificates',

@@ -4,6 +4,9 @@ import { backup } from './commands/backup.js';
 import { certificates } from './commands/certificates.js';
 import { completion } from './commands/completion.js';
 import { consoleCommand } from './commands/console.js';
+import { contextCommand } from './commands/context.js';
+import { invite } from './commands/invite.js';
+import { audit, operators } from './commands/operators.js';
 import { drill } from './commands/drill.js';
 import { generate } from './commands/new.js';
 import { gateway, node, serve, store } from './commands/processes.js';
@@ -28,6 +31,8 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
   'Local cluster': [start, status, okToStop, consoleCommand, processCommand, token, upgrade, tls, members, settings],
 
   'Production deployment': [serve, gateway, store, certificates],
+
+  'Access for operators': [invite, contextCommand, operators, audit],
 
   'Backup and restore': [backup, restore, exportCommand],
 

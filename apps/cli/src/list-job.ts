@@ -1,6 +1,6 @@
 /** What `migrate` and `import` share: the pacing options, the connection to the stores, and stopping on a signal. */
 import { Command, type CommandUnknownOpts } from '@commander-js/extra-typings';
-import { connectCluster, dataDirectoryOf } from '@app/cluster-admin';
+import { dataDirectoryOf } from '@app/cluster-admin';
 import { TriptychError } from '@app/contracts';
 import { GatewaysBehind } from '@app/migration';
 import { type Connection, type JobPorts, type Pace, withConnection } from '@app/migration-control';
@@ -8,7 +8,7 @@ import { onStopSignals } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { Context } from './context.js';
-import { dataOption } from './options.js';
+import { connect, withClusterOptions } from './options.js';
 
 /**
  * Time allowed for a stopped job to withdraw its reports and release any writes that are held for a cutover. If the job takes
@@ -17,11 +17,10 @@ import { dataOption } from './options.js';
 const CLEAN_UP_MS = 3_000;
 
 export const pacedCommand = (name: string) =>
-  new Command(name)
+  withClusterOptions(new Command(name))
     .option('--lists-per-second <n>', 'maximum number of lists to read per second (default: no limit)', readRate)
     .option('--between <from-to>', 'read lists only between these local times, such as 22:00-06:00', readWindow)
-    .option('--workers <n>', 'number of concurrent workers, 1 to 256', readWorkers, 8)
-    .addOption(dataOption());
+    .option('--workers <n>', 'number of concurrent workers, 1 to 256', readWorkers, 8);
 
 /** Rejects an option that is given twice with different values, in the command and its subcommands. */
 export function rejectConflicts<T extends CommandUnknownOpts>(command: T, repeatable: readonly string[] = []): T {
@@ -39,6 +38,7 @@ export function rejectConflicts<T extends CommandUnknownOpts>(command: T, repeat
 
 export interface JobOptions extends Pace {
   readonly data?: string;
+  readonly context?: string;
   /** Reserves standard output for the result: the job's lines go to standard error. */
   readonly json?: boolean;
   /** See `ConnectOptions`. */
@@ -48,12 +48,13 @@ export interface JobOptions extends Pace {
 /** Connects to the stores, runs the job, and sets the exit code. The job returns whether it succeeded. */
 export async function runJob(
   context: Context,
-  { data, json, reportsAs, ...pace }: JobOptions,
+  { data, context: contextName, json, reportsAs, ...pace }: JobOptions,
   job: (connection: Connection, ports: JobPorts) => Promise<boolean>,
 ): Promise<void> {
   const { environment, build } = context;
   const output = json ? { ...context.output, print: context.output.warn } : context.output;
-  const target = { cluster: connectCluster(data, environment), directory: dataDirectoryOf(data, environment) };
+  const cluster = await connect({ data, context: contextName }, context, { wire: true });
+  const target = { cluster, directory: dataDirectoryOf(data, environment) };
   const stop = new AbortController();
   const { signal } = stop;
   const exitStopped = (): never => {

@@ -5,7 +5,8 @@
  * Start: open the storage, warm up, listen for wire messages, and then open the metrics and admin ports.
  * Shutdown: stop the health checks, drain, close the admin and metrics ports, and then close the storage.
  */
-import { ConfigurableModuleBuilder, Global, Module } from '@nestjs/common';
+import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent } from '@app/cluster-agent';
+import { ConfigurableModuleBuilder, type FactoryProvider, Global, Module } from '@nestjs/common';
 import { AdminModule } from './admin/admin.module.js';
 import { HealthModule } from './health/health.module.js';
 import { NodeModule } from './node/node.module.js';
@@ -15,6 +16,19 @@ const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<StoreNodeOptio
   .setClassMethodName('forRoot')
   .build();
 
+const AGENT: FactoryProvider<ClusterAgent | null> = {
+  provide: CLUSTER_AGENT.store,
+  inject: [STORE_NODE_OPTIONS],
+  useFactory({ configuration, adminToken, log }: StoreNodeOptions) {
+    const options = agentOptionsOf(configuration, () => adminToken);
+    return options && ClusterAgent.open(options, log);
+  },
+};
+
 @Global()
-@Module({ imports: [NodeModule, HealthModule, AdminModule], exports: [STORE_NODE_OPTIONS, NodeModule] })
+@Module({
+  imports: [NodeModule, HealthModule, AdminModule],
+  providers: [AGENT],
+  exports: [STORE_NODE_OPTIONS, CLUSTER_AGENT.store, NodeModule],
+})
 export class StoreNodeModule extends ConfigurableModuleClass {}

@@ -1,4 +1,5 @@
 import { ConfigurableModuleBuilder, type DynamicModule, Global, Module, type Type } from '@nestjs/common';
+import { CLUSTER_AGENT } from '@app/cluster-agent';
 import { BookmarksModule } from './bookmarks/bookmarks.module.js';
 import { CONFIGURATION_PROVIDERS, TRIPTYCH_OPTIONS_FACTORY } from './configuration/configuration-providers.js';
 import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from './configuration/gateway-options.js';
@@ -35,7 +36,7 @@ const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<GatewayModuleO
 @Module({
   imports: [TriptychModule.forRootAsync(TRIPTYCH_OPTIONS_FACTORY), HttpLayerModule, HealthModule],
   providers: [...CONFIGURATION_PROVIDERS],
-  exports: [GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS],
+  exports: [GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS, CLUSTER_AGENT.gateway],
 })
 export class GatewayModule extends ConfigurableModuleClass {
   static override forRoot(options: GatewayModuleOptions & GatewayFeatures = {}): DynamicModule {

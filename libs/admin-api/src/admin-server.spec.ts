@@ -4,7 +4,8 @@ import { TriptychError } from '@app/contracts';
 import { SeededRandom } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { ADMIN_HOST, adminServer, type AdminHandler } from './admin-server.js';
+import type { AdminHandler } from './admin-route.js';
+import { ADMIN_HOST, adminServer } from './admin-server.js';
 
 const TOKEN = 'a-token-of-at-least-thirty-two-characters';
 const AUTHORIZED = { authorization: `Bearer ${TOKEN}` };

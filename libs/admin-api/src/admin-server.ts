@@ -1,29 +1,16 @@
 /**
- * The admin server of a process. It has its own port, listens only on loopback, and requires the admin token. It also checks
- * `Host` and `Origin`, because a web page on this machine can reach loopback too, directly or through DNS rebinding.
+ * The admin server of a process. Over plain HTTP, it serves only loopback and requires the admin token. It then also checks `Host`
+ * and `Origin`, because a web page on this machine can reach loopback too, directly or through DNS rebinding. Over TLS
+ * (admin-listener.ts), it identifies callers by their keys.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { maxHeaderSize } from 'node:http';
+import { type IncomingMessage, maxHeaderSize } from 'node:http';
+import { TLSSocket } from 'node:tls';
 import { fastify, type FastifyInstance, type FastifyRequest } from 'fastify';
-import type { z } from 'zod';
 import { type Principal, TriptychError } from '@app/contracts';
 import type { Random } from '@app/time';
-import { acceptJsonOnly, type ErrorLog, refuse, requestInvalid, traceIds } from '@app/http';
-
-export interface AdminHandler<Body = unknown> {
-  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** Relative to /admin/; `:name` is a parameter. */
-  readonly path: string;
-  readonly body?: z.ZodType<Body>;
-  /** Returns the response, which is sent as JSON. A thrown `TriptychError` becomes problem+json. */
-  handle(body: Body, parameters: Readonly<Record<string, string>>): unknown;
-}
-
-/** A route of a gateway or a store node. */
-export interface AdminRoute<Body = unknown> extends AdminHandler<Body> {
-  /** What the route does, with its request body and response. This Markdown appears in docs/reference/admin-api.md. */
-  readonly description: string;
-}
+import { acceptJsonOnly, type ErrorLog, refusalOf, refuse, requestInvalid, traceIds } from '@app/http';
+import { type Access, accessOf, type AdminHandler, type Caller, isAllowed, TOKEN_CALLER } from './admin-route.js';
 
 /** A public file that is served without the token, so that a browser can load the console before it authenticates. */
 export interface AdminPage {
@@ -33,11 +20,26 @@ export interface AdminPage {
   readonly body: Buffer;
 }
 
+/** A call that changed something, or may have. */
+export interface AuditedCall {
+  readonly caller: Caller;
+  readonly method: string;
+  readonly url: string;
+  readonly body: unknown;
+  /** `unknown` if the call failed in a way that may still have had an effect. */
+  readonly outcome: 'done' | 'unknown';
+}
+
 export interface AdminPorts {
-  readonly token: string;
+  /** The admin token, or a function that returns the current one. */
+  readonly token: string | (() => string);
   readonly random: Random;
   readonly log: ErrorLog;
   readonly pages?: readonly AdminPage[];
+  /** Identifies the sender of a request that arrived over TLS, or throws a TriptychError. */
+  readonly callerOf?: (request: IncomingMessage) => Caller;
+  /** Called before the response is sent. It must not throw. */
+  readonly audit?: (call: AuditedCall) => void;
 }
 
 export const ADMIN_HOST = '127.0.0.1';
@@ -46,9 +48,14 @@ export const ADMIN: Principal = { kind: 'admin', name: 'admin' };
 const BODY_MAX_BYTES = 64 * 1024;
 const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/i;
 
-/** Creates the server. The caller must make it listen on `ADMIN_HOST`. */
-export function adminServer(routes: readonly AdminHandler[], { token, random, log, pages = [] }: AdminPorts): FastifyInstance {
-  const expected = sha256(`Bearer ${token}`);
+interface RouteConfig {
+  readonly isPage?: true;
+  readonly access?: Access;
+}
+
+/** Creates the server. The caller must make it listen, on `ADMIN_HOST` or with `listenAdmin`. */
+export function adminServer(routes: readonly AdminHandler[], ports: AdminPorts): FastifyInstance {
+  const { random, log, pages = [], audit } = ports;
   const traceIdOf = traceIds(random);
   const server = fastify({
     logger: false,
@@ -59,24 +66,44 @@ export function adminServer(routes: readonly AdminHandler[], { token, random, lo
   });
   acceptJsonOnly(server);
 
-  server.addHook('onRequest', (request, reply, done) => {
+  const callers = new WeakMap<FastifyRequest, Caller>();
+  server.addHook('onRequest', async (request, reply) => {
     void reply.header('trace-id', request.id);
-    const denied = accessProblem(request);
-    if (denied !== null) return done(denied);
-    if (isPage(request)) return done();
-    if (timingSafeEqual(sha256(request.headers.authorization ?? ''), expected)) return done();
-    void reply.header('www-authenticate', 'Bearer');
-    refuse(new TriptychError('AUTHENTICATION_REQUIRED', 'the admin token is missing or wrong'), request, reply, log);
+    const { isPage, access = 'read' } = request.is404 ? {} : (request.routeOptions.config as RouteConfig);
+    const isTls = request.raw.socket instanceof TLSSocket;
+    if (!isTls) requireLoopback(request);
+    if (isPage) return;
+    if (!isTls && !hasToken(request, ports)) {
+      void reply.header('www-authenticate', 'Bearer');
+      throw new TriptychError('AUTHENTICATION_REQUIRED', 'the admin token is missing or wrong');
+    }
+    const caller = isTls ? ports.callerOf!(request.raw) : TOKEN_CALLER;
+    requireAccess(caller, access);
+    callers.set(request, caller);
   });
   server.setErrorHandler((error, request, reply) => refuse(error, request, reply, log));
   server.setNotFoundHandler((request, reply) => {
     refuse(new TriptychError('ROUTE_UNKNOWN', 'unknown admin call'), request, reply, log);
   });
   for (const route of routes) {
+    const access = accessOf(route);
+    const record = (route.isAudited ?? access === 'write') ? audit : undefined;
     server.route({
       method: route.method,
       url: `/admin/${route.path}`,
-      handler: async ({ body, params }) => route.handle(validBody(route, body), params as Record<string, string>),
+      config: { access } satisfies RouteConfig,
+      bodyLimit: route.bodyMaxBytes,
+      async handler(request) {
+        const call = { caller: callers.get(request)!, method: route.method, url: request.url, body: request.body };
+        try {
+          const result = await route.handle(validBody(route, call.body), request.params as Record<string, string>, call.caller);
+          record?.({ ...call, outcome: 'done' });
+          return result;
+        } catch (error) {
+          if (refusalOf(error).status >= 500) record?.({ ...call, outcome: 'unknown' });
+          throw error;
+        }
+      },
     });
   }
   for (const { path, headers, body } of pages) {
@@ -85,8 +112,18 @@ export function adminServer(routes: readonly AdminHandler[], { token, random, lo
   return server;
 }
 
-const isPage = ({ is404, routeOptions }: FastifyRequest): boolean =>
-  !is404 && (routeOptions.config as { isPage?: true }).isPage === true;
+/** @throws TriptychError AUTHENTICATION_REQUIRED or ACCESS_DENIED */
+function requireAccess(caller: Caller, access: Access): void {
+  if (isAllowed(caller, access)) return;
+  if (caller.role === 'anonymous')
+    throw new TriptychError('AUTHENTICATION_REQUIRED', 'the cluster does not know this credential');
+  const needed = access === 'write' ? 'needs the role admin' : 'is only for the processes of the cluster';
+  throw new TriptychError('ACCESS_DENIED', `${caller.name} has the role ${caller.role}, and this call ${needed}`);
+}
+
+function hasToken({ headers: { authorization = '' } }: FastifyRequest, { token }: AdminPorts): boolean {
+  return timingSafeEqual(sha256(authorization), sha256(`Bearer ${typeof token === 'string' ? token : token()}`));
+}
 
 function validBody({ body: schema }: AdminHandler, body: unknown): unknown {
   if (schema === undefined) return body;
@@ -95,11 +132,11 @@ function validBody({ body: schema }: AdminHandler, body: unknown): unknown {
   throw requestInvalid(result.error.issues);
 }
 
-function accessProblem({ headers: { host = '', origin } }: FastifyRequest): TriptychError | null {
+function requireLoopback({ headers: { host = '', origin } }: FastifyRequest): void {
   if (!LOOPBACK.test(host))
-    return new TriptychError('ACCESS_DENIED', 'the Host header must be a loopback name or address', { host });
-  if (origin === undefined || origin === `http://${host}`) return null;
-  return new TriptychError('ACCESS_DENIED', 'cross-origin requests are not allowed', { origin });
+    throw new TriptychError('ACCESS_DENIED', 'the Host header must be a loopback name or address', { host });
+  if (origin !== undefined && origin !== `http://${host}`)
+    throw new TriptychError('ACCESS_DENIED', 'cross-origin requests are not allowed', { origin });
 }
 
 const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest();

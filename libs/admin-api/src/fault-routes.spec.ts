@@ -1,7 +1,7 @@
 import { SimClock } from '@app/time';
 import { LinkFaults } from '@app/wire';
 import { describe, expect, it } from 'vitest';
-import type { AdminRoute } from './admin-server.js';
+import { type AdminRoute, TOKEN_CALLER } from './admin-route.js';
 import { faultRoutes, type InjectableFaults } from './fault-routes.js';
 
 function scene(more: Partial<InjectableFaults> = {}) {
@@ -11,7 +11,7 @@ function scene(more: Partial<InjectableFaults> = {}) {
   const route = (method: string, path: string): AdminRoute => routes.find((one) => one.method === method && one.path === path)!;
   const ask = (method: string, path: string, body?: unknown, parameters = {}): any => {
     const found = route(method, path);
-    return found.handle(found.body === undefined ? body : found.body.parse(body), parameters);
+    return found.handle(found.body === undefined ? body : found.body.parse(body), parameters, TOKEN_CALLER);
   };
   return { clock, faults, ask };
 }

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import type { LinkFaults, LinkRule } from '@app/wire';
-import type { AdminRoute } from './admin-server.js';
+import type { AdminRoute } from './admin-route.js';
 
 export interface InjectableFaults {
   readonly links: LinkFaults;
@@ -125,6 +125,7 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
   const put: AdminRoute<z.infer<typeof Renewal>> = {
     method: 'PUT',
     path: 'faults/lease',
+    isAudited: false,
     description:
       'Renews the leases of faults. The body is `{"ids": ["1"], "leaseMs": 5000}`. Returns `{"renewed": ["1"]}`, which ' +
       'omits faults that have ended.',

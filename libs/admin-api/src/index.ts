@@ -1,12 +1,16 @@
+export { type AdminListener, listenAdmin } from './admin-listener.js';
 export {
-  ADMIN_HOST,
+  accessOf,
   type AdminHandler,
-  type AdminPage,
+  adminRoute,
   type AdminRoute,
-  adminServer,
-  ADMIN,
-  type AdminPorts,
-} from './admin-server.js';
+  authorOf,
+  type Caller,
+  isAllowed,
+  TOKEN_CALLER,
+} from './admin-route.js';
+export { ADMIN, ADMIN_HOST, type AdminPage, type AdminPorts, adminServer, type AuditedCall } from './admin-server.js';
+export { isForOperators, openApiRoute, templateOf } from './openapi-route.js';
 export { faultRoutes, type InjectableFaults, type FaultLog } from './fault-routes.js';
 export { type LoopDelay, loopDelayRoute } from './loop-delay.js';
 export { adminToken, clusterSecrets, type ClusterSecret } from './secret-file.js';

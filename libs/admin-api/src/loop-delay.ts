@@ -1,6 +1,6 @@
 /** Measures how long the event loop keeps sockets and timers waiting. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { AdminRoute } from './admin-server.js';
+import type { AdminRoute } from './admin-route.js';
 
 const PERIOD_MS = 10;
 
@@ -16,6 +16,7 @@ export function loopDelayRoute(): AdminRoute {
   return {
     method: 'POST',
     path: 'loop-delay',
+    isAudited: false,
     description:
       'Returns the event loop delay since the previous call, as `{"p50Ms": 0.1, "p99Ms": 2.3, "maxMs": 14.0}`. The ' +
       'first call starts the measurement and returns zeros.',

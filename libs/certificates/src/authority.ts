@@ -44,7 +44,7 @@ export const redatedAuthority = ({ certificate, key }: CertifiedKey, clusterId: 
 function authorityOf(name: string, key: KeyObject, clusterId: string, nowMs: number): CertifiedKey {
   const certificate = signed({
     issuer: { name, key },
-    subject: { name, key: createPublicKey(key), uri: certificateUri({ clusterId }) },
+    subject: { name, key: createPublicKey(key), uris: [certificateUri({ clusterId })] },
     ...{ nowMs, untilMs: nowMs + AUTHORITY_DAYS * DAY_MS, isAuthority: true },
   });
   return { certificate, key: pemOf(key) };
@@ -52,21 +52,46 @@ function authorityOf(name: string, key: KeyObject, clusterId: string, nowMs: num
 
 const nameIn = ({ subject }: X509Certificate): string => subject.replace('CN=', '');
 
-/** Issues a client and server certificate for a new key. The certificate never outlives the authority. */
-export function certify(authority: CertifiedKey, process: CertifiedName, nowMs: number, days: number): CertifiedKey {
+/** Issues a client and server certificate for a new key, with one or more names. It never outlives the authority. */
+export function certify(
+  authority: CertifiedKey,
+  names: CertifiedName | readonly CertifiedName[],
+  nowMs: number,
+  days: number,
+): CertifiedKey {
   const issuer = new X509Certificate(authority.certificate);
   const { privateKey, publicKey } = newKeys();
   const certificate = signed({
     issuer: { name: nameIn(issuer), key: createPrivateKey(authority.key) },
-    subject: { name: 'Triptych process', key: publicKey, uri: certificateUri(process) },
+    subject: { name: 'Triptych process', key: publicKey, uris: [names].flat().map(certificateUri) },
     ...{ nowMs, untilMs: Math.min(nowMs + days * DAY_MS, issuer.validToDate.getTime()), isAuthority: false },
   });
   return { certificate, key: pemOf(privateKey) };
 }
 
+/** Creates a key for the admin API. Its certificate is self-signed, and exists only because TLS requires one. */
+export function newCredential(nowMs: number): CertifiedKey {
+  const { privateKey, publicKey } = newKeys();
+  const name = 'Triptych credential';
+  const certificate = signed({
+    issuer: { name, key: privateKey },
+    subject: { name, key: publicKey, uris: ['triptych:credential'] },
+    ...{ nowMs, untilMs: nowMs + AUTHORITY_DAYS * DAY_MS, isAuthority: false },
+  });
+  return { certificate, key: pemOf(privateKey) };
+}
+
+/** Returns the SHA-256 hash of a certificate's public key (SPKI), in base64url. */
+export function fingerprintOf(certificate: string | X509Certificate): string {
+  const { publicKey } = typeof certificate === 'string' ? new X509Certificate(certificate) : certificate;
+  return createHash('sha256')
+    .update(publicKey.export({ type: 'spki', format: 'der' }))
+    .digest('base64url');
+}
+
 interface Contents {
   readonly issuer: { readonly name: string; readonly key: KeyObject };
-  readonly subject: { readonly name: string; readonly key: KeyObject; readonly uri: string };
+  readonly subject: { readonly name: string; readonly key: KeyObject; readonly uris: readonly string[] };
   readonly nowMs: number;
   readonly untilMs: number;
   readonly isAuthority: boolean;
@@ -80,7 +105,7 @@ function signed({ issuer, subject, nowMs, untilMs, isAuthority }: Contents): str
       isCritical: true,
     }),
     ...(isAuthority ? [] : [extension('2.5.29.37', SERVER_AND_CLIENT)]),
-    extension('2.5.29.17', sequence(element(numbered(6, false), Buffer.from(subject.uri, 'latin1')))),
+    extension('2.5.29.17', sequence(...subject.uris.map((uri) => element(numbered(6, false), Buffer.from(uri, 'latin1'))))),
     extension('2.5.29.14', element(Tag.octetString, idOf(subject.key))),
     extension('2.5.29.35', sequence(element(numbered(0, false), idOf(createPublicKey(issuer.key))))),
   ];

@@ -1,14 +1,9 @@
 import { readFileSync } from 'node:fs';
+import type { AdminCall } from '@app/cluster-agent';
 import { CommandError } from '@app/terminal';
 import type { ProcessRecord } from './cluster-file.js';
 
-export interface AdminCall {
-  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** Relative to `/admin/`. */
-  readonly path: string;
-  readonly body?: object;
-  readonly timeoutMs: number;
-}
+export type { AdminCall };
 
 /**
  * Calls the admin port of a process on this machine.
@@ -32,5 +27,6 @@ export async function adminCall<T>(
     throw new CommandError(result.detail ?? `${name} responded with status ${response.status}`, {
       cause: { status: response.status },
     });
-  throw new Error(`${name} responded with status ${response.status}`);
+  const detail = result.detail === undefined ? '' : `: ${result.detail}`;
+  throw new Error(`${name} responded with status ${response.status}${detail}`, { cause: { status: response.status } });
 }

@@ -3,7 +3,8 @@ import { backupConfiguration, type Environment, localPath } from '@app/environme
 import { CommandError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { tcpNetwork, tlsNetwork, type WireNetwork } from '@app/wire';
-import { adminCall, type AdminCall } from './admin-call.js';
+import type { AdminCall } from '@app/cluster-agent';
+import { adminCall } from './admin-call.js';
 import { environmentOfCluster } from './client-variables.js';
 import type { ClusterRecord, ProcessRecord } from './cluster-file.js';
 import { adminSocketIn, certificatesIn, secretFilesIn } from './directory-layout.js';
@@ -11,7 +12,14 @@ import { networkFor } from './operator-network.js';
 import { supervisorClient } from './supervisor-client.js';
 import type { SupervisorApi } from './supervisor-protocol.js';
 
+/** How the command found the cluster. */
+export type Origin =
+  | { readonly kind: 'local' | 'variables' }
+  | { readonly kind: 'context'; readonly name: string }
+  | { readonly kind: 'host'; readonly directory: string };
+
 export interface ClusterConnection {
+  readonly origin: Origin;
   /** The data directory of a local cluster; null for a production deployment. */
   readonly dataDirectory: string | null;
   /**
@@ -20,17 +28,24 @@ export interface ClusterConnection {
   variables(): Environment;
   /** The network for calls to store nodes, with TLS if the cluster uses it. */
   network(): WireNetwork;
-  /** @throws CommandError if the cluster is not running, or is a production deployment */
-  status(): Promise<ClusterRecord>;
+  /** @throws CommandError if the cluster is not running, or only TRIPTYCH_SEEDS names it */
+  readonly status: () => Promise<ClusterRecord>;
   /** @throws CommandError if the process rejects the call; another Error if it fails, is unreachable or times out */
-  admin<T>(process: ProcessRecord, call: AdminCall): Promise<T>;
+  readonly admin: <T>(process: ProcessRecord, call: AdminCall) => Promise<T>;
+  /**
+   * Sends a call that concerns the whole cluster to any store node.
+   * @throws CommandError if the call is rejected or fails. If there was a response, `cause.status` is its HTTP status.
+   */
+  call<T>(call: AdminCall): Promise<T>;
 }
+
+const PROBE_TIMEOUT_MS = 3_000;
 
 /** The part of a connection that admin calls need. */
 export type AdminConnection = Pick<ClusterConnection, 'status' | 'admin'>;
 
 /**
- * Selects a cluster. Nothing is read or opened until a method is called.
+ * Selects a cluster without a credential; commands use `openCluster`. Nothing is read or opened until a method is called.
  * @param data the value of `--data`. If it is absent, TRIPTYCH_SEEDS selects a production deployment. If both are absent, the
  *   local cluster in TRIPTYCH_DATA or `.triptych` is used.
  */
@@ -38,7 +53,11 @@ export function connectCluster(data: string | undefined, environment: Environmen
   const isLocal = data !== undefined || !environment['TRIPTYCH_SEEDS'];
   const dataDirectory = isLocal ? dataDirectoryOf(data, environment) : null;
   const variables = (): Environment => (dataDirectory === null ? environment : environmentOfCluster(dataDirectory, environment));
+  const status = async (): Promise<ClusterRecord> => supervisorClient(adminSocketIn(requireAdmin(dataDirectory))).status();
+  const admin: ClusterConnection['admin'] = async (process, call) =>
+    adminCall(secretFilesIn(requireAdmin(dataDirectory)).adminTokenFile, process, call);
   return {
+    origin: { kind: isLocal ? 'local' : 'variables' },
     dataDirectory,
     variables,
     network: () => {
@@ -46,9 +65,33 @@ export function connectCluster(data: string | undefined, environment: Environmen
       if (dataDirectory !== null) return networkFor(tls?.mode ?? 'off', { directory: certificatesIn(dataDirectory), clusterId });
       return tls === undefined ? tcpNetwork() : tlsNetwork({ ...tls, clock: systemClock });
     },
-    status: async () => supervisorClient(adminSocketIn(requireLocal(dataDirectory))).status(),
-    admin: async (process, call) => adminCall(secretFilesIn(requireLocal(dataDirectory)).adminTokenFile, process, call),
+    status,
+    admin,
+    call: (call) => callAnyStore({ status, admin }, call),
   };
+}
+
+/** Uses the first store node that responds to a read, so that a call with an effect is sent only once. */
+async function callAnyStore<T>({ status, admin }: AdminConnection, call: AdminCall): Promise<T> {
+  const stores = (await status()).processes.filter(({ role, state }) => role === 'store' && state === 'running');
+  const probe = { method: 'GET', path: 'cluster', timeoutMs: PROBE_TIMEOUT_MS } as const;
+  const store = await Promise.any(stores.map((one) => admin(one, probe).then(() => one))).catch((error: AggregateError) => {
+    const isOlder = error.errors.some((failure) => failure instanceof CommandError);
+    const message = isOlder
+      ? 'the cluster was started by an older release: stop it and start it again'
+      : 'no store node responds';
+    throw new CommandError(message, { cause: isOlder ? { status: 404 } : error });
+  });
+  return admin<T>(store, call).catch((error: Error) => {
+    throw error instanceof CommandError ? error : new CommandError(error.message, { cause: error.cause });
+  });
+}
+
+function requireAdmin(dataDirectory: string | null): string {
+  if (dataDirectory !== null) return dataDirectory;
+  throw new CommandError(
+    'this command needs a credential, but TRIPTYCH_SEEDS names a production deployment without one: add --context NAME or --data DIR, or set TRIPTYCH_CLUSTER_DIR',
+  );
 }
 
 /**
@@ -60,7 +103,7 @@ export const supervisorOf = ({ dataDirectory }: ClusterConnection): SupervisorAp
 
 function requireLocal(dataDirectory: string | null): string {
   if (dataDirectory !== null) return dataDirectory;
-  throw new CommandError('this command needs a local cluster, but TRIPTYCH_SEEDS names a production deployment: add --data DIR');
+  throw new CommandError('this command needs a local cluster, but a production deployment is selected: add --data DIR');
 }
 
 /** Returns the absolute path of a local cluster's data directory. */

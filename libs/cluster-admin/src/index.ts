@@ -59,3 +59,7 @@ export {
   UNKNOWN_REQUEST,
   type UpgradeCommand,
 } from './supervisor-protocol.js';
+export { type ClusterChoice, openCluster } from './open-cluster.js';
+export { Contexts } from './remote/contexts.js';
+export { addContext, rotateCredential } from './remote/credentials.js';
+export { ClusterUnreachable } from './remote/entry-point.js';

@@ -3,6 +3,7 @@
  */
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { z } from 'zod';
+import { agentOf, agentVariables, needsClusterDirectory } from './agent-variables.js';
 import { authOf, authVariables } from './auth-variables.js';
 import { cassandraOf, cassandraVariables, migrationOf, migrationVariables } from './engine-variables.js';
 import { ORIGINS_EXPECTED, readOrigins } from './origins.js';
@@ -62,6 +63,7 @@ const zonedVariables = {
   TRIPTYCH_REPLICATION_FACTOR: wholeNumber(1, 9).default(3),
   TRIPTYCH_FAULTS: oneOf('off', 'on').default('off'),
   ...tlsVariables,
+  ...agentVariables,
 };
 
 /** Returns the address for metrics and health checks, if a port is configured. */
@@ -94,6 +96,7 @@ const zonedOf = (read: z.infer<z.ZodObject<typeof zonedVariables>>) => ({
   replicationFactor: read.TRIPTYCH_REPLICATION_FACTOR,
   faults: read.TRIPTYCH_FAULTS === 'on',
   ...tlsOf(read),
+  ...agentOf(read),
 });
 
 export const storeSchema = z
@@ -106,6 +109,7 @@ export const storeSchema = z
     TRIPTYCH_PERIODIC_SYNC_MS: wholeNumber(1, 10_000).default(10_000),
   })
   .superRefine(needsCertificates)
+  .superRefine(needsClusterDirectory)
   .transform((read) => ({
     ...zonedOf(read),
     wirePort: read.TRIPTYCH_PORT_WIRE,
@@ -138,6 +142,7 @@ const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
       ).optional(),
     })
     .superRefine(needsCertificates)
+    .superRefine(needsClusterDirectory)
     .transform((read, context) => ({
       ...zonedOf(read),
       /** Null if access control is off. */

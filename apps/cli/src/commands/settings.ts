@@ -1,12 +1,12 @@
 import { Command, Option } from '@commander-js/extra-typings';
-import { changeSettings, connectCluster, readSettings, readSettingsHistory } from '@app/cluster-admin';
+import { changeSettings, readSettings, readSettingsHistory } from '@app/cluster-admin';
 import { readTime, TIME_EXPECTED } from '@app/environment';
 import { UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
-import { dataOption, jsonOption, report } from '../options.js';
+import { connect, jsonOption, report, withClusterOptions } from '../options.js';
 
 export const settings = (context: Context) =>
-  new Command('settings')
+  withClusterOptions(new Command('settings'))
     .summary('show or change runtime settings')
     .description('Shows or changes the settings that all gateways share. A change takes effect immediately, without a restart.')
     .argument('[settings...]', 'NAME to show one setting, or NAME=VALUE to change it')
@@ -14,14 +14,13 @@ export const settings = (context: Context) =>
     .option('--reason <text>', 'why the change is made; recorded in the history')
     .option('--at <time>', 'show the settings that were in effect at this time', readAt)
     .addOption(new Option('--history', 'list all changes').conflicts('at'))
-    .addOption(dataOption())
     .addOption(jsonOption())
-    .action(async (args, { unset, reason, at, history, data, json }) => {
+    .action(async (args, { unset, reason, at, history, json, ...options }) => {
       const isChange = unset !== undefined || args.length > 1 || args.some((arg) => arg.includes('='));
       if (isChange && (at !== undefined || history)) throw new UsageError('--at and --history cannot be combined with a change');
       if (!isChange && reason !== undefined) throw new UsageError('--reason requires a change: NAME=VALUE or --unset');
       if (history && args.length > 0) throw new UsageError('--history does not take the name of a setting');
-      const cluster = connectCluster(data, context.environment);
+      const cluster = await connect(options, context);
       const { result, lines } = await (isChange
         ? changeSettings(cluster, { set: readChanges(args, unset), reason })
         : history

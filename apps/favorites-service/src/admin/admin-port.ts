@@ -1,10 +1,9 @@
-import type { AddressInfo } from 'node:net';
-import { ADMIN_HOST, adminServer, faultRoutes, loopDelayRoute } from '@app/admin-api';
+import { type AdminListener, faultRoutes, loopDelayRoute } from '@app/admin-api';
+import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { systemClock, systemRandom } from '@app/time';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
-import type { FastifyInstance } from 'fastify';
 import { HealthService } from '../health/health.service.js';
 import { NodeFaults } from '../node/node-faults.js';
 import { NodeNetwork } from '../node/node-network.js';
@@ -18,13 +17,14 @@ import { rowRoutes } from './row-route.js';
 /** Serves the admin API. The node does not start if the port is unavailable. */
 @Injectable()
 export class AdminPort implements OnApplicationShutdown {
-  #server: FastifyInstance | undefined;
+  #server: AdminListener | undefined;
   /** The bound port, available once the application is listening. */
   port: number;
 
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
     @Inject(RUNNING_NODE) private readonly running: RunningNode,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
     private readonly network: NodeNetwork,
     private readonly faults: NodeFaults,
     private readonly health: HealthService,
@@ -38,7 +38,7 @@ export class AdminPort implements OnApplicationShutdown {
   }
 
   async #listen(): Promise<void> {
-    const { running, options } = this;
+    const { running, options, agent } = this;
     const { configuration, release, adminToken, log } = options;
     const routes = [
       adminState(configuration, release, running, this.network.tls, this.health),
@@ -49,8 +49,8 @@ export class AdminPort implements OnApplicationShutdown {
       loopDelayRoute(),
       ...faultRoutes(this.faults.injectable, log, systemClock),
     ];
-    this.#server = adminServer(routes, { token: adminToken, random: systemRandom, log });
-    await this.#server.listen({ host: ADMIN_HOST, port: configuration.adminPort });
-    this.port = (this.#server.server.address() as AddressInfo).port;
+    const port = configuration.adminPort;
+    this.#server = await serveAdmin(routes, { port, agent, token: adminToken, random: systemRandom, log });
+    this.port = this.#server.port;
   }
 }

@@ -28,6 +28,7 @@ export function markRoutes(running: MarkedNode): AdminRoute[] {
     {
       method: 'POST',
       path: 'marks',
+      isAudited: false,
       description:
         'Used by `triptych backup` on a local cluster. Writes a backup mark to the log. The body is `{"id": "5f1c", ' +
         '"sentAtMs": 1789000000000}`. Returns the backup standing, plus the `segment` and `directory` that contain the mark.',
@@ -37,6 +38,7 @@ export function markRoutes(running: MarkedNode): AdminRoute[] {
     {
       method: 'POST',
       path: 'completed-marks',
+      isAudited: false,
       description:
         'Used by `triptych backup` on a local cluster. Records that everything up to a mark has been backed up. The body ' +
         'is the same mark. Returns `{}`.',

@@ -18,6 +18,9 @@ export function rowRoutes(node: RowNode): AdminRoute[] {
     {
       method: 'GET',
       path: 'rows/:table/:row',
+      // The read-only role must not see users' lists.
+      access: 'write',
+      isAudited: false,
       description:
         'Returns this node\'s copy of a row, such as `favorites/ann` or `user-sets/ann:not-interested`, as `{"digest": ..., ' +
         '"vote": true, "items": [...]}`. Each item lists its `versions`. A node that is not a replica of the row returns an ' +

@@ -1,3 +1,4 @@
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { InvariantViolation } from '@app/contracts';
 import { ConnectionLog } from '@app/logging';
 import { systemClock } from '@app/time';
@@ -12,9 +13,13 @@ export class NodeNetwork {
   readonly tls: TlsNetwork | null;
   readonly connections: ConnectionLog;
 
-  constructor(@Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions) {
+  constructor(
+    @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
+    @Inject(CLUSTER_AGENT.store) agent: ClusterAgent | null,
+  ) {
     const { tls } = options.configuration;
     this.tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });
+    agent?.tlsChanges$.subscribe(() => this.tls?.reload());
     this.connections = new ConnectionLog(options.log, systemClock);
   }
 

@@ -1,6 +1,7 @@
 import { TriptychError, zoneId } from '@app/contracts';
 import { LiveSettings } from '@app/settings';
 import { expect, it } from 'vitest';
+import { TOKEN_CALLER } from '@app/admin-api';
 import { Readiness } from '../health/readiness.js';
 import { testGateway } from '../testing/test-gateway.js';
 import { adminState } from './admin-state.js';
@@ -16,7 +17,7 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     settings: new LiveSettings(),
     readiness: gateway.app.get(Readiness),
   });
-  expect(route.handle(undefined, {})).toEqual({
+  expect(route.handle(undefined, {}, TOKEN_CALLER)).toEqual({
     gateway: 'gateway-a',
     release: '0.1.0-5f1c09a',
     tls: null,

@@ -1,6 +1,7 @@
 import { Inject, Injectable, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
 import type { Logger } from 'pino';
-import { ADMIN_HOST, type AdminRoute, adminServer, adminToken, faultRoutes, loopDelayRoute } from '@app/admin-api';
+import { type AdminRoute, adminToken, faultRoutes, loopDelayRoute } from '@app/admin-api';
+import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
 import type { GatewayConfiguration } from '@app/environment';
 import type { SealSecret } from '@app/list-store';
 import { type ProcessMonitor, serveMetrics } from '@app/metrics';
@@ -35,6 +36,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     @Inject(CLOCK) private readonly clock: Clock,
     @Inject(RANDOM) private readonly random: Random,
     @Inject(LOGGER) private readonly log: Logger,
+    @Inject(CLUSTER_AGENT.gateway) private readonly agent: ClusterAgent | null,
     private readonly process: ProcessName,
     private readonly settings: LiveSettings,
     private readonly services: ServiceLayer,
@@ -51,8 +53,13 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     if (connection.faults !== null) log.warn('faults can be injected through the admin port: do not use this in production');
     const notReadyReason = (): string | null => this.readiness.notReadyReason()?.message ?? null;
     const monitor = gatewayMonitor({ connection, secrets, clock, random, log, services, admission, counters, notReadyReason });
-    const admin = adminServer(this.#adminRoutes(monitor), { token, random, log });
-    await admin.listen({ host: ADMIN_HOST, port: configuration.adminPort });
+    const admin = await serveAdmin(this.#adminRoutes(monitor), {
+      port: configuration.adminPort,
+      agent: this.agent,
+      token,
+      random,
+      log,
+    });
     const metrics = (): string => this.#metrics(monitor);
     const stopMetrics = configuration.metrics && serveMetrics(configuration.metrics, { metrics, obstacle: notReadyReason, log });
     this.#stop = async () => {

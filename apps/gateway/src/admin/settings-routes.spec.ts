@@ -4,6 +4,7 @@ import { DEFAULT_SETTINGS, followSettings, LiveSettings } from '@app/settings';
 import { SeededRandom } from '@app/time';
 import type { Subscription } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { TOKEN_CALLER } from '@app/admin-api';
 import { FirstSettings } from '../store/first-settings.js';
 import { askOverTime, testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { settingsRoutes } from './settings-routes.js';
@@ -32,7 +33,7 @@ async function call(method: string, path: string, body?: object): Promise<any> {
   );
   const [, time] = path.split('/at/');
   const route = routes.find((each) => each.method === method && each.path === (time === undefined ? path : 'settings/at/:time'))!;
-  return route.handle(route.body?.parse(body), { ...(time !== undefined && { time }) });
+  return route.handle(route.body?.parse(body), { ...(time !== undefined && { time }) }, TOKEN_CALLER);
 }
 const change = (set: Record<string, string | null>, more: object = {}) => call('POST', 'settings', { set, by: 'ann', ...more });
 const levelOf = async (method: string, url: string, headers = {}): Promise<string> =>

@@ -1,7 +1,7 @@
 /** Admin calls for the runtime settings. Any gateway accepts them. */
 import { lastValueFrom } from 'rxjs';
 import { z } from 'zod';
-import type { AdminRoute } from '@app/admin-api';
+import { type AdminRoute, authorOf } from '@app/admin-api';
 import { readTime, TIME_EXPECTED } from '@app/environment';
 import { TriptychError } from '@app/contracts';
 import {
@@ -42,7 +42,7 @@ export function settingsRoutes(
       '8, "changed": [...]}` once a quorum has stored the change. A gateway has applied the change when it reports at ' +
       'least that version.',
     body: Change,
-    handle: (request) => lastValueFrom(changeSettings(request, ports)),
+    handle: (request, _, caller) => lastValueFrom(changeSettings({ ...request, by: authorOf(caller, request.by) }, ports)),
   };
   return [
     {

@@ -1,7 +1,8 @@
 /** Derives the configuration, the logger, the secrets and the options of the store connection from the environment. */
 import type { FactoryProvider, Provider } from '@nestjs/common';
 import type { Logger } from 'pino';
-import { clusterSecrets } from '@app/admin-api';
+import { adminToken, clusterSecrets } from '@app/admin-api';
+import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent } from '@app/cluster-agent';
 import { type GatewayConfiguration, gatewayConfiguration } from '@app/environment';
 import { createLogger, SummarizedLog } from '@app/logging';
 import { releaseIn } from '@app/runtime';
@@ -23,6 +24,14 @@ export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
     inject: [CONFIGURATION],
     useFactory: ({ nodeId, zone, logLevel }: GatewayConfiguration) =>
       createLogger({ role: 'gateway', node: nodeId, zone }, logLevel),
+  },
+  {
+    provide: CLUSTER_AGENT.gateway,
+    inject: [CONFIGURATION, LOGGER],
+    useFactory(configuration: GatewayConfiguration, log: Logger) {
+      const options = agentOptionsOf(configuration, () => adminToken(configuration.adminTokenFile));
+      return options && ClusterAgent.open(options, log);
+    },
   },
   { provide: SECRETS, inject: [CONFIGURATION], useFactory: ({ secretFile }: GatewayConfiguration) => clusterSecrets(secretFile) },
 ];

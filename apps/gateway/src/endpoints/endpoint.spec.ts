@@ -3,6 +3,7 @@ import type { Served } from '@app/circuit';
 import { type CallContext, InvariantViolation, TriptychError } from '@app/contracts';
 import { map, mergeMap, NEVER, Observable, of } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
+import { TOKEN_CALLER } from '@app/admin-api';
 import { z } from 'zod';
 import { ServiceLayer } from '../services/service-layer.js';
 import { Id } from '../http/schemas.js';
@@ -273,7 +274,7 @@ describe('an endpoint', () => {
   it('shows in the admin state: circuits, extra load, combined lookups', async () => {
     const gateway = await gatewayWith([seeing([])]);
     expect((await answered(gateway)).status).toBe(200);
-    const state: any = servicesState(gateway.app.get(ServiceLayer)).handle(undefined, {});
+    const state: any = servicesState(gateway.app.get(ServiceLayer)).handle(undefined, {}, TOKEN_CALLER);
     expect(state.circuits.map(({ circuit, state: now, totals }: any) => [circuit, now, totals.success])).toEqual([
       ['films', 'closed', 0],
       ['favorites', 'closed', 1],

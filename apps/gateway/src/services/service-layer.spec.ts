@@ -3,6 +3,7 @@ import { FakeServices } from '@app/services/testing';
 import { systemClock } from '@app/time';
 import CircuitBreaker from 'opossum';
 import { expect, it, vi } from 'vitest';
+import { TOKEN_CALLER } from '@app/admin-api';
 import { ServiceLayer } from './service-layer.js';
 import { servicesState } from '../admin/services-state.js';
 import { testGateway } from '../testing/test-gateway.js';
@@ -12,7 +13,7 @@ it('a failing service opens its opossum circuit, which the admin state shows and
   const shutDown = vi.spyOn(CircuitBreaker.prototype, 'shutdown');
   const fakes = new FakeServices(systemClock);
   const gateway = await testGateway({ clock: systemClock, services: fakes.services, circuitMachine: 'opossum' });
-  const circuits = () => (servicesState(gateway.app.get(ServiceLayer)).handle(undefined, {}) as any).circuits;
+  const circuits = () => (servicesState(gateway.app.get(ServiceLayer)).handle(undefined, {}, TOKEN_CALLER) as any).circuits;
   expect(circuits().map(({ circuit, machine, state }: any) => [circuit, machine, state])).toEqual(
     ['films', 'favorites', 'bookmarks', 'ratings', 'rows'].map((name) => [name, 'opossum', 'closed']),
   );

@@ -6,6 +6,7 @@ import {
   type OnModuleInit,
   Optional,
 } from '@nestjs/common';
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { catchError, EMPTY, filter, firstValueFrom, lastValueFrom, NEVER, Subscription, takeUntil, timer } from 'rxjs';
 import { nodeId, type Tracing, type TriptychError } from '@app/contracts';
 import { type ConfiguredEngine, configuredEngine } from '@app/engines';
@@ -48,12 +49,15 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     private readonly settings: LiveSettings,
     @Inject(LOG) private readonly log: Log,
     @Inject(TRACING) private readonly tracing: Tracing | null,
+    // This dependency also ensures that the managed certificates exist before they are loaded.
+    @Optional() @Inject(CLUSTER_AGENT.gateway) agent?: ClusterAgent | null,
     @Optional() @Inject(LOCAL_NODE) localNode?: LocalNode,
   ) {
     const { clusterId, replicationFactor = 3, tls, cassandra = null, migration = null, hostedServices = {} } = options;
     const seeds = seedsOf(options);
     this.faults = options.faults ? new LinkFaults() : null;
     this.#tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });
+    agent?.tlsChanges$.subscribe(() => this.#tls?.reload());
     this.connections = new ConnectionLog(log, systemClock);
     const link = {
       network: this.#tls ?? tcpNetwork(),

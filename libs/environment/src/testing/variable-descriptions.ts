@@ -36,7 +36,14 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_HOST: 'The address to listen on. `0.0.0.0` is allowed, because peers connect to the address in `TRIPTYCH_MEMBERS`.',
     TRIPTYCH_PORT_HTTP: 'The port of the REST API.',
     TRIPTYCH_PORT_WIRE: 'The port for connections from other processes. It must match the entry in `TRIPTYCH_MEMBERS`.',
-    TRIPTYCH_PORT_ADMIN: 'The port of the [admin API](admin-api.md), which listens only on 127.0.0.1.',
+    TRIPTYCH_PORT_ADMIN:
+      'The port of the [admin API](admin-api.md). It serves HTTP on 127.0.0.1. With `TRIPTYCH_CLUSTER_DIR`, it also accepts TLS on `TRIPTYCH_HOST`.',
+    TRIPTYCH_CLUSTER_DIR:
+      "A private directory for this process's key and its copy of the cluster state. Setting it turns on [remote operation](../operate/operators.md). Commands on the same host use the key as their credential.",
+    TRIPTYCH_ADMIN_SEEDS:
+      'The admin ports of some store nodes, one per zone. The process enrolls there with the admin token, which must be the same everywhere. It requires `TRIPTYCH_CLUSTER_DIR`.',
+    TRIPTYCH_ADVERTISE:
+      "The name or address at which other processes reach this one. It applies only with `TRIPTYCH_CLUSTER_DIR`. If unset, the node's entry in `TRIPTYCH_MEMBERS` is used, then `TRIPTYCH_HOST`, and then the host name.",
     TRIPTYCH_PORT_METRICS:
       'The port for metrics and health checks, which is read-only and needs no token. If unset, no port is opened. A backup serves metrics only with `--every`.',
     TRIPTYCH_HOST_METRICS: 'The address of the metrics port. If unset, `TRIPTYCH_HOST` is used.',

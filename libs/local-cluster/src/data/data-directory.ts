@@ -14,6 +14,7 @@
  *     certificates          TLS certificates, and the key that signs them
  *     builds                copies of the builds that the processes run
  *     <name>/log            the output of a process; a large log is renamed to log.1 at the next start
+ *     <name>/cluster        the key of a process, and its copy of the cluster state
  *     <name>/data           the data of a store node
  */
 import { randomBytes, randomUUID } from 'node:crypto';

@@ -7,6 +7,7 @@
  *     3. Drain and exit with code 0 on SIGTERM.
  *     4. Exit when its IPC channel disconnects, which means that the supervisor has died.
  */
+import path from 'node:path';
 import { type ClusterPlan, ringMembersOf } from './cluster-plan.js';
 import type { PlannedProcess } from '@app/cluster-admin';
 import { START_FLAGS, textOfAddresses } from '@app/environment';
@@ -51,7 +52,18 @@ export function environmentOf(
     TRIPTYCH_MEMBERS: JSON.stringify(ringMembersOf(plan)),
     TRIPTYCH_SEEDS: addressesOf(plan, 'store'),
     TRIPTYCH_REPLICATION_FACTOR: String(plan.replicationFactor),
+    ...agentVariablesOf(child, plan, identity),
     ...(child.dataDirectory === null ? {} : { TRIPTYCH_DATA_DIR: child.dataDirectory, TRIPTYCH_SURVIVE: plan.survive }),
+  };
+}
+
+/** Only store nodes keep the cluster state, so a cluster on Cassandra has no agents. */
+function agentVariablesOf({ name }: PlannedProcess, { processes }: ClusterPlan, identity: ClusterIdentity): NodeJS.ProcessEnv {
+  const seeds = processes.filter(({ role }) => role === 'store').map(({ host, adminPort }) => ({ host, port: adminPort! }));
+  return {
+    TRIPTYCH_CLUSTER_DIR: seeds.length === 0 ? undefined : path.join(path.dirname(identity.adminTokenFile), name, 'cluster'),
+    TRIPTYCH_ADMIN_SEEDS: textOfAddresses(seeds) || undefined,
+    TRIPTYCH_ADVERTISE: undefined,
   };
 }
 

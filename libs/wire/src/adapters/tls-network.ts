@@ -11,6 +11,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { connect as connectSocket, createServer, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import type { Clock } from '@app/time';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
@@ -29,6 +30,8 @@ export interface TlsNetworkOptions {
    */
   readonly directory: string;
   readonly clock: Clock;
+  /** Opens the stream for an outgoing TLS connection, such as a tunnel. Default: a TCP connection. */
+  readonly dial?: (address: WireAddress) => Duplex;
 }
 
 export interface TlsState {
@@ -166,6 +169,7 @@ class TlsSockets implements TlsNetwork {
     const last = known?.credentials === credentials ? known : undefined;
     const options = {
       ...address,
+      socket: this.options.dial?.(address),
       secureContext: credentials.context,
       rejectUnauthorized: this.#isRequired,
       // Certificates identify processes, not hosts. The wire handshake checks the name instead.

@@ -1,0 +1,48 @@
+import { Command } from '@commander-js/extra-typings';
+import type { AuditEntry, OperatorEntry } from '@app/cluster-agent';
+import { tableOf } from '@app/terminal';
+import type { Context } from '../context.js';
+import { connect, jsonOption, report, withClusterOptions } from '../options.js';
+
+const timeoutMs = 10_000;
+
+export function operators(context: Context): Command {
+  const group = new Command('operators')
+    .summary('list and revoke the credentials of operators')
+    .description('Lists and revokes the credentials of operators. `triptych invite --operator` creates one.');
+  withClusterOptions(group.command('list', { isDefault: true }))
+    .description('list the operators and their roles')
+    .addOption(jsonOption())
+    .action(async (options) => {
+      const cluster = await connect(options, context);
+      const call = { method: 'GET', path: 'operators', timeoutMs } as const;
+      const all = (await cluster.call<{ operators: (OperatorEntry & { name: string })[] }>(call)).operators;
+      report(
+        context,
+        options.json,
+        all,
+        tableOf([['name', 'role', 'key'], ...all.map(({ name, role, key }) => [name, role, key])]),
+      );
+    });
+  withClusterOptions(group.command('revoke'))
+    .description("revoke an operator's credential and unused join tokens")
+    .argument('<name>', 'the name of an operator')
+    .action(async (name, options) => {
+      const cluster = await connect(options, context);
+      await cluster.call({ method: 'DELETE', path: `operators/${encodeURIComponent(name)}`, timeoutMs });
+      context.output.print(`The credential of ${name} is revoked.`);
+    });
+  return group;
+}
+
+export const audit = (context: Context) =>
+  withClusterOptions(new Command('audit'))
+    .summary('show who changed what')
+    .description('Lists the last 1,000 changes that were made through the admin API, oldest first.')
+    .addOption(jsonOption())
+    .action(async (options) => {
+      const cluster = await connect(options, context);
+      const { entries } = await cluster.call<{ entries: AuditEntry[] }>({ method: 'GET', path: 'audit', timeoutMs });
+      const rows = entries.map(({ at, by, via, outcome, call, body = '' }) => [at, by, via, outcome, `${call} ${body}`.trim()]);
+      report(context, options.json, entries, tableOf([['at', 'by', 'via', 'outcome', 'call'], ...rows]));
+    });

@@ -1,0 +1,105 @@
+/**
+ * Serves plain HTTP from loopback, and TLS from anywhere, on the same admin port. A TLS connection starts with the byte 22, which
+ * no HTTP request does.
+ */
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
+import type { FastifyInstance } from 'fastify';
+import { ADMIN_HOST } from './admin-server.js';
+
+export interface RemoteListener {
+  /** The address on which to accept TLS, in addition to loopback. */
+  readonly host: string;
+  /** The certificate and the private key of this process, in PEM format. */
+  readonly certificate: string;
+  readonly key: string;
+  /** Returns whether the peer has a known key. Other peers get only a few seconds in which to enroll. */
+  isKnown(socket: TLSSocket): boolean;
+}
+
+export interface AdminListener {
+  readonly port: number;
+  close(): Promise<void>;
+}
+
+const TLS_HANDSHAKE = 22;
+const UNKNOWN_PEER_MS = 10_000;
+const CONNECTIONS_MAX = 2_000;
+const PROBE_AFTER_MS = 30_000;
+const INCLUDES_LOOPBACK = new Set([ADMIN_HOST, '0.0.0.0', '::']);
+const FROM_LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
+
+/** @throws the system's error if the port is unavailable */
+export async function listenAdmin(server: FastifyInstance, port: number, remote: RemoteListener | null): Promise<AdminListener> {
+  if (remote === null) {
+    await server.listen({ host: ADMIN_HOST, port });
+    return { port: (server.server.address() as AddressInfo).port, close: async () => server.close() };
+  }
+  await server.ready();
+  const sockets = new Set<Socket>();
+  const accept = acceptor(server, remote);
+  const listeners: Server[] = [];
+  const close = async (): Promise<void> => {
+    for (const listener of listeners) listener.close();
+    for (const socket of sockets) socket.destroy();
+    await server.close();
+  };
+  let bound = port;
+  try {
+    for (const host of INCLUDES_LOOPBACK.has(remote.host) ? [remote.host] : [remote.host, ADMIN_HOST]) {
+      const listener = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_AFTER_MS }, (socket) => {
+        sockets.add(socket.once('close', () => sockets.delete(socket)));
+        accept(socket);
+      });
+      listener.maxConnections = CONNECTIONS_MAX;
+      await once(listener.listen({ host, port: bound }), 'listening');
+      listeners.push(listener);
+      const address = listener.address() as AddressInfo;
+      bound = address.port;
+      // A name such as localhost can resolve to loopback.
+      if (INCLUDES_LOOPBACK.has(address.address)) break;
+    }
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return { port: bound, close };
+}
+
+function acceptor({ server: http }: FastifyInstance, remote: RemoteListener): (socket: Socket) => void {
+  const tls = createTlsServer({
+    cert: remote.certificate,
+    key: remote.key,
+    minVersion: 'TLSv1.3',
+    requestCert: true,
+    // No CA vouches for these certificates. Each request is checked against the list of known keys instead.
+    rejectUnauthorized: false,
+    handshakeTimeout: UNKNOWN_PEER_MS,
+  });
+  tls.on('tlsClientError', (_, socket) => socket.destroy());
+  tls.on('secureConnection', (socket) => {
+    if (!remote.isKnown(socket)) closeLater(socket);
+    http.emit('connection', socket);
+  });
+  return (socket) => {
+    socket.on('error', () => {});
+    const keepOpen = closeLater(socket);
+    socket.once('readable', () => {
+      keepOpen();
+      const bytes = socket.read() as Buffer | null;
+      const isTls = bytes?.[0] === TLS_HANDSHAKE;
+      if (bytes === null || !(isTls || FROM_LOOPBACK.test(socket.remoteAddress ?? ''))) return void socket.destroy();
+      socket.unshift(bytes);
+      (isTls ? tls : http).emit('connection', socket);
+    });
+  };
+}
+
+/** Returns a function that cancels the closing. */
+function closeLater(socket: Socket): () => void {
+  const timer = setTimeout(() => socket.destroy(), UNKNOWN_PEER_MS);
+  const cancel = (): void => clearTimeout(timer);
+  socket.once('close', cancel);
+  return cancel;
+}

@@ -1,0 +1,98 @@
+/** Sends admin calls to one reachable store node, and switches to another one when that node stops responding. */
+import type { Socket } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type AdminCall, AdminClient, type AdminTarget, type ClusterDescription, NoResponse } from '@app/cluster-agent';
+import type { CertifiedKey } from '@app/certificates';
+import { TriptychError } from '@app/contracts';
+import type { Address } from '@app/environment';
+import { CommandError } from '@app/terminal';
+
+/** What a command knows about a cluster before it connects. */
+export interface KnownCluster {
+  readonly credential: CertifiedKey;
+  /** Returns the admin ports to try, in order of preference, and the keys of the store nodes. */
+  nodes(): { readonly addresses: readonly Address[]; readonly keys: readonly string[] };
+  /** Receives each description of the cluster. */
+  learn?(description: ClusterDescription): void;
+}
+
+/** No store node responded, so nothing was changed. */
+export class ClusterUnreachable extends CommandError {}
+
+const DESCRIBE = { method: 'GET', path: 'cluster', timeoutMs: 4_000 } as const;
+/** How long to wait for one node before also trying the next. */
+const STAGGER_MS = 200;
+
+export class EntryPoint {
+  readonly #client: AdminClient;
+  #target: Promise<AdminTarget> | null = null;
+
+  constructor(private readonly known: KnownCluster) {
+    this.#client = new AdminClient(known.credential);
+  }
+
+  async describe(): Promise<ClusterDescription> {
+    const description = await this.call<ClusterDescription>(DESCRIBE);
+    this.known.learn?.(description);
+    return description;
+  }
+
+  /**
+   * Repeats the call once at another node if that is safe: if it only reads, or was not received.
+   * @throws TriptychError with the node's problem; ClusterUnreachable; NoResponse
+   */
+  call<T>(call: AdminCall): Promise<T> {
+    // A forwarded call that times out says nothing about the node that forwards it.
+    const isForwarded = /^processes\/[^/]+\//.test(call.path);
+    const isRepeatable = call.method === 'GET' && !isForwarded;
+    return this.#through((target) => this.#client.call<T>(target, call), isRepeatable);
+  }
+
+  /** Opens a connection to the wire port of a store node. */
+  tunnel(to: Address): Promise<Socket> {
+    return this.#through((target) => this.#client.tunnel(target, to), true);
+  }
+
+  async #through<T>(send: (target: AdminTarget) => Promise<T>, isRepeatable: boolean, isRetry = false): Promise<T> {
+    const chosen = (this.#target ??= this.#choose());
+    try {
+      return await send(await chosen);
+    } catch (error) {
+      const isUnsent = wasRemoved(error) || (error instanceof NoResponse && error.kind !== 'lost');
+      const isLost = error instanceof NoResponse && isRepeatable;
+      if ((isUnsent || isLost || error instanceof CommandError) && this.#target === chosen) this.#target = null;
+      if ((isUnsent || isLost) && !isRetry) return this.#through(send, isRepeatable, true);
+      throw error;
+    }
+  }
+
+  async #choose(): Promise<AdminTarget> {
+    const { addresses, keys } = this.known.nodes();
+    const found = new AbortController();
+    const { signal } = found;
+    let previous: Promise<unknown> = Promise.resolve();
+    const attempts = addresses.map((address, i) => {
+      const target = { ...address, isTrusted: (key: string) => keys.includes(key) };
+      const turn = i === 0 ? previous : Promise.race([previous.catch(() => {}), delay(i * STAGGER_MS, null, { signal })]);
+      const attempt = turn.then(async () => {
+        await this.#client.call(target, { ...DESCRIBE, signal });
+        return target;
+      });
+      previous = attempt;
+      return attempt;
+    });
+    try {
+      return await Promise.any(attempts);
+    } catch (error) {
+      const failures = (error as AggregateError).errors as Error[];
+      const rejection = failures.find((failure) => failure instanceof TriptychError && !wasRemoved(failure));
+      if (rejection !== undefined) throw new CommandError(rejection.message, { cause: rejection });
+      const reasons = failures.map(({ message }) => message).join('; ') || 'none has been started; run triptych serve';
+      throw new ClusterUnreachable(`no store node responds: ${reasons}`);
+    } finally {
+      found.abort();
+    }
+  }
+}
+
+const wasRemoved = (error: unknown): boolean => error instanceof TriptychError && error.details['reason'] === 'removed';

@@ -1,0 +1,61 @@
+/** A `ClusterConnection` to a production deployment, through the admin port of any store node. */
+import type { AdminCall, ClusterDescription } from '@app/cluster-agent';
+import { TriptychError, zoneId } from '@app/contracts';
+import { PROBLEMS } from '@app/http';
+import { CommandError } from '@app/terminal';
+import type { ClusterConnection, Origin } from '../cluster-connection.js';
+import { CLUSTER_FORMAT, type ClusterRecord, type ProcessRecord } from '../cluster-file.js';
+import type { EntryPoint } from './entry-point.js';
+import type { WireAccess } from './tunneled-wire.js';
+
+/** @param wire null if the command does not call store nodes on the wire */
+export function remoteConnection(origin: Origin, entry: EntryPoint, wire: WireAccess | null): ClusterConnection {
+  const requireWire = (): WireAccess => {
+    if (wire === null) throw new Error('the connection was opened without the option wire');
+    return wire;
+  };
+  const call = <T>(adminCall: AdminCall): Promise<T> => entry.call<T>(adminCall).catch(fail);
+  return {
+    origin,
+    dataDirectory: null,
+    variables: () => requireWire().variables(),
+    network: () => requireWire().network(),
+    status: async () => recordOf(await entry.describe().catch(fail)),
+    call,
+    admin: ({ name }, adminCall) =>
+      entry.call<never>({ ...adminCall, path: `processes/${name}/${adminCall.path}` }).catch((error: unknown) => {
+        // Callers try another process after any error other than a CommandError.
+        throw isRejection(error) ? asCommandError(error) : new Error((error as Error).message, { cause: error });
+      }),
+  };
+}
+
+const isRejection = (error: unknown): error is TriptychError =>
+  error instanceof TriptychError && PROBLEMS[error.code].status < 500;
+
+/** The cause of the returned error has the HTTP `status`, if there was a response. */
+export function asCommandError(error: unknown): CommandError {
+  if (error instanceof CommandError) return error;
+  const cause = error instanceof TriptychError ? { status: PROBLEMS[error.code].status } : error;
+  return new CommandError((error as Error).message, { cause });
+}
+
+export function fail(error: unknown): never {
+  throw asCommandError(error);
+}
+
+/** No supervisor watches these processes, so each one counts as running until a call to it fails. */
+function recordOf({ clusterId, replicationFactor, tls, processes }: ClusterDescription): ClusterRecord {
+  const started = processes.flatMap(({ name, role, zone, address }): ProcessRecord[] => {
+    const unknown = { region: '', dataDirectory: null, pid: null, since: '', exit: null };
+    return address === null ? [] : [{ name, role, zone: zoneId(zone), ...address, state: 'running', ...unknown }];
+  });
+  const stores = started.filter(({ role }) => role === 'store');
+  const zones = new Set(stores.map(({ zone }) => zone)).size;
+  return {
+    ...{ format: CLUSTER_FORMAT, clusterId, zones, nodesPerZone: Math.ceil(stores.length / zones), replicationFactor },
+    ...(tls !== 'off' && { tls }),
+    supervisor: null,
+    processes: [...stores, ...started.filter(({ role }) => role !== 'store')],
+  };
+}

@@ -1,0 +1,164 @@
+/**
+ * Calls admin ports over TLS. Both ends are identified by their public keys, as in SSH, and not by the cluster's CA. A process or an
+ * operator can therefore still connect after missing a CA rotation or the expiry of a certificate.
+ */
+import { once } from 'node:events';
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import { Agent, request as httpsRequest, type RequestOptions } from 'node:https';
+import type { Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import type { TLSSocket } from 'node:tls';
+import { type CertifiedKey, fingerprintOf } from '@app/certificates';
+import { ERRORS, type ErrorCode, TriptychError } from '@app/contracts';
+import { type Address, textOfAddresses } from '@app/environment';
+
+export interface AdminCall {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  /** Relative to `/admin/`. */
+  readonly path: string;
+  readonly body?: object;
+  readonly timeoutMs: number;
+}
+
+type AbortableCall = AdminCall & { readonly signal?: AbortSignal };
+
+export interface AdminTarget extends Address {
+  /** Decides by the fingerprint of the server's key whether to send the request. */
+  readonly isTrusted: (key: string) => boolean;
+}
+
+/** The call failed without a response. */
+export class NoResponse extends Error {
+  override readonly name = 'NoResponse';
+
+  /** @param kind `unsent` and `untrusted` mean that the server did not receive the request */
+  constructor(
+    message: string,
+    readonly kind: 'unsent' | 'untrusted' | 'lost',
+  ) {
+    super(message);
+  }
+}
+
+const CONNECT_TIMEOUT_MS = 3_000;
+/** Less than the server's timeout of 72 s, so that the client closes an idle connection first. */
+const IDLE_MS = 30_000;
+
+const peerKeys = new WeakMap<TLSSocket, string>();
+
+/** Returns the fingerprint of the peer's key, or '' if the peer presented none. */
+export function peerKeyOf(socket: TLSSocket): string {
+  if (!peerKeys.has(socket)) {
+    const certificate = socket.getPeerX509Certificate();
+    peerKeys.set(socket, certificate === undefined ? '' : fingerprintOf(certificate));
+  }
+  return peerKeys.get(socket)!;
+}
+
+export class AdminClient {
+  /** The fingerprint of this client's key. */
+  readonly key: string;
+  readonly #agent: Agent;
+  #isClosed = false;
+
+  constructor({ certificate, key }: CertifiedKey) {
+    this.key = fingerprintOf(certificate);
+    this.#agent = new Agent({
+      ...{ cert: certificate, key, minVersion: 'TLSv1.3', keepAlive: true, timeout: IDLE_MS },
+      // `#send` checks the server's key instead. A resumed session would not present it.
+      ...{ rejectUnauthorized: false, maxCachedSessions: 0 },
+    });
+  }
+
+  /** @throws TriptychError with the server's problem, or NoResponse */
+  call<T>(target: AdminTarget, call: AbortableCall, headers: Readonly<Record<string, string>> = {}): Promise<T> {
+    return this.callWith(target, call, () => call.body, headers);
+  }
+
+  /** Works like `call`, for a body that depends on the server's key. */
+  async callWith<T>(
+    target: AdminTarget,
+    { method, path, timeoutMs, signal }: AbortableCall,
+    bodyFor: (serverKey: string) => object | undefined,
+    headers: Readonly<Record<string, string>> = {},
+  ): Promise<T> {
+    const options = {
+      method,
+      path: `/admin/${path}`,
+      signal,
+      timeoutMs,
+      headers: { ...headers, 'content-type': 'application/json' },
+    };
+    const { status, body } = await this.#send(target, options, async (request, serverKey) => {
+      const sent = bodyFor(serverKey);
+      if (sent === undefined) request.removeHeader('content-type');
+      const [response] = (await once(request.end(sent && JSON.stringify(sent)), 'response')) as [IncomingMessage];
+      return { status: response.statusCode!, body: JSON.parse(await text(response)) as unknown };
+    });
+    if (status < 300) return body as T;
+    const { code, detail, reason } = body as { code?: ErrorCode; detail?: string; reason?: string };
+    const known = code !== undefined && Object.hasOwn(ERRORS, code) ? code : 'INTERNAL';
+    throw new TriptychError(known, detail ?? `status ${status}`, reason === undefined ? {} : { reason });
+  }
+
+  /**
+   * Opens a connection to the wire port of a store node, through the target.
+   * @throws NoResponse, or Error if the target rejects the request
+   */
+  async tunnel(target: AdminTarget, to: Address): Promise<Socket> {
+    const options = { method: 'CONNECT', path: textOfAddresses([to]), timeoutMs: 2 * CONNECT_TIMEOUT_MS };
+    const [{ statusCode }, socket, head] = await this.#send(
+      target,
+      options,
+      (request) => once(request.end(), 'connect') as Promise<[IncomingMessage, Socket, Buffer]>,
+    );
+    socket.setTimeout(0).unshift(head);
+    if (statusCode === 200) return socket;
+    socket.destroy();
+    throw new Error(`the tunnel to ${textOfAddresses([to])} failed with status ${statusCode}`);
+  }
+
+  /** Fails the calls in progress, and all later ones. */
+  close(): void {
+    this.#isClosed = true;
+    this.#agent.destroy();
+  }
+
+  /** Calls `exchange` once the server has proved that it has a trusted key. Nothing is sent before that. */
+  async #send<T>(
+    target: AdminTarget,
+    { timeoutMs, ...options }: RequestOptions & { readonly timeoutMs: number },
+    exchange: (request: ClientRequest, serverKey: string) => Promise<T>,
+  ): Promise<T> {
+    const address = textOfAddresses([target]);
+    if (this.#isClosed) throw new NoResponse(`the connection to ${address} is closed`, 'unsent');
+    const request = httpsRequest({ ...options, host: target.host, port: target.port, agent: this.#agent });
+    request.on('error', () => {});
+    const timeOut = (): void => void request.destroy(new Error('timed out'));
+    const [connecting, responding] = [setTimeout(timeOut, CONNECT_TIMEOUT_MS), setTimeout(timeOut, timeoutMs)];
+    let kind: NoResponse['kind'] = 'unsent';
+    try {
+      const socket = await secureSocketOf(request).finally(() => clearTimeout(connecting));
+      kind = 'untrusted';
+      if (!target.isTrusted(peerKeyOf(socket))) throw new Error('its key is not that of a known process');
+      kind = 'lost';
+      return await exchange(request, peerKeyOf(socket));
+    } catch (error) {
+      request.destroy();
+      const { code, message } = error as NodeJS.ErrnoException;
+      const reason = code === 'EPROTO' ? 'it does not accept TLS' : (code ?? message);
+      throw new NoResponse(`${address} ${kind === 'untrusted' ? 'is not trusted' : 'does not respond'}: ${reason}`, kind);
+    } finally {
+      clearTimeout(responding);
+    }
+  }
+}
+
+function secureSocketOf(request: ClientRequest): Promise<TLSSocket> {
+  return new Promise((resolve, reject) => {
+    request.once('error', reject).once('socket', (socket: TLSSocket) => {
+      if (peerKeys.has(socket)) resolve(socket);
+      else socket.once('secureConnect', () => resolve(socket));
+    });
+  });
+}

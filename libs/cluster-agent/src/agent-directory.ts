@@ -1,0 +1,63 @@
+/**
+ * The files in TRIPTYCH_CLUSTER_DIR. Only their owner can read them.
+ *
+ *     identity.json   the name of the process, and the key with which it identifies itself on admin ports
+ *     state.json      its copy of the cluster state
+ *     tls/            its managed certificates (managed-certificates.ts)
+ */
+import { mkdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import type { CertifiedKey } from '@app/certificates';
+import { replaceFile } from '@app/files';
+import { CommandError } from '@app/terminal';
+import type { Clock } from '@app/time';
+import { ClusterState, type StateEntries } from './cluster-state.js';
+import type { ProcessRole } from './state-keys.js';
+
+export interface AgentIdentity {
+  readonly clusterId: string;
+  readonly name: string;
+  readonly role: ProcessRole;
+  readonly credential: CertifiedKey;
+}
+
+const FORMAT = 1;
+
+/**
+ * Returns null if the directory has no identity.
+ * @throws CommandError if the file cannot be used
+ */
+export const readIdentity = (directory: string): AgentIdentity | null => read<AgentIdentity>(directory, 'identity.json');
+
+/** Creates the directory if necessary. The identity is written last, so a directory that has one is complete. */
+export function createAgentDirectory(directory: string, identity: AgentIdentity, entries: StateEntries): void {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  write(directory, 'state.json', { entries });
+  write(directory, 'identity.json', identity);
+}
+
+/**
+ * Returns the state in the directory. Every change is saved there, so only the agent may change it.
+ * @throws CommandError if the file cannot be used
+ */
+export function openState(directory: string, clock: Pick<Clock, 'wallMs'>): ClusterState {
+  const stored = read<{ entries: StateEntries }>(directory, 'state.json');
+  return new ClusterState(stored?.entries ?? {}, clock, (entries) => write(directory, 'state.json', { entries }));
+}
+
+const write = (directory: string, name: string, content: object): void =>
+  replaceFile(path.join(directory, name), `${JSON.stringify({ format: FORMAT, ...content })}\n`);
+
+function read<T>(directory: string, name: string): T | null {
+  const file = path.join(directory, name);
+  let content: (T & { readonly format?: number }) | null;
+  try {
+    content = JSON.parse(readFileSync(file, 'utf8')) as typeof content;
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return null;
+    // The message of a SyntaxError quotes the file, which contains keys.
+    throw new CommandError(`cannot read ${file}: ${error instanceof SyntaxError ? 'it is damaged' : (error as Error).message}`);
+  }
+  if (content?.format === FORMAT) return content;
+  throw new CommandError(`cannot read ${file}: it has format ${content?.format}, but this release reads format ${FORMAT}`);
+}

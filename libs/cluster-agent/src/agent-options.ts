@@ -1,0 +1,57 @@
+/** The options of a `ClusterAgent`, and how they follow from the configuration of a process. */
+import { hostname } from 'node:os';
+import { clusterSecrets } from '@app/admin-api';
+import type { Address, GatewayConfiguration, StoreConfiguration, TlsMode } from '@app/environment';
+import type { ProcessAddress, ProcessRole } from './state-keys.js';
+
+export interface AgentOptions {
+  /** TRIPTYCH_CLUSTER_DIR. */
+  readonly directory: string;
+  readonly clusterId: string;
+  readonly name: string;
+  readonly role: ProcessRole;
+  readonly zone: string;
+  readonly replicationFactor: number;
+  /** Where other processes reach this one. */
+  readonly address: ProcessAddress;
+  /** The address on which the admin port accepts TLS. */
+  readonly listenHost: string;
+  /** Admin ports of store nodes. If there are any, processes can enroll with the admin token. */
+  readonly seeds: readonly Address[];
+  readonly tls: TlsMode;
+  /** Whether the agent writes the certificates for the wire to `directory/tls`. */
+  readonly managesCertificates: boolean;
+  readonly adminToken: () => string;
+  /** Returns the keys in TRIPTYCH_SECRET_FILE, in hexadecimal. */
+  readonly fileSecrets: () => readonly string[];
+}
+
+export interface AgentLog {
+  info(fields: object, message: string): void;
+  warn(fields: object, message: string): void;
+}
+
+const ANY_ADDRESS = ['0.0.0.0', '::'];
+
+/** Returns null if the process has no TRIPTYCH_CLUSTER_DIR. */
+export function agentOptionsOf(
+  configuration: StoreConfiguration | GatewayConfiguration,
+  adminToken: () => string,
+): AgentOptions | null {
+  const { agent, clusterId, nodeId: name, zone, host, members, replicationFactor, adminPort, metrics, tls } = configuration;
+  if (agent === undefined) return null;
+  const [role, port] =
+    'wirePort' in configuration ? (['store', configuration.wirePort] as const) : (['gateway', configuration.httpPort] as const);
+  const advertised =
+    agent.advertise ?? members.find(({ node }) => node === name)?.host ?? (ANY_ADDRESS.includes(host) ? hostname() : host);
+  return {
+    ...{ clusterId, name, role, zone, replicationFactor, adminToken },
+    directory: agent.directory,
+    seeds: agent.seeds,
+    managesCertificates: agent.managesCertificates,
+    address: { host: advertised, port, adminPort, ...(metrics && { metricsPort: metrics.port }) },
+    listenHost: host,
+    tls: tls?.mode ?? 'off',
+    fileSecrets: () => clusterSecrets(configuration.secretFile).map(({ key }) => Buffer.from(key).toString('hex')),
+  };
+}

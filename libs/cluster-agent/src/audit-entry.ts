@@ -1,0 +1,20 @@
+/** Turns an admin call into an entry of the audit log. */
+import type { AuditedCall } from '@app/admin-api';
+import type { AuditEntry } from './state-keys.js';
+
+const TEXT_MAX = 500;
+/** The values of fields with these names are not recorded. */
+const SECRET_FIELD = /(?:key|secret|token|password)s?$/i;
+
+/** @param via the name of the process that received the call */
+export function auditEntryOf({ caller, method, url, body, outcome }: AuditedCall, via: string, nowMs: number): AuditEntry {
+  const json = JSON.stringify(body, (field, value: unknown) => (SECRET_FIELD.test(field) && value !== null ? '***' : value));
+  return {
+    at: new Date(nowMs).toISOString(),
+    by: caller.name,
+    via,
+    call: `${method} ${url}`.slice(0, TEXT_MAX),
+    ...(body !== undefined && { body: json.slice(0, TEXT_MAX) }),
+    outcome,
+  };
+}

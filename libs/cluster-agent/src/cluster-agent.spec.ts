@@ -1,0 +1,185 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { newAuthority, newCredential } from '@app/certificates';
+import { AdminClient } from './admin-client.js';
+import { enroll } from './enrollment.js';
+import { readJoinToken } from './join-token.js';
+import { redeemInvitation } from './provision.js';
+import { agentCluster, freePort, type TestProcess } from './testing/agent-cluster.js';
+
+const DAY_MS = 86_400_000;
+const timeoutMs = 5_000;
+const namesOn = ({ agent }: TestProcess) => agent.processes().flatMap(({ name, address }) => (address === null ? [] : name));
+const tlsFile = ({ agent }: TestProcess, name: string) => readFileSync(path.join(agent.options.directory, 'tls', name), 'utf8');
+const certificateOf = (process: TestProcess) => new X509Certificate(tlsFile(process, 'tls.crt'));
+const isSignedBy = (process: TestProcess, { agent }: TestProcess) =>
+  certificateOf(process).verify(new X509Certificate(agent.state.get('authorities')![0]!.certificate).publicKey);
+
+describe('joining with a token', () => {
+  it('delivers the keys and a certificate, and a gateway receives no key of the CA', async () => {
+    const cluster = agentCluster();
+    const { a, c } = await cluster.threeHosts();
+    const gateway = await cluster.start(cluster.directoriesOf('c').gateway);
+    await cluster.eventually(() => expect(isSignedBy(gateway, a)).toBe(true));
+    await cluster.eventually(() => expect(namesOn(a)).toEqual(['a1', 'b1', 'c1', 'gateway-c1']));
+    expect([c, gateway].map((one) => certificateOf(one).subjectAltName)).toEqual([
+      'URI:triptych://films/store/c1',
+      'URI:triptych://films/gateway/gateway-c1',
+    ]);
+    expect(isSignedBy(c, a)).toBe(true);
+    expect(gateway.agent.tokenSecrets()).toEqual(a.agent.state.get('token-secrets'));
+    expect(readFileSync(path.join(gateway.agent.options.directory, 'state.json'), 'utf8')).not.toMatch(/PRIVATE KEY|invitation/);
+    const write = { method: 'POST', path: 'cluster/entries', body: { entries: {} }, timeoutMs } as const;
+    await expect(gateway.agent.call('a1', write)).rejects.toMatchObject({ code: 'ACCESS_DENIED' });
+  });
+
+  it('rejects reused, expired, altered and foreign tokens, and writes nothing', async () => {
+    const cluster = agentCluster();
+    const [a, other] = [await cluster.init(), await cluster.init('other')];
+    const tokenOf = async (issuer: TestProcess, body?: object) => readJoinToken(await cluster.invite(issuer, body));
+    const redeem = (token: Awaited<ReturnType<typeof tokenOf>>, host = 'x') =>
+      redeemInvitation(token, { zone: 'b', directories: cluster.directoriesOf(host) });
+
+    const token = await tokenOf(a);
+    await expect(redeem({ ...token, secret: '0'.repeat(32) })).rejects.toThrow(/did not issue/);
+    await expect(redeem({ ...(await tokenOf(other)), address: token.address })).rejects.toThrow(/another cluster/);
+    await expect(redeem(await tokenOf(a, { for: 'host', zone: 'c' }))).rejects.toThrow(/in the zone c, not b/);
+    await expect(redeem({ ...(await tokenOf(a, { for: 'gateway' })), for: 'host' })).rejects.toThrow(/is for: gateway/);
+    const race = await Promise.allSettled([redeem(token, 'one'), redeem(token, 'two')]);
+    expect(race.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+    await expect(redeem(token)).rejects.toThrow(/already used by b1/);
+    const late = await tokenOf(a);
+    cluster.skipAhead(3_601_000);
+    await expect(redeem(late)).rejects.toThrow(/expired at/);
+    expect(existsSync(path.join(cluster.root, 'x'))).toBe(false);
+  });
+
+  it('can be repeated with the same key if the response was lost', async () => {
+    const cluster = agentCluster();
+    const { address, id, secret } = readJoinToken(await cluster.invite(await cluster.init(), { for: 'gateway' }));
+    const client = new AdminClient(newCredential(Date.now()));
+    const apply = async () => (await enroll(client, address, secret, { for: 'gateway', invitation: id, zone: 'eu-1' })).names;
+    expect([await apply(), await apply()]).toEqual([['gateway-eu-1-1'], ['gateway-eu-1-1']]);
+  });
+
+  it('does not trust a server that accepts the token without knowing it', async () => {
+    const cluster = agentCluster();
+    const token = readJoinToken(await cluster.invite(await cluster.init()));
+    await cluster.init('impostor');
+    const impostor = agentCluster(() => [
+      { method: 'POST', path: 'cluster/enroll', access: 'public', description: '', handle: (body) => body },
+    ]);
+    const { adminPort: port } = (await impostor.start(cluster.directoriesOf('impostor').gateway)).agent.options.address;
+    const request = { zone: 'b', directories: cluster.directoriesOf('b') };
+    await expect(redeemInvitation({ ...token, address: { host: '127.0.0.1', port } }, request)).rejects.toThrow(
+      /could not prove/,
+    );
+  });
+
+  it('works, as do renewals, after the first host is lost', async () => {
+    const cluster = agentCluster();
+    const { a, b, c } = await cluster.threeHosts();
+    await a.stop();
+    const next = await cluster.join(b, 'next', 'a');
+    expect(next.agent.options.name).toBe('a2');
+    const gateway = await cluster.start(cluster.directoriesOf('next').gateway);
+    await cluster.eventually(() => expect(isSignedBy(gateway, b)).toBe(true));
+
+    cluster.skipAhead(31 * DAY_MS);
+    const daysLeft = (one: TestProcess) => Math.round((certificateOf(one).validToDate.getTime() - Date.now()) / DAY_MS);
+    await cluster.eventually(() => expect([b, c, next, gateway].map(daysLeft)).toEqual([121, 121, 121, 121]));
+  });
+});
+
+describe('the cluster state', () => {
+  it('needs a majority of the store nodes for a write, and spreads a failed write later', async () => {
+    const cluster = agentCluster();
+    const { a, b, c } = await cluster.threeHosts();
+    await c.stop();
+    await a.agent.write({ variables: { A: '1' } });
+    expect(b.agent.state.get('variables')).toEqual({ A: '1' });
+    expect(await a.agent.untilApplied(100)).toEqual(['c1']);
+    await b.stop();
+    await expect(a.agent.write({ variables: { A: '2' } })).rejects.toMatchObject({ code: 'STORE_WRITE_UNCERTAIN' });
+    const again = await cluster.start(cluster.directoriesOf('c').store);
+    await cluster.eventually(() => expect(again.agent.state.get('variables')).toEqual({ A: '2' }));
+  });
+
+  it('reaches a node that missed a CA rotation and the expiry of its certificate, and has a new address', async () => {
+    const cluster = agentCluster();
+    const { a, b, c } = await cluster.threeHosts();
+    await c.stop();
+    cluster.skipAhead(400 * DAY_MS);
+    await a.agent.write({ authorities: [newAuthority('films', Date.now())] });
+    const again = await cluster.start(cluster.directoriesOf('c').store);
+    await cluster.eventually(() => expect(isSignedBy(again, a)).toBe(true));
+    await cluster.eventually(() => expect(b.agent.state.get('process/c1')!.address).toEqual(again.agent.options.address));
+  });
+
+  it('revokes a removed node, tells it so, and never reuses its name', async () => {
+    const cluster = agentCluster();
+    const { a, b, c } = await cluster.threeHosts();
+    await a.agent.call('a1', { method: 'DELETE', path: 'processes/c1', timeoutMs });
+    expect(tlsFile(b, 'revoked.txt')).toContain('triptych://films/store/c1\n');
+    await expect(c.agent.call('b1', { method: 'GET', path: 'cluster', timeoutMs })).rejects.toThrow(/revoked/);
+    await cluster.eventually(() => expect(c.agent.isRemoved).toBe(true));
+    expect((await cluster.join(b, 'next', 'c')).agent.options.name).toBe('c2');
+  });
+
+  it('names a damaged file without quoting it, and rejects the directory of another process', async () => {
+    const cluster = agentCluster();
+    await (await cluster.init()).stop();
+    const { store } = cluster.directoriesOf('a');
+    await expect(cluster.start(store, { name: 'b1' })).rejects.toThrow(/belongs to the store a1/);
+    writeFileSync(path.join(store, 'state.json'), 'secret');
+    await expect(cluster.start(store)).rejects.toThrow(/state.json: it is damaged$/);
+  });
+});
+
+describe('processes that are configured by variables', () => {
+  async function configured() {
+    const cluster = agentCluster();
+    const ports = [await freePort(), await freePort()];
+    const seeds = ports.map((port) => ({ host: '127.0.0.1', port }));
+    const start = (name: string, directory = name, over = {}) => {
+      const adminPort = ports[['a1', 'b1'].indexOf(name)];
+      const own = adminPort ? { role: 'store' as const, address: { host: '127.0.0.1', port: 1, adminPort } } : {};
+      return cluster.start(path.join(cluster.root, directory), {
+        clusterId: 'films',
+        name,
+        role: 'gateway',
+        seeds,
+        ...own,
+        ...over,
+      });
+    };
+    const [a, b] = await Promise.all([start('a1'), start('b1')]);
+    await cluster.eventually(() => expect([a, b].map(namesOn)).toEqual(Array(2).fill(['a1', 'b1'])));
+    await cluster.eventually(() => expect(isSignedBy(a, b)).toBe(true));
+    return { cluster, start, a, b };
+  }
+
+  it('find each other with the admin token, and keep their CA when a node loses its directory', async () => {
+    const { cluster, start, a, b } = await configured();
+    const authorities = a.agent.state.get('authorities');
+    await b.stop();
+    const again = await start('b1', 'empty');
+    await cluster.eventually(() => expect(a.agent.state.get('process/b1')!.key).toBe(again.agent.key));
+    expect([a, again].map(({ agent }) => agent.state.get('authorities'))).toEqual([authorities, authorities]);
+    expect(again.agent.tokenSecrets()).toEqual(['f'.repeat(64)]);
+  });
+
+  it('forget a gateway that stops, and reject another token or cluster', async () => {
+    const { cluster, start, a } = await configured();
+    const gateway = await start('gateway-a');
+    await cluster.eventually(() => expect(namesOn(a)).toContain('gateway-a'));
+    await gateway.stop();
+    await cluster.eventually(() => expect(namesOn(a)).toEqual(['a1', 'b1']));
+
+    const strangers = [await start('x', 'x', { adminToken: () => 'wrong' }), await start('y', 'y', { clusterId: 'other' })];
+    expect(strangers.map(({ agent }) => agent.hasSynced)).toEqual([false, false]);
+    expect(cluster.warnings.join()).toMatch(/different admin token.*belongs to the cluster films/);
+  });
+});

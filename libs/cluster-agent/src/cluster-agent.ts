@@ -1,0 +1,216 @@
+/**
+ * The part of a gateway or store node that lets operators run the cluster from one place. It keeps a copy of the cluster state,
+ * calls the admin ports of other processes, and renews the process's certificate. Requests from devices never depend on it.
+ */
+import path from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { NEVER, type Observable, Subscription } from 'rxjs';
+import { type CertifiedKey, newAuthority, newCredential } from '@app/certificates';
+import { type CertifiedName, TriptychError } from '@app/contracts';
+import { ConfigurationError } from '@app/environment';
+import { type Clock, repeat, systemClock } from '@app/time';
+import { type AdminCall, AdminClient, NoResponse } from './admin-client.js';
+import { type AgentIdentity, createAgentDirectory, openState, readIdentity } from './agent-directory.js';
+import type { AgentLog, AgentOptions } from './agent-options.js';
+import type { ClusterState } from './cluster-state.js';
+import { issue, type IssuedCertificate, ManagedCertificates } from './managed-certificates.js';
+import { isRemoved, processesIn } from './principals.js';
+import { change, type AuditEntry, type NamedProcess, type StateChanges } from './state-keys.js';
+import { StateSync } from './state-sync.js';
+
+/** Each token injects a `ClusterAgent`, or null if there is none. One application can have both roles. */
+export const CLUSTER_AGENT = { store: Symbol.for('triptych.store-agent'), gateway: Symbol.for('triptych.gateway-agent') };
+
+const SYNC_INTERVAL_MS = 1_000;
+const RENEWAL = { method: 'POST', path: 'cluster/certificate', timeoutMs: 3_000 } as const;
+
+export class ClusterAgent {
+  readonly state: ClusterState;
+  readonly credential: CertifiedKey;
+  /** Emits after the managed certificate files have changed. */
+  readonly tlsChanges$: Observable<void>;
+  readonly #client: AdminClient;
+  readonly #sync: StateSync;
+  readonly #certificates: ManagedCertificates | null;
+  readonly #running = new Subscription();
+  #renewal: Promise<void> | null = null;
+  #lastFailure = '';
+  #recorded = 0;
+
+  /**
+   * Opens the directory, and starts to replicate the state. On its first start, a process waits briefly for a store node, so that
+   * it begins with the cluster's keys.
+   * @throws ConfigurationError if the directory belongs to another process; CommandError if its files cannot be used
+   */
+  static async open(options: AgentOptions, log: AgentLog, clock: Clock = systemClock): Promise<ClusterAgent> {
+    const stored = readIdentity(options.directory);
+    const agent = new ClusterAgent(options, ownIdentity(options, stored, clock), log, clock);
+    const firstPull = agent.#sync.pullFromAll();
+    if (stored === null) await firstPull;
+    await agent.#start();
+    return agent;
+  }
+
+  private constructor(
+    readonly options: AgentOptions,
+    { credential }: AgentIdentity,
+    readonly log: AgentLog,
+    readonly clock: Clock,
+  ) {
+    const { directory, clusterId, role, name, managesCertificates } = options;
+    this.credential = credential;
+    this.state = openState(directory, clock);
+    this.#client = new AdminClient(credential);
+    this.#sync = new StateSync(options, this.state, this.#client, log);
+    this.#certificates = managesCertificates
+      ? new ManagedCertificates(path.join(directory, 'tls'), { clusterId, role, name }, this.state, clock)
+      : null;
+    this.tlsChanges$ = this.#certificates?.changes$ ?? NEVER;
+  }
+
+  /** The fingerprint of this process's key. */
+  get key(): string {
+    return this.#client.key;
+  }
+
+  /** Whether a store node has accepted this process since it started. */
+  get hasSynced(): boolean {
+    return this.#sync.hasSynced;
+  }
+
+  /** Whether an operator has removed this process from the cluster. */
+  get isRemoved(): boolean {
+    return isRemoved(this.state, this.key);
+  }
+
+  /** Returns the processes that have not been removed, sorted by name. */
+  processes(): NamedProcess[] {
+    return processesIn(this.state);
+  }
+
+  /** Returns the keys for tokens and cursors, in hexadecimal. The first one signs. */
+  tokenSecrets(): readonly string[] {
+    return this.state.get('token-secrets') ?? this.options.fileSecrets();
+  }
+
+  /**
+   * Changes the state, and resolves once a majority of the store nodes has stored the change. Only a store node can write.
+   * @throws TriptychError STORE_WRITE_UNCERTAIN. The change then remains on this node, and spreads when the others return.
+   */
+  write(changes: StateChanges): Promise<void> {
+    return this.#sync.write(changes);
+  }
+
+  /** Sends the current state to every process, and returns the names of those that have not stored it within the timeout. */
+  untilApplied(timeoutMs: number): Promise<string[]> {
+    return this.#sync.untilApplied(timeoutMs);
+  }
+
+  /**
+   * Calls the admin port of a process, which can be this one.
+   * @throws TriptychError with the process's problem; ITEM_NOT_FOUND if it is unknown; SERVICE_UNREACHABLE if it does not respond
+   */
+  async call<T>(name: string, call: AdminCall, headers?: Readonly<Record<string, string>>): Promise<T> {
+    const { address, key } = this.processes().find((process) => process.name === name) ?? {};
+    if (address === undefined) throw new TriptychError('ITEM_NOT_FOUND', `the cluster has no process ${JSON.stringify(name)}`);
+    if (address === null) throw new TriptychError('SERVICE_UNREACHABLE', `${name} has never been started`);
+    // A host cannot always reach its own advertised address.
+    const host = name === this.options.name ? '127.0.0.1' : address.host;
+    try {
+      return await this.#client.call<T>({ host, port: address.adminPort, isTrusted: (shown) => shown === key }, call, headers);
+    } catch (error) {
+      throw error instanceof NoResponse ? new TriptychError('SERVICE_UNREACHABLE', `${name} at ${error.message}`) : error;
+    }
+  }
+
+  /** Signs a certificate for the wire, on a store node. Returns null if the cluster does not manage its certificates. */
+  issue(names: readonly CertifiedName[]): IssuedCertificate | null {
+    return this.#certificates === null ? null : issue(this.state, names, this.clock.wallMs());
+  }
+
+  /** Adds an entry to the audit log without waiting for other nodes, so that operators can still act during an outage. */
+  record(entry: AuditEntry): void {
+    if (this.options.role === 'gateway') return this.#sync.report(entry);
+    // The counter keeps the order of calls within one millisecond.
+    const id = `${entry.at} ${entry.via} ${String(this.#recorded++).padStart(9, '0')}`;
+    this.write(change(`audit/${id}`, entry)).catch(() => {});
+  }
+
+  async stop(): Promise<void> {
+    if (this.#running.closed) return;
+    this.#running.unsubscribe();
+    await this.#sync.leave();
+    this.#client.close();
+  }
+
+  /** Called by Nest. */
+  onApplicationShutdown(): Promise<void> {
+    return this.stop();
+  }
+
+  async #start(): Promise<void> {
+    const { state, clock } = this;
+    const { clusterId, name, role, zone, address, seeds } = this.options;
+    if (role === 'store' && !this.isRemoved) {
+      const held = state.get(`process/${name}`);
+      const own = { ...(held?.key === this.key && held), role, zone, key: this.key, address };
+      // Without seeds, another key under this name means that a concurrent join took the name.
+      if ((held?.key === this.key || seeds.length > 0) && !isDeepStrictEqual(own, held))
+        state.set(change(`process/${name}`, own));
+      if (this.#certificates !== null && state.get('authorities') === undefined)
+        state.setDefault('authorities', [newAuthority(clusterId, clock.wallMs())]);
+    }
+    const tick = async (): Promise<void> => {
+      if (!this.isRemoved) await this.#sync.pullFromNext();
+      if (this.#certificates?.isDue || this.#lastFailure !== '') await this.#updateCertificates();
+    };
+    this.#running.add(state.changes$.subscribe(() => void this.#updateCertificates()));
+    this.#running.add(
+      repeat(
+        clock,
+        () => SYNC_INTERVAL_MS,
+        () => void tick(),
+      ),
+    );
+    await this.#updateCertificates();
+  }
+
+  /** On a store node, this completes synchronously. */
+  async #updateCertificates(): Promise<void> {
+    const certificates = this.#certificates;
+    const { clusterId, role, name } = this.options;
+    if (certificates === null || this.#running.closed) return;
+    try {
+      const isDue = certificates.isDue && !this.isRemoved;
+      certificates.write(isDue && role === 'store' ? this.issue([{ clusterId, role, name }]) : null);
+      if (isDue && role === 'gateway') {
+        this.#renewal ??= this.#sync
+          .callStore<CertifiedKey>(RENEWAL)
+          .then((renewed) => certificates.write(renewed))
+          .finally(() => (this.#renewal = null));
+        await this.#renewal;
+      }
+      this.#lastFailure = '';
+    } catch (error) {
+      const { message } = error as Error;
+      if (message !== this.#lastFailure) this.log.warn({ reason: message }, 'cannot update the certificates; will retry');
+      this.#lastFailure = message;
+    }
+  }
+}
+
+function ownIdentity(
+  { directory, clusterId, name, role }: AgentOptions,
+  stored: AgentIdentity | null,
+  clock: Clock,
+): AgentIdentity {
+  if (stored === null) {
+    const identity = { clusterId, name, role, credential: newCredential(clock.wallMs()) };
+    createAgentDirectory(directory, identity, {});
+    return identity;
+  }
+  if (stored.clusterId === clusterId && stored.name === name && stored.role === role) return stored;
+  throw new ConfigurationError(
+    `${directory} belongs to the ${stored.role} ${stored.name} of the cluster ${stored.clusterId}: every process needs its own TRIPTYCH_CLUSTER_DIR`,
+  );
+}

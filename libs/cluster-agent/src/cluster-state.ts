@@ -1,0 +1,128 @@
+/**
+ * A small last-writer-wins map that describes a cluster: its processes, operators and keys. It is not stored in rows, because it is
+ * needed in order to reach the store and before the store has a quorum, and because a restore must not bring back old credentials.
+ *
+ * Merging is commutative, associative and idempotent, so all processes converge. A write supersedes every version that the writer
+ * has seen. Clocks decide only between concurrent writes.
+ */
+import { createHash } from 'node:crypto';
+import { type Observable, Subject } from 'rxjs';
+import type { Clock } from '@app/time';
+import {
+  FOR_GATEWAYS,
+  type Invitation,
+  type ProcessRole,
+  type StateChanges,
+  type StateKey,
+  type StateValues,
+} from './state-keys.js';
+
+export interface StateEntry {
+  /** Usually the Unix time of the write, in ms. Negative for a default. */
+  readonly version: number;
+  /** Null if the key was deleted. */
+  readonly value: unknown;
+}
+export type StateEntries = Readonly<Record<string, StateEntry>>;
+
+export const AUDIT_ENTRIES_MAX = 1_000;
+/** How long expired invitations and deleted processes are remembered. */
+const REMEMBERED_MS = 30 * 24 * 60 * 60 * 1000;
+
+type Prefix = 'process' | 'operator' | 'removed' | 'invitation' | 'audit';
+
+export class ClusterState {
+  #entries: Map<string, StateEntry>;
+  readonly #digests = new Map<ProcessRole, string>();
+  readonly #changes$ = new Subject<void>();
+  /** Emits synchronously after each change. */
+  readonly changes$: Observable<void> = this.#changes$.asObservable();
+
+  /** @param save stores the entries durably. If it throws, the change is not applied. */
+  constructor(
+    entries: StateEntries,
+    private readonly clock: Pick<Clock, 'wallMs'>,
+    private readonly save: (entries: StateEntries) => void = () => {},
+  ) {
+    this.#entries = new Map(Object.entries(entries));
+  }
+
+  get<Key extends StateKey>(key: Key): StateValues[Key] | undefined {
+    return (this.#entries.get(key)?.value ?? undefined) as StateValues[Key] | undefined;
+  }
+
+  /** Returns the entries under `PREFIX/`, sorted by the rest of their keys. */
+  list<P extends Prefix>(prefix: P): [name: string, value: StateValues[`${P}/${string}`]][] {
+    return [...this.#entries]
+      .filter(([key, { value }]) => value !== null && key.startsWith(`${prefix}/`))
+      .map(([key, { value }]): [string, never] => [key.slice(prefix.length + 1), value as never])
+      .sort(byKey);
+  }
+
+  /** Applies changes to this copy, and returns their entries. */
+  set(changes: StateChanges): StateEntries {
+    const entries: Record<string, StateEntry> = {};
+    for (const [key, value = null] of Object.entries(changes))
+      entries[key] = { version: Math.max(this.clock.wallMs(), (this.#entries.get(key)?.version ?? 0) + 1), value };
+    this.merge(entries);
+    return entries;
+  }
+
+  /** Sets a value that loses to every ordinary write and to every earlier default. */
+  setDefault<Key extends StateKey>(key: Key, value: StateValues[Key]): void {
+    this.merge({ [key]: { version: -this.clock.wallMs(), value } });
+  }
+
+  merge(entries: StateEntries): void {
+    const merged = new Map(this.#entries);
+    for (const [key, entry] of Object.entries(entries)) if (supersedes(entry, merged.get(key))) merged.set(key, entry);
+    prune(merged, this.clock.wallMs());
+    if (merged.size === this.#entries.size && [...merged].every(([key, entry]) => this.#entries.get(key) === entry)) return;
+    this.save(Object.fromEntries(merged));
+    this.#entries = merged;
+    this.#digests.clear();
+    this.#changes$.next();
+  }
+
+  /** Returns the entries that a process with this role may have. */
+  entriesFor(role: ProcessRole): StateEntries {
+    const entries = Object.fromEntries([...this.#entries].sort(byKey));
+    return role === 'store' ? entries : withoutSecrets(entries);
+  }
+
+  /** Returns a hash of `entriesFor(role)`. */
+  digestFor(role: ProcessRole): string {
+    const digest =
+      this.#digests.get(role) ??
+      createHash('sha256')
+        .update(JSON.stringify(this.entriesFor(role)))
+        .digest('base64');
+    this.#digests.set(role, digest);
+    return digest;
+  }
+}
+
+const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : 1);
+
+function supersedes(entry: StateEntry, held: StateEntry | undefined): boolean {
+  if (entry.version !== held?.version) return entry.version > (held?.version ?? -Infinity);
+  return JSON.stringify(entry.value) > JSON.stringify(held.value);
+}
+
+function prune(entries: Map<string, StateEntry>, nowMs: number): void {
+  const audit = [...entries.keys()].filter((key) => key.startsWith('audit/')).sort();
+  for (const key of audit.slice(0, -AUDIT_ENTRIES_MAX)) entries.delete(key);
+  for (const [key, { version, value }] of entries) {
+    const isInvitation = key.startsWith('invitation/');
+    if (!isInvitation && !(key.startsWith('process/') && value === null)) continue;
+    if (((value as Invitation | null)?.expiresAtMs ?? version) < nowMs - REMEMBERED_MS) entries.delete(key);
+  }
+}
+
+function withoutSecrets(entries: StateEntries): StateEntries {
+  const shared = Object.fromEntries(Object.entries(entries).filter(([key]) => FOR_GATEWAYS.test(key)));
+  const { authorities } = shared;
+  if (!authorities?.value) return shared;
+  const value = (authorities.value as StateValues['authorities']).map(({ certificate }) => ({ certificate, key: '' }));
+  return { ...shared, authorities: { version: authorities.version, value } };
+}

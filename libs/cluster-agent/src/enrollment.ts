@@ -1,0 +1,70 @@
+/**
+ * Enrollment makes a key known to a cluster, and the cluster known to the key's owner. Each end proves that it knows a shared secret
+ * with an HMAC over both TLS keys. The secret is never sent, and a relay cannot use the proofs, because it has different keys.
+ */
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { z } from 'zod';
+import { ID_PATTERN } from '@app/contracts';
+import { type Address, textOfAddresses } from '@app/environment';
+import { type AdminClient, NoResponse } from './admin-client.js';
+import type { StateEntries } from './cluster-state.js';
+
+export const Name = z.string().regex(ID_PATTERN, { error: '1 to 128 characters of A-Z a-z 0-9 . _ ~ -' });
+export const Fingerprint = z.string().regex(/^[\w-]{43}$/, { error: 'the fingerprint of a key' });
+const Port = z.int().min(1).max(65_535);
+export const AddressSchema = z.object({
+  host: z.string().min(1).max(255),
+  port: Port,
+  adminPort: Port,
+  metricsPort: Port.optional(),
+});
+
+/** Leaves room for the prefix and the number in the names of processes. */
+const Zone = Name.max(100);
+const invited = { invitation: z.string().max(64) };
+export const Applicant = z.discriminatedUnion('for', [
+  z.object({ for: z.literal('host'), ...invited, zone: Zone, gatewayKey: Fingerprint }),
+  z.object({ for: z.literal('gateway'), ...invited, zone: Zone }),
+  z.object({ for: z.literal('operator'), ...invited }),
+  // A process that is configured by variables uses the admin token as the secret.
+  z.object({ for: z.literal('process'), clusterId: Name, name: Name, role: z.enum(['store', 'gateway']), zone: Name }),
+]);
+export type Applicant = z.infer<typeof Applicant>;
+
+export interface Enrolled {
+  readonly proof: string;
+  readonly clusterId: string;
+  /** The name of the operator or process. A host has two: that of its store node, and that of its gateway. */
+  readonly names: readonly string[];
+  /** The part of the cluster state that the applicant may have. */
+  readonly entries: StateEntries;
+}
+
+export interface Keys {
+  readonly client: string;
+  readonly server: string;
+}
+
+export const proofOf = (end: keyof Keys, secret: string, { client, server }: Keys): string =>
+  createHmac('sha256', secret).update(`triptych enrollment\n${end}\n${client}\n${server}`).digest('base64url');
+
+export function isProof(proof: unknown, end: keyof Keys, secret: string, keys: Keys): boolean {
+  const [given, expected] = [Buffer.from(String(proof)), Buffer.from(proofOf(end, secret, keys))];
+  return given.length === expected.length && timingSafeEqual(given, expected);
+}
+
+const ENROLL = { method: 'POST', path: 'cluster/enroll', timeoutMs: 8_000 } as const;
+
+/**
+ * Repeating the call with the same key is safe.
+ * @throws TriptychError if the store node rejects the applicant; NoResponse if it does not respond or does not know the secret
+ */
+export async function enroll(client: AdminClient, address: Address, secret: string, applicant: Applicant): Promise<Enrolled> {
+  const keys = { client: client.key, server: '' };
+  const enrolled = await client.callWith<Enrolled | null>({ ...address, isTrusted: () => true }, ENROLL, (serverKey) => {
+    keys.server = serverKey;
+    return { applicant, proof: proofOf('client', secret, keys) };
+  });
+  if (enrolled !== null && isProof(enrolled.proof, 'server', secret, keys)) return enrolled;
+  throw new NoResponse(`${textOfAddresses([address])} could not prove that it belongs to the cluster`, 'untrusted');
+}

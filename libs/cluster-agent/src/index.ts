@@ -1,0 +1,25 @@
+/** The cluster state, the agent that replicates it, and remote access to the admin API. */
+export { type AdminCall, AdminClient, type AdminTarget, NoResponse } from './admin-client.js';
+export { type AgentIdentity, openState, readIdentity } from './agent-directory.js';
+export { type AgentLog, type AgentOptions, agentOptionsOf } from './agent-options.js';
+export { CLUSTER_AGENT, ClusterAgent } from './cluster-agent.js';
+export { ClusterState } from './cluster-state.js';
+export { type JoinToken, readJoinToken } from './join-token.js';
+export { type IssuedCertificate, writeTlsDirectory } from './managed-certificates.js';
+export { processesIn, type StartedProcess, storesIn } from './principals.js';
+export { createCluster, type HostRequest, type ProvisionedHost, redeem, redeemInvitation } from './provision.js';
+export type { ClusterDescription } from './routes/cluster-routes.js';
+export type { CreatedInvitation, InvitationState } from './routes/invitation-routes.js';
+export type { CommandCertificate } from './routes/operator-routes.js';
+export { serveAdmin, storeAgentRoutes } from './serve-admin.js';
+export type {
+  AuditEntry,
+  Grant,
+  NamedProcess,
+  OperatorEntry,
+  ProcessAddress,
+  ProcessEntry,
+  StateChanges,
+  StateValues,
+} from './state-keys.js';
+export { change } from './state-keys.js';

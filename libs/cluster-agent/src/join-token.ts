@@ -1,0 +1,31 @@
+/** A join token has the form `triptych-FOR.ADDRESS.ID.SECRET`. ADDRESS is the issuer's admin port, encoded in base64url. */
+import { type Address, readAddresses, textOfAddresses } from '@app/environment';
+import { UsageError } from '@app/terminal';
+import type { Grant } from './state-keys.js';
+
+export interface JoinToken {
+  readonly for: Grant['for'];
+  readonly address: Address;
+  /** 16 hexadecimal digits. */
+  readonly id: string;
+  /** 32 hexadecimal digits. */
+  readonly secret: string;
+}
+
+const TOKEN = /^triptych-(host|gateway|operator)\.([\w-]{1,400})\.([0-9a-f]{16})\.([0-9a-f]{32})$/;
+
+export const textOfToken = (token: JoinToken): string =>
+  `triptych-${token.for}.${Buffer.from(textOfAddresses([token.address])).toString('base64url')}.${token.id}.${token.secret}`;
+
+/**
+ * Ignores whitespace and quotes, which copying from a message can add.
+ * @throws UsageError, whose message does not repeat the token
+ */
+export function readJoinToken(text: string): JoinToken {
+  const [, kind, encoded = '', id, secret] = TOKEN.exec(text.replaceAll(/[\s"'`‘’“”]/g, '')) ?? [];
+  const decoded = Buffer.from(encoded, 'base64url').toString();
+  const [address] = (/^[\w.:%[\]-]+$/.test(decoded) && readAddresses(decoded)) || [];
+  if (address === undefined)
+    throw new UsageError('the join token is incomplete or malformed: copy all that triptych invite printed');
+  return { for: kind as Grant['for'], address, id: id!, secret: secret! };
+}

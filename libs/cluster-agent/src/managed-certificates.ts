@@ -1,0 +1,104 @@
+/**
+ * Keeps the files for TLS on the wire (libs/wire/src/adapters/tls-files.ts) in line with the cluster state. Every store node has the
+ * CA's key and signs its own certificate, so no single host is needed for a renewal. A gateway asks any store node.
+ */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { type Observable, Subject } from 'rxjs';
+import { type CertifiedKey, certify, newAuthority } from '@app/certificates';
+import { type CertifiedName, certificateUri } from '@app/contracts';
+import { replaceFile } from '@app/files';
+import type { Clock } from '@app/time';
+import type { ClusterState } from './cluster-state.js';
+import { revokedNames } from './principals.js';
+
+export const CERTIFICATE_DAYS = 90;
+/** Leaves 60 days for a renewal, of which 30 pass before the alert on expiring certificates fires. */
+const RENEWAL_MS = 60 * 24 * 60 * 60 * 1000;
+
+/** The contents of a TLS directory. */
+export interface IssuedCertificate extends CertifiedKey {
+  /** The certificates of all trusted CAs, in PEM format. */
+  readonly trusted: string;
+}
+
+/** Signs a certificate on a store node. Returns null if the cluster has no CA. */
+export function issue(state: ClusterState, names: readonly CertifiedName[], nowMs: number): IssuedCertificate | null {
+  const [signer] = state.get('authorities') ?? [];
+  return signer === undefined ? null : { ...certify(signer, names, nowMs, CERTIFICATE_DAYS), trusted: trustedIn(state) };
+}
+
+const trustedIn = (state: ClusterState): string =>
+  (state.get('authorities') ?? []).map(({ certificate }) => certificate).join('');
+
+export function writeTlsDirectory(directory: string, { certificate, key, trusted }: IssuedCertificate): void {
+  update(directory, { 'ca.crt': trusted, 'tls.key': key, 'tls.crt': certificate });
+}
+
+export class ManagedCertificates {
+  readonly #changes$ = new Subject<void>();
+  /** Emits after the files have changed. */
+  readonly changes$: Observable<void> = this.#changes$.asObservable();
+  #own: X509Certificate;
+  #signer: { readonly pem: string; readonly hasSigned: boolean } | null = null;
+
+  /** Ensures that the directory has usable files. A gateway starts with an untrusted certificate, until it reaches a store node. */
+  constructor(
+    private readonly directory: string,
+    private readonly name: CertifiedName,
+    private readonly state: ClusterState,
+    private readonly clock: Pick<Clock, 'wallMs'>,
+  ) {
+    const stored = certificateIn(directory);
+    if (stored === null) {
+      const authority = newAuthority(name.clusterId, clock.wallMs());
+      writeTlsDirectory(directory, { ...certify(authority, name, clock.wallMs(), 1), trusted: authority.certificate });
+    }
+    this.#own = stored ?? certificateIn(directory)!;
+  }
+
+  /** Whether the certificate is near its expiry, is not valid yet, or was not signed by the current CA. */
+  get isDue(): boolean {
+    const pem = this.state.get('authorities')?.[0]?.certificate;
+    if (pem === undefined) return false;
+    if (this.#signer?.pem !== pem) this.#signer = { pem, hasSigned: this.#own.checkIssued(new X509Certificate(pem)) };
+    const nowMs = this.clock.wallMs();
+    const [fromMs, untilMs] = [this.#own.validFromDate.getTime(), this.#own.validToDate.getTime()];
+    // A certificate never outlives its CA, so it can be short-lived from the start.
+    return !this.#signer.hasSigned || nowMs < fromMs || untilMs - nowMs < Math.min(RENEWAL_MS, (2 * (untilMs - fromMs)) / 3);
+  }
+
+  /** Writes the trusted CAs, the revoked identities and, if given, a new certificate. */
+  write(renewed: CertifiedKey | null = null): void {
+    const trusted = trustedIn(this.state);
+    const revoked = revokedNames(this.state, this.name.clusterId).map((name) => `${certificateUri(name)}\n`);
+    const hasChanged = update(this.directory, {
+      ...(trusted !== '' && { 'ca.crt': trusted }),
+      'revoked.txt': revoked.join(''),
+      ...(renewed !== null && { 'tls.key': renewed.key, 'tls.crt': renewed.certificate }),
+    });
+    if (renewed !== null) [this.#own, this.#signer] = [new X509Certificate(renewed.certificate), null];
+    if (hasChanged) this.#changes$.next();
+  }
+}
+
+/** Returns null if the files are missing or do not match, as after a crash during a renewal. */
+function certificateIn(directory: string): X509Certificate | null {
+  try {
+    const certificate = new X509Certificate(readFileSync(path.join(directory, 'tls.crt')));
+    return certificate.checkPrivateKey(createPrivateKey(readFileSync(path.join(directory, 'tls.key')))) ? certificate : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Replaces the files whose contents differ. Returns whether there were any. */
+function update(directory: string, contents: Readonly<Record<string, string>>): boolean {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const changed = Object.entries(contents)
+    .map(([name, content]) => ({ file: path.join(directory, name), content }))
+    .filter(({ file, content }) => !existsSync(file) || readFileSync(file, 'utf8') !== content);
+  for (const { file, content } of changed) replaceFile(file, content);
+  return changed.length > 0;
+}

@@ -1,0 +1,46 @@
+/** Looks up the processes and operators in the cluster state. */
+import { createHash } from 'node:crypto';
+import type { Caller } from '@app/admin-api';
+import type { CertifiedName } from '@app/contracts';
+import type { ClusterState } from './cluster-state.js';
+import type { NamedProcess, OperatorEntry, ProcessAddress } from './state-keys.js';
+
+export type StartedProcess = NamedProcess & { readonly address: ProcessAddress };
+
+export const isRemoved = (state: ClusterState, key: string): boolean => state.get(`removed/${key}`) !== undefined;
+
+/** Returns the processes that have not been removed, sorted by name. */
+export const processesIn = (state: ClusterState): NamedProcess[] =>
+  state.list('process').flatMap(([name, entry]) => (isRemoved(state, entry.key) ? [] : { name, ...entry }));
+
+/** Returns the store nodes that have been started at least once. They need not be members. */
+export const storesIn = (state: ClusterState): StartedProcess[] =>
+  processesIn(state).filter((process): process is StartedProcess => process.role === 'store' && process.address !== null);
+
+export const operatorsIn = (state: ClusterState): (OperatorEntry & { readonly name: string })[] =>
+  state.list('operator').flatMap(([name, entry]) => (isRemoved(state, entry.key) ? [] : { name, ...entry }));
+
+/** Returns the process or operator that has this key, or an anonymous caller. */
+export function callerWith(state: ClusterState, key: string): Caller {
+  const known = [...processesIn(state), ...operatorsIn(state)].find((principal) => principal.key === key);
+  return { name: known?.name ?? 'anonymous', role: known?.role ?? 'anonymous', key };
+}
+
+/**
+ * Returns the identities under which an operator's commands call store nodes. The name depends on the key, so that a revocation
+ * outlasts a new credential with the same name.
+ */
+export function commandNames(clusterId: string, name: string, key: string): CertifiedName[] {
+  const suffix = createHash('sha256').update(key).digest('hex').slice(0, 8);
+  return ['gateway', 'backup'].map((role) => ({ clusterId, role, name: `command-${name.slice(0, 100)}-${suffix}` }));
+}
+
+/** Returns the identities whose certificates are revoked. A deployment configured by variables can reuse a process's name. */
+export function revokedNames(state: ClusterState, clusterId: string): CertifiedName[] {
+  const current = new Set(processesIn(state).map(({ name }) => name));
+  return state.list('removed').flatMap(([key, { name, role }]) => {
+    const own = role === 'store' ? ['store', 'backup'] : role === 'gateway' ? [role] : [];
+    const names = current.has(name) ? [] : own.map((one) => ({ clusterId, role: one, name }));
+    return [...names, ...commandNames(clusterId, name, key)];
+  });
+}

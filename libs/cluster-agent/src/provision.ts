@@ -1,0 +1,93 @@
+/** Creates the agent directories of a host, for a new cluster or with a join token. */
+import { randomBytes } from 'node:crypto';
+import { type CertifiedKey, fingerprintOf, newAuthority, newCredential } from '@app/certificates';
+import { TriptychError } from '@app/contracts';
+import { CommandError, UsageError } from '@app/terminal';
+import { systemClock } from '@app/time';
+import { AdminClient, NoResponse } from './admin-client.js';
+import { createAgentDirectory } from './agent-directory.js';
+import { ClusterState } from './cluster-state.js';
+import { type Applicant, enroll, type Enrolled } from './enrollment.js';
+import type { JoinToken } from './join-token.js';
+import { newHostNames } from './process-names.js';
+import { change, type ProcessRole, type StateChanges } from './state-keys.js';
+
+export interface HostRequest {
+  readonly zone: string;
+  /** The agent directory of each role. */
+  readonly directories: Readonly<Record<ProcessRole, string>>;
+}
+
+export interface ProvisionedHost {
+  readonly clusterId: string;
+  /** The name of the store node, or null if the token was only for a gateway. */
+  readonly store: string | null;
+  readonly gateway: string;
+}
+
+/**
+ * No store node has an address yet, so the gateway's agent needs the admin port of this host's store node in its `seeds`.
+ * @param initial further entries of the cluster state, such as `variables`
+ */
+export function createCluster(clusterId: string, { zone, directories }: HostRequest, initial: StateChanges): ProvisionedHost {
+  const nowMs = systemClock.wallMs();
+  const state = new ClusterState({}, systemClock);
+  const names = newHostNames(state, zone);
+  const processes = (['gateway', 'store'] as const).map((role) => ({
+    role,
+    name: names[role],
+    credential: newCredential(nowMs),
+  }));
+  state.set({ ...initial, authorities: [newAuthority(clusterId, nowMs)], 'token-secrets': [randomBytes(32).toString('hex')] });
+  for (const { role, name, credential } of processes)
+    state.set(change(`process/${name}`, { role, zone, key: fingerprintOf(credential.certificate), address: null }));
+  for (const process of processes)
+    createAgentDirectory(directories[process.role], { clusterId, ...process }, state.entriesFor(process.role));
+  return { clusterId, ...names };
+}
+
+/**
+ * Redeems a token for a host or a gateway. It writes nothing unless the cluster accepts the token.
+ * @throws CommandError with the reason
+ */
+export async function redeemInvitation(token: JoinToken, { zone, directories }: HostRequest): Promise<ProvisionedHost> {
+  if (token.for === 'operator') throw new UsageError('this token is for an operator: use it with triptych context add');
+  const [store, gateway] = [newCredential(systemClock.wallMs()), newCredential(systemClock.wallMs())];
+  const invited = { invitation: token.id, zone };
+  const { clusterId, names, entries } = await (token.for === 'host'
+    ? redeem(token, store, { for: 'host', ...invited, gatewayKey: fingerprintOf(gateway.certificate) })
+    : redeem(token, gateway, { for: 'gateway', ...invited }));
+  const host = { clusterId, store: token.for === 'host' ? names[0]! : null, gateway: names.at(-1)! };
+  const shared = new ClusterState(entries, systemClock).entriesFor('gateway');
+  createAgentDirectory(directories.gateway, { clusterId, name: host.gateway, role: 'gateway', credential: gateway }, shared);
+  if (host.store !== null)
+    createAgentDirectory(directories.store, { clusterId, name: host.store, role: 'store', credential: store }, entries);
+  return host;
+}
+
+const RETRY_FOR_MS = 15_000;
+const RETRY_MS = 1_000;
+
+/**
+ * Enrolls a credential at the store node that issued the token. It retries for a while, because that node may be restarting.
+ * @throws CommandError with the reason
+ */
+export async function redeem(token: JoinToken, credential: CertifiedKey, applicant: Applicant): Promise<Enrolled> {
+  const client = new AdminClient(credential);
+  const deadlineMs = systemClock.monotonicMs() + RETRY_FOR_MS;
+  try {
+    for (;;) {
+      try {
+        return await enroll(client, token.address, token.secret, applicant);
+      } catch (error) {
+        if (error instanceof TriptychError) throw new CommandError(error.message, { cause: error });
+        if (!(error instanceof NoResponse)) throw error;
+        if (error.kind === 'untrusted' || systemClock.monotonicMs() > deadlineMs)
+          throw new CommandError(`${error.message}. A token works only at the store node that issued it.`, { cause: error });
+        await new Promise<void>((resolve) => systemClock.after(RETRY_MS, resolve));
+      }
+    }
+  } finally {
+    client.close();
+  }
+}

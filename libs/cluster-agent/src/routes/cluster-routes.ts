@@ -1,0 +1,79 @@
+/** Admin calls that make any store node an entry point to the whole cluster. */
+import type { AdminRoute, Caller } from '@app/admin-api';
+import { TriptychError } from '@app/contracts';
+import type { TlsMode } from '@app/environment';
+import type { ClusterAgent } from '../cluster-agent.js';
+import { revocationOf } from '../revocation.js';
+import { change, type NamedProcess } from '../state-keys.js';
+
+export interface ClusterDescription {
+  readonly clusterId: string;
+  /** The store node that responded. */
+  readonly node: string;
+  readonly caller: Pick<Caller, 'name' | 'role'>;
+  readonly replicationFactor: number;
+  /** TLS on the wire, as configured on the responding node. */
+  readonly tls: TlsMode;
+  readonly managesCertificates: boolean;
+  readonly processes: readonly NamedProcess[];
+}
+
+/** Names the original caller of a forwarded call. Processes accept this header only from store nodes. */
+export const FORWARDED_FOR = 'triptych-caller';
+const FORWARD_TIMEOUT_MS = 30_000;
+
+export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
+  const { state, options } = agent;
+  const forwarding = (method: AdminRoute['method']): AdminRoute => ({
+    method,
+    path: 'processes/:name/*',
+    description: `Forwards \`${method} /admin/{path}\` to the named gateway or store node, with the role of the caller.`,
+    handle(body, { name = '', '*': rest = '' }, caller) {
+      // The log of this node would otherwise not show what a nested call did.
+      if (caller.isForwarded) throw new TriptychError('REQUEST_INVALID', 'a call can be forwarded only once');
+      const path = rest.split('/').map(encodeURIComponent).join('/');
+      const call = { method, path, timeoutMs: FORWARD_TIMEOUT_MS, ...(body !== undefined && { body: body as object }) };
+      return agent.call(name, call, { [FORWARDED_FOR]: JSON.stringify({ name: caller.name, role: caller.role }) });
+    },
+  });
+  return [
+    {
+      method: 'GET',
+      path: 'cluster',
+      description:
+        'Returns the `clusterId`, the `caller` and the `processes`. Each process has a `name`, `role`, `zone`, `key` and ' +
+        '`address`. The address is null until the process first starts.',
+      handle(_body, _parameters, { name, role }): ClusterDescription {
+        const { clusterId, replicationFactor, tls, managesCertificates } = options;
+        const processes = agent.processes();
+        return { clusterId, node: options.name, caller: { name, role }, replicationFactor, tls, managesCertificates, processes };
+      },
+    },
+    ...(['GET', 'POST', 'PUT', 'DELETE'] as const).map(forwarding),
+    {
+      method: 'DELETE',
+      path: 'processes/:name',
+      description:
+        "Revokes a process's key and certificate, and forgets the process. This does not change the membership, so remove a " +
+        'store node from the members first. Returns `{}`.',
+      async handle(_, { name = '' }) {
+        const process = state.get(`process/${name}`);
+        if (process === undefined)
+          throw new TriptychError('ITEM_NOT_FOUND', `the cluster has no process ${JSON.stringify(name)}`);
+        await agent.write({ ...revocationOf(state, { name, ...process }), ...change(`process/${name}`, null) });
+        return {};
+      },
+    },
+  ];
+}
+
+export function auditRoute(agent: ClusterAgent): AdminRoute {
+  return {
+    method: 'GET',
+    path: 'audit',
+    description:
+      'Returns `{"entries": [...]}` with the last 1,000 changes in the whole cluster, oldest first. Each entry has the time ' +
+      '(`at`), the caller (`by`), the receiving process (`via`), the `call`, its `body` and its `outcome`.',
+    handle: () => ({ entries: agent.state.list('audit').map(([, entry]) => entry) }),
+  };
+}

@@ -1,0 +1,121 @@
+/** The store node's side of an enrollment (../enrollment.ts). */
+import { z } from 'zod';
+import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { TriptychError } from '@app/contracts';
+import type { ClusterAgent } from '../cluster-agent.js';
+import type { StateEntries } from '../cluster-state.js';
+import { Applicant, type Enrolled, isProof, type Keys, proofOf } from '../enrollment.js';
+import { callerWith, isRemoved } from '../principals.js';
+import { newHostNames } from '../process-names.js';
+import { change, type Invitation, type StateChanges } from '../state-keys.js';
+
+type Invited = Exclude<Applicant, { for: 'process' }>;
+
+interface Admission {
+  readonly names: readonly string[];
+  readonly changes: StateChanges;
+}
+
+const denied = (message: string): TriptychError => new TriptychError('ACCESS_DENIED', message);
+
+export function enrollRoute(agent: ClusterAgent): AdminRoute {
+  return adminRoute({
+    method: 'POST',
+    path: 'cluster/enroll',
+    description: "Adds the caller's key to the cluster, in exchange for proof of a join token or of the admin token.",
+    access: 'public',
+    body: z.object({ applicant: Applicant, proof: z.string() }),
+    async handle({ applicant, proof }, _, { key = '' }): Promise<Enrolled> {
+      if (key === '') throw denied('enrollment requires TLS with a client certificate');
+      const keys = { client: key, server: agent.key };
+      const { secret, names, changes } =
+        applicant.for === 'process'
+          ? withAdminToken(agent, applicant, proof, keys)
+          : withInvitation(agent, applicant, proof, keys);
+      // `write` applies the changes before it first waits, so two requests cannot redeem the same token. Without a majority,
+      // the enrollment still succeeds, because this node has stored it.
+      await agent.write(changes).catch((error: unknown) => {
+        if (!(error instanceof TriptychError)) throw error;
+      });
+      return {
+        proof: proofOf('server', secret, keys),
+        clusterId: agent.options.clusterId,
+        names,
+        entries: entriesFor(agent, key),
+      };
+    },
+  });
+}
+
+/** An operator learns only the processes. */
+function entriesFor({ state }: ClusterAgent, key: string): StateEntries {
+  const { role } = callerWith(state, key);
+  if (role === 'store' || role === 'gateway') return state.entriesFor(role);
+  return Object.fromEntries(Object.entries(state.entriesFor('gateway')).filter(([name]) => /^(process|removed)\//.test(name)));
+}
+
+function withAdminToken(
+  { state, options }: ClusterAgent,
+  { clusterId, name, role, zone }: Extract<Applicant, { for: 'process' }>,
+  proof: string,
+  keys: Keys,
+): Admission & { readonly secret: string } {
+  const secret = options.adminToken();
+  if (options.seeds.length === 0 || !isProof(proof, 'client', secret, keys))
+    throw denied('the store node has a different admin token, or has no TRIPTYCH_ADMIN_SEEDS');
+  if (clusterId !== options.clusterId) throw denied(`the store node belongs to the cluster ${options.clusterId}`);
+  if (name === options.name && keys.client !== keys.server) throw denied(`the store node itself has the name ${name}`);
+  const entry = { role, zone, key: keys.client, address: null, ...(role === 'gateway' && { isTransient: true as const }) };
+  return {
+    secret,
+    names: [name],
+    changes: state.get(`process/${name}`)?.key === keys.client ? {} : change(`process/${name}`, entry),
+  };
+}
+
+function withInvitation(
+  agent: ClusterAgent,
+  applicant: Invited,
+  proof: string,
+  keys: Keys,
+): Admission & { readonly secret: string } {
+  const { state, options, clock } = agent;
+  const invitation = state.get(`invitation/${applicant.invitation}`);
+  if (invitation?.issuer !== options.name || !isProof(proof, 'client', invitation.secret, keys))
+    throw denied('this store node did not issue the join token, or the token was withdrawn: it may be from another cluster');
+  const { secret, used, expiresAtMs, grant } = invitation;
+  if (used?.key === keys.client) return { secret, names: used.names, changes: {} };
+  const remedy = 'create another one with triptych invite';
+  if (used !== undefined) throw denied(`the join token was already used by ${used.names[0]}: ${remedy}`);
+  if (clock.wallMs() > expiresAtMs) throw denied(`the join token expired at ${new Date(expiresAtMs).toISOString()}: ${remedy}`);
+  if (grant.for !== applicant.for) throw denied(`the join token is for: ${grant.for}`);
+  const presented = [keys.client, ...('gatewayKey' in applicant ? [applicant.gatewayKey] : [])];
+  if (presented.some((key) => callerWith(state, key).role !== 'anonymous' || isRemoved(state, key)))
+    throw denied('the cluster already knows this key');
+
+  const { names, changes } = admit(agent, invitation, applicant, keys.client);
+  const at = new Date(clock.wallMs()).toISOString();
+  agent.record({ at, by: names[0]!, via: options.name, call: `joined with the invitation of ${invitation.by}`, outcome: 'done' });
+  const spent = { ...invitation, used: { key: keys.client, names } };
+  return { secret, names, changes: { ...changes, ...change(`invitation/${applicant.invitation}`, spent) } };
+}
+
+function admit({ state }: ClusterAgent, { grant, by }: Invitation, applicant: Invited, key: string): Admission {
+  if (grant.for === 'operator') {
+    const { name, role } = grant;
+    const former = state.get(`operator/${name}`);
+    const revocation = former && change(`removed/${former.key}`, { name, role: former.role });
+    return { names: [name], changes: { ...revocation, ...change(`operator/${name}`, { role, key }) } };
+  }
+  const { zone, gatewayKey = key } = applicant as Partial<Extract<Invited, { for: 'host' }>> & { readonly zone: string };
+  const names = newHostNames(state, zone);
+  const gateway: StateChanges = change(`process/${names.gateway}`, { role: 'gateway', zone, key: gatewayKey, address: null });
+  if (grant.for === 'gateway') return { names: [names.gateway], changes: gateway };
+
+  const { replaces, gone } = grant;
+  const required = grant.zone ?? (replaces === undefined ? zone : (state.get(`process/${replaces}`)?.zone ?? zone));
+  if (zone !== required) throw denied(`the join token is for a host in the zone ${required}, not ${zone}`);
+  const join = { by, ...(replaces !== undefined && { replaces }), ...(gone !== undefined && { gone }) };
+  const store: StateChanges = change(`process/${names.store}`, { role: 'store', zone, key, address: null, join });
+  return { names: [names.store, names.gateway], changes: { ...store, ...gateway } };
+}

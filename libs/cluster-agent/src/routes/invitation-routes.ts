@@ -1,0 +1,80 @@
+/** Admin calls that create join tokens. */
+import { randomBytes } from 'node:crypto';
+import { z } from 'zod';
+import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { TriptychError } from '@app/contracts';
+import type { ClusterAgent } from '../cluster-agent.js';
+import { Name } from '../enrollment.js';
+import { textOfToken } from '../join-token.js';
+import { change, type Invitation } from '../state-keys.js';
+
+export interface CreatedInvitation {
+  readonly id: string;
+  readonly token: string;
+  /** ISO 8601. */
+  readonly expiresAt: string;
+}
+
+export interface InvitationState {
+  readonly state: 'open' | 'used' | 'expired';
+  /** The names that the cluster gave to the operator or the processes. A host's store node comes first. */
+  readonly names: readonly string[];
+  readonly expiresAt: string;
+}
+
+const HOUR_MS = 60 * 60 * 1000;
+const expiresInMs = z
+  .int()
+  .min(1_000)
+  .max(7 * 24 * HOUR_MS, { error: 'at most 7 days' })
+  .default(HOUR_MS);
+const gone = z.array(Name).max(100).optional();
+const Request = z.discriminatedUnion('for', [
+  z.strictObject({ for: z.literal('host'), zone: Name.optional(), replaces: Name.optional(), gone, expiresInMs }),
+  z.strictObject({ for: z.literal('gateway'), expiresInMs }),
+  z.strictObject({ for: z.literal('operator'), name: Name, role: z.enum(['admin', 'read-only']), expiresInMs }),
+]);
+
+export function invitationRoutes(agent: ClusterAgent): AdminRoute[] {
+  const { state, options, clock } = agent;
+  const invitationWith = (id = ''): Invitation => {
+    const invitation = state.get(`invitation/${id}`);
+    if (invitation === undefined) throw new TriptychError('ITEM_NOT_FOUND', 'there is no such invitation');
+    return invitation;
+  };
+  return [
+    adminRoute({
+      method: 'POST',
+      path: 'invitations',
+      description:
+        'Creates a join token, which can be used once and only at this store node. The body is `{"for": "host"}`, `{"for": ' +
+        '"gateway"}` or `{"for": "operator", "name": "ann", "role": "read-only"}`. The optional `expiresInMs` ranges from one ' +
+        'second to 7 days, and defaults to one hour. For a host, `zone`, `replaces` and `gone` are optional. Returns `{"id": ' +
+        '..., "token": ..., "expiresAt": ...}`.',
+      body: Request,
+      handle({ expiresInMs: lifetimeMs, ...grant }, _, caller): CreatedInvitation {
+        const [id, secret] = [randomBytes(8).toString('hex'), randomBytes(16).toString('hex')];
+        const expiresAtMs = clock.wallMs() + lifetimeMs;
+        // Only this node needs the invitation, so no majority is required.
+        state.set(change(`invitation/${id}`, { grant, by: caller.name, issuer: options.name, secret, expiresAtMs }));
+        const address = { host: options.address.host, port: options.address.adminPort };
+        return {
+          id,
+          token: textOfToken({ for: grant.for, address, id, secret }),
+          expiresAt: new Date(expiresAtMs).toISOString(),
+        };
+      },
+    }),
+    {
+      method: 'GET',
+      path: 'invitations/:id',
+      description:
+        'Returns `{"state": "used", "names": ["b2", "gateway-b2"], "expiresAt": ...}`. The other states are `open` and `expired`.',
+      handle(_, { id }): InvitationState {
+        const { used, expiresAtMs } = invitationWith(id);
+        const unused = clock.wallMs() > expiresAtMs ? 'expired' : 'open';
+        return { state: used ? 'used' : unused, names: used?.names ?? [], expiresAt: new Date(expiresAtMs).toISOString() };
+      },
+    },
+  ];
+}

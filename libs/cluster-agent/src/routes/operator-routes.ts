@@ -1,0 +1,74 @@
+/** Admin calls for the credentials of operators. */
+import { z } from 'zod';
+import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { TriptychError } from '@app/contracts';
+import type { ClusterAgent } from '../cluster-agent.js';
+import { Fingerprint } from '../enrollment.js';
+import type { IssuedCertificate } from '../managed-certificates.js';
+import { callerWith, commandNames, isRemoved, operatorsIn } from '../principals.js';
+import { revocationOf } from '../revocation.js';
+import { change } from '../state-keys.js';
+
+export interface CommandCertificate extends IssuedCertificate {
+  /** The name to use on the wire, with the role `gateway` or `backup`. */
+  readonly name: string;
+}
+
+export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
+  const { state, options } = agent;
+  return [
+    {
+      method: 'GET',
+      path: 'operators',
+      description:
+        'Returns `{"operators": [{"name": "ann", "role": "admin", "key": ...}]}`, where `key` is a SHA-256 fingerprint.',
+      handle: () => ({ operators: operatorsIn(state) }),
+    },
+    {
+      method: 'DELETE',
+      path: 'operators/:name',
+      description: "Revokes an operator's credential, certificates and unused join tokens. Returns `{}`.",
+      async handle(_, { name = '' }) {
+        const operator = state.get(`operator/${name}`);
+        if (operator === undefined) throw new TriptychError('ITEM_NOT_FOUND', `there is no operator ${JSON.stringify(name)}`);
+        await agent.write({ ...revocationOf(state, { name, ...operator }), ...change(`operator/${name}`, null) });
+        return {};
+      },
+    },
+    adminRoute({
+      method: 'PUT',
+      path: 'credential',
+      description:
+        'Replaces the key of the calling operator, and revokes the old key. The body is `{"key": ...}`, the SHA-256 hash of ' +
+        'the new public key (SPKI) in base64url. Returns `{}`.',
+      // A read-only operator may replace their own key too.
+      access: 'read',
+      isAudited: true,
+      body: z.strictObject({ key: Fingerprint }),
+      async handle({ key }, _, caller) {
+        const { name, role, key: former } = operatorsIn(state).find((operator) => operator.key === caller.key) ?? {};
+        if (name === undefined || role === undefined)
+          throw new TriptychError('ACCESS_DENIED', "this call requires an operator's credential");
+        if (callerWith(state, key).role !== 'anonymous' || isRemoved(state, key))
+          throw new TriptychError('REQUEST_CONFLICT', 'the cluster already knows this key');
+        await agent.write({ ...change(`removed/${former}`, { name, role }), ...change(`operator/${name}`, { role, key }) });
+        return {};
+      },
+    }),
+    {
+      method: 'POST',
+      path: 'certificates',
+      description:
+        'Issues a certificate with which commands such as `backup` and `import` call the store nodes. Returns `{"name": ..., ' +
+        '"certificate": ..., "key": ..., "trusted": ...}`. Fails with `REQUEST_CONFLICT` if the certificates are not managed.',
+      handle(_body, _parameters, { name, key }): CommandCertificate {
+        // Without a key, the certificate could not be revoked.
+        if (key === undefined) throw new TriptychError('ACCESS_DENIED', 'this call requires a credential, not the admin token');
+        const names = commandNames(options.clusterId, name, key);
+        const issued = agent.issue(names);
+        if (issued === null) throw new TriptychError('REQUEST_CONFLICT', 'the cluster does not manage its certificates');
+        return { name: names[0]!.name, ...issued };
+      },
+    },
+  ];
+}

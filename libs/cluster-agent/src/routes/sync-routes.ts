@@ -1,0 +1,67 @@
+/** The calls by which processes replicate the cluster state (../state-sync.ts) and gateways renew their certificates. */
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { TriptychError } from '@app/contracts';
+import type { ClusterAgent } from '../cluster-agent.js';
+import { AddressSchema } from '../enrollment.js';
+import { change, type ProcessRole } from '../state-keys.js';
+
+const STATE_MAX_BYTES = 16 * 1024 * 1024;
+
+const text = z.string().max(1_000);
+const Audited = z.object({
+  at: z.iso.datetime(),
+  by: text,
+  call: text,
+  body: text.optional(),
+  outcome: z.enum(['done', 'unknown']),
+});
+const Sync = z.object({ digest: z.string(), address: AddressSchema.nullable(), audit: z.array(Audited) });
+const Entries = z.object({ entries: z.record(z.string(), z.object({ version: z.number(), value: z.unknown() })) });
+
+export function entriesRoute(agent: ClusterAgent): AdminRoute {
+  return adminRoute({
+    method: 'POST',
+    path: 'cluster/entries',
+    description: 'Merges entries into the cluster state, and responds once they are on disk.',
+    access: 'store',
+    body: Entries,
+    bodyMaxBytes: STATE_MAX_BYTES,
+    handle({ entries }) {
+      agent.state.merge(entries);
+      return {};
+    },
+  });
+}
+
+export function syncRoutes(agent: ClusterAgent): AdminRoute[] {
+  const { state } = agent;
+  return [
+    adminRoute({
+      method: 'POST',
+      path: 'cluster/sync',
+      description: "Records the caller's address, and returns the cluster state if it differs from the caller's copy.",
+      access: 'process',
+      body: Sync,
+      handle({ digest, address, audit }, _, { name, role }) {
+        const held = state.get(`process/${name}`)!;
+        for (const entry of audit) agent.record({ ...entry, via: name });
+        if (address === null ? held.isTransient : !isDeepStrictEqual(address, held.address))
+          agent.write(change(`process/${name}`, address && { ...held, address })).catch(() => {});
+        return state.digestFor(role as ProcessRole) === digest ? {} : { entries: state.entriesFor(role as ProcessRole) };
+      },
+    }),
+    {
+      method: 'POST',
+      path: 'cluster/certificate',
+      description: 'Issues the wire certificate of the calling process.',
+      access: 'process',
+      handle(_body, _parameters, { name, role }) {
+        const issued = agent.issue([{ clusterId: agent.options.clusterId, role, name }]);
+        if (issued === null) throw new TriptychError('REQUEST_CONFLICT', `${agent.options.name} does not manage certificates`);
+        return issued;
+      },
+    },
+  ];
+}

@@ -1,0 +1,74 @@
+/** Opens the admin port of a process, with remote access if the process has an agent. */
+import type { IncomingMessage } from 'node:http';
+import type { TLSSocket } from 'node:tls';
+import {
+  type AdminListener,
+  type AdminPorts,
+  type AdminRoute,
+  adminServer,
+  type AuditedCall,
+  type Caller,
+  listenAdmin,
+  openApiRoute,
+} from '@app/admin-api';
+import { TriptychError } from '@app/contracts';
+import { peerKeyOf } from './admin-client.js';
+import type { AgentLog } from './agent-options.js';
+import { auditEntryOf } from './audit-entry.js';
+import type { ClusterAgent } from './cluster-agent.js';
+import { callerWith, isRemoved } from './principals.js';
+import { auditRoute, clusterRoutes, FORWARDED_FOR } from './routes/cluster-routes.js';
+import { enrollRoute } from './routes/enroll-route.js';
+import { invitationRoutes } from './routes/invitation-routes.js';
+import { operatorRoutes } from './routes/operator-routes.js';
+import { entriesRoute, syncRoutes } from './routes/sync-routes.js';
+import { openTunnel } from './tunnel.js';
+
+export interface AdminOptions extends Pick<AdminPorts, 'token' | 'random'> {
+  readonly port: number;
+  readonly agent: ClusterAgent | null;
+  readonly log: AdminPorts['log'] & AgentLog;
+}
+
+/** Returns the routes that the agent of a store node adds. */
+export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
+  return [
+    ...clusterRoutes(agent),
+    ...invitationRoutes(agent),
+    ...operatorRoutes(agent),
+    auditRoute(agent),
+    enrollRoute(agent),
+    ...syncRoutes(agent),
+  ];
+}
+
+/** @throws the system's error if the port is unavailable */
+export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }: AdminOptions): Promise<AdminListener> {
+  const isStore = agent?.options.role === 'store';
+  const routes: AdminRoute[] = [...own, openApiRoute(() => routes)];
+  if (agent !== null) routes.push(entriesRoute(agent), ...(isStore ? storeAgentRoutes(agent) : []));
+  const audit = (call: AuditedCall): void => {
+    const entry = auditEntryOf(call, agent?.options.name ?? '', Date.now());
+    ports.log.info({ by: entry.by, call: entry.call, body: entry.body, outcome: entry.outcome }, 'admin call');
+    // The store node that forwarded a call records it.
+    if (!call.caller.isForwarded) agent?.record(entry);
+  };
+  if (agent === null) return listenAdmin(adminServer(routes, { ...ports, audit }), port, null);
+
+  const server = adminServer(routes, { ...ports, audit, callerOf: (request) => callerOf(agent, request) });
+  if (isStore) server.server.on('connect', (request, socket, head) => openTunnel(agent, request.url ?? '', socket, head));
+  const isKnown = (socket: TLSSocket): boolean => callerWith(agent.state, peerKeyOf(socket)).role !== 'anonymous';
+  return listenAdmin(server, port, { ...agent.credential, host: agent.options.listenHost, isKnown });
+}
+
+function callerOf({ state, options, isRemoved: isSelfRemoved }: ClusterAgent, { socket, headers }: IncomingMessage): Caller {
+  // A removed node no longer learns of revocations.
+  if (isSelfRemoved)
+    throw new TriptychError('SERVICE_UNREACHABLE', `${options.name} was removed from the cluster`, { reason: 'removed' });
+  const key = peerKeyOf(socket as TLSSocket);
+  if (isRemoved(state, key)) throw new TriptychError('ACCESS_DENIED', 'this credential has been revoked', { reason: 'revoked' });
+  const caller = callerWith(state, key);
+  const forwarded = headers[FORWARDED_FOR];
+  if (caller.role !== 'store' || typeof forwarded !== 'string') return caller;
+  return { ...(JSON.parse(forwarded) as Pick<Caller, 'name' | 'role'>), isForwarded: true };
+}

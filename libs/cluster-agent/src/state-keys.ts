@@ -1,0 +1,107 @@
+/** The keys and values of the cluster state. A process keeps and passes on keys that its release does not know. */
+import type { CertifiedKey } from '@app/certificates';
+import type { RingMember } from '@app/contracts';
+
+export type ProcessRole = 'store' | 'gateway';
+export type OperatorRole = 'admin' | 'read-only';
+
+export interface ProcessAddress {
+  readonly host: string;
+  /** The wire port of a store node, or the HTTP port of a gateway. */
+  readonly port: number;
+  readonly adminPort: number;
+  readonly metricsPort?: number | undefined;
+}
+
+/** How a store node that joined with a token asks to become a member. */
+export interface JoinRequest {
+  /** The operator who created the invitation. */
+  readonly by: string;
+  /** The member whose place the node takes. */
+  readonly replaces?: string | undefined;
+  /** Other members that are permanently lost. */
+  readonly gone?: readonly string[] | undefined;
+}
+
+export interface ProcessEntry {
+  readonly role: ProcessRole;
+  readonly zone: string;
+  /** The fingerprint of the key with which the process identifies itself on admin ports. */
+  readonly key: string;
+  /** Null until the process first starts. */
+  readonly address: ProcessAddress | null;
+  readonly join?: JoinRequest | undefined;
+  /** Set for a gateway that enrolled with the admin token. Such a gateway deletes its entry when it stops. */
+  readonly isTransient?: true | undefined;
+}
+
+export interface NamedProcess extends ProcessEntry {
+  readonly name: string;
+}
+
+export interface OperatorEntry {
+  readonly role: OperatorRole;
+  readonly key: string;
+}
+
+/** What a join token allows. A `host` runs a store node and a gateway. */
+export type Grant =
+  | ({ readonly for: 'host'; readonly zone?: string | undefined } & Omit<JoinRequest, 'by'>)
+  | { readonly for: 'gateway' }
+  | { readonly for: 'operator'; readonly name: string; readonly role: OperatorRole };
+
+export interface Invitation {
+  readonly grant: Grant;
+  readonly by: string;
+  /** The only store node that redeems the invitation. A single use therefore needs no consensus. */
+  readonly issuer: string;
+  readonly secret: string;
+  /** Unix time on the issuer's clock. */
+  readonly expiresAtMs: number;
+  /** The key that redeemed the invitation, and the names that it received. */
+  readonly used?: { readonly key: string; readonly names: readonly string[] };
+}
+
+export interface AuditEntry {
+  /** ISO 8601. */
+  readonly at: string;
+  readonly by: string;
+  /** The process that received the call. */
+  readonly via: string;
+  /** The method and the path, such as `POST /admin/members`. */
+  readonly call: string;
+  /** The request body as JSON, without secrets and at most 500 characters long. */
+  readonly body?: string | undefined;
+  readonly outcome: 'done' | 'unknown';
+}
+
+export interface StateValues {
+  readonly [process: `process/${string}`]: ProcessEntry;
+  readonly [operator: `operator/${string}`]: OperatorEntry;
+  /** By key fingerprint. These entries are permanent, so a concurrent write cannot undo a revocation. */
+  readonly [key: `removed/${string}`]: { readonly name: string; readonly role: ProcessRole | OperatorRole };
+  readonly [id: `invitation/${string}`]: Invitation;
+  /** The ids sort by time. */
+  readonly [id: `audit/${string}`]: AuditEntry;
+  /** The CAs of managed certificates. The first one signs, and all are trusted. Gateways receive empty keys. */
+  readonly authorities: readonly CertifiedKey[];
+  /** Keys of 64 hexadecimal digits. The first one signs tokens, and all verify. If absent, TRIPTYCH_SECRET_FILE applies. */
+  readonly 'token-secrets': readonly string[];
+  /** The initial members of a cluster created by `triptych init`. Written once. */
+  readonly bootstrap: readonly RingMember[];
+  /** The TRIPTYCH_* variables that `triptych init` set for all hosts. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** Gateways serve no lists while a restore is awaited or running. */
+  readonly restore: { readonly state: 'awaited' | 'running' | 'done' };
+}
+
+export type StateKey = keyof StateValues;
+/** New values by key. Null deletes a key. */
+export type StateChanges = { readonly [Key in StateKey]?: StateValues[Key] | null };
+
+/** Returns a single change. TypeScript cannot check a computed key in an object literal. */
+export const change = <Key extends StateKey>(key: Key, value: StateValues[Key] | null): StateChanges =>
+  ({ [key]: value }) as StateChanges;
+
+/** The keys that gateways receive. */
+export const FOR_GATEWAYS = /^(?:process\/|removed\/|(?:authorities|token-secrets|bootstrap|variables|restore)$)/;

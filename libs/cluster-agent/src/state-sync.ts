@@ -1,0 +1,178 @@
+/**
+ * Replicates the cluster state. Every second, each process pulls from the next store node in turn, and reports its own address in
+ * the same call. A store node also pushes its writes at once.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { TriptychError } from '@app/contracts';
+import { type Address, textOfAddresses } from '@app/environment';
+import { type AdminCall, type AdminClient, NoResponse } from './admin-client.js';
+import type { AgentLog, AgentOptions } from './agent-options.js';
+import type { ClusterState, StateEntries } from './cluster-state.js';
+import { enroll } from './enrollment.js';
+import { processesIn, type StartedProcess, storesIn } from './principals.js';
+import { change, type AuditEntry, type NamedProcess, type ProcessAddress, type StateChanges } from './state-keys.js';
+
+export interface SyncRequest {
+  readonly digest: string;
+  /** Null if the caller is a transient gateway that is stopping. */
+  readonly address: ProcessAddress | null;
+  /** The calls that a gateway has audited. Only store nodes write to the state. */
+  readonly audit: readonly AuditEntry[];
+}
+
+const TIMEOUT_MS = 3_000;
+const LEAVE_TIMEOUT_MS = 500;
+const PUSH_AGAIN_MS = 200;
+const AUDIT_BATCH_MAX = 50;
+
+export class StateSync {
+  /** Whether a store node has responded since this process started. */
+  hasSynced = false;
+  #turn = 0;
+  #lastReached: Address | null = null;
+  readonly #busy = new Set<string>();
+  readonly #warned = new Set<string>();
+  readonly #audit: AuditEntry[] = [];
+
+  constructor(
+    private readonly options: AgentOptions,
+    private readonly state: ClusterState,
+    private readonly client: AdminClient,
+    private readonly log: AgentLog,
+  ) {}
+
+  /** Pulls from all store nodes, and resolves as soon as one has responded or all have failed. */
+  async pullFromAll(): Promise<void> {
+    await Promise.any(this.#sources().map((source) => this.#pull(source))).catch(() => {});
+  }
+
+  async pullFromNext(): Promise<void> {
+    if (!this.hasSynced) return this.pullFromAll();
+    const sources = this.#sources();
+    if (sources.length > 0) await this.#pull(sources[this.#turn++ % sources.length]!).catch(() => {});
+  }
+
+  /** Queues a gateway's audit entry for the next pull. */
+  report(entry: AuditEntry): void {
+    if (this.#audit.length < AUDIT_BATCH_MAX) this.#audit.push(entry);
+  }
+
+  /** Deletes the entry of a transient gateway. If that fails, an operator can remove the gateway. */
+  async leave(): Promise<void> {
+    if (this.#lastReached === null || !this.state.get(`process/${this.options.name}`)?.isTransient) return;
+    await this.#exchange(this.#lastReached, null, LEAVE_TIMEOUT_MS).catch(() => {});
+  }
+
+  /** Calls the store node that responded last. */
+  callStore<T>(call: AdminCall): Promise<T> {
+    if (this.#lastReached === null) return Promise.reject(new NoResponse('no store node has responded yet', 'unsent'));
+    return this.client.call({ ...this.#lastReached, isTrusted: this.#isStoreKey }, call);
+  }
+
+  /** See `ClusterAgent.write`. */
+  async write(changes: StateChanges): Promise<void> {
+    const entries = this.state.set(changes);
+    const stores = storesIn(this.state);
+    const failed: string[] = [];
+    let stored = 0;
+    await new Promise<void>((resolve, reject) => {
+      for (const store of stores)
+        void this.#push(store, entries).then((isStored) => {
+          if (!isStored) failed.push(store.name);
+          else if (2 * ++stored > stores.length) resolve();
+          if (2 * failed.length < stores.length) return;
+          const message = `a majority of the store nodes must store the change, but ${failed.join(', ')} did not respond`;
+          reject(new TriptychError('STORE_WRITE_UNCERTAIN', `${message}; the change may still take effect`));
+        });
+      if (stores.length === 0) resolve();
+    });
+  }
+
+  /** See `ClusterAgent.untilApplied`. */
+  async untilApplied(timeoutMs: number): Promise<string[]> {
+    const signal = AbortSignal.timeout(timeoutMs);
+    const started = processesIn(this.state).filter((process): process is StartedProcess => process.address !== null);
+    const lagging = new Set(started.map(({ name }) => name));
+    const pushes = started.map(async (process) => {
+      while (!(await this.#push(process, this.state.entriesFor(process.role)))) await delay(PUSH_AGAIN_MS, null, { signal });
+      lagging.delete(process.name);
+    });
+    await Promise.race([Promise.allSettled(pushes), new Promise((resolve) => signal.addEventListener('abort', resolve))]);
+    return [...lagging];
+  }
+
+  async #push({ name, key, address }: NamedProcess & StartedProcess, entries: StateEntries): Promise<boolean> {
+    if (name === this.options.name) return true;
+    const target = { host: address.host, port: address.adminPort, isTrusted: (shown: string) => shown === key };
+    const call = { method: 'POST', path: 'cluster/entries', body: { entries }, timeoutMs: TIMEOUT_MS } as const;
+    return this.client.call(target, call).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /** Returns the admin ports of the other store nodes, and the seeds. */
+  #sources(): Address[] {
+    const { name, address, seeds } = this.options;
+    const known = storesIn(this.state).filter((store) => store.name !== name);
+    const all = [...known.map((store) => ({ host: store.address.host, port: store.address.adminPort })), ...seeds];
+    const others = all.filter(({ host, port }) => host !== address.host || port !== address.adminPort);
+    return [...new Map(others.map((source) => [textOfAddresses([source]), source])).values()];
+  }
+
+  readonly #isStoreKey = (key: string): boolean =>
+    processesIn(this.state).some((process) => process.role === 'store' && process.key === key);
+
+  async #pull(source: Address): Promise<void> {
+    const place = textOfAddresses([source]);
+    if (this.#busy.has(place)) throw new NoResponse(`${place} has not responded yet`, 'unsent');
+    this.#busy.add(place);
+    try {
+      await this.#exchange(source, this.options.address, TIMEOUT_MS).catch(async (error: unknown) => {
+        if (!isStranger(error) || !this.options.seeds.includes(source)) throw error;
+        await this.#enroll(source);
+        await this.#exchange(source, this.options.address, TIMEOUT_MS);
+      });
+      [this.hasSynced, this.#lastReached] = [true, source];
+      this.#warned.delete(place);
+    } catch (error) {
+      this.#failed(place, error as Error);
+      throw error;
+    } finally {
+      this.#busy.delete(place);
+    }
+  }
+
+  async #exchange(source: Address, address: ProcessAddress | null, timeoutMs: number): Promise<void> {
+    const audit = this.#audit.splice(0);
+    const body: SyncRequest = { digest: this.state.digestFor(this.options.role), address, audit };
+    const call = { method: 'POST', path: 'cluster/sync', body, timeoutMs } as const;
+    try {
+      const { entries } = await this.client.call<{ entries?: StateEntries }>({ ...source, isTrusted: this.#isStoreKey }, call);
+      if (entries !== undefined) this.state.merge(entries);
+    } catch (error) {
+      for (const entry of audit) this.report(entry);
+      const { name, role } = this.options;
+      // This rejection is authentic, because it comes from a known store node.
+      if (error instanceof TriptychError && error.details['reason'] === 'revoked')
+        this.state.set(change(`removed/${this.client.key}`, { name, role }));
+      throw error;
+    }
+  }
+
+  async #enroll(seed: Address): Promise<void> {
+    const { clusterId, name, role, zone, adminToken } = this.options;
+    this.state.merge((await enroll(this.client, seed, adminToken(), { for: 'process', clusterId, name, role, zone })).entries);
+  }
+
+  /** Logs a failure once. An unreachable store node is not logged, because the wire reports it already. */
+  #failed(place: string, error: Error): void {
+    if ((error instanceof NoResponse && error.kind !== 'untrusted') || this.#warned.has(place)) return;
+    this.#warned.add(place);
+    this.log.warn({ address: place, reason: error.message }, 'cannot read the cluster state from a store node');
+  }
+}
+
+/** Whether either end does not know the other's key. */
+const isStranger = (error: unknown): boolean =>
+  error instanceof NoResponse ? error.kind === 'untrusted' : (error as TriptychError).code === 'AUTHENTICATION_REQUIRED';
