@@ -26,11 +26,13 @@ export async function tunneledWire(entry: EntryPoint, environment: Environment):
       'the cluster uses certificates from your own CA: set TRIPTYCH_TLS_DIR and TRIPTYCH_NODE_ID to one of them',
     );
   const stores = processes.filter(({ role }) => role === 'store');
+  // During a migration from Cassandra, the store nodes are the target.
+  const seedsVariable = environment['TRIPTYCH_ENGINE'] === 'cassandra' ? 'TRIPTYCH_MIGRATE_SEEDS' : 'TRIPTYCH_SEEDS';
   const variables: Environment = {
     ...environment,
     TRIPTYCH_CLUSTER_ID: clusterId,
     TRIPTYCH_ZONE: stores.find(({ name }) => name === node)?.zone,
-    TRIPTYCH_SEEDS: textOfAddresses(stores.flatMap(({ address }) => address ?? [])),
+    [seedsVariable]: textOfAddresses(stores.flatMap(({ address }) => address ?? [])),
     TRIPTYCH_REPLICATION_FACTOR: String(replicationFactor),
     TRIPTYCH_TLS: tls === 'required' ? tls : 'off',
     ...(tls === 'required' && managesCertificates && (await certificateVariables(entry))),
