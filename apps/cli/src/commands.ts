@@ -28,9 +28,11 @@ type CommandFactory = (context: Context) => CommandUnknownOpts;
 
 /** The commands, grouped by their heading in the help. */
 export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
-  'Local cluster': [start, status, okToStop, consoleCommand, processCommand, token, upgrade, tls, members, settings],
+  'Local cluster': [start, processCommand, token, upgrade, tls, members, settings],
 
   'Production deployment': [serve, gateway, store, certificates],
+
+  'Health of any cluster': [status, okToStop, consoleCommand],
 
   'Access for operators': [invite, contextCommand, operators, audit],
 

@@ -47,12 +47,13 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
           h('div', { key: 'overview', class: 'overview' }, [
             h('section', { class: 'panel ring-panel', 'aria-labelledby': 'ring-title' }, [
               h('h2', { id: 'ring-title' }, 'Ring'),
-              ringView(state, list === null ? null : replicaTable(list), user),
-              h(
-                'p',
-                { class: 'legend quiet' },
-                `Lines from the centre lead to the replicas of ${user}'s list: solid if they agree, dashed if one differs, dotted if one does not respond. Red arcs join nodes that cannot reach each other.`,
-              ),
+              ringView(state, list === null ? null : replicaTable(list), list === null ? '' : user),
+              h('p', { class: 'legend quiet' }, [
+                list === null
+                  ? null
+                  : `Lines from the centre lead to the replicas of ${user}'s list: solid if they agree, dashed if one differs, dotted if one does not respond. `,
+                'Red arcs join nodes that cannot reach each other.',
+              ]),
             ]),
             h('section', { class: 'zones', 'aria-labelledby': 'zones-title' }, [
               h('h2', { id: 'zones-title' }, 'Zones'),

@@ -22,6 +22,7 @@ const FILMS = [
 
 export interface ListPanel {
   readonly user: string;
+  /** Null if the credential may not read lists. */
   readonly list: ConsoleList | null;
   /** The zones through which the list can be changed. Empty if the console is read-only. */
   readonly zones: readonly string[];
@@ -30,8 +31,15 @@ export interface ListPanel {
 export function listView({ user, list, zones }: ListPanel, actions: ConsoleActions): JSX.Element {
   return h('section', { class: 'panel list', 'aria-labelledby': 'list-title' }, [
     h('h2', { id: 'list-title' }, 'Replicas of a list'),
-    h('div', { class: 'forms' }, [watchForm(user, actions), zones.length === 0 ? null : writeForm(user, zones, actions)]),
-    list === null ? null : replicas(list),
+    list === null
+      ? h('p', { class: 'quiet' }, 'A read-only credential cannot read the lists of users.')
+      : [
+          h('div', { key: 'forms', class: 'forms' }, [
+            watchForm(user, actions),
+            zones.length === 0 ? null : writeForm(user, zones, actions),
+          ]),
+          replicas(list),
+        ],
   ]);
 }
 

@@ -31,6 +31,8 @@ export interface ConsoleFeedPorts {
   readonly clusterId: string;
   readonly replicationFactor: number;
   readonly hasFaults: boolean;
+  /** If set, no list is read, and browsers receive `list: null`. */
+  readonly hidesLists?: boolean;
   readonly processes: () => readonly ProcessRecord[];
   readonly faultOf: (zone: string) => 'slow' | 'cut' | null;
   /**
@@ -81,8 +83,9 @@ export class ConsoleFeed {
     return this.#viewers.size;
   }
 
-  /** Sends the state and all later changes, including the list of `user`. Returns a function that unsubscribes. */
-  watch(viewer: Viewer, user: string | null): Cancel {
+  /** Sends the state and all later changes, including the list of a user. Returns a function that unsubscribes. */
+  watch(viewer: Viewer, watchedUser: string | null): Cancel {
+    const user = this.ports.hidesLists ? null : watchedUser;
     const subscription: Subscription = { user, isBehind: false, hasMissed: false };
     this.#viewers.set(viewer, subscription);
     this.#sendState(viewer, subscription);

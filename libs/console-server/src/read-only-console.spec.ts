@@ -19,14 +19,19 @@ it('follows the processes of a production cluster, and shows those that do not r
   const status = async () =>
     ({ clusterId: 'films', replicationFactor: 3, processes: [...processes] }) as unknown as ClusterRecord;
   const directory = mkdtempSync(path.join(tmpdir(), 'read-only-console-'));
-  const options = { connection: { status, admin: admin as AdminConnection['admin'] }, directory, warn: () => {} };
+  const options = {
+    connection: { status, admin: admin as AdminConnection['admin'] },
+    hidesLists: true,
+    directory,
+    warn: () => {},
+  };
   const opened = await openReadOnlyConsole({ ...options, port: 0 });
   onTestFinished(() => opened.close().finally(() => rmSync(directory, { recursive: true })));
   const { origin, port, hash } = new URL(opened.url);
   await expect(openReadOnlyConsole({ ...options, port: Number(port) })).rejects.toThrow('choose another port with --port');
 
   processes.push(processOf('b1', 'store', 'b'), processOf('c1', 'store', 'c'));
-  const events = await fetch(`${origin}/console/events`, { headers: { authorization: `Bearer ${hash.split('=')[1]}` } });
+  const events = await fetch(`${origin}/console/events?user=ann`, { headers: { authorization: `Bearer ${hash.split('=')[1]}` } });
   let text = '';
   for await (const chunk of events.body!.pipeThrough(new TextDecoderStream())) if (/unreachable.*\n/.test((text += chunk))) break;
   const state = Object.assign(
@@ -34,6 +39,7 @@ it('follows the processes of a production cluster, and shows those that do not r
     ...[...text.matchAll(/^data: (.*)\n/gm)].map(([, data]) => JSON.parse(data!) as object),
   ) as ConsoleState;
   expect(state.cluster).toMatchObject({ readOnly: true, faults: false });
+  expect(state.list).toBeNull();
   expect(state.zones.map(({ zone }) => zone)).toEqual(['a', 'b', 'c']);
   expect(state.processes.flatMap((one) => (one.state === 'unreachable' ? one.name : []))).toEqual(['b1', 'c1']);
 });

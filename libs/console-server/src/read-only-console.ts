@@ -12,6 +12,8 @@ import { closeConsole, consoleServer, pagesIn } from './console-server.js';
 
 export interface ReadOnlyConsoleOptions {
   readonly connection: AdminConnection;
+  /** Whether the credential is not allowed to read the lists of users. */
+  readonly hidesLists: boolean;
   /** A loopback port, or 0 for any free port. */
   readonly port: number;
   /** The directory of the console page. */
@@ -29,7 +31,7 @@ const RESPONSE_TIMEOUT_MS = 2_000;
 export async function openReadOnlyConsole(
   options: ReadOnlyConsoleOptions,
 ): Promise<{ readonly url: string; close(): Promise<void> }> {
-  const { connection, port, directory, warn } = options;
+  const { connection, hidesLists, port, directory, warn } = options;
   const { clusterId, replicationFactor, processes } = await connection.status();
   const cluster = { processes };
   // No supervisor announces processes that join or leave, so each poll reads the list again.
@@ -42,6 +44,7 @@ export async function openReadOnlyConsole(
     clusterId,
     replicationFactor,
     hasFaults: false,
+    hidesLists,
     processes: () => cluster.processes,
     faultOf: () => null,
     refreshProcesses,

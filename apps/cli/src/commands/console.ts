@@ -1,25 +1,32 @@
 import path from 'node:path';
 import { Command } from '@commander-js/extra-typings';
-import { connectCluster } from '@app/cluster-admin';
+import type { ClusterConnection } from '@app/cluster-admin';
+import type { ClusterDescription } from '@app/cluster-agent';
 import { openReadOnlyConsole } from '@app/console-server';
 import { onStopSignals } from '@app/runtime';
 import { UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
-import { dataOption } from '../options.js';
+import { connect, withClusterOptions } from '../options.js';
 
 export const consoleCommand = (context: Context) =>
-  new Command('console')
+  withClusterOptions(new Command('console'))
     .summary('serve the web console of a cluster on this machine')
     .description(
       'Serves a live, read-only view of a cluster on the loopback interface until you press Ctrl-C, and prints its URL.',
     )
     .option('--port <port>', 'port on 127.0.0.1; 0 selects a free port', '0')
-    .addOption(dataOption())
     .action(async (options) => {
       const { print, warn } = context.output;
       const port = readPort(options.port);
-      const connection = connectCluster(options.data, context.environment);
-      const opened = await openReadOnlyConsole({ connection, port, directory: path.join(context.build, 'apps/console'), warn });
+      const connection = await connect(options, context);
+      const hidesLists = await isReadOnly(connection);
+      const opened = await openReadOnlyConsole({
+        connection,
+        hidesLists,
+        port,
+        directory: path.join(context.build, 'apps/console'),
+        warn,
+      });
       const stopped = Promise.withResolvers<unknown>();
       const removeHandlers = onStopSignals(stopped.resolve, () => process.exit(1));
       print(`Console  ${opened.url}`);
@@ -27,6 +34,13 @@ export const consoleCommand = (context: Context) =>
       await opened.close();
       removeHandlers();
     });
+
+/** Returns whether the credential has the read-only role. The admin token of a local cluster never has. */
+async function isReadOnly(cluster: ClusterConnection): Promise<boolean> {
+  if (cluster.dataDirectory !== null) return false;
+  const { caller } = await cluster.call<ClusterDescription>({ method: 'GET', path: 'cluster', timeoutMs: 4_000 });
+  return caller.role === 'read-only';
+}
 
 function readPort(text: string): number {
   if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);

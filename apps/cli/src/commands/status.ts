@@ -2,7 +2,6 @@ import { Command } from '@commander-js/extra-typings';
 import { readReport, reportLines } from '@app/backup';
 import {
   type ClusterConnection,
-  connectCluster,
   detailLines,
   healthOf,
   lastBackupLine,
@@ -20,28 +19,27 @@ import {
 } from '@app/cluster-admin';
 import { readDuration } from '@app/terminal';
 import type { Context } from '../context.js';
-import { dataOption, jsonOption, report } from '../options.js';
+import { connect, jsonOption, report, withClusterOptions } from '../options.js';
 
 export const status = (context: Context) =>
-  new Command('status')
+  withClusterOptions(new Command('status'))
     .summary('show the processes of a cluster, and whether it survives the loss of a zone')
     .description(
       'Lists the store nodes and gateways, and shows the membership, the last backup and any problems. Exits with 0 if the ' +
         'cluster would survive the loss that it was created to survive, and with 1 if it would not or that is unknown.',
     )
     .option('--wait <duration>', 'wait up to this long for a positive verdict, such as 5m')
-    .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (options) => {
       const waitMs = waitMsOf(options.wait);
-      const check = async () => readStatus(connectCluster(options.data, context.environment));
-      const { verdict, result, lines } = await waitForVerdict(check, waitMs, context.output);
+      const cluster = await connect(options, context);
+      const { verdict, result, lines } = await waitForVerdict(() => readStatus(cluster), waitMs, context.output);
       report(context, options.json, result, lines);
       if (!verdict.ok) context.exitCode = 1;
     });
 
 export const okToStop = (context: Context) =>
-  new Command('ok-to-stop')
+  withClusterOptions(new Command('ok-to-stop'))
     .summary('check that the cluster would keep its quorums without some processes')
     .description(
       'Exits with 0 only if every list would keep its read and write quorums, and a gateway would remain ready, without these ' +
@@ -49,13 +47,11 @@ export const okToStop = (context: Context) =>
     )
     .argument('<target...>', 'zones, store nodes or gateways')
     .option('--wait <duration>', 'wait up to this long until it is safe, such as 5m')
-    .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (targets, options) => {
       const waitMs = waitMsOf(options.wait);
-      const check = async () => ({
-        verdict: stopVerdict(await surveyCluster(connectCluster(options.data, context.environment)), targets),
-      });
+      const cluster = await connect(options, context);
+      const check = async () => ({ verdict: stopVerdict(await surveyCluster(cluster), targets) });
       const { verdict } = await waitForVerdict(check, waitMs, context.output);
       report(context, options.json, verdict, verdictLines(verdict));
       if (!verdict.ok) context.exitCode = 1;

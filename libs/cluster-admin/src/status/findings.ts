@@ -49,7 +49,7 @@ function processFinding(survey: Survey, process: ProcessRecord, isMember: boolea
 }
 
 function remedyFor({ kind }: Fault, { name, host }: ProcessRecord, isMember: boolean): string | null {
-  const start = `check that it is running${host && ` on ${host}`}, and that its admin port is reachable`;
+  const start = `check that it is running on ${host}, and that its admin port is reachable`;
   const remedies: Readonly<Record<Fault['kind'], string | null>> = {
     unresponsive: isMember ? `${start}. ${replacement(name)}` : start,
     storage: `free some space on its disk. If the disk has failed, run ${commandTo('members', 'replace', name)}`,

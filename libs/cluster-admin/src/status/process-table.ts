@@ -1,4 +1,5 @@
 /** Formats the processes of a cluster, and the age of its last backup, for `triptych status`. */
+import { textOfAddresses } from '@app/environment';
 import { commandTo, tableOf } from '@app/terminal';
 import { cellsOf, type ProcessRecord } from '../cluster-file.js';
 import { gatewayFault, storeFault } from './process-faults.js';
@@ -30,7 +31,7 @@ export function productionLines(survey: Survey): string[] {
   const processes = survey.record.processes.toSorted((a, b) => placeOf(a).localeCompare(placeOf(b), 'en', { numeric: true }));
   const rows = processes.map(({ name, role, zone, host, port }) => {
     const { release, state, disk } = health[name]!;
-    const address = host ? `${host.includes(':') ? `[${host}]` : host}:${port}` : '-';
+    const address = textOfAddresses([{ host, port }]);
     return [name, role, zone ?? '-', address, release ?? '-', state, ...diskCells(disk)];
   });
   const header = ['name', 'role', 'zone', 'address', 'release', 'state', ...DISK_HEADER];
