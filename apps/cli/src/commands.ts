@@ -5,6 +5,7 @@ import { certificates } from './commands/certificates.js';
 import { completion } from './commands/completion.js';
 import { consoleCommand } from './commands/console.js';
 import { contextCommand } from './commands/context.js';
+import { init, join } from './commands/host.js';
 import { invite } from './commands/invite.js';
 import { audit, operators } from './commands/operators.js';
 import { drill } from './commands/drill.js';
@@ -30,7 +31,7 @@ type CommandFactory = (context: Context) => CommandUnknownOpts;
 export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
   'Local cluster': [start, processCommand, token, upgrade, tls, members, settings],
 
-  'Production deployment': [serve, gateway, store, certificates],
+  'Production deployment': [init, join, serve, gateway, store, certificates],
 
   'Health of any cluster': [status, okToStop, consoleCommand],
 

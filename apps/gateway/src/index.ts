@@ -1,6 +1,7 @@
 /** The parts of a gateway that apps/server runs. */
+export { AppModule } from './app.module.js';
 export { GatewayModule } from './gateway.module.js';
 export { createGateway } from './process/create-gateway.js';
 export { ProcessModule } from './process/process.module.js';
-export { runGatewayWith, startGateway } from './process/run-gateway.js';
+export { runGateway, startGateway } from './process/run-gateway.js';
 export { LOCAL_NODE } from './tokens.js';

@@ -1,40 +1,59 @@
 /** Entry point of `triptych serve`: a gateway and a store node in one process, or one of them. */
 import 'reflect-metadata';
 import { existsSync } from 'node:fs';
+import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Environment } from '@app/environment';
 import { runStoreNode } from '@app/favorites-service';
-import { GatewayModule, runGatewayWith } from '@app/gateway';
-import { readServeFlags, type RoleVariables, rolesOfVariables, type ServeFlags } from '@app/host';
+import { AppModule, runGateway } from '@app/gateway';
+import { openHost, readServeFlags, type RoleVariables, rolesOfVariables, type ServeFlags } from '@app/host';
+import { releaseIn } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { runServer } from './run-server.js';
 
-/** Exits with code 2 if the flags or settings are invalid, and with 1 if the host cannot start. */
+/** In a build, this file is apps/server/main.js. */
+const BUILD = path.join(import.meta.dirname, '../..');
+const STOP_EVENTS = ['SIGTERM', 'SIGINT', 'disconnect'];
+
+/** Exits with code 2 if the flags or settings are invalid, and with 1 if the host cannot start for another reason. */
 async function prepare(): Promise<ServeFlags & RoleVariables> {
+  const stopped = new AbortController();
+  const stop = (): void => stopped.abort();
+  for (const event of STOP_EVENTS) process.once(event, stop);
   try {
     const flags = readServeFlags(process.argv.slice(2), process.env);
-    if (flags.application !== undefined && !existsSync(flags.application))
-      throw new UsageError(`--gateway ${flags.application} does not exist: build your application first`);
-    return { ...flags, ...rolesOfVariables(process.env, flags.role) };
+    const { directory, application, role } = flags;
+    if (application !== undefined && !existsSync(application))
+      throw new UsageError(`--gateway ${application} does not exist: build your application first`);
+    if (directory === undefined) return { ...flags, ...rolesOfVariables(process.env, role) };
+    const host = await openHost(directory, flags, {
+      environment: process.env,
+      release: releaseIn(BUILD),
+      signal: stopped.signal,
+    });
+    process.once('exit', host.unlock);
+    stopped.signal.throwIfAborted();
+    return { ...flags, ...host };
   } catch (error) {
+    if (stopped.signal.aborted) process.exit(0);
     if (!(error instanceof CommandError || (error instanceof Error && 'syscall' in error))) throw error;
     process.stderr.write(`triptych: ${error.message}\n`);
-    process.exit(error instanceof UsageError ? 2 : 1);
+    return process.exit(error instanceof UsageError ? 2 : 1);
+  } finally {
+    for (const event of STOP_EVENTS) process.off(event, stop);
   }
-}
-
-/** Runs a team's gateway as if it were the main program. It runs in this process, which holds the lock on the directory. */
-async function runApplication(file: string, environment: Environment): Promise<void> {
-  for (const [name, value] of Object.entries(environment)) {
-    if (value === undefined) delete process.env[name];
-    else process.env[name] = value;
-  }
-  process.argv.splice(1, Infinity, file);
-  await import(/* webpackIgnore: true */ pathToFileURL(file).href);
 }
 
 const { store, gateway, application } = await prepare();
-if (gateway === undefined) await runStoreNode(store!);
-else if (store !== undefined) await runServer(store, gateway);
-else if (application !== undefined) await runApplication(application, gateway);
-else await runGatewayWith(gateway, GatewayModule.forRoot({ environment: gateway }));
+// A gateway application and libraries such as the S3 client read `process.env`.
+for (const [name, value] of Object.entries((store ?? gateway)!)) {
+  if (value === undefined) delete process.env[name];
+  else process.env[name] = value;
+}
+
+if (store !== undefined) await (gateway === undefined ? runStoreNode(store) : runServer(store, gateway));
+else if (application === undefined) await runGateway(AppModule);
+else {
+  // The application runs in this process, which holds the lock on the directory.
+  process.argv.splice(1, Infinity, application);
+  await import(/* webpackIgnore: true */ pathToFileURL(application).href);
+}

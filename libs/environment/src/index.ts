@@ -1,6 +1,15 @@
 export { type ClusterConfiguration, START_FLAGS, startConfiguration } from './cluster-configuration.js';
 export { type Engine } from './engine-variables.js';
 export { ENGINES_FILE, type EnginesRecord, readEnginesFile, writeEnginesFile } from './engines-file.js';
+export {
+  type HostAddress,
+  hostAddress,
+  type HostFlags,
+  initConfiguration,
+  joinConfiguration,
+  type NewCluster,
+  type NewHost,
+} from './host-configuration.js';
 export { isLoopback } from './hosts.js';
 export { noKeysIn, publicKeysIn } from './key-set.js';
 export { backupLocation, localPath } from './locations.js';

@@ -7,9 +7,12 @@ export type Role = (typeof ROLES)[number];
 export interface HostFiles {
   readonly settings: string;
   readonly adminToken: string;
+  /** A copy of the token secrets in the cluster state. */
+  readonly secret: string;
   /** A copy of the key file that `init` was given, if any. */
   readonly authKeys: string;
   readonly rows: string;
+  readonly agents: string;
   readonly agent: (role: Role) => string;
   readonly lock: (role: Role) => string;
 }
@@ -17,8 +20,10 @@ export interface HostFiles {
 export const filesOf = (directory: string): HostFiles => ({
   settings: path.join(directory, 'triptych.env'),
   adminToken: path.join(directory, 'admin.token'),
+  secret: path.join(directory, 'secret'),
   authKeys: path.join(directory, 'auth-keys.json'),
   rows: path.join(directory, 'store'),
+  agents: path.join(directory, 'cluster'),
   agent: (role) => path.join(directory, 'cluster', role),
   lock: (role) => path.join(directory, `${role}.lock`),
 });

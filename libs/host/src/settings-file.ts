@@ -1,7 +1,7 @@
 /** A host's settings file: NAME=VALUE lines, as Node's `--env-file` reads them. */
 import { readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
-import { ConfigurationError, type Environment, PROCESS_VARIABLES } from '@app/environment';
+import { ConfigurationError, type Environment, type HostAddress, PROCESS_VARIABLES } from '@app/environment';
 import { replaceFile } from '@app/files';
 
 /** The variables that `serve` derives from the data directory, the port and the cluster state. */
@@ -24,8 +24,10 @@ const DERIVED = [
   'TRIPTYCH_PORT_WIRE',
   'TRIPTYCH_PORT_ADMIN',
   'TRIPTYCH_PORT_METRICS',
-];
-const KNOWN = ['TRIPTYCH_PORT', 'TRIPTYCH_ADVERTISE', ...PROCESS_VARIABLES.store, ...PROCESS_VARIABLES.gateway];
+] as const;
+export type DerivedVariable = (typeof DERIVED)[number];
+
+const KNOWN = ['TRIPTYCH_PORT', ...PROCESS_VARIABLES.store, ...PROCESS_VARIABLES.gateway];
 /** The name at the start of a line, and its `=`, if it has one. */
 const NAME = /^\s*(?:export\s+)?([^\s=#]+)\s*(=)?/;
 
@@ -44,19 +46,16 @@ function problemOf(line: string): string | null {
   const [, name = '', equals] = NAME.exec(line) ?? [];
   if (!/^TRIPTYCH_/i.test(name)) return null;
   if (equals === undefined) return 'expected NAME=VALUE';
-  if (name.startsWith('TRIPTYCH_PORT_') && DERIVED.includes(name)) return `${name} cannot be set: all ports follow TRIPTYCH_PORT`;
-  if (DERIVED.includes(name)) return `${name} cannot be set, because \`triptych serve\` sets it`;
+  const isDerived = DERIVED.some((derived) => derived === name);
+  if (isDerived && name.startsWith('TRIPTYCH_PORT_')) return `${name} cannot be set: all ports follow TRIPTYCH_PORT`;
+  if (isDerived) return `${name} cannot be set, because \`triptych serve\` sets it`;
   return KNOWN.includes(name) ? null : `${name} is not a known setting: see docs/reference/configuration.md`;
 }
 
-/** Returns the variables that a user may choose, without those that are derived or empty. */
-export const chosenIn = (environment: Environment): Environment =>
-  Object.fromEntries(Object.entries(environment).filter(([name, value]) => value && !DERIVED.includes(name)));
-
-export function createSettings(file: string, advertise: string, port: number): void {
+export function createSettings(file: string, { host, port }: HostAddress): void {
   const lines = [
     '# The settings of this host. `triptych serve` reads them when it starts. See docs/operate/hosts.md.',
-    `TRIPTYCH_ADVERTISE=${advertise}`,
+    `TRIPTYCH_ADVERTISE=${host}`,
     `TRIPTYCH_PORT=${port}`,
   ];
   replaceFile(file, `${lines.join('\n')}\n`);

@@ -2,7 +2,7 @@
 import type { DynamicModule, Type } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { Logger } from 'pino';
-import { ConfigurationError, type Environment, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
+import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
 import { disablePretenuring, requireRecentNode, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
@@ -24,19 +24,10 @@ export async function runGateway(
   configure: (app: NestFastifyApplication) => unknown = () => {},
 ): Promise<NestFastifyApplication> {
   answerHelp(usageOfProcess('Serves the REST API of one zone.', PROCESS_VARIABLES.gateway));
-  return runGatewayWith(process.env, module, configure);
-}
-
-/** Like `runGateway`, for a module that was given these variables in place of those of the process. */
-export async function runGatewayWith(
-  environment: Environment,
-  module: Type | DynamicModule,
-  configure: (app: NestFastifyApplication) => unknown = () => {},
-): Promise<NestFastifyApplication> {
   try {
     requireRecentNode('A gateway');
     saveMemoryWhenIdle();
-    const app = await createGateway(await ProcessModule.around(module, environment));
+    const app = await createGateway(await ProcessModule.around(module, process.env));
     await configure(app);
     await startGateway(app);
     return app;

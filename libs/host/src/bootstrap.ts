@@ -1,0 +1,52 @@
+/**
+ * Chooses the initial members of a cluster. They must be identical on every host, so only the host of `triptych init` chooses, and
+ * only once. Every other store node adds itself afterwards.
+ */
+import type { StartedProcess } from '@app/cluster-agent';
+import { nodeId, type RingMember, zoneId } from '@app/contracts';
+import { counted } from '@app/terminal';
+
+/** The number of zones that a cluster starts with, and its replication factor. */
+export const ZONES = 3;
+export const REGION = 'local';
+
+type Store = Pick<StartedProcess, 'name' | 'zone' | 'join'> & { readonly address: Pick<RingMember, 'host' | 'port'> };
+
+export const isFirstHost = ({ join }: Pick<Store, 'join'>): boolean => join === undefined;
+
+export const memberOf = ({ name, zone, address: { host, port } }: Store): RingMember => ({
+  node: nodeId(name),
+  zone: zoneId(zone),
+  region: REGION,
+  host,
+  port,
+  weight: 1,
+});
+
+/**
+ * Returns one member for each of three zones, or null if there are fewer zones.
+ * @param stores the store nodes that have started
+ */
+export function initialMembers(stores: readonly Store[]): RingMember[] | null {
+  const ordered = [...stores.filter(isFirstHost), ...stores.filter((store) => !isFirstHost(store))];
+  const members = [...Map.groupBy(ordered, ({ zone }) => zone).values()].slice(0, ZONES).map(([first]) => memberOf(first!));
+  return members.length === ZONES ? members : null;
+}
+
+/**
+ * Says what a cluster without initial members is waiting for.
+ * @param stores the store nodes that have joined. A node that has never started has no address.
+ */
+export function bootstrapWait(stores: readonly (Omit<Store, 'address'> & { readonly address: object | null })[]): string {
+  const zones = [...new Set(stores.flatMap(({ zone, address }) => (address === null ? [] : [zone])))];
+  const missing = ZONES - zones.length;
+  if (missing <= 0)
+    return `waiting for ${stores.find(isFirstHost)?.name ?? 'the first host'}, where triptych init ran, to start the cluster`;
+  const unstarted = stores.filter(({ zone }) => !zones.includes(zone));
+  const isInviteNeeded = new Set(unstarted.map(({ zone }) => zone)).size < missing;
+  return [
+    `waiting for ${counted(missing, 'more zone')}: ${zones.join(' and ') || 'none'} ${zones.length > 1 ? 'have' : 'has'} joined`,
+    ...(unstarted.length > 0 ? [`run triptych serve on ${unstarted.map(({ name }) => name).join(', ')}`] : []),
+    ...(isInviteNeeded ? ['run triptych invite, and then triptych join and triptych serve on a host in another zone'] : []),
+  ].join('; ');
+}

@@ -1,0 +1,81 @@
+/** Creates the data directory of a host, for `triptych init` and `triptych join`. */
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { createCluster, type HostRequest, type JoinToken, type ProvisionedHost, redeemInvitation } from '@app/cluster-agent';
+import { isLoopback, type NewCluster, type NewHost, noKeysIn, publicKeysIn } from '@app/environment';
+import { replaceFile } from '@app/files';
+import { CommandError, UsageError } from '@app/terminal';
+import { filesOf } from './host-directory.js';
+import { createSettings } from './settings-file.js';
+
+const KEYS_MAX_BYTES = 512 * 1024;
+
+/**
+ * Creates a cluster whose only host is this one.
+ * @throws CommandError with the reason, after which nothing has changed
+ */
+export async function initHost(cluster: NewCluster, awaitsRestore: boolean): Promise<ProvisionedHost> {
+  const { clusterId = `triptych-${randomBytes(4).toString('hex')}`, authKeys } = cluster;
+  const variables = { ...cluster.variables, ...(authKeys !== null && { TRIPTYCH_AUTH_KEYS: sharedKeys(authKeys) }) };
+  const initial = { variables, ...(awaitsRestore && { restore: { state: 'awaited' as const } }) };
+  return createHost(cluster, async (request) => createCluster(clusterId, request, initial));
+}
+
+/**
+ * Redeems the token, unless a check that needs no token fails.
+ * @throws CommandError with the reason, after which nothing has changed on this host
+ */
+export async function joinHost(token: JoinToken, host: NewHost): Promise<ProvisionedHost> {
+  if (isLoopback(host.address.host) && !isLoopback(token.address.host)) {
+    throw new UsageError(
+      `--advertise ${host.address.host} is a loopback address, but the cluster is at ${token.address.host}: give an address that the other hosts can reach`,
+    );
+  }
+  return createHost(host, (request) => redeemInvitation(token, request));
+}
+
+async function createHost(
+  { directory, zone, address }: NewHost,
+  provision: (request: HostRequest) => Promise<ProvisionedHost>,
+): Promise<ProvisionedHost> {
+  const files = filesOf(directory);
+  const own = [files.settings, files.adminToken, files.rows, files.agents];
+  const existing = own.find((file) => existsSync(file));
+  if (existing !== undefined) {
+    const remedy = existsSync(files.settings) ? 'start this host with triptych serve, or choose' : 'choose';
+    throw new CommandError(
+      `${directory} is already in use, because it contains ${path.basename(existing)}: ${remedy} another directory`,
+    );
+  }
+  let created: string | undefined;
+  try {
+    created = mkdirSync(directory, { recursive: true, mode: 0o700 });
+    // A token works only once, so find out first whether the directory is writable.
+    rmSync(mkdtempSync(path.join(directory, 'probe-')), { recursive: true });
+    const host = await provision({ zone, directories: { store: files.agent('store'), gateway: files.agent('gateway') } });
+    replaceFile(files.adminToken, `${randomBytes(32).toString('hex')}\n`);
+    createSettings(files.settings, address);
+    return host;
+  } catch (error) {
+    for (const file of created === undefined ? own : [created]) if (existsSync(file)) rmSync(file, { recursive: true });
+    const isSystemError = error instanceof Error && 'syscall' in error;
+    throw isSystemError ? new CommandError(`cannot create a host in ${directory}: ${error.message}`, { cause: error }) : error;
+  }
+}
+
+/** Returns a URL unchanged, and the contents of a file, because the other hosts do not have that file. */
+function sharedKeys(place: string): string {
+  if (!path.isAbsolute(place)) return place;
+  const name = `--auth-keys ${place}`;
+  try {
+    const bytes = readFileSync(place);
+    if (bytes.length > KEYS_MAX_BYTES) throw new Error(`${name} is larger than ${KEYS_MAX_BYTES} bytes`);
+    const keys = publicKeysIn(new TextDecoder().decode(bytes), name);
+    if (keys.length === 0) throw noKeysIn(name);
+    return JSON.stringify({ keys });
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    throw new UsageError(code === undefined ? message : `${name} cannot be read: ${code}`, { cause: error });
+  }
+}

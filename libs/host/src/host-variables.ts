@@ -1,0 +1,79 @@
+/** Derives the variables of a host's gateway and store node from its directory, its settings and the cluster state. */
+import { existsSync, readFileSync } from 'node:fs';
+import { isIPv4 } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { type AgentIdentity, type ClusterState, storesIn } from '@app/cluster-agent';
+import { type Environment, type HostAddress, isLoopback, textOfAddresses } from '@app/environment';
+import { replaceFile } from '@app/files';
+import { memberOf, REGION, ZONES } from './bootstrap.js';
+import { type HostFiles, portsOf } from './host-directory.js';
+import type { DerivedVariable } from './settings-file.js';
+
+export interface Host {
+  readonly files: HostFiles;
+  readonly address: HostAddress;
+  /** The environment, on top of the settings file. */
+  readonly settings: Environment;
+  /** The name of the host's store node, even if another process runs it. Null if the host has only a gateway. */
+  readonly store: string | null;
+}
+
+/** Long enough for a load balancer that probes every second or two. */
+const DRAIN_MS = 5_000;
+
+/** Before the cluster has initial members, a placeholder takes their place, so that the other variables can be checked. */
+export function hostVariables(host: Host, { clusterId, name, role }: AgentIdentity, state: ClusterState): Environment {
+  const { files, address, settings } = host;
+  const { zone } = state.get(`process/${name}`)!;
+  const [ports, storePorts] = [portsOf(address.port, role), portsOf(address.port, 'store')];
+  // The state may still have this host's former address.
+  const wire = { host: address.host, port: storePorts.port };
+  const others = storesIn(state).flatMap((store) => (store.name === host.store ? [] : [store.address]));
+  const derived: Record<DerivedVariable, string | undefined> = {
+    TRIPTYCH_NODE_ID: name,
+    TRIPTYCH_ZONE: zone,
+    TRIPTYCH_REGION: REGION,
+    TRIPTYCH_CLUSTER_ID: clusterId,
+    TRIPTYCH_CLUSTER_DIR: files.agent(role),
+    TRIPTYCH_DATA_DIR: files.rows,
+    TRIPTYCH_ADMIN_TOKEN_FILE: files.adminToken,
+    TRIPTYCH_SECRET_FILE: files.secret,
+    TRIPTYCH_MEMBERS: JSON.stringify(state.get('bootstrap') ?? [memberOf({ name, zone, address: wire })]),
+    TRIPTYCH_SEEDS: textOfAddresses(host.store === null && others.length > 0 ? others : [wire, ...others]),
+    TRIPTYCH_REPLICATION_FACTOR: String(ZONES),
+    TRIPTYCH_SURVIVE: 'zone',
+    TRIPTYCH_TLS: 'required',
+    TRIPTYCH_TLS_DIR: undefined,
+    TRIPTYCH_PORT_HTTP: String(address.port),
+    TRIPTYCH_PORT_WIRE: String(storePorts.port),
+    TRIPTYCH_PORT_ADMIN: String(ports.adminPort),
+    TRIPTYCH_PORT_METRICS: String(ports.metricsPort),
+  };
+  if (role === 'gateway') replaceFile(files.secret, state.get('token-secrets')!.join('\n'));
+  // A gateway can always reach the store node of its own host, whatever addresses its copy of the state has.
+  const ownStore = role === 'gateway' && host.store !== null ? `127.0.0.1:${storePorts.adminPort}` : undefined;
+  return {
+    TRIPTYCH_HOST: listenHostFor(address.host),
+    TRIPTYCH_DRAIN_MS: String(DRAIN_MS),
+    ...(role === 'gateway' && withKeyFile(state.get('variables') ?? {}, files.authKeys)),
+    ...settings,
+    ...derived,
+    TRIPTYCH_ADVERTISE: address.host,
+    TRIPTYCH_ADMIN_SEEDS: [ownStore, settings.TRIPTYCH_ADMIN_SEEDS].filter(Boolean).join(','),
+  };
+}
+
+function listenHostFor(advertised: string): string {
+  if (isLoopback(advertised)) return advertised;
+  const hasIPv6 = Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ family }) => family === 'IPv6'));
+  // `::` includes IPv4, but cannot be used if IPv6 is disabled.
+  return hasIPv6 && !isIPv4(advertised) ? '::' : '0.0.0.0';
+}
+
+/** If the cluster's variables contain the identity provider's keys themselves, writes these keys to `file`. */
+function withKeyFile(variables: Environment, file: string): Environment {
+  const keys = variables.TRIPTYCH_AUTH_KEYS;
+  if (!keys?.startsWith('{')) return variables;
+  if (!existsSync(file) || readFileSync(file, 'utf8') !== keys) replaceFile(file, keys);
+  return { ...variables, TRIPTYCH_AUTH_KEYS: file };
+}

@@ -1,0 +1,88 @@
+/**
+ * A host that cannot start its roles yet, because the cluster has no initial members or the gateway has no certificate. It runs
+ * only the agents and their admin ports, so that other hosts can join.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { type AdminRoute, adminToken } from '@app/admin-api';
+import { agentOptionsOf, ClusterAgent, serveAdmin, storesIn } from '@app/cluster-agent';
+import { TriptychError } from '@app/contracts';
+import type { GatewayConfiguration, StoreConfiguration } from '@app/environment';
+import { systemRandom } from '@app/time';
+import { initialMembers, isFirstHost } from './bootstrap.js';
+import { serveWaiting } from './waiting-ports.js';
+
+type Configuration = StoreConfiguration | GatewayConfiguration;
+type Log = Parameters<typeof serveAdmin>[1]['log'];
+
+export interface Waiting {
+  /** The store node comes first. */
+  readonly roles: readonly { readonly configuration: Configuration; readonly log: Log }[];
+  readonly release: string | null;
+  /** Returns what an agent's role is waiting for, or null. */
+  readonly reasonOf: (agent: ClusterAgent) => string | null;
+  readonly signal: AbortSignal;
+}
+
+const POLL_MS = 50;
+const ANNOUNCE_MS = 1_000;
+
+/**
+ * Resolves, with all its ports closed again, once no role has a reason to wait.
+ * @throws the system's error if a port is unavailable; an AbortError if the signal is aborted
+ */
+export async function waitForCluster({ roles, release, reasonOf, signal }: Waiting): Promise<void> {
+  const agents: ClusterAgent[] = [];
+  const closers: (() => Promise<void>)[] = [];
+  const reason = (): string | null => agents.map(reasonOf).find((one) => one !== null) ?? null;
+  const notReadyReason = (): string => reason() ?? 'this host is starting';
+  try {
+    for (const { configuration, log } of roles) {
+      const { host, adminPort: port, metrics } = configuration;
+      const token = adminToken(configuration.adminTokenFile);
+      const agent = await ClusterAgent.open(
+        agentOptionsOf(configuration, () => token)!,
+        log,
+      );
+      agents.push(agent);
+      closers.push(() => agent.stop());
+      const admin = await serveAdmin([stateRoute(release, notReadyReason)], { port, agent, token, random: systemRandom, log });
+      closers.push(() => admin.close());
+      if ('httpPort' in configuration) closers.push(await serveWaiting({ host, port: configuration.httpPort }, notReadyReason));
+      // As in a running process, an unavailable metrics port is not fatal.
+      await serveWaiting(metrics!, notReadyReason).then(
+        (close) => closers.push(close),
+        (error: unknown) => log.warn({ reason: String(error) }, 'could not open the metrics port'),
+      );
+    }
+    for (let logged = '', current = reason(); current !== null; current = reason()) {
+      if (await bootstrapIfDue(agents[0]!)) continue;
+      if (current !== logged) roles[0]!.log.info({ reason: (logged = current) }, 'not ready');
+      await delay(POLL_MS, null, { signal });
+    }
+  } finally {
+    for (const close of closers.reverse()) await close();
+  }
+}
+
+/** Returns whether this call chose the initial members. */
+async function bootstrapIfDue(agent: ClusterAgent): Promise<boolean> {
+  const { state, options, log } = agent;
+  const stores = storesIn(state);
+  const isChooser = stores.some((store) => store.name === options.name && isFirstHost(store));
+  const bootstrap = isChooser && state.get('bootstrap') === undefined ? initialMembers(stores) : null;
+  if (bootstrap === null) return false;
+  // The choice is on this host's disk even if no majority responds. The other hosts then pull it.
+  await agent.write({ bootstrap }).catch((error: unknown) => {
+    if (!(error instanceof TriptychError)) throw error;
+  });
+  log.info({ members: bootstrap.map(({ node }) => node) }, 'three zones have joined: starting the cluster');
+  await agent.untilApplied(ANNOUNCE_MS);
+  return true;
+}
+
+const stateRoute = (release: string | null, notReadyReason: () => string): AdminRoute => ({
+  method: 'GET',
+  path: 'state',
+  description: 'Returns `release`, and what the host is waiting for as `notReadyReason`.',
+  handle: () => ({ release, notReadyReason: notReadyReason() }),
+});
