@@ -1,4 +1,4 @@
-import { type AdminRoute, faultRoutes, isForOperators, loopDelayRoute, openApiRoute } from '@app/admin-api';
+import { type AdminRoute, faultRoutes, isForOperators, keysRoute, loopDelayRoute, openApiRoute } from '@app/admin-api';
 import { storeAgentRoutes } from '@app/cluster-agent';
 import { expect, it } from 'vitest';
 import { adminState as storeState } from '../../apps/favorites-service/src/admin/admin-state.js';
@@ -14,8 +14,8 @@ import { adminApiPage } from './admin-api-page.js';
 
 type RouteFactory = (...dependencies: never[]) => AdminRoute | AdminRoute[];
 
-const GATEWAY = [gatewayState, servicesState, settingsRoutes, loopDelayRoute, faultRoutes];
-const STORE = [storeState, memberRoutes, rowRoutes, possibleLossRoute, markRoutes, loopDelayRoute, faultRoutes];
+const GATEWAY = [gatewayState, servicesState, settingsRoutes, keysRoute, loopDelayRoute, faultRoutes];
+const STORE = [storeState, memberRoutes, rowRoutes, possibleLossRoute, markRoutes, keysRoute, loopDelayRoute, faultRoutes];
 
 /** No handler is called, so empty objects can stand in for the dependencies. */
 const routesOf = (factories: readonly RouteFactory[]): AdminRoute[] =>

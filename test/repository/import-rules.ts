@@ -39,6 +39,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   client: [],
   'cluster-agent': ['admin-api', 'certificates', 'contracts', 'environment', 'files', 'terminal', 'time'],
   'cluster-admin': [
+    'admin-api',
     'cluster-agent',
     'http',
     'cassandra-store',

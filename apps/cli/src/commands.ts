@@ -22,6 +22,7 @@ import { upgrade } from './commands/upgrade.js';
 import { importCommand } from './commands/import.js';
 import { migrate } from './commands/migrate.js';
 import { exportCommand } from './commands/export.js';
+import { rotate } from './commands/rotate.js';
 import { restore } from './commands/restore.js';
 import type { Context } from './context.js';
 
@@ -35,7 +36,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
 
   'Health of any cluster': [status, okToStop, consoleCommand],
 
-  'Access for operators': [invite, contextCommand, operators, audit],
+  'Access for operators': [invite, contextCommand, operators, audit, rotate],
 
   'Backup and restore': [backup, restore, exportCommand],
 

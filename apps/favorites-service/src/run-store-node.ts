@@ -1,6 +1,6 @@
 /** Runs a store node as a process. It handles everything that is process-wide: variables, signals, V8 flags and exit codes. */
 import path from 'node:path';
-import { adminToken } from '@app/admin-api';
+import { reloadedAdminToken } from '@app/admin-api';
 import { ConfigurationError, type Environment, storeConfiguration, type StoreConfiguration } from '@app/environment';
 import { createLogger, SummarizedLog } from '@app/logging';
 import { releaseIn, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
@@ -77,7 +77,7 @@ export async function prepareStoreNode(
   // Handle signals before opening the data directory, so that a signal during startup also closes the directory.
   const stop = new StopRequest(log);
   const tracing = await tracingOf(names, environment, { log, problems: new SummarizedLog(log, systemClock) });
-  const token = adminToken(configuration.adminTokenFile);
+  const token = reloadedAdminToken(configuration.adminTokenFile, log);
   return { options: { configuration, adminToken: token, log, die, release, tracing, signal: stop.signal }, stop };
 }
 

@@ -8,7 +8,8 @@ export const STORE_NODE_OPTIONS = Symbol('STORE_NODE_OPTIONS');
 /** The configuration of a store node, and the dependencies that its process supplies. */
 export interface StoreNodeOptions {
   readonly configuration: StoreConfiguration;
-  readonly adminToken: string;
+  /** Returns the current admin token. */
+  readonly adminToken: () => string;
   readonly log: Logger;
   /** Called on a fatal error. It must exit the process immediately. */
   readonly die: (why: string, error?: unknown) => void;

@@ -69,7 +69,7 @@ function configurationOf(over: Partial<StoreConfiguration> = {}): StoreConfigura
 function optionsOf(over: Partial<StoreConfiguration>, died: string[] = [], logged: string[] = []): StoreNodeOptions {
   return {
     configuration: configurationOf(over),
-    adminToken: TOKEN,
+    adminToken: () => TOKEN,
     log: pino({}, { write: (line) => logged.push((JSON.parse(line) as { msg: string }).msg) }),
     die: (why) => died.push(why),
     release: null,

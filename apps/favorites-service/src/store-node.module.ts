@@ -20,7 +20,7 @@ const AGENT: FactoryProvider<ClusterAgent | null> = {
   provide: CLUSTER_AGENT.store,
   inject: [STORE_NODE_OPTIONS],
   useFactory({ configuration, adminToken, log }: StoreNodeOptions) {
-    const options = agentOptionsOf(configuration, () => adminToken);
+    const options = agentOptionsOf(configuration, adminToken);
     return options && ClusterAgent.open(options, log);
   },
 };

@@ -13,4 +13,14 @@ export { ADMIN, ADMIN_HOST, type AdminPage, type AdminPorts, adminServer, type A
 export { isForOperators, openApiRoute, templateOf } from './openapi-route.js';
 export { faultRoutes, type InjectableFaults, type FaultLog } from './fault-routes.js';
 export { type LoopDelay, loopDelayRoute } from './loop-delay.js';
-export { adminToken, clusterSecrets, type ClusterSecret } from './secret-file.js';
+export { applyKeyStage, type KeyList, keysRoute, KeyStage, OTHER_ROTATION, type ProcessKeys } from './key-stages.js';
+export {
+  adminToken,
+  clusterSecrets,
+  type ClusterSecret,
+  newSecret,
+  reloaded,
+  reloadedAdminToken,
+  secretOf,
+  secretsIn,
+} from './secret-file.js';

@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { adminToken, clusterSecrets } from './secret-file.js';
+import { adminToken, clusterSecrets, reloadedAdminToken } from './secret-file.js';
 
 const OLD = '00'.repeat(32);
 const NEW = '1f'.repeat(32);
@@ -49,4 +49,14 @@ describe('a secret file', () => {
     rmSync(path);
     expect(() => adminToken(path)).toThrow('ENOENT');
   });
+});
+
+it('a new admin token takes effect at once, and a broken file keeps the old token and is logged once', () => {
+  const warnings: object[] = [];
+  const token = reloadedAdminToken(holding(OLD), { warn: (fields) => warnings.push(fields) });
+  holding(NEW);
+  expect(token()).toBe(NEW);
+  holding('too-short');
+  expect([token(), token()]).toEqual([NEW, NEW]);
+  expect(warnings).toEqual([{ reason: `${path} does not have the expected format` }]);
 });

@@ -50,6 +50,9 @@ function authorityOf(name: string, key: KeyObject, clusterId: string, nowMs: num
   return { certificate, key: pemOf(key) };
 }
 
+/** Returns the name by which `TlsState` refers to an authority. */
+export const authorityNameOf = ({ certificate }: CertifiedKey): string => new X509Certificate(certificate).subject;
+
 const nameIn = ({ subject }: X509Certificate): string => subject.replace('CN=', '');
 
 /** Issues a client and server certificate for a new key, with one or more names. It never outlives the authority. */

@@ -14,6 +14,7 @@ import path from 'node:path';
 import { certificateUri, ID_PATTERN, isSystemFile, type CertifiedName } from '@app/contracts';
 import { replaceFile } from '@app/files';
 import { CommandError } from '@app/terminal';
+import { readAuthorities, writeAuthorities } from './authority-files.js';
 import { certify, newAuthority, redatedAuthority, type CertifiedKey } from './authority.js';
 
 export type ProcessName = Pick<CertifiedName, 'role' | 'name'>;
@@ -48,19 +49,22 @@ const ROLE = /^[a-z][a-z-]{0,31}$/;
 export const certificateDirectory = (directory: string, { role, name }: ProcessName): string => path.join(directory, role, name);
 
 /**
- * Issues missing certificates, and renews those that are not valid yet or have at most a third of their validity period left.
+ * Issues missing certificates. Renews those that are not valid yet, have at most a third of their validity period left, or come
+ * from another authority than the one that signs.
  * @throws CommandError if a name is malformed, or the directory belongs to another cluster or has no signing key
  */
 export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] {
   const { directory, nowMs, days = DAYS, renewAll = false } = wanted;
-  const { authority, clusterId } = authorityIn(wanted);
+  const { authorities, clusterId } = authoritiesIn(wanted);
+  const authority = authorities[0]!;
+  const { publicKey } = new X509Certificate(authority.certificate);
   const made: MadeCertificate[] = [];
   for (const process of allProcesses(wanted)) {
     const own = certificateDirectory(directory, process);
     const existing = certificateIn(own);
-    const isKept = existing !== null && !renewAll && !isDue(existing, nowMs);
+    const isKept = existing !== null && !renewAll && !isDue(existing, nowMs) && existing.verify(publicKey);
     // The authority may have been replaced, or an earlier run interrupted.
-    writeIfOther(path.join(own, 'ca.crt'), authority.certificate);
+    writeIfOther(path.join(own, 'ca.crt'), authorities.map(({ certificate }) => certificate).join(''));
     if (!isKept) {
       const { certificate, key } = certify(authority, { clusterId, ...process }, nowMs, days);
       writeIfOther(path.join(own, 'tls.key'), key);
@@ -73,31 +77,28 @@ export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] 
   return made;
 }
 
-function authorityIn({ directory, clusterId, nowMs }: CertificatesWanted): { authority: CertifiedKey; clusterId: string } {
-  const [certificateFile, keyFile] = [path.join(directory, 'ca.crt'), path.join(directory, 'ca.key')];
-  if (!existsSync(certificateFile)) {
+function authoritiesIn({ directory, clusterId, nowMs }: CertificatesWanted): { authorities: CertifiedKey[]; clusterId: string } {
+  if (!existsSync(path.join(directory, 'ca.crt'))) {
     if (clusterId === undefined)
       throw new CommandError(`${directory} has no certificate authority yet: specify the cluster id with --cluster`);
     if (!ID_PATTERN.test(clusterId))
       throw new CommandError(
         `${JSON.stringify(clusterId)} is not a valid cluster id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`,
       );
-    const authority = newAuthority(clusterId, nowMs);
-    writeIfOther(keyFile, authority.key);
-    writeIfOther(certificateFile, authority.certificate);
-    return { authority, clusterId };
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    writeAuthorities(directory, [newAuthority(clusterId, nowMs)]);
   }
-  if (!existsSync(keyFile))
-    throw new CommandError(`${keyFile} is missing: issue certificates on the host that has the authority's key`);
-  const authority = { certificate: readFileSync(certificateFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
+  const authorities = readAuthorities(directory);
+  const authority = authorities[0]!;
   const prefix = `URI:${certificateUri({ clusterId: '' })}`;
   const own = new X509Certificate(authority.certificate).subjectAltName?.slice(prefix.length) ?? '';
   if (clusterId !== undefined && clusterId !== own)
     throw new CommandError(`${directory} has the certificates of cluster ${own}, not of ${clusterId}: choose another directory`);
-  if (!isFromFuture(new X509Certificate(authority.certificate), nowMs)) return { authority, clusterId: own };
-  const redated = redatedAuthority(authority, own, nowMs);
-  writeIfOther(certificateFile, redated.certificate);
-  return { authority: redated, clusterId: own };
+  if (isFromFuture(new X509Certificate(authority.certificate), nowMs)) {
+    authorities[0] = redatedAuthority(authority, own, nowMs);
+    writeAuthorities(directory, authorities);
+  }
+  return { authorities, clusterId: own };
 }
 
 /** Returns the processes that have a folder, followed by the new ones. */

@@ -1,2 +1,3 @@
 export { certificateDirectory, makeCertificates, type CertificatesWanted, type MadeCertificate } from './certificate-files.js';
-export { type CertifiedKey, certify, fingerprintOf, newAuthority, newCredential } from './authority.js';
+export { authorityNameOf, type CertifiedKey, certify, fingerprintOf, newAuthority, newCredential } from './authority.js';
+export { readAuthorities, writeAuthorities } from './authority-files.js';

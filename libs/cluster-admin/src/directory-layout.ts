@@ -6,6 +6,7 @@ export const ADMIN_TOKEN_FILE = 'admin.token';
 export const ADMIN_SOCKET = 'admin.sock';
 export const CERTIFICATES = 'certificates';
 export const PRIVATE_KEY_FILE = 'auth.key';
+export const ROTATION_LOCK = 'rotation.lock';
 
 export const adminSocketIn = (directory: string) => path.join(path.resolve(directory), ADMIN_SOCKET);
 export const certificatesIn = (directory: string) => path.join(directory, CERTIFICATES);

@@ -31,6 +31,7 @@ export {
   CERTIFICATES,
   certificatesIn,
   PRIVATE_KEY_FILE,
+  ROTATION_LOCK,
   SECRET_FILE,
   secretFilesIn,
 } from './directory-layout.js';
@@ -38,6 +39,15 @@ export { changeMembers, type StoreProcesses } from './membership/change-members.
 export { readMembers } from './membership/read-members.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';
+export {
+  certificateIssuer,
+  replaceAuthority,
+  requireRotation,
+  retireTokenSecrets,
+  rotateAuthority,
+  rotateTokenSecret,
+} from './rotation/rotate-keys.js';
+export { replaceAdminToken } from './rotation/admin-token.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
 export { healthOf, lastBackupLine, lastBackupOf, localLines, productionLines } from './status/process-table.js';

@@ -1,6 +1,6 @@
 /** The options of a `ClusterAgent`, and how they follow from the configuration of a process. */
 import { hostname } from 'node:os';
-import { clusterSecrets } from '@app/admin-api';
+import { secretsIn } from '@app/admin-api';
 import type { Address, GatewayConfiguration, StoreConfiguration, TlsMode } from '@app/environment';
 import type { ProcessAddress, ProcessRole } from './state-keys.js';
 
@@ -52,6 +52,6 @@ export function agentOptionsOf(
     address: { host: advertised, port, adminPort, ...(metrics && { metricsPort: metrics.port }) },
     listenHost: host,
     tls: tls?.mode ?? 'off',
-    fileSecrets: () => clusterSecrets(configuration.secretFile).map(({ key }) => Buffer.from(key).toString('hex')),
+    fileSecrets: () => secretsIn(configuration.secretFile),
   };
 }

@@ -7,6 +7,7 @@ export { ClusterState } from './cluster-state.js';
 export { type JoinToken, readJoinToken } from './join-token.js';
 export { type IssuedCertificate, writeTlsDirectory } from './managed-certificates.js';
 export { processesIn, type StartedProcess, storesIn } from './principals.js';
+export { currentSecrets, keySourcesOf } from './process-keys.js';
 export { createCluster, type HostRequest, type ProvisionedHost, redeem, redeemInvitation } from './provision.js';
 export type { ClusterDescription } from './routes/cluster-routes.js';
 export type { CreatedInvitation, InvitationState } from './routes/invitation-routes.js';

@@ -21,6 +21,7 @@ import { auditRoute, clusterRoutes, FORWARDED_FOR } from './routes/cluster-route
 import { enrollRoute } from './routes/enroll-route.js';
 import { invitationRoutes } from './routes/invitation-routes.js';
 import { operatorRoutes } from './routes/operator-routes.js';
+import { rotationRoutes } from './routes/rotation-routes.js';
 import { entriesRoute, syncRoutes } from './routes/sync-routes.js';
 import { openTunnel } from './tunnel.js';
 
@@ -36,6 +37,7 @@ export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
     ...clusterRoutes(agent),
     ...invitationRoutes(agent),
     ...operatorRoutes(agent),
+    ...rotationRoutes(agent),
     auditRoute(agent),
     enrollRoute(agent),
     ...syncRoutes(agent),

@@ -1,5 +1,7 @@
 /** The variables that let operators run a cluster from any machine (libs/cluster-agent). */
+import path from 'node:path';
 import type { z } from 'zod';
+import type { Environment } from './read-environment.js';
 import type { TlsVariables } from './tls-variables.js';
 import { addresses, file, host } from './values.js';
 
@@ -18,6 +20,12 @@ export const needsClusterDirectory = (read: AgentVariables, context: z.Refinemen
     message: 'a directory, because TRIPTYCH_ADMIN_SEEDS is set',
   });
 };
+
+/** Gives TRIPTYCH_SECRET_FILE a default if there is a cluster directory. The file is not read once the cluster state has secrets. */
+export function withSecretFile(environment: Environment): Environment {
+  const { TRIPTYCH_CLUSTER_DIR: directory, TRIPTYCH_SECRET_FILE: own } = environment;
+  return own || !directory ? environment : { ...environment, TRIPTYCH_SECRET_FILE: path.join(directory, 'cluster.secret') };
+}
 
 export const agentOf = (read: AgentVariables & TlsVariables) =>
   read.TRIPTYCH_CLUSTER_DIR === undefined

@@ -3,7 +3,7 @@
  */
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { z } from 'zod';
-import { agentOf, agentVariables, needsClusterDirectory } from './agent-variables.js';
+import { agentOf, agentVariables, needsClusterDirectory, withSecretFile } from './agent-variables.js';
 import { authOf, authVariables } from './auth-variables.js';
 import { cassandraOf, cassandraVariables, migrationOf, migrationVariables } from './engine-variables.js';
 import { ORIGINS_EXPECTED, readOrigins } from './origins.js';
@@ -178,10 +178,14 @@ export const roundRobinSchema = z
 export type RoundRobinConfiguration = Readonly<z.infer<typeof roundRobinSchema>>;
 
 /** @throws ConfigurationError */
-export const storeConfiguration = (environment: Environment): StoreConfiguration => readEnvironment(storeSchema, environment);
+export const storeConfiguration = (environment: Environment): StoreConfiguration =>
+  readEnvironment(storeSchema, withSecretFile(environment));
 /** @throws ConfigurationError */
 export const gatewayConfiguration = (environment: Environment): GatewayConfiguration =>
-  readEnvironment(environment.TRIPTYCH_ENGINE === 'cassandra' ? cassandraGatewaySchema : gatewaySchema, environment);
+  readEnvironment(
+    environment.TRIPTYCH_ENGINE === 'cassandra' ? cassandraGatewaySchema : gatewaySchema,
+    withSecretFile(environment),
+  );
 /** @throws ConfigurationError */
 export const roundRobinConfiguration = (environment: Environment): RoundRobinConfiguration =>
   readEnvironment(roundRobinSchema, environment);

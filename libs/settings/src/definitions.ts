@@ -10,6 +10,8 @@ import { choice, count, duration, type Levels, levels, percent, requestsPerSecon
 /** The tables that hold users' lists. */
 export type ListTable = UserTable;
 
+const logLevel = choice('fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent');
+
 export interface Settings {
   /** Request timeout, in ms. */
   readonly requestTimeoutMs: number;
@@ -18,6 +20,8 @@ export interface Settings {
   /** Rate limits per user and per address, in requests per second. Infinity means no limit. */
   readonly userLimit: number;
   readonly addressLimit: number;
+  /** The least severe level that is logged. */
+  readonly logLevel: Parameters<typeof logLevel.write>[0];
   /** Default consistency levels, by table. */
   readonly readLevels: Readonly<Record<ListTable, Levels>>;
   readonly writeLevels: Readonly<Record<ListTable, Levels>>;
@@ -98,6 +102,7 @@ export const DEFINITIONS = {
     'The maximum number of requests per second that each gateway accepts from one IP address.',
     'TRIPTYCH_ADDRESS_LIMIT',
   ),
+  'log-level': define(logLevel, 'The least severe level that gateways and store nodes log.', 'TRIPTYCH_LOG_LEVEL'),
 } as const;
 
 const isOn = choice('on', 'off');
@@ -148,7 +153,7 @@ export const DEFAULT_SETTINGS: Settings = settingsFrom(new Map(), {
 });
 
 /** A process's local values, from its environment or the defaults. They apply unless overridden at run time. */
-export type OwnSettings = Pick<Settings, 'requestTimeoutMs' | 'userLimit' | 'addressLimit'>;
+export type OwnSettings = Pick<Settings, 'requestTimeoutMs' | 'userLimit' | 'addressLimit'> & Partial<Pick<Settings, 'logLevel'>>;
 
 /** @param texts the run-time overrides by name. Values that this release cannot parse are ignored. */
 export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSettings): Settings {
@@ -188,6 +193,7 @@ export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSetting
     pageTime: valueOf('page-time', DEFINITIONS['page-time'].kind) ?? 1,
     userLimit: valueOf('user-limit', DEFINITIONS['user-limit'].kind) ?? own.userLimit,
     addressLimit: valueOf('address-limit', DEFINITIONS['address-limit'].kind) ?? own.addressLimit,
+    logLevel: valueOf('log-level', logLevel) ?? own.logLevel ?? 'info',
     readLevels: byTable('read-level'),
     writeLevels: byTable('write-level'),
     experiments: Object.freeze(experiments),
@@ -226,6 +232,8 @@ export function ownTextOf(name: string, own: OwnSettings): string | null {
       return DEFINITIONS[name].kind.write(own.userLimit);
     case 'address-limit':
       return DEFINITIONS[name].kind.write(own.addressLimit);
+    case 'log-level':
+      return own.logLevel ?? 'info';
     case 'read-level':
     case 'write-level':
       return DEFINITIONS[name].kind.write({});

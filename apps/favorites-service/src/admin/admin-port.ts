@@ -1,4 +1,4 @@
-import { type AdminListener, faultRoutes, loopDelayRoute } from '@app/admin-api';
+import { type AdminListener, faultRoutes, keysRoute, loopDelayRoute } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
@@ -13,6 +13,7 @@ import { markRoutes } from './mark-route.js';
 import { memberRoutes } from './member-routes.js';
 import { possibleLossRoute } from './possible-loss-route.js';
 import { rowRoutes } from './row-route.js';
+import { reloadKeys } from './store-keys.js';
 
 /** Serves the admin API. The node does not start if the port is unavailable. */
 @Injectable()
@@ -46,6 +47,7 @@ export class AdminPort implements OnApplicationShutdown {
       ...memberRoutes(running.node),
       possibleLossRoute(running.node),
       ...markRoutes(running),
+      keysRoute(() => reloadKeys(agent, configuration.secretFile, this.network.tls)),
       loopDelayRoute(),
       ...faultRoutes(this.faults.injectable, log, systemClock),
     ];

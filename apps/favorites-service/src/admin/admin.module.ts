@@ -2,8 +2,9 @@ import { Module } from '@nestjs/common';
 import { HealthModule } from '../health/health.module.js';
 import { NodeModule } from '../node/node.module.js';
 import { AdminPort } from './admin-port.js';
+import { LogLevel } from './log-level.js';
 import { MetricsPort } from './metrics-port.js';
 
 /** The two HTTP ports for operators. Both stay open while the node drains. */
-@Module({ imports: [NodeModule, HealthModule], providers: [MetricsPort, AdminPort] })
+@Module({ imports: [NodeModule, HealthModule], providers: [MetricsPort, AdminPort, LogLevel] })
 export class AdminModule {}

@@ -1,6 +1,6 @@
 import { Inject, Injectable, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
 import type { Logger } from 'pino';
-import { type AdminRoute, adminToken, faultRoutes, loopDelayRoute } from '@app/admin-api';
+import { type AdminRoute, faultRoutes, keysRoute, loopDelayRoute, reloadedAdminToken } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
 import type { GatewayConfiguration } from '@app/environment';
 import type { SealSecret } from '@app/list-store';
@@ -12,6 +12,7 @@ import { Readiness } from '../health/readiness.js';
 import { Admission } from '../http/admission.js';
 import { Drain } from '../http/drain.js';
 import { gatewayMonitor } from '../monitor/gateway-monitor.js';
+import { LiveConfiguration } from '../process/live-configuration.js';
 import { ServiceLayer } from '../services/service-layer.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
 import { StoreConnection } from '../store/store-connection.js';
@@ -45,11 +46,12 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     private readonly counters: RequestCounters,
     private readonly levels: AchievedLevels,
     private readonly drain: Drain,
+    private readonly live: LiveConfiguration,
   ) {}
 
   async onModuleInit(): Promise<void> {
     const { configuration, connection, secrets, clock, random, log, services, admission, counters } = this;
-    const token = adminToken(configuration.adminTokenFile);
+    const token = reloadedAdminToken(configuration.adminTokenFile, log);
     if (connection.faults !== null) log.warn('faults can be injected through the admin port: do not use this in production');
     const notReadyReason = (): string | null => this.readiness.notReadyReason()?.message ?? null;
     const monitor = gatewayMonitor({ connection, secrets, clock, random, log, services, admission, counters, notReadyReason });
@@ -81,6 +83,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     return [
       adminState({ process: this.process, connection, settings, readiness, drain, counters, admission, monitor }),
       servicesState(this.services),
+      keysRoute(() => this.live.reloadKeys()),
       loopDelayRoute(),
       ...settingsRoutes(settings, this.options.environment ?? process.env, { store, clock, random, copies }),
       ...faultRoutes(faults && { links: faults }, this.log, clock),

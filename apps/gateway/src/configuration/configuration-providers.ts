@@ -1,8 +1,8 @@
 /** Derives the configuration, the logger, the secrets and the options of the store connection from the environment. */
 import type { FactoryProvider, Provider } from '@nestjs/common';
 import type { Logger } from 'pino';
-import { adminToken, clusterSecrets } from '@app/admin-api';
-import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent } from '@app/cluster-agent';
+import { adminToken } from '@app/admin-api';
+import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent, currentSecrets } from '@app/cluster-agent';
 import { type GatewayConfiguration, gatewayConfiguration } from '@app/environment';
 import { createLogger, SummarizedLog } from '@app/logging';
 import { releaseIn } from '@app/runtime';
@@ -33,13 +33,17 @@ export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
       return options && ClusterAgent.open(options, log);
     },
   },
-  { provide: SECRETS, inject: [CONFIGURATION], useFactory: ({ secretFile }: GatewayConfiguration) => clusterSecrets(secretFile) },
+  {
+    provide: SECRETS,
+    inject: [CONFIGURATION, CLUSTER_AGENT.gateway],
+    useFactory: ({ secretFile }: GatewayConfiguration, agent: ClusterAgent | null) => currentSecrets(agent, secretFile),
+  },
 ];
 
 export const TRIPTYCH_OPTIONS_FACTORY: Omit<FactoryProvider<TriptychModuleOptions>, 'provide'> = {
   inject: [CONFIGURATION, LOGGER, GATEWAY_OPTIONS],
   async useFactory(configuration: GatewayConfiguration, log: Logger, { environment = process.env }: GatewayModuleOptions) {
-    const { nodeId, zone, auth, limits } = configuration;
+    const { nodeId, zone, auth, limits, logLevel } = configuration;
     const build = buildDirectory();
     const release = build === null ? null : releaseIn(build);
     const problems = new SummarizedLog(log, systemClock);
@@ -50,7 +54,7 @@ export const TRIPTYCH_OPTIONS_FACTORY: Omit<FactoryProvider<TriptychModuleOption
       log,
       tracing: await tracingOf({ role: 'gateway', node: nodeId, zone, release }, environment, { log, problems }),
       accessPolicy: auth === null ? allowEverything : ownLists,
-      defaultSettings: { userLimit: limits.perUser, addressLimit: limits.perAddress ?? Infinity },
+      defaultSettings: { userLimit: limits.perUser, addressLimit: limits.perAddress ?? Infinity, logLevel },
       // A gateway listens before it is ready, and reports its readiness at /health/ready.
       connectTimeoutMs: 0,
     };

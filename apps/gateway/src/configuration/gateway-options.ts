@@ -10,5 +10,8 @@ export const GATEWAY_OPTIONS = Symbol.for('triptych.gateway-options');
 export const CONFIGURATION = Symbol.for('triptych.configuration');
 /** Injects the pino logger of the process. */
 export const LOGGER = Symbol.for('triptych.logger');
-/** Injects the cluster's `SealSecret[]`, for tokens and cursors. The first key seals new values, and every key can open them. */
+/**
+ * Injects the cluster's `SealSecret[]`, for tokens and cursors. The first key seals new values, and every key can open them. A rotation
+ * changes this array in place (live-configuration.ts), so do not keep a copy.
+ */
 export const SECRETS = Symbol.for('triptych.secrets');

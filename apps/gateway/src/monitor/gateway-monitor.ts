@@ -29,7 +29,8 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   const { engine: lists, connections } = connection;
   const { identity } = connection.wire;
   const store = () => lists.sides[lists.migration?.plan.serving ?? 'old']!.store;
-  const secretCheck = new SecretCheck({ gateway: identity.name, keyIds: secrets.map(({ id }) => id), store, clock, random });
+  const keyIds = (): string[] => secrets.map(({ id }) => id);
+  const secretCheck = new SecretCheck({ gateway: identity.name, keyIds, store, clock, random });
   const checking = secretCheck.run().subscribe();
   const problems = (): ProcessProblem[] => {
     const detail = certificateProblem(connection.tlsState(), identity, clock.wallMs());

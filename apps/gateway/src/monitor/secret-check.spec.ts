@@ -16,7 +16,7 @@ function scene() {
   };
   const start = (gateway: string, ...keyIds: string[]): void => {
     kill(gateway);
-    const check = new SecretCheck({ gateway, keyIds, store: () => store, clock, random });
+    const check = new SecretCheck({ gateway, keyIds: () => keyIds, store: () => store, clock, random });
     running.set(gateway, { check, checking: check.run().subscribe() });
   };
   /** Advances the clock by `seconds`, and returns every problem that any gateway reported during that time. */

@@ -22,8 +22,8 @@ import { z } from 'zod';
 
 export interface SecretCheckPorts {
   readonly gateway: string;
-  /** The first id is that of the signing key. */
-  readonly keyIds: readonly string[];
+  /** Returns the ids of the current keys. The first id is that of the signing key. */
+  readonly keyIds: () => readonly string[];
   /** Called for each store access, because a migration changes the store. */
   readonly store: () => Pick<ListStore, 'list' | 'write'>;
   readonly clock: Clock;
@@ -73,7 +73,7 @@ export class SecretCheck {
 
   /** One problem for each running gateway whose keys are incompatible. */
   problems(): ProcessProblem[] {
-    const own = this.ports.keyIds;
+    const own = this.ports.keyIds();
     return [...this.#mismatches]
       .filter(([, { isRunning }]) => isRunning)
       .map(([gateway, { keyIds }]) => {
@@ -88,7 +88,8 @@ export class SecretCheck {
 
   /** Compares the records with this gateway's keys, and returns the resulting writes. */
   #compare(items: readonly Item[]): Observable<unknown> {
-    const { gateway, keyIds, clock, random } = this.ports;
+    const { gateway, clock, random } = this.ports;
+    const keyIds = this.ports.keyIds();
     const nowMs = clock.monotonicMs();
     const own = items.find(({ item }) => item === gateway);
     const others = items.filter((item) => item !== own);

@@ -3,9 +3,10 @@ import { type Environment, gatewayConfiguration } from '@app/environment';
 import { OperatorInterfaces } from '../admin/operator-interfaces.js';
 import { EndpointFilesModule } from '../endpoints/endpoint-files.module.js';
 import { BackgroundWork } from './background-work.js';
+import { LiveConfiguration } from './live-configuration.js';
 
 /** The root of a running gateway. It adds the parts that a test of the application does not need. */
-@Module({ providers: [BackgroundWork, OperatorInterfaces] })
+@Module({ providers: [BackgroundWork, LiveConfiguration, OperatorInterfaces] })
 export class ProcessModule {
   /** @throws ConfigurationError if the files in `TRIPTYCH_ENDPOINTS` cannot be loaded */
   static async around(application: Type | DynamicModule, environment: Environment): Promise<DynamicModule> {

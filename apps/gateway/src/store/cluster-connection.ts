@@ -57,7 +57,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     const seeds = seedsOf(options);
     this.faults = options.faults ? new LinkFaults() : null;
     this.#tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });
-    agent?.tlsChanges$.subscribe(() => this.#tls?.reload());
+    agent?.tlsChanges$.subscribe(() => this.reloadTls());
     this.connections = new ConnectionLog(log, systemClock);
     const link = {
       network: this.#tls ?? tcpNetwork(),
@@ -88,6 +88,11 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
   /** Returns null if TLS is off. */
   tlsState(): TlsState | null {
     return this.#tls?.state() ?? null;
+  }
+
+  /** Rereads the certificate files, if TLS is on. */
+  reloadTls(): void {
+    this.#tls?.reload();
   }
 
   onModuleInit(): void {

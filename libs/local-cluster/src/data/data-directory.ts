@@ -33,6 +33,7 @@ import {
   CERTIFICATES,
   certificatesIn,
   PRIVATE_KEY_FILE,
+  ROTATION_LOCK,
   SECRET_FILE,
 } from '@app/cluster-admin';
 import { NO_CHANGES, type ClusterLayout } from '../plan/cluster-plan.js';
@@ -57,6 +58,7 @@ const OWN_FILES = [
   CERTIFICATES,
   BUILDS,
   RESTORING,
+  ROTATION_LOCK,
   METRICS_TARGETS,
   CLUSTER_FILE,
 ];

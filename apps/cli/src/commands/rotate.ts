@@ -1,0 +1,72 @@
+import { Argument, Command } from '@commander-js/extra-typings';
+import {
+  certificateIssuer,
+  type ClusterConnection,
+  Contexts,
+  replaceAdminToken,
+  replaceAuthority,
+  requireRotation,
+  retireTokenSecrets,
+  rotateCredential,
+  rotateTokenSecret,
+} from '@app/cluster-admin';
+import { CommandError, UsageError } from '@app/terminal';
+import type { Context } from '../context.js';
+import { connect, withClusterOptions } from '../options.js';
+
+/** Resolves to null, or to the reason why the rotation does not apply to this cluster. */
+type Rotation = (cluster: ClusterConnection, context: Context) => Promise<string | null>;
+
+const ROTATIONS = {
+  'token-secret': (cluster, { output }) => rotateTokenSecret(cluster, output).then(() => null),
+  ca: rotateCa,
+  credential: rotateOwnCredential,
+} satisfies Record<string, Rotation>;
+
+export const rotate = (context: Context) =>
+  withClusterOptions(new Command('rotate'))
+    .summary('replace the token secret, your credential or the CA')
+    .description(
+      'Replaces keys in a running cluster, without restarts or failed requests. `token-secret` signs session tokens and cursors, `credential` is your access to the admin API, and `ca` signs the certificates for TLS between processes. An interrupted rotation is harmless and can be repeated.',
+    )
+    .addArgument(new Argument('<key>', 'the key to replace').choices(['token-secret', 'credential', 'ca', 'all'] as const))
+    .option('--retire', 'with token-secret: stop accepting the old secrets, instead of creating a new secret')
+    .action(async (key, options) => {
+      if (options.retire && key !== 'token-secret') throw new UsageError('--retire applies only to token-secret');
+      const cluster = await connect(options, context);
+      if (options.retire) return retireTokenSecrets(cluster, context.output);
+      for (const rotation of key === 'all' ? Object.values(ROTATIONS) : [ROTATIONS[key]]) {
+        const reason = await rotation(cluster, context);
+        if (reason === null) continue;
+        if (key !== 'all') throw new CommandError(reason);
+        context.output.print(`Skipped: ${reason}.`);
+      }
+    });
+
+async function rotateCa(cluster: ClusterConnection, { output }: Context): Promise<string | null> {
+  const issuer = await certificateIssuer(cluster);
+  if (issuer === 'none') return 'the cluster has no CA, because TLS between processes is off';
+  if (issuer === 'user')
+    return (
+      'the certificates in TRIPTYCH_TLS_DIR come from your own CA. To replace it without restarts, add the new CA to ca.crt ' +
+      'everywhere, then replace tls.crt and tls.key, and then remove the old CA (docs/operate/rotate.md)'
+    );
+  await replaceAuthority(cluster, output);
+  return null;
+}
+
+async function rotateOwnCredential(cluster: ClusterConnection, { environment, output }: Context): Promise<string | null> {
+  const { origin, dataDirectory } = cluster;
+  if (origin.kind === 'context') {
+    await rotateCredential(new Contexts(environment), origin.name);
+    output.print(`The context ${origin.name} has a new key, and its old key is revoked.`);
+    return null;
+  }
+  const directory = origin.kind === 'host' ? origin.directory : dataDirectory;
+  if (directory === null)
+    return 'all machines share the admin token. Write a new token to TRIPTYCH_ADMIN_TOKEN_FILE on each machine; no restart is needed';
+  if (origin.kind === 'local') await requireRotation(cluster);
+  output.print(`${replaceAdminToken(directory)} has a new token, and the old token is rejected.`);
+  if (origin.kind === 'local') output.print('The console keeps its URL until the cluster restarts.');
+  return null;
+}

@@ -1,0 +1,60 @@
+/**
+ * Applies the runtime setting `log-level` to a store node, by asking a gateway for it every few seconds.
+ *
+ * The node does not read the settings row itself. That would need a store client in every node, and after a migration the current
+ * settings are in the other engine. Gateways already follow the settings in both cases.
+ */
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import type { DescribedSetting } from '@app/settings';
+import { type Cancel, repeat } from '@app/time';
+import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit } from '@nestjs/common';
+import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
+
+const ASK_EVERY_MS = 5_000;
+const SETTINGS = { method: 'GET', path: 'settings', timeoutMs: 2_000 } as const;
+
+interface GatewaySettings {
+  /** Null until the gateway has read the settings. */
+  readonly version: number | null;
+  readonly settings: readonly DescribedSetting[];
+}
+
+@Injectable()
+export class LogLevel implements OnModuleInit, OnModuleDestroy {
+  #cancel: Cancel = () => {};
+  #turn = 0;
+  #version = 0;
+
+  constructor(
+    @Inject(STORE_NODE_OPTIONS) private readonly options: Pick<StoreNodeOptions, 'configuration' | 'log'>,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
+  ) {}
+
+  onModuleInit(): void {
+    const { agent } = this;
+    if (agent === null) return;
+    const ask = (): void => void this.#ask(agent);
+    this.#cancel = repeat(agent.clock, () => ASK_EVERY_MS, ask);
+  }
+
+  onModuleDestroy(): void {
+    this.#cancel();
+  }
+
+  /** Asks the gateways in turn, so that a gateway that is down or behind delays a change by only one round. */
+  async #ask(agent: ClusterAgent): Promise<void> {
+    const gateways = agent.processes().filter(({ role, address }) => role === 'gateway' && address !== null);
+    if (gateways.length === 0) return;
+    const { name } = gateways[this.#turn++ % gateways.length]!;
+    const response = await agent.call<GatewaySettings>(name, SETTINGS).catch(() => null);
+    if (response?.version == null || response.version < this.#version) return;
+    this.#version = response.version;
+    const { log, configuration } = this.options;
+    const changed = response.settings.find((setting) => setting.name === 'log-level' && setting.from === 'changed');
+    const level = changed?.value ?? configuration.logLevel;
+    if (level === log.level) return;
+    // Child loggers inherit the level from this logger.
+    log.level = level;
+    log.info({ logLevel: level }, 'log level changed');
+  }
+}
