@@ -64,6 +64,7 @@ it.runIf(isSelected('test/deploy/container.long-spec.ts'))(
     const start = (words: string): Promise<string> => root!.run(`${program} ${words}`, { ...image, isOffline: true });
     expect(await start((JSON.parse(argumentsOf('CMD')) as string[]).join(' '))).toContain('triptych COMMAND');
     expect(await start('store --help')).toContain('Runs one store node');
+    expect(await start('serve --help')).toContain('--advertise');
     expect(await start('gateway || true')).toContain('TRIPTYCH_NODE_ID is not set');
   },
   300_000,

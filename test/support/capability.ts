@@ -14,6 +14,8 @@ export type Capability =
   | 's3'
   | 'cassandra'
   | 'debian'
+  | 'namespaces'
+  | 'kubernetes'
   | 'node20';
 
 /**

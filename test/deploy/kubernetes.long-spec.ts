@@ -1,0 +1,208 @@
+/** deploy/kubernetes on a real API server. The pods that it describes then run on hosts that are network namespaces. */
+import { randomBytes } from 'node:crypto';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { storeConfiguration } from '@app/environment';
+import { checkLayout } from '@app/store';
+import { systemClock } from '@app/time';
+import { fetch } from 'undici';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { IdentityProvider } from '../../apps/gateway/src/testing/identity-provider.js';
+import { lacks } from '../support/capability.js';
+import { Dialer } from '../support/hosts/dialer.js';
+import { HostNetwork, whyNoNamespaces } from '../support/hosts/host-network.js';
+import { startKubernetesApi, whyNoKubernetes, type KubernetesApi } from '../support/kubernetes-api.js';
+import { eventually } from '../support/local-cluster.js';
+import { environmentOf } from '../support/own-cluster.js';
+
+const NAMESPACE = 'films';
+const PROGRAMS = path.resolve('dist/apps');
+
+let directory: string;
+let api: KubernetesApi;
+let applied: { readonly stdout: string; readonly stderr: string };
+/** The objects as the API server has stored them, with all defaults. */
+let objects: any[];
+
+const all = (kind: string): any[] => objects.filter((object) => object.kind === kind);
+const containerOf = (set: any): any => set.spec.template.spec.containers[0];
+
+/** Returns the pod that the StatefulSet controller would create. */
+function podOf({ metadata, spec }: any, ordinal = 0): any {
+  const name = `${metadata.name}-${ordinal}`;
+  const claims = spec.volumeClaimTemplates.map(({ metadata: claim }: any) => ({
+    name: claim.name,
+    persistentVolumeClaim: { claimName: `${claim.name}-${name}` },
+  }));
+  const volumes = [...spec.template.spec.volumes, ...claims];
+  return structuredClone({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name, namespace: metadata.namespace, labels: spec.template.metadata.labels },
+    spec: { ...spec.template.spec, hostname: name, subdomain: spec.serviceName, volumes },
+  });
+}
+
+/** Returns the variables that the kubelet would give to the pod's container. */
+function variablesOf({ metadata, spec }: any): Record<string, string> {
+  const [{ env, envFrom }] = spec.containers;
+  const variables = { ...all('ConfigMap').find((map) => map.metadata.name === envFrom[0].configMapRef.name).data };
+  const fields: Record<string, string> = {
+    'metadata.name': metadata.name,
+    'metadata.namespace': metadata.namespace,
+    "metadata.labels['zone']": metadata.labels.zone,
+  };
+  for (const { name, value, valueFrom } of env)
+    variables[name] =
+      value?.replaceAll(/\$\((\w+)\)/g, (whole: string, other: string) => variables[other] ?? whole) ??
+      fields[valueFrom.fieldRef.fieldPath];
+  return variables;
+}
+
+const dnsNameOf = ({ spec }: any): string => `${spec.hostname}.${spec.subdomain}.${NAMESPACE}.svc.cluster.local.`;
+
+const SECRETS = { 'cluster.secret': randomBytes(32).toString('hex'), 'admin.token': randomBytes(32).toString('hex') };
+
+/** Does the kubelet's work: runs the container's command on a host of its own. Its volumes are below the host's directory. */
+async function startPod(network: HostNetwork, pod: any) {
+  const [{ command, readinessProbe, volumeMounts }] = pod.spec.containers;
+  const host = await network.add(dnsNameOf(pod), environmentOf({}));
+  const mounts: string[] = volumeMounts.map(({ mountPath }: any) => mountPath);
+  const mounted = (text: string): string => text.replaceAll(new RegExp(`(?<=^| )(?=${mounts.join('|')})`, 'g'), host.directory);
+  const write = (file: string, text: string, mode = 0o644) => writeFileSync(path.join(host.directory, file), text, { mode });
+  for (const mount of mounts) mkdirSync(mounted(mount), { recursive: true });
+  for (const [name, value] of Object.entries(SECRETS)) write(`secrets/${name}`, value);
+  write('keys.json', (await IdentityProvider.withKey(systemClock)).keySet);
+  write(
+    'triptych',
+    `#!/bin/sh\n[ "$1" = serve ] && exec node ${PROGRAMS}/server/main.js\nexec node ${PROGRAMS}/cli/main.js "$@"\n`,
+    0o755,
+  );
+  host.environment = environmentOf({
+    ...Object.fromEntries(Object.entries(variablesOf(pod)).map(([name, value]) => [name, mounted(value)])),
+    TRIPTYCH_AUTH_KEYS: path.join(host.directory, 'keys.json'),
+    PATH: [host.directory, path.dirname(process.execPath), process.env['PATH']].join(path.delimiter),
+  });
+  const container = host.start(...command.map(mounted));
+  const isReady = async (): Promise<boolean> => (await host.start(...readinessProbe.exec.command).ended).code === 0;
+  return { host, isReady, output: () => container.output() };
+}
+
+describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () => {
+  beforeAll(async () => {
+    directory = mkdtempSync(path.join(tmpdir(), 'triptych-kubernetes-'));
+    api = await startKubernetesApi(directory);
+    const settings = path.join(directory, 'copy/kustomization.yaml');
+    cpSync('deploy/kubernetes', path.dirname(settings), { recursive: true });
+    writeFileSync(settings, readFileSync(settings, 'utf8').replace('namespace: triptych', `namespace: ${NAMESPACE}`));
+    applied = await api.kubectl(['apply', '-k', 'copy']);
+    const kinds = 'statefulsets,services,poddisruptionbudgets,configmaps,secrets';
+    objects = JSON.parse((await api.kubectl(['get', kinds, '-n', NAMESPACE, '-o', 'json'])).stdout).items;
+  });
+  afterAll(async () => {
+    await api?.stop();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  it('is installed by kubectl apply -k, in any namespace, without warnings and without a default secret', () => {
+    expect(applied.stderr).toBe('');
+    expect(applied.stdout.trim().split('\n')).toHaveLength(objects.length + 1);
+    expect(all('StatefulSet').map(({ metadata }) => metadata.name)).toEqual(['store-a', 'store-b', 'store-c']);
+    expect(all('Secret')).toEqual([]);
+  });
+
+  it('has pods that pass Pod Security restricted, which its namespace enforces', async () => {
+    const items = all('StatefulSet').map((set) => podOf(set));
+    await api.kubectl(['create', '-f', '-'], { apiVersion: 'v1', kind: 'List', items });
+    const control = podOf(all('StatefulSet')[0], 1);
+    delete control.spec.securityContext.seccompProfile;
+    await expect(api.kubectl(['create', '-f', '-'], control)).rejects.toThrow('violates PodSecurity "restricted:latest"');
+  });
+
+  it('runs the image of this version from a named registry, in three different zones', () => {
+    const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+    for (const set of all('StatefulSet')) expect(containerOf(set).image).toBe(`registry.example/triptych:${version}`);
+    expect(
+      new Set(all('StatefulSet').map(({ spec }) => spec.template.spec.nodeSelector['topology.kubernetes.io/zone'])).size,
+    ).toBe(3);
+  });
+
+  it('lists members that survive the loss of a zone, under fully qualified names', () => {
+    const pods = all('StatefulSet').map((set) => podOf(set));
+    const stores = pods.map((pod) => storeConfiguration(variablesOf(pod)));
+    const running = stores.map(({ nodeId, zone, wirePort }, at) => ({
+      node: nodeId,
+      zone,
+      host: dnsNameOf(pods[at]),
+      port: wirePort,
+    }));
+    for (const { members, seeds, replicationFactor, survive } of stores) {
+      expect([survive, checkLayout(members, replicationFactor, survive)]).toEqual(['zone', { ok: true }]);
+      expect(members).toMatchObject(running);
+      expect(seeds).toEqual(running.map(({ host, port }) => ({ host, port })));
+    }
+  });
+
+  it('finds the data of the manifests of 0.2.0', () => {
+    const pod = podOf(all('StatefulSet')[0]);
+    expect(pod.metadata.labels).toEqual({ app: 'triptych-store', zone: 'zone-a' });
+    expect(pod.spec.volumes).toContainEqual({ name: 'data', persistentVolumeClaim: { claimName: 'data-store-a-0' } });
+    expect(pod.spec.containers[0].volumeMounts).toContainEqual({ name: 'data', mountPath: '/data' });
+    expect(storeConfiguration(variablesOf(pod))).toMatchObject({ nodeId: 'store-a-0', dataDirectory: '/data/store' });
+  });
+
+  it('never stops two zones at once, and gives a pod time to drain and an hour to recover', () => {
+    const selectors = [
+      ...all('Service').map(({ spec }) => spec.selector),
+      all('PodDisruptionBudget')[0].spec.selector.matchLabels,
+    ];
+    expect(all('PodDisruptionBudget')).toMatchObject([{ spec: { maxUnavailable: 1 } }]);
+    for (const set of all('StatefulSet')) {
+      const pod = podOf(set);
+      for (const selector of selectors) expect(pod.metadata.labels).toMatchObject(selector);
+      expect(set.spec.updateStrategy.type).toBe('OnDelete');
+      expect(pod.spec.terminationGracePeriodSeconds * 1_000).toBeGreaterThanOrEqual(
+        Number(variablesOf(pod)['TRIPTYCH_DRAIN_MS']) + 45_000,
+      );
+      const { periodSeconds, failureThreshold } = containerOf(set).startupProbe;
+      expect(periodSeconds * failureThreshold).toBe(3_600);
+    }
+  });
+
+  it('lets pods find each other while none is ready, and restarts none for not being ready', () => {
+    const live = { httpGet: { path: '/health/live' } };
+    for (const set of all('StatefulSet')) {
+      const service = all('Service').find(({ metadata }) => metadata.name === set.spec.serviceName);
+      expect(service.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
+      expect(containerOf(set)).toMatchObject({ livenessProbe: live, startupProbe: live });
+    }
+  });
+
+  it.skipIf(lacks('namespaces', whyNoNamespaces()))(
+    'starts a cluster with TLS, access control and metrics',
+    { timeout: 180_000 },
+    async () => {
+      const network = await HostNetwork.create(mkdtempSync(path.join(directory, 'pods-')));
+      onTestFinished(() => network.destroy());
+      const [first, ...others] = all('StatefulSet').map((set) => podOf(set));
+      const { host, isReady, output } = await startPod(network, first);
+      expect(await isReady()).toBe(false);
+      const pods = await Promise.all(others.map((pod) => startPod(network, pod)));
+      // As with `kubectl exec`.
+      const status = await host.start('triptych', 'status', '--wait', '2m').ended;
+      expect(status.output, output()).toContain('verdict: survives the loss of any zone');
+      for (const pod of [{ isReady }, ...pods]) await eventually(pod.isReady, 30_000, 'the readiness probe succeeds');
+
+      const { dispatcher } = new Dialer(host);
+      const get = (port: string, route: string) => {
+        const { containerPort } = containerOf(all('StatefulSet')[0]).ports.find(({ name }: any) => name === port);
+        return fetch(`http://${pods[1]!.host.name}:${containerPort}${route}`, { dispatcher });
+      };
+      expect((await get('http', '/v1/users/ann/favorites')).status).toBe(401);
+      expect((await get('metrics', '/health/live')).status).toBe(200);
+      for (const port of ['metrics', 'gateway-metrics'])
+        expect(await (await get(port, '/metrics')).text()).toContain('triptych_tls_');
+    },
+  );
+});

@@ -1,0 +1,87 @@
+/**
+ * Hosts on one Ethernet segment. The bridge and its packet filter are in a namespace of their own, so nothing changes in the
+ * machine's network, and no host can reach it.
+ */
+import { execFile, spawnSync } from 'node:child_process';
+import { appendFileSync, mkdtempSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { promisify } from 'node:util';
+import { Host, UNSHARE } from './host.js';
+
+const CREATE_BRIDGE = `
+  ip link add br0 type bridge
+  ip link set br0 up
+  nft add table bridge faults
+  nft add chain bridge faults forward '{ type filter hook forward priority 0; }'`;
+
+export class HostNetwork {
+  readonly #hosts: Host[] = [];
+  /** The names in /etc/hosts, in the order of their addresses. */
+  readonly #names: string[] = [];
+
+  private constructor(
+    private readonly directory: string,
+    private readonly bridge: Host,
+  ) {}
+
+  /** @param directory where the hosts keep their files */
+  static async create(directory: string): Promise<HostNetwork> {
+    const bridge = await Host.boot('bridge', directory, process.env);
+    await bridge.shell(CREATE_BRIDGE);
+    writeFileSync(path.join(directory, 'hosts'), '127.0.0.1 localhost\n');
+    return new HostNetwork(directory, bridge);
+  }
+
+  /** Adds a host with an empty directory. It takes over the address of a destroyed host with the same name. */
+  async add(name: string, environment: NodeJS.ProcessEnv): Promise<Host> {
+    const directory = mkdtempSync(path.join(this.directory, 'host-'));
+    const host = await Host.boot(name, directory, { ...environment, HOME: directory });
+    const port = `port${this.#hosts.push(host) - 1}`;
+    const cable = ['ip', 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', host.networkNamespace];
+    await promisify(execFile)('nsenter', [`--net=${this.bridge.networkNamespace}`, ...cable]);
+    await this.bridge.shell(`ip link set ${port} master br0 up`);
+    await this.readdress(host, name);
+    await host.shell(`ip link set lo up; mount --bind ${this.#hostsFile} /etc/hosts`);
+    return host;
+  }
+
+  /** Replaces a host's address with the address of `name`. */
+  async readdress(host: Host, name: string): Promise<void> {
+    if (!this.#names.includes(name)) appendFileSync(this.#hostsFile, `192.0.2.${this.#names.push(name)} ${name}\n`);
+    const number = this.#names.indexOf(name) + 1;
+    // The MAC address belongs to the name too, so that the ARP caches of other hosts are never stale.
+    await host.shell(`
+      ip link set eth0 down
+      ip link set eth0 address 02:00:00:00:00:${number}
+      ip -4 address flush dev eth0
+      ip address add 192.0.2.${number}/24 dev eth0
+      ip link set eth0 up`);
+  }
+
+  /** Silently drops all packets from and to the hosts, until `heal`. */
+  async dropPackets(...hosts: Host[]): Promise<void> {
+    const ports = `{ ${hosts.map((host) => `port${this.#hosts.indexOf(host)}`).join(', ')} }`;
+    await this.bridge.shell(`
+      nft add rule bridge faults forward iifname '${ports}' ether type ip drop
+      nft add rule bridge faults forward oifname '${ports}' ether type ip drop`);
+  }
+
+  heal(): Promise<void> {
+    return this.bridge.shell('nft flush chain bridge faults forward');
+  }
+
+  async destroy(): Promise<void> {
+    await Promise.all([...this.#hosts, this.bridge].map((host) => host.destroy()));
+  }
+
+  get #hostsFile(): string {
+    return path.join(this.directory, 'hosts');
+  }
+}
+
+/** Returns why this machine cannot create hosts, or null. */
+export function whyNoNamespaces(): string | null {
+  const script = `${CREATE_BRIDGE}\nip link add port0 type veth peer name eth0`;
+  const { status, stderr, error } = spawnSync('unshare', [...UNSHARE, 'sh', '-ec', script], { encoding: 'utf8' });
+  return status === 0 ? null : `it needs root, iproute2 and nftables (${error?.message ?? stderr.trim()})`;
+}
