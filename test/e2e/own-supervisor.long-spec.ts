@@ -1,5 +1,5 @@
 /**
- * Runs the programs as any supervisor could, with only the environment variables of docs/operate/deploy.md. Also tests the backup that the
+ * Runs the programs as any supervisor could, with only the environment variables of docs/operate/variables.md. Also tests the backup that the
  * page describes: copying the directories of a stopped cluster, and putting them back.
  */
 import { cpSync, rmSync } from 'node:fs';

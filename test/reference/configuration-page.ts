@@ -35,7 +35,7 @@ The column "Read by" uses these names:
 
 | Name | Program |
 |---|---|
-| store, gateway | A store node or a gateway. You set their variables in a [production deployment](../operate/deploy.md). In a local cluster, \`triptych start\` sets them. |
+| store, gateway | A store node or a gateway. You set their variables in a [production deployment](../operate/variables.md). In a local cluster, \`triptych start\` sets them. |
 | round robin | The round-robin proxy in front of the gateways of a local cluster. |
 | start | \`triptych start\`. A flag overrides the corresponding variable. |
 | backup | \`triptych backup\`, and \`triptych restore\` into a running cluster, in a production deployment. |

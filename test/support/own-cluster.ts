@@ -1,6 +1,6 @@
 /**
  * Runs the store nodes and gateways of three zones as a production supervisor would, configured only by the variables in
- * docs/operate/deploy.md. Each process has its own directory for data and certificates, as if it ran on its own machine.
+ * docs/operate/variables.md. Each process has its own directory for data and certificates, as if it ran on its own machine.
  */
 import { execFile, spawn, type ChildProcess, type PromiseWithChild } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
