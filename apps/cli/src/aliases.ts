@@ -30,6 +30,7 @@ const SWITCH = /^(-h|--(help|json|back|history|dry-run|with-removed|once|follow|
 
 export function withoutAliases([command, ...args]: readonly string[]): string[] {
   if (command === undefined) return [];
+  if (command === 'members' && splitSubcommand(args)[0] === undefined && !asksForHelp(args)) return [command, 'list', ...args];
   const [name, ...rest] =
     command === 'cluster' ? clusterCommand(args) : command === 'migrate' ? migrateCommand(args) : [command, ...args];
   const renamed = Object.hasOwn(RENAMED_FLAGS, name!) ? RENAMED_FLAGS[name!]! : {};

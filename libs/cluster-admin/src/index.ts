@@ -35,7 +35,10 @@ export {
   SECRET_FILE,
   secretFilesIn,
 } from './directory-layout.js';
-export { changeMembers, type StoreProcesses } from './membership/change-members.js';
+export { changeMembers } from './membership/change-members.js';
+export { changeHosts } from './membership/host-nodes.js';
+export { localNodes, type StoreProcesses } from './membership/local-nodes.js';
+export { listMembers, memberListLines } from './membership/member-list.js';
 export { readMembers } from './membership/read-members.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';

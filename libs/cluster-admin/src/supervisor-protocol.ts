@@ -37,10 +37,14 @@ export interface TokenRequest {
   readonly role?: (typeof TOKEN_ROLES)[number] | undefined;
 }
 
-/** `gone` names other members that are permanently lost. The change does not wait for them. */
+/**
+ * `gone` names other members that are permanently lost. The change does not wait for them. A supervisor
+ * requires `zone`, and never receives `with`.
+ */
 export type MemberCommand = { readonly gone?: readonly string[] } & (
-  | { readonly kind: 'add'; readonly zone: string }
-  | { readonly kind: 'remove' | 'replace' | 'drain'; readonly node: string }
+  | { readonly kind: 'add'; readonly zone?: string | undefined }
+  | { readonly kind: 'remove' | 'drain'; readonly node: string }
+  | { readonly kind: 'replace'; readonly node: string; readonly with?: string | undefined }
   | { readonly kind: 'weight'; readonly node: string; readonly weight: number }
   | { readonly kind: 'cancel' }
 );

@@ -17,6 +17,20 @@ const certificateOf = (process: TestProcess) => new X509Certificate(tlsFile(proc
 const isSignedBy = (process: TestProcess, { agent }: TestProcess) =>
   certificateOf(process).verify(new X509Certificate(agent.state.get('authorities')![0]!.certificate).publicKey);
 
+it('a gateway that was away while every store node moved learns the new addresses', async () => {
+  const cluster = agentCluster();
+  const [{ store }, { gateway }] = [cluster.directoriesOf('a'), cluster.directoriesOf('b')];
+  const before = await cluster.init();
+  await redeemInvitation(readJoinToken(await cluster.invite(before)), { zone: 'b', directories: cluster.directoriesOf('b') });
+  const first = await cluster.start(gateway);
+  await cluster.eventually(() => expect(first.agent.hasSynced).toBe(true));
+  await first.stop();
+  await before.stop();
+  await cluster.start(store, { address: { host: '127.0.0.1', port: 2, adminPort: await freePort() } });
+  const { agent } = await cluster.start(gateway, { address: first.agent.options.address });
+  await cluster.eventually(() => expect(agent.storeAddresses()).toEqual([{ node: 'a1', host: '127.0.0.1', port: 2 }]));
+});
+
 describe('joining with a token', () => {
   it('delivers the keys and a certificate, and a gateway receives no key of the CA', async () => {
     const cluster = agentCluster();

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { NEVER, type Observable, Subscription } from 'rxjs';
 import { type CertifiedKey, newAuthority, newCredential } from '@app/certificates';
-import { type CertifiedName, TriptychError } from '@app/contracts';
+import { type CertifiedName, nodeId, type RingMember, TriptychError } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
 import { type Clock, repeat, systemClock } from '@app/time';
 import { type AdminCall, AdminClient, NoResponse } from './admin-client.js';
@@ -14,7 +14,7 @@ import { type AgentIdentity, createAgentDirectory, openState, readIdentity } fro
 import type { AgentLog, AgentOptions } from './agent-options.js';
 import type { ClusterState } from './cluster-state.js';
 import { issue, type IssuedCertificate, ManagedCertificates } from './managed-certificates.js';
-import { isRemoved, processesIn } from './principals.js';
+import { isRemoved, processesIn, storesIn } from './principals.js';
 import { change, type AuditEntry, type NamedProcess, type StateChanges } from './state-keys.js';
 import { StateSync } from './state-sync.js';
 
@@ -22,6 +22,7 @@ import { StateSync } from './state-sync.js';
 export const CLUSTER_AGENT = { store: Symbol.for('triptych.store-agent'), gateway: Symbol.for('triptych.gateway-agent') };
 
 const SYNC_INTERVAL_MS = 1_000;
+const GATEWAY_PUSH_INTERVAL_MS = 5_000;
 const RENEWAL = { method: 'POST', path: 'cluster/certificate', timeoutMs: 3_000 } as const;
 
 export class ClusterAgent {
@@ -86,6 +87,11 @@ export class ClusterAgent {
   /** Returns the processes that have not been removed, sorted by name. */
   processes(): NamedProcess[] {
     return processesIn(this.state);
+  }
+
+  /** Returns the current addresses of the store nodes' wire ports. */
+  storeAddresses(): Pick<RingMember, 'node' | 'host' | 'port'>[] {
+    return storesIn(this.state).map(({ name, address: { host, port } }) => ({ node: nodeId(name), host, port }));
   }
 
   /** Returns the keys for tokens and cursors, in hexadecimal. The first one signs. */
@@ -172,6 +178,14 @@ export class ClusterAgent {
         () => void tick(),
       ),
     );
+    if (role === 'store')
+      this.#running.add(
+        repeat(
+          clock,
+          () => GATEWAY_PUSH_INTERVAL_MS,
+          () => this.#sync.pushToNextGateway(),
+        ),
+      );
     await this.#updateCertificates();
   }
 

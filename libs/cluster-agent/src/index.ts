@@ -16,6 +16,7 @@ export { serveAdmin, storeAgentRoutes } from './serve-admin.js';
 export type {
   AuditEntry,
   Grant,
+  JoinRequest,
   NamedProcess,
   OperatorEntry,
   ProcessAddress,

@@ -29,6 +29,7 @@ export class StateSync {
   /** Whether a store node has responded since this process started. */
   hasSynced = false;
   #turn = 0;
+  #gatewayTurn = 0;
   #lastReached: Address | null = null;
   readonly #busy = new Set<string>();
   readonly #warned = new Set<string>();
@@ -50,6 +51,14 @@ export class StateSync {
     if (!this.hasSynced) return this.pullFromAll();
     const sources = this.#sources();
     if (sources.length > 0) await this.#pull(sources[this.#turn++ % sources.length]!).catch(() => {});
+  }
+
+  /** Sends the state to one gateway. A gateway that was away while every store node changed its address cannot pull it. */
+  pushToNextGateway(): void {
+    const gateways = processesIn(this.state).filter(
+      (one): one is StartedProcess => one.role === 'gateway' && one.address !== null,
+    );
+    if (gateways.length > 0) void this.#push(gateways[this.#gatewayTurn++ % gateways.length]!, this.state.entriesFor('gateway'));
   }
 
   /** Queues a gateway's audit entry for the next pull. */

@@ -30,7 +30,7 @@ export function configuredEngine(
   {
     warn,
     ...own
-  }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection' | 'localNode'> &
+  }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection' | 'localNode' | 'currentSeeds'> &
     Pick<CassandraEngineOptions, 'warn'>,
   settings: Pick<LiveSettings, 'current' | 'version' | 'take'>,
   reportsAs: string | null = configuration.nodeId,

@@ -6,6 +6,7 @@
 import {
   changeMembers,
   type ClusterConnection,
+  localNodes,
   type PlannedProcess,
   type StoreProcesses,
   type SupervisorApi,
@@ -90,7 +91,8 @@ export function clusterOperations(
     changeMembers: (command, output) =>
       exclusively(command.kind === 'cancel' ? 'cancel' : 'members', async () => {
         if (cassandra) throw new CommandError("the lists are in Cassandra: use Cassandra's tools to change its nodes");
-        await changeMembers({ cluster, stores, output, signal: lifecycle.signal }, command);
+        const ports = { cluster, output, signal: lifecycle.signal };
+        await changeMembers({ ...ports, nodes: localNodes(ports, stores) }, command);
       }),
     changeTls: ({ mode }, output, signal) =>
       exclusively('tls', () => changeTls(restartContext(output, signal), { supervisor, tls, save }, mode)),

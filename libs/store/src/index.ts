@@ -19,7 +19,13 @@ export {
   type MessageCodec,
 } from './core/codec/client-messages.js';
 export { sipHash128 } from './core/codec/sip-hash.js';
-export { initialMembership, type HistoryEntry, type MemberChange, type Membership } from './core/membership/membership.js';
+export {
+  initialMembership,
+  isInHistory,
+  type HistoryEntry,
+  type MemberChange,
+  type Membership,
+} from './core/membership/membership.js';
 export type { ChangeStatus } from './core/membership/change-progress.js';
 export type { BackupStanding, MarkAnswer } from './core/backup/backup-messages.js';
 export type { RestoreStanding } from './core/backup/restore-messages.js';

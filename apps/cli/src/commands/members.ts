@@ -1,51 +1,71 @@
 import { Command } from '@commander-js/extra-typings';
-import { connectCluster, historyLines, type MemberCommand, readMembers, supervisorOf } from '@app/cluster-admin';
+import {
+  changeHosts,
+  type ClusterChoice,
+  historyLines,
+  listMembers,
+  type MemberCommand,
+  memberListLines,
+  readMembers,
+  supervisorOf,
+} from '@app/cluster-admin';
 import { UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
-import { dataOption, jsonOption, report } from '../options.js';
+import { connect, jsonOption, report, withClusterOptions } from '../options.js';
 
 const NODE = 'the name of a store node, such as a1';
 
 export function members(context: Context): Command {
   const group = new Command('members')
-    .summary('add, remove, replace and reweight store nodes')
-    .description('Changes the store nodes of a local cluster while it serves requests. One change runs at a time.');
-  const change = (name: string, description: string) =>
-    group
-      .command(name)
-      .description(description)
-      .option('--gone <nodes>', 'other members that are permanently lost, separated by commas; the change does not wait for them')
-      .addOption(dataOption());
-  const send = (command: MemberCommand, { gone, data }: { readonly gone?: string; readonly data?: string }): Promise<void> =>
-    supervisorOf(connectCluster(data, context.environment)).changeMembers(
-      { ...command, ...(gone !== undefined && { gone: gone.split(',') }) },
-      context.output,
+    .summary('list, add, remove, replace and reweight store nodes')
+    .description(
+      'Changes the store nodes of a cluster while it serves requests. One change runs at a time. A command waits until its ' +
+        'change is complete. If you interrupt the command, the change continues; run the command again to finish it.',
     );
+  const subcommand = (name: string, description: string) => withClusterOptions(group.command(name).description(description));
+  const change = (name: string, description: string) =>
+    subcommand(name, description).option(
+      '--gone <nodes>',
+      'other members that are permanently lost, separated by commas; the change does not wait for them',
+    );
+  const send = async (request: MemberCommand, { gone, ...choice }: ClusterChoice & { readonly gone?: string }): Promise<void> => {
+    const command = { ...request, ...(gone !== undefined && { gone: gone.split(',') }) };
+    const cluster = await connect(choice, context);
+    if (cluster.dataDirectory === null) return changeHosts(cluster, command, context.output);
+    if (command.kind === 'add' && command.zone === undefined) throw new UsageError("missing required argument 'zone'");
+    if (command.kind === 'replace' && command.with !== undefined)
+      throw new UsageError('--with is only for production: a local cluster starts the new node itself');
+    return supervisorOf(cluster).changeMembers(command, context.output);
+  };
 
-  change('add', 'start a new store node and add it to the cluster')
-    .argument('<zone>', 'the zone of the new node, such as zone-a')
+  subcommand('list', 'list the store nodes (the default)')
+    .addOption(jsonOption())
+    .action(async ({ json, ...choice }) => {
+      const nodes = await listMembers(await connect(choice, context));
+      report(context, json, nodes, memberListLines(nodes));
+    });
+  change('add', 'add a store node: start one in a local cluster, or invite a host in production')
+    .argument('[zone]', "the new node's zone (optional in production), or a running store node that is not a member yet")
     .action((zone, options) => send({ kind: 'add', zone }, options));
-  for (const [kind, description] of [
-    ['remove', "move a store node's rows to the other nodes, and stop it"],
-    ['replace', 'replace a store node with a new one in the same zone'],
-    ['drain', "move a store node's rows to the other nodes, but keep it as a member"],
-  ] as const) {
-    change(kind, description)
-      .argument('<node>', NODE)
-      .action((node, options) => send({ kind, node }, options));
-  }
+  change('remove', "move a store node's rows to the other nodes, and stop or revoke it")
+    .argument('<node>', `${NODE}; in production, also that of a gateway`)
+    .action((node, options) => send({ kind: 'remove', node }, options));
+  change('replace', 'replace a store node with a new one in the same zone')
+    .argument('<node>', NODE)
+    .option('--with <node>', 'in production: a running store node to use instead of a newly invited host')
+    .action((node, options) => send({ kind: 'replace', node, with: options.with }, options));
+  change('drain', "move a store node's rows to the other nodes, but keep it as a member")
+    .argument('<node>', NODE)
+    .action((node, options) => send({ kind: 'drain', node }, options));
   change('weight', "change a store node's share of the rows")
     .argument('<node>', NODE)
     .argument('<weight>', 'a number above 0; a new node has weight 1', readWeight)
     .action((node, weight, options) => send({ kind: 'weight', node, weight }, options));
   change('cancel', 'cancel the membership change in progress').action((options) => send({ kind: 'cancel' }, options));
-  group
-    .command('history')
-    .description('list past membership changes')
-    .addOption(dataOption())
+  subcommand('history', 'list past membership changes')
     .addOption(jsonOption())
-    .action(async ({ data, json }) => {
-      const { history } = await readMembers(connectCluster(data, context.environment));
+    .action(async ({ json, ...choice }) => {
+      const { history } = await readMembers(await connect(choice, context));
       report(context, json, history, historyLines(history));
     });
   return group;

@@ -44,7 +44,7 @@ export class AdminPort implements OnApplicationShutdown {
     const routes = [
       adminState(configuration, release, running, this.network.tls, this.health),
       ...rowRoutes(running.node),
-      ...memberRoutes(running.node),
+      ...memberRoutes(running.node, configuration.region),
       possibleLossRoute(running.node),
       ...markRoutes(running),
       keysRoute(() => reloadKeys(agent, configuration.secretFile, this.network.tls)),

@@ -1,6 +1,6 @@
 /** Admin calls for membership changes. Any member accepts them. */
 import { z } from 'zod';
-import type { AdminRoute } from '@app/admin-api';
+import { type AdminRoute, authorOf } from '@app/admin-api';
 import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';
 import { imbalancesOf, type ChangeAnswer, type MemberChange, type StoreNode } from '@app/store';
 
@@ -26,21 +26,30 @@ const Request = z.strictObject({
     z.strictObject({ kind: z.literal('weigh'), node: Node, weight: z.number().min(0), gone }),
   ]),
   by: z.string().min(1).max(128),
+  ifEpoch: z.int().optional(),
 });
 
-export function memberRoutes(node: StoreNode): AdminRoute[] {
-  const post: AdminRoute<{ change: MemberChange; by: string }> = {
+export function memberRoutes(node: StoreNode, region: string): AdminRoute[] {
+  const post: AdminRoute<{ change: MemberChange; by: string; ifEpoch?: number | undefined }> = {
     method: 'POST',
     path: 'members',
     description:
       'Starts a membership change. The body is `{"change": {"kind": "leave", "node": "b2"}, "by": "ann"}`. The kinds ' +
       'are `join` (with `member`), `leave` (with `node`), `replace` (with both) and `weigh` (with `node` and `weight`; ' +
       '0 drains the node). A `member` has the form of an entry in `TRIPTYCH_MEMBERS`. Add `"gone": ["c2"]` to the ' +
-      'change so that it does not wait for permanently lost members. Returns `{"epoch": 3}` once a majority has ' +
+      'change so that it does not wait for permanently lost members. With `"ifEpoch": 2` in the body, the request is ' +
+      'rejected in any other epoch. If an operator calls over TLS, the history records that operator instead of `by`. ' +
+      'Returns `{"epoch": 3}` once a majority has ' +
       'accepted the change, or fails with `MEMBERSHIP_REFUSED` and the reason. Poll `GET /admin/members` to see when ' +
       'the change is complete.',
     body: Request,
-    handle: ({ change, by }) => epochOf((settle) => node.members.change(change, by, AGREEMENT_TIMEOUT_MS, settle)),
+    handle({ change, by, ifEpoch }, _, caller) {
+      if (ifEpoch !== undefined && ifEpoch !== node.members.membership?.epoch)
+        throw new TriptychError('MEMBERSHIP_REFUSED', `the membership is not in epoch ${ifEpoch}`);
+      // A store node calls on behalf of the operator who invited it, or of a user on its host.
+      const author = caller.role === 'store' ? by : authorOf(caller, by);
+      return epochOf((settle) => node.members.change(change, author, AGREEMENT_TIMEOUT_MS, settle));
+    },
   };
   return [
     {
@@ -50,7 +59,7 @@ export function memberRoutes(node: StoreNode): AdminRoute[] {
         'Returns the epoch, the members and their `history`. During a membership change, `change` shows the progress, a ' +
         'time estimate, and the nodes that the change is `waitingFor`. `gossip.strangers` lists nodes that were ' +
         'bootstrapped with different initial members.',
-      handle: () => state(node),
+      handle: () => ({ ...state(node), region }),
     },
     post as AdminRoute,
     {

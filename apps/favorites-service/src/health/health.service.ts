@@ -3,6 +3,7 @@ import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { systemClock } from '@app/time';
 import { Inject, Injectable } from '@nestjs/common';
+import { MembershipService } from '../membership/membership.service.js';
 import { NodeFaults } from '../node/node-faults.js';
 import { NodeNetwork } from '../node/node-network.js';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
@@ -19,6 +20,7 @@ export class HealthService {
     @Inject(RUNNING_NODE) private readonly running: RunningNode,
     private readonly network: NodeNetwork,
     private readonly faults: NodeFaults,
+    private readonly membership: MembershipService,
     private readonly transport: StoreTransport,
   ) {
     transport.onListening(() => this.#start());
@@ -37,7 +39,16 @@ export class HealthService {
     const { running, options } = this;
     const { configuration, log, die } = options;
     const { tls: network, connections } = this.network;
-    this.#monitor = storeMonitor({ running, zone: configuration.zone, network, connections, log, clock: systemClock });
+    const joinObstacle = (): string | null => this.membership.joinObstacle;
+    this.#monitor = storeMonitor({
+      running,
+      joinObstacle,
+      zone: configuration.zone,
+      network,
+      connections,
+      log,
+      clock: systemClock,
+    });
     const isFull = (): boolean => this.faults.injectable?.disk?.isFull === true;
     const unwatch = watchStorage({ engine: running.engine, directory: configuration.dataDirectory, isFull, log, die });
     this.transport.onDraining(() => {

@@ -12,6 +12,7 @@ import { notReadyReason } from './store-readiness.js';
 
 export interface StoreMonitorPorts {
   readonly running: RunningNode;
+  readonly joinObstacle: () => string | null;
   readonly zone: string;
   /** Null without TLS. */
   readonly network: TlsNetwork | null;
@@ -20,7 +21,15 @@ export interface StoreMonitorPorts {
   readonly clock: Clock;
 }
 
-export function storeMonitor({ running, zone, network, connections, log, clock }: StoreMonitorPorts): ProcessMonitor {
+export function storeMonitor({
+  running,
+  joinObstacle,
+  zone,
+  network,
+  connections,
+  log,
+  clock,
+}: StoreMonitorPorts): ProcessMonitor {
   const { node, engine, server } = running;
   const ownCertificateProblem = () => certificateProblem(network?.state() ?? null, server.identity, clock.wallMs());
   let isMembershipConfirmed = false;
@@ -37,6 +46,7 @@ export function storeMonitor({ running, zone, network, connections, log, clock }
       // it.
       certificateProblem: network?.state().mode === 'required' ? ownCertificateProblem() : null,
       membership: node.members.membership,
+      joinObstacle: joinObstacle(),
       unavailablePeers: unavailablePeers(stats, server.callers(), connections.handshakeFailures()),
       isMembershipConfirmed,
       standing: stats.witness.standing,

@@ -22,6 +22,7 @@ const reasonOf = (changes: Partial<NodeCondition>): string | null =>
     isDraining: false,
     storage: 'open',
     certificateProblem: null,
+    joinObstacle: null,
     membership: clusterOf('a1 b1 c1'),
     ...down(),
     isMembershipConfirmed: true,

@@ -16,6 +16,8 @@ export interface NodeCondition {
   readonly certificateProblem: string | null;
   /** Null until the node has learned the membership. */
   readonly membership: Membership | null;
+  /** Why this node could not add itself to the members, or null. */
+  readonly joinObstacle: string | null;
   /** Peers with which this node cannot work, each with the reason. */
   readonly unavailablePeers: ReadonlyMap<NodeId, string>;
   /** Whether a peer has confirmed the membership since this node started. The node may have been removed while it was down. */
@@ -30,8 +32,9 @@ export function notReadyReason(node: NodeCondition): string | null {
   if (node.isDraining) return 'this node is shutting down';
   if (node.storage !== 'open') return 'this node cannot accept writes: its disk is full or has failed';
   if (node.certificateProblem !== null) return node.certificateProblem;
+  const everyone = new Set([...(membership?.members ?? []), ...(membership?.next ?? [])].map((member) => member.node));
+  if (node.joinObstacle !== null && !everyone.has(self)) return `this node cannot join the cluster yet: ${node.joinObstacle}`;
   if (membership === null) return 'this node has not joined the cluster, and has not heard from a member';
-  const everyone = new Set([...membership.members, ...(membership.next ?? [])].map((member) => member.node));
   if (!everyone.has(self)) {
     return wasMember(self, membership) ? 'this node was removed from the cluster' : 'this node has not joined the cluster';
   }

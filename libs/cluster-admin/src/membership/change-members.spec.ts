@@ -8,13 +8,14 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { zoneId } from '@app/contracts';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { plainOutput } from '@app/terminal';
+import { CommandError, plainOutput } from '@app/terminal';
 import { adminCall } from '../admin-call.js';
-import type { AdminConnection } from '../cluster-connection.js';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
 import type { MemberCommand } from '../supervisor-protocol.js';
 import { readMembers } from './read-members.js';
-import { changeMembers, RETRYABLE, type StoreProcesses } from './change-members.js';
+import { changeMembers } from './change-members.js';
+import { RETRYABLE, type StepPorts } from './change-steps.js';
+import { localNodes, type StoreProcesses } from './local-nodes.js';
 
 let directory: string;
 let servers: Server[];
@@ -22,17 +23,23 @@ let servers: Server[];
 let states: object[];
 /** The calls made to the nodes and to the supervisor, excluding reads. */
 let done: string[];
+let stores: ProcessRecord[];
 let host: StoreProcesses;
-let cluster: AdminConnection;
-const change = (command: MemberCommand, print: (line: string) => void): Promise<void> =>
-  changeMembers({ cluster, stores: host, output: plainOutput(print), signal: new AbortController().signal }, command);
+let cluster: StepPorts['cluster'];
+/** Replaces `states` when a request for a change arrives. */
+let statesAfterRequest: object[] | null;
+
+function change(command: MemberCommand, print: (line: string) => void): Promise<void> {
+  const ports = { cluster, output: plainOutput(print) };
+  return changeMembers({ ...ports, nodes: localNodes(ports, host) }, command);
+}
 
 const stable = {
   epoch: 5,
   phase: 'stable',
   members: [{ node: 'a1' }],
   next: null,
-  adopted: ['a1'],
+  adopted: ['a1', 'b2', 'b3'],
   slotsLeft: {},
   waiting: { slots: 0, hints: 0 },
 };
@@ -42,10 +49,12 @@ beforeEach(async () => {
   directory = mkdtempSync(path.join(tmpdir(), 'member-commands-'));
   const adminTokenFile = path.join(directory, 'token');
   writeFileSync(adminTokenFile, 'secret');
-  [servers, states, done] = [[], [stable], []];
-  const stores = [await store('a1'), await store('b2')];
+  [servers, states, statesAfterRequest, done] = [[], [stable], null, []];
+  stores = [await store('a1'), await store('b2')];
   cluster = {
     status: async () => ({ processes: stores }) as unknown as ClusterRecord,
+    // An older release has no cluster state.
+    call: () => Promise.reject(new CommandError('not found', { cause: { status: 404 } })),
     // A hung node gets a tenth of the real timeout.
     admin: (process, call) =>
       adminCall(adminTokenFile, process, {
@@ -70,6 +79,7 @@ async function store(name: string): Promise<ProcessRecord> {
   const server = createServer((incoming, outgoing) => {
     if (incoming.method === 'GET') return void outgoing.end(JSON.stringify(states.length > 1 ? states.shift() : states[0]));
     done.push(`${incoming.method} ${incoming.url}`);
+    states = statesAfterRequest ?? states;
     outgoing.writeHead(409).end('{"detail":"b2 is not a member"}');
   });
   server.listen(0, '127.0.0.1');
@@ -113,9 +123,9 @@ it.each([
 ] as const)('$kind keeps the new node if the change was decided before the node that was asked died', async (command, end) => {
   const before = { ...stable, members: [{ node: 'a1' }, { node: 'b2' }] };
   const after = [{ node: 'a1' }, { node: 'b3', weight: 1 }];
-  host = { ...host, addStore: async () => ({ ...(await store('b3')), state: 'waiting' }) };
-  states = [
-    ...(command.kind === 'replace' ? [before, before] : []),
+  host = { ...host, addStore: async () => stores[stores.push(await store('b3')) - 1]! };
+  states = [before];
+  statesAfterRequest = [
     { ...joint, next: after },
     { ...joint, next: after },
     { ...stable, members: after },
@@ -125,6 +135,12 @@ it.each([
   // The stub rejects the request, as a real node does once it knows that the members have agreed.
   expect(done).toEqual(['POST /admin/members', ...(command.kind === 'replace' ? ['b2 stopped'] : [])]);
   expect(said.slice(1)).toEqual(['a majority of the members agreed', ...end]);
+});
+
+it('deletes a removed node from the cluster state after it has stopped', async () => {
+  cluster = { ...cluster, call: async ({ method, path: route }) => done.push(`${method} ${route}`) as never };
+  await change({ kind: 'remove', node: 'b2' }, () => {});
+  expect(done).toEqual(['b2 stopped', 'DELETE processes/b2']);
 });
 
 it('stops the new node if its change is refused', async () => {

@@ -3,10 +3,13 @@ import type { RingMember } from '@app/contracts';
 import type { ChangeStatus, HistoryEntry } from '@app/store';
 import { CommandError } from '@app/terminal';
 import type { AdminConnection } from '../cluster-connection.js';
+import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 
 /** Part of a store node's response to `GET /admin/members`. */
 export interface MembersState {
+  /** The region of the responding node. Absent in older releases. */
+  readonly region?: string;
   readonly epoch: number;
   readonly phase: 'unknown' | 'stable' | 'joint';
   readonly survive: string | null;
@@ -22,6 +25,16 @@ export interface MembersState {
   readonly waiting: { readonly slots: number; readonly hints: number };
 }
 
+/** What the running store nodes report. */
+export interface MembersPoll {
+  /** The view with the highest epoch, or undefined if no node responds. */
+  readonly latest: MembersState | undefined;
+  /** The nodes that responded, those with the highest epoch first. */
+  readonly responding: readonly ProcessRecord[];
+  /** Whether most members responded. Otherwise `latest` may be outdated. */
+  readonly hasMajority: boolean;
+}
+
 /**
  * Asks every store node for its view of the membership, and returns the view with the highest epoch.
  * @throws CommandError if no node responds
@@ -32,15 +45,27 @@ export async function readMembers(cluster: AdminConnection): Promise<MembersStat
   return latest;
 }
 
-/** Returns whether a node has left, or is leaving in the current change. Returns false unless most running nodes respond. */
-export async function hasLeft(cluster: AdminConnection, name: string): Promise<boolean> {
-  const { latest, hasMajority } = await pollMembers(cluster);
-  if (latest === undefined || !hasMajority || latest.phase === 'unknown') return false;
-  return !(latest.next ?? latest.members).some(({ node }) => node === name);
+/** Returns whether a node is not a member, or is leaving in the current change. Returns false unless most members respond. */
+export const hasLeft = ({ latest, hasMajority }: MembersPoll, name: string): boolean =>
+  hasMajority && !includes(latest?.next ?? latest?.members, name);
+
+/** Returns the node that the current change adds. */
+export const newcomerIn = (state: MembersState | undefined): RingMember | undefined =>
+  state?.next?.find(({ node }) => !includes(state.members, node));
+
+export async function pollMembers(cluster: AdminConnection): Promise<MembersPoll> {
+  const stores = await runningProcesses(cluster, 'store');
+  const responses = (await pollProcesses<MembersState>(cluster, stores, 'members'))
+    .flatMap((state, at) => (state === null ? [] : [{ state, store: stores[at]! }]))
+    .toSorted((a, b) => b.state.epoch - a.state.epoch);
+  const [latest, responding] = [responses[0]?.state, responses.map(({ store }) => store)];
+  const members = latest?.members ?? [];
+  return {
+    latest,
+    responding,
+    hasMajority: 2 * responding.filter(({ name }) => includes(members, name)).length > members.length,
+  };
 }
 
-async function pollMembers(cluster: AdminConnection): Promise<{ latest: MembersState | undefined; hasMajority: boolean }> {
-  const stores = await runningProcesses(cluster, 'store');
-  const states = (await pollProcesses<MembersState>(cluster, stores, 'members')).filter((state) => state !== null);
-  return { latest: states.toSorted((a, b) => b.epoch - a.epoch)[0], hasMajority: 2 * states.length > stores.length };
-}
+export const includes = (members: readonly RingMember[] | null | undefined, name: string): boolean =>
+  members?.some(({ node }) => node === name) ?? false;

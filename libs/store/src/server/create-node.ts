@@ -175,8 +175,9 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     ...(options.onConnection && { onConnection: options.onConnection }),
   });
   const view = new ClusterView(own ?? self, clusterId, replicationFactor, options.members === undefined ? [onlyMember] : members);
+  let seeds = members;
   const reachPeers = (): void => {
-    const peers = [...(view.membership === null ? [] : allMembers(view.membership)), ...members];
+    const peers = view.membership === null ? members : [...allMembers(view.membership), ...seeds];
     transport.reach(peers.map((peer) => view.located(peer)));
   };
   const nodeOptions: StoreNodeOptions = {
@@ -233,6 +234,8 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     peerCalls: () => transport.account(),
     setAddresses: (current) => {
       view.setAddresses(current);
+      // Stop calling initial members that have left for good, because another node may now have their address.
+      seeds = members.filter((seed) => current.some(({ node: name }) => name === seed.node));
       reachPeers();
     },
     drain,

@@ -205,5 +205,9 @@ function describeChange(change: MemberChange): string {
   }
 }
 
+/** Returns whether a change in the history concerns the node, whatever its outcome. */
+export const isInHistory = (history: readonly HistoryEntry[], node: string): boolean =>
+  history.some(({ what }) => what.startsWith(`${node} `) || what.split(', ')[0]!.endsWith(` replaces ${node}`));
+
 const sorted = (members: readonly RingMember[]): RingMember[] => members.toSorted((a, b) => (a.node < b.node ? -1 : 1));
 const refused = (reason: string): ChangeVerdict => ({ ok: false, reason });

@@ -1,0 +1,32 @@
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import { RUNNING_NODE, StoreTransport } from '@app/store/module';
+import type { RunningNode } from '@app/store/server';
+import { Inject, Injectable } from '@nestjs/common';
+import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
+import { SelfJoin } from './self-join.js';
+
+/** If the node has an agent, gives it the current addresses of its peers, and adds it to the members if it was invited. */
+@Injectable()
+export class MembershipService {
+  readonly #join: SelfJoin | undefined;
+
+  constructor(
+    @Inject(STORE_NODE_OPTIONS) { configuration }: StoreNodeOptions,
+    @Inject(RUNNING_NODE) running: RunningNode,
+    @Inject(CLUSTER_AGENT.store) agent: ClusterAgent | null,
+    transport: StoreTransport,
+  ) {
+    if (agent === null) return;
+    const updateAddresses = (): void => running.setAddresses(agent.storeAddresses());
+    updateAddresses();
+    const subscription = agent.state.changes$.subscribe(updateAddresses);
+    const join = (this.#join = new SelfJoin(agent, configuration.region, configuration.members));
+    transport.onListening(() => void subscription.add(join.start()));
+    transport.onDraining(() => subscription.unsubscribe());
+  }
+
+  /** Why this node could not add itself to the members, or null. */
+  get joinObstacle(): string | null {
+    return this.#join?.obstacle ?? null;
+  }
+}

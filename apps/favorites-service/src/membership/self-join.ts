@@ -1,0 +1,105 @@
+/**
+ * Lets a store node that joined with a token add itself to the members. The request is the `join` field of the node's entry in
+ * the cluster state.
+ *
+ * The node must ask only once, so that it stays out after it was removed or its change was cancelled. Clearing `join` cannot
+ * guarantee that, because the node can crash first. The membership history can: a change and its history entry are one epoch. The
+ * node therefore asks only if the history does not name it, and the request is valid only for the epoch whose history it read.
+ */
+import { change, type ClusterAgent, type JoinRequest, type ProcessEntry } from '@app/cluster-agent';
+import type { RingMember } from '@app/contracts';
+import { type HistoryEntry, isInHistory } from '@app/store';
+import { type Cancel, repeat } from '@app/time';
+
+/** Part of the response to `GET /admin/members`. */
+interface MemberView {
+  readonly epoch: number;
+  readonly members: readonly RingMember[];
+  readonly history: readonly HistoryEntry[];
+}
+
+const RETRY_MS = 1_000;
+const READ = { method: 'GET', path: 'members', timeoutMs: 2_000 } as const;
+/** Longer than a member takes to check this node and to reach a majority. */
+const REQUEST_TIMEOUT_MS = 20_000;
+
+export class SelfJoin {
+  /** Why the last attempt failed, or null. */
+  obstacle: string | null = null;
+  #isBusy = false;
+
+  /** @param initial the cluster's initial members */
+  constructor(
+    private readonly agent: ClusterAgent,
+    private readonly region: string,
+    private readonly initial: readonly Pick<RingMember, 'node'>[],
+  ) {}
+
+  /** Call this once the node listens. The checks continue after the join, because a concurrent write can bring `join` back. */
+  start(): Cancel {
+    void this.#check();
+    return repeat(
+      this.agent.clock,
+      () => RETRY_MS,
+      () => void this.#check(),
+    );
+  }
+
+  async #check(): Promise<void> {
+    const join = this.#entry()?.join;
+    if (this.#isBusy || join === undefined) return;
+    this.#isBusy = true;
+    try {
+      if (!this.initial.some(({ node }) => node === this.agent.options.name)) await this.#askOnce(join);
+      this.obstacle = null;
+      this.#clearRequest();
+    } catch (error) {
+      this.obstacle = (error as Error).message;
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  /** Resolves once the change has begun, now or at any earlier time. */
+  async #askOnce({ by, replaces, gone = [] }: JoinRequest): Promise<void> {
+    const { agent, region } = this;
+    const { name: node, zone, address } = agent.options;
+    if (!agent.hasSynced) throw new Error('no store node has responded yet');
+    const views = await this.#readViews();
+    if (views.some(({ history }) => isInHistory(history, node))) return;
+    const view = views.find(({ from, members }) => from !== replaces && members.some((member) => member.node === from));
+    if (view === undefined) throw new Error('no member responds');
+    const wanted = {
+      ...(replaces === undefined ? { kind: 'join' } : { kind: 'replace', node: replaces }),
+      member: { node, zone, region, host: address.host, port: address.port, weight: 1 },
+      // A lost node may have been replaced since the invitation.
+      gone: gone.filter((lost) => view.members.some((member) => member.node === lost)),
+    };
+    const body = { change: wanted, by, ifEpoch: view.epoch };
+    await agent.call(view.from, { method: 'POST', path: 'members', body, timeoutMs: REQUEST_TIMEOUT_MS });
+  }
+
+  /** Returns the views of the other store nodes that respond, highest epoch first. */
+  async #readViews(): Promise<(MemberView & { readonly from: string })[]> {
+    const { agent } = this;
+    const others = agent.processes().filter(({ name, role }) => role === 'store' && name !== agent.options.name);
+    const reads = await Promise.allSettled(
+      others.map(async ({ name }) => ({ ...(await agent.call<MemberView>(name, READ)), from: name })),
+    );
+    return reads.flatMap((read) => (read.status === 'fulfilled' ? [read.value] : [])).toSorted((a, b) => b.epoch - a.epoch);
+  }
+
+  #clearRequest(): void {
+    const current = this.#entry();
+    if (current === undefined) return;
+    const { join: _, ...entry } = current;
+    // Without a majority, the change still spreads from this node.
+    this.agent.write(change(`process/${this.agent.options.name}`, entry)).catch(() => {});
+  }
+
+  #entry(): ProcessEntry | undefined {
+    const { state, options, key, isRemoved } = this.agent;
+    const entry = state.get(`process/${options.name}`);
+    return entry?.key === key && !isRemoved ? entry : undefined;
+  }
+}

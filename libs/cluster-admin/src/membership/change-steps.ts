@@ -1,0 +1,153 @@
+/** The steps that membership commands share: starting a change, and waiting for it and for the hints of a node that has left. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { type NodeId, nodeId, type RingMember } from '@app/contracts';
+import type { MemberChange } from '@app/store';
+import { CommandError, counted, type Output, userName } from '@app/terminal';
+import type { AdminCall } from '../admin-call.js';
+import type { AdminConnection, ClusterConnection } from '../cluster-connection.js';
+import type { ProcessRecord } from '../cluster-file.js';
+import { pollProcesses } from '../poll-processes.js';
+import { includes, type MembersPoll, type MembersState, pollMembers } from './read-members.js';
+
+export interface StepPorts {
+  readonly cluster: Pick<ClusterConnection, 'status' | 'admin' | 'call'>;
+  readonly output: Output;
+  /** Aborted when a local cluster stops. */
+  readonly signal?: AbortSignal;
+}
+
+export interface NewNode {
+  /** The name of a zone, or of a store node that already runs. */
+  readonly target: string | undefined;
+  /** Whether `target` must be a store node. */
+  readonly isNode?: boolean;
+  readonly replaces?: string;
+  readonly gone: readonly NodeId[];
+}
+
+export const POLL_MS = 200;
+export const RESPONSE_TIMEOUT_MS = 15_000;
+/**
+ * How long to retry a request that fails because a node is still starting, or because some members have not learned of the
+ * previous change.
+ */
+const BEGIN_TIMEOUT_MS = 30_000;
+const HANDOVER_TIMEOUT_MS = 30_000;
+/** Fragments of the error messages in libs/store/src/node/membership that indicate a temporary condition. */
+export const RETRYABLE = [
+  'not known to have left',
+  'no majority of the members',
+  'has not heard of its cluster',
+  'does not respond at',
+];
+
+/** Asks the members to agree on a change. */
+export async function begin({ cluster, output, signal }: StepPorts, change: MemberChange): Promise<void> {
+  const newNode = 'member' in change ? change.member.node : null;
+  const skipped = change.kind === 'leave' || change.kind === 'replace' ? change.node : null;
+  const deadlineMs = performance.now() + BEGIN_TIMEOUT_MS;
+  for (;;) {
+    try {
+      await callAnyMember(cluster, skipped, { method: 'POST', path: 'members', body: { change, by: userName() } });
+      break;
+    } catch (error) {
+      const isRetryable = error instanceof CommandError && RETRYABLE.some((text) => error.message.includes(text));
+      if (isRetryable && performance.now() < deadlineMs && !signal?.aborted) {
+        await delay(POLL_MS);
+        continue;
+      }
+      if (newNode === null) throw error;
+      // The change may have begun despite the error. If the first node that was called died after the members agreed, the next
+      // node rejects the request as a duplicate.
+      const { latest } = await pollMembers(cluster);
+      if (includes(latest?.members, newNode) || includes(latest?.next, newNode)) break;
+      throw error;
+    }
+  }
+  output.print('a majority of the members agreed');
+}
+
+/** Asks the members to add a running node. */
+export function beginJoin(
+  ports: StepPorts,
+  { name, zone, region, host, port }: ProcessRecord,
+  { replaces, gone }: NewNode,
+): Promise<void> {
+  const member = { node: nodeId(name), zone: zone!, region, host, port, weight: 1 };
+  return begin(
+    ports,
+    replaces === undefined ? { kind: 'join', member, gone } : { kind: 'replace', node: nodeId(replaces), member, gone },
+  );
+}
+
+/** Tries each member that responds, except `skipped`, until one accepts or rejects the call. */
+export async function callAnyMember(
+  cluster: AdminConnection,
+  skipped: string | null,
+  call: Omit<AdminCall, 'timeoutMs'>,
+): Promise<void> {
+  const { latest, responding } = await pollMembers(cluster);
+  let failure = 'no store node responds';
+  for (const store of responding.filter(({ name }) => name !== skipped && includes(latest?.members, name))) {
+    try {
+      return await cluster.admin(store, { ...call, timeoutMs: RESPONSE_TIMEOUT_MS });
+    } catch (error) {
+      if (error instanceof CommandError) throw error;
+      failure = `no store node responds: ${(error as Error).message}`;
+    }
+  }
+  throw new CommandError(failure);
+}
+
+/**
+ * Waits until every member that responds has adopted a stable membership, and returns the last poll.
+ * @throws CommandError if the members do not satisfy `isAsRequested`
+ */
+export async function waitUntilApplied(
+  { cluster, output, signal }: StepPorts,
+  isAsRequested: (members: readonly RingMember[]) => boolean,
+): Promise<MembersPoll> {
+  const progress = output.progress({ label: 'moving rows', unit: 'slots' });
+  try {
+    for (let total = 0; ; await delay(POLL_MS)) {
+      if (signal?.aborted) throw new CommandError('the cluster is stopping; the change continues after the next start');
+      const poll = await pollMembers(cluster).catch(() => null);
+      if (poll?.latest === undefined) continue;
+      const { phase, members, adopted, slotsLeft } = poll.latest;
+      const isAdopted = poll.responding.every(({ name }) => adopted.includes(name) || !includes(members, name));
+      if (phase === 'stable' && poll.hasMajority && isAdopted) {
+        if (isAsRequested(members)) return poll;
+        throw new CommandError('the change was cancelled');
+      }
+      const fetching = Object.entries(slotsLeft).filter(([, slots]) => slots > 0);
+      const left = fetching.reduce((sum, [, slots]) => sum + slots, 0);
+      total = Math.max(total, left);
+      progress.update({
+        done: total - left,
+        total,
+        detail: fetching.map(([node, slots]) => `${node} needs ${slots}`).join(', '),
+      });
+    }
+  } finally {
+    progress.end();
+  }
+}
+
+/** Waits until a node that has left has delivered its hints, or no longer responds. */
+export async function waitForHints({ cluster, output, signal }: StepPorts, node: ProcessRecord): Promise<void> {
+  for (const deadlineMs = performance.now() + HANDOVER_TIMEOUT_MS; !signal?.aborted; await delay(POLL_MS)) {
+    const [state] = await pollProcesses<MembersState>(cluster, [node], 'members', RESPONSE_TIMEOUT_MS);
+    if (!state?.waiting.hints) return;
+    if (performance.now() <= deadlineMs) continue;
+    const hints = counted(state.waiting.hints, 'hint');
+    return output.print(`${node.name} still has ${hints} for other nodes; anti-entropy will repair those rows`);
+  }
+}
+
+/** Revokes a process, and deletes it from the cluster state. Does nothing if the state lacks the process, or there is no state. */
+export async function deleteProcess(cluster: StepPorts['cluster'], name: string): Promise<void> {
+  const path = `processes/${encodeURIComponent(name)}`;
+  await cluster.call({ method: 'DELETE', path, timeoutMs: RESPONSE_TIMEOUT_MS }).catch((error: Error) => {
+    if ((error.cause as { status?: number } | undefined)?.status !== 404) throw error;
+  });
+}

@@ -1,0 +1,149 @@
+/**
+ * In production, no command can start or stop a process. A new host is invited, and adds itself once the operator has started it.
+ * A host that leaves is revoked, and the operator stops it.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ClusterDescription, CreatedInvitation, NamedProcess } from '@app/cluster-agent';
+import type { ProcessStatus } from '@app/metrics';
+import { isInHistory } from '@app/store';
+import { CommandError, type Output } from '@app/terminal';
+import type { ClusterConnection } from '../cluster-connection.js';
+import { pollProcesses, runningProcesses } from '../poll-processes.js';
+import { rotateAuthority } from '../rotation/rotate-keys.js';
+import type { MemberCommand } from '../supervisor-protocol.js';
+import { changeMembers, type NodeLifecycle } from './change-members.js';
+import { beginJoin, deleteProcess, type NewNode, POLL_MS, RESPONSE_TIMEOUT_MS } from './change-steps.js';
+import { includes, type MembersState, pollMembers, readMembers } from './read-members.js';
+
+/**
+ * Runs a membership command against a production deployment.
+ * @throws CommandError with the reason. A change that has already begun remains in progress.
+ */
+export async function changeHosts(cluster: ClusterConnection, command: MemberCommand, output: Output): Promise<void> {
+  const nodes = new HostNodes(cluster, output);
+  if (command.kind === 'remove' || command.kind === 'replace') {
+    const name = command.node;
+    const { caller, processes } = await describe(cluster);
+    if (caller.name === name)
+      throw new CommandError(`this command would revoke its own key: run it on a host other than ${name}, or with --context`);
+    const process = processes.find((one) => one.name === name);
+    if (command.kind === 'remove' && process?.role === 'gateway') return nodes.revokeGateway(name);
+    const { latest } = await pollMembers(cluster);
+    const isMember = includes(latest?.members, name) || includes(latest?.next, name);
+    const wasNeverStarted = command.kind === 'remove' && process?.address === null && process.join !== undefined;
+    // An interrupted command may have revoked the node without replacing the CA.
+    const wasRevoked = process === undefined && isInHistory(latest?.history ?? [], name);
+    if (!isMember && (wasNeverStarted || wasRevoked)) return nodes.retire(name);
+  }
+  await changeMembers({ cluster, nodes, output }, command);
+}
+
+const describe = (cluster: ClusterConnection): Promise<ClusterDescription> =>
+  cluster.call({ method: 'GET', path: 'cluster', timeoutMs: RESPONSE_TIMEOUT_MS });
+
+class HostNodes implements NodeLifecycle {
+  constructor(
+    private readonly cluster: ClusterConnection,
+    private readonly output: Output,
+  ) {}
+
+  async admit(request: NewNode): Promise<string> {
+    const { target, replaces } = request;
+    const { members } = await readMembers(this.cluster);
+    const stores = (await describe(this.cluster)).processes.filter(({ role }) => role === 'store');
+    const named = stores.find(({ name }) => name === target);
+    if (named !== undefined && includes(members, named.name)) throw new CommandError(`${target} is already a member`);
+    if (named !== undefined && named.join === undefined) return this.#addRunning(named.name, request);
+    if (named === undefined && request.isNode)
+      throw new CommandError(`there is no store node ${JSON.stringify(target)}: start it first`);
+
+    const isWanted = ({ name, zone, join }: NamedProcess): boolean =>
+      [undefined, name, zone].includes(target) && (join === undefined || join.replaces === replaces) && !includes(members, name);
+    const invited = stores.find((store) => store.join !== undefined && isWanted(store));
+    if (named !== undefined && invited === undefined) throw new CommandError(`${target} was invited for a different change`);
+    const isNew = (store: NamedProcess): boolean => isWanted(store) && !stores.some(({ name }) => name === store.name);
+    const { name } = invited ?? (await this.#invite(request, isNew));
+    await this.#untilBegun(name);
+    return name;
+  }
+
+  async retire(name: string): Promise<void> {
+    const { cluster, output } = this;
+    const { processes } = await describe(cluster);
+    const [store, gateway] = [name, `gateway-${name}`].map((wanted) => processes.find((one) => one.name === wanted));
+    // In a deployment that is configured by variables, a gateway with this name may run on another machine.
+    const isSameHost = gateway !== undefined && (gateway.address === null || gateway.address.host === store?.address?.host);
+    const names = [...(isSameHost ? [gateway.name] : []), name];
+    for (const revoked of names) await deleteProcess(cluster, revoked);
+    output.print(`revoked ${names.join(' and ')}`);
+    await rotateAuthority(cluster, output).catch((error: unknown) => {
+      if (!(error instanceof CommandError)) throw error;
+      throw new CommandError(
+        `${name} has left, but it still knows the key of the CA, because ${error.message}. Run triptych rotate ca`,
+      );
+    });
+    output.print(`${name} has left: stop it, and delete its data directory`);
+  }
+
+  async revokeGateway(name: string): Promise<void> {
+    await deleteProcess(this.cluster, name);
+    this.output.print(`revoked ${name}: stop it if it still runs`);
+  }
+
+  /** Adds a node that was configured by variables, and so does not add itself. */
+  async #addRunning(name: string, request: NewNode): Promise<string> {
+    const { cluster, output } = this;
+    const running = (await runningProcesses(cluster, 'store')).filter((store) => store.name === name);
+    const [state] = await pollProcesses<MembersState>(cluster, running, 'members', RESPONSE_TIMEOUT_MS);
+    if (state?.region === undefined) throw new CommandError(`${name} does not respond: start it first`);
+    await beginJoin({ cluster, output }, { ...running[0]!, region: state.region }, request);
+    return name;
+  }
+
+  /** Waits for any suitable host, so that the token of an interrupted command works too. */
+  async #invite({ target: zone, replaces, gone }: NewNode, isWanted: (store: NamedProcess) => boolean): Promise<NamedProcess> {
+    const { cluster, output } = this;
+    const body = { for: 'host', zone, replaces, gone };
+    const { token, expiresAt } = await cluster.call<CreatedInvitation>({
+      method: 'POST',
+      path: 'invitations',
+      body,
+      timeoutMs: RESPONSE_TIMEOUT_MS,
+    });
+    output.print(`Run these commands on the new host before ${expiresAt}:`);
+    output.print(`  triptych join ${token} --zone ${zone ?? 'ZONE'} --advertise HOST --data DIR`);
+    output.print('  triptych serve --data DIR');
+    for (; Date.now() <= Date.parse(expiresAt); await delay(POLL_MS)) {
+      const joined = (await this.#processes())?.find((process) => process.role === 'store' && isWanted(process));
+      if (joined !== undefined) return joined;
+    }
+    throw new CommandError('the join token has expired: run the command again');
+  }
+
+  /** Waits until an invited node has started its change, and prints each reason why it has not. */
+  async #untilBegun(name: string): Promise<void> {
+    const { cluster, output } = this;
+    for (let shown = ''; ; await delay(POLL_MS)) {
+      const poll = await pollMembers(cluster).catch(() => null);
+      if (poll?.latest !== undefined && isInHistory(poll.latest.history, name))
+        return output.print('a majority of the members agreed');
+      const processes = await this.#processes();
+      if (processes === null) continue;
+      const process = processes.find((one) => one.name === name);
+      if (process === undefined) throw new CommandError(`${name} was removed before it became a member`);
+      const running = poll?.responding.filter((store) => store.name === name) ?? [];
+      const [status] = await pollProcesses<ProcessStatus>(cluster, running, 'state');
+      const reason =
+        status?.notReadyReason ?? `it is not running: run triptych serve on its host, or triptych members remove ${name}`;
+      if (status?.notReadyReason !== null && reason !== shown) output.print(`waiting for ${name}: ${(shown = reason)}`);
+    }
+  }
+
+  /** Returns null while no store node responds. */
+  #processes(): Promise<readonly NamedProcess[] | null> {
+    return describe(this.cluster).then(
+      ({ processes }) => processes,
+      () => null,
+    );
+  }
+}
