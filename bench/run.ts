@@ -31,6 +31,7 @@ import {
   type Finding,
   type SideBySide,
 } from './report.js';
+import { serve } from './serve.js';
 import { RATIOS, sideBySide } from './side-by-side.js';
 import { startTime } from './start-time.js';
 import { whyNoCounters } from './system-counters.js';
@@ -48,6 +49,7 @@ const ALONE: typeof SHARED = {
   disk: diskPerFavorite,
   users,
   tls,
+  serve,
   release,
   'noisy-user': noisyUser,
   backup: backupCost,

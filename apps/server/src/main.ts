@@ -1,8 +1,8 @@
 /** Entry point of `triptych serve`: a gateway and a store node in one process, or one of them. */
 import 'reflect-metadata';
 import { existsSync } from 'node:fs';
+import Module from 'node:module';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { runStoreNode } from '@app/favorites-service';
 import { AppModule, runGateway } from '@app/gateway';
 import { openHost, readServeFlags, type RoleVariables, rolesOfVariables, type ServeFlags } from '@app/host';
@@ -55,5 +55,5 @@ else if (application === undefined) await runGateway(AppModule);
 else {
   // The application runs in this process, which holds the lock on the directory.
   process.argv.splice(1, Infinity, application);
-  await import(/* webpackIgnore: true */ pathToFileURL(application).href);
+  Module.runMain(application);
 }

@@ -12,10 +12,10 @@ import {
   type StoreConfiguration,
 } from '@app/environment';
 import { finishStoreNode, logListening, prepareStoreNode, startFailure } from '@app/favorites-service';
-import { createGateway, ProcessModule, startGateway } from '@app/gateway';
+import { startGateway } from '@app/gateway';
 import { saveMemoryWhenIdle, unlessAborted } from '@app/runtime';
 import { StoreTransport } from '@app/store/module';
-import { ServerModule } from './server.module.js';
+import { createServerApplication } from './server.module.js';
 
 /** Resolves once both roles are listening. A failed start exits with code 2 for an invalid configuration, and 1 otherwise. */
 export async function runServer(store: Environment, gateway: Environment): Promise<void> {
@@ -34,8 +34,7 @@ export async function runServer(store: Environment, gateway: Environment): Promi
 
 async function start(configuration: StoreConfiguration, store: Environment, gateway: Environment): Promise<void> {
   const { options, stop } = await prepareStoreNode(configuration, store);
-  const app = await createGateway(await ProcessModule.around(ServerModule.forRoot(options, gateway), gateway));
-  app.connectMicroservice({ strategy: app.get(StoreTransport) });
+  const app = await createServerApplication(options, gateway);
   try {
     await app.startAllMicroservices();
     logListening(app);

@@ -1,9 +1,10 @@
 import type { Environment } from '@app/environment';
 import { StoreNodeModule, type StoreNodeOptions } from '@app/favorites-service';
-import { GatewayModule, LOCAL_NODE } from '@app/gateway';
-import { RUNNING_NODE } from '@app/store/module';
+import { createGateway, GatewayModule, LOCAL_NODE, ProcessModule } from '@app/gateway';
+import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { type DynamicModule, Global, Module } from '@nestjs/common';
+import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 
 /** A gateway and a store node in one application. The gateway calls this node directly. */
 @Global()
@@ -11,9 +12,16 @@ import { type DynamicModule, Global, Module } from '@nestjs/common';
   providers: [{ provide: LOCAL_NODE, inject: [RUNNING_NODE], useFactory: ({ server }: RunningNode) => server }],
   exports: [LOCAL_NODE],
 })
-export class ServerModule {
+class ServerModule {
   /** @param gateway the variables of the gateway */
   static forRoot(store: StoreNodeOptions, gateway: Environment): DynamicModule {
     return { module: ServerModule, imports: [StoreNodeModule.forRoot(store), GatewayModule.forRoot({ environment: gateway })] };
   }
+}
+
+/** Creates the hybrid application, and opens the store node's storage. Neither role is listening yet. */
+export async function createServerApplication(store: StoreNodeOptions, gateway: Environment): Promise<NestFastifyApplication> {
+  const app = await createGateway(await ProcessModule.around(ServerModule.forRoot(store, gateway), gateway));
+  app.connectMicroservice({ strategy: app.get(StoreTransport) });
+  return app;
 }

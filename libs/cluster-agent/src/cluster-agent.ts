@@ -166,8 +166,13 @@ export class ClusterAgent {
       if (this.#certificates !== null && state.get('authorities') === undefined)
         state.setDefault('authorities', [newAuthority(clusterId, clock.wallMs())]);
     }
+    let hasLoggedRemoval = false;
     const tick = async (): Promise<void> => {
       if (!this.isRemoved) await this.#sync.pullFromNext();
+      else if (!hasLoggedRemoval) {
+        hasLoggedRemoval = true;
+        this.log.warn({}, 'this process was removed from the cluster, and can no longer serve requests: stop it');
+      }
       if (this.#certificates?.isDue || this.#lastFailure !== '') await this.#updateCertificates();
     };
     this.#running.add(state.changes$.subscribe(() => void this.#updateCertificates()));

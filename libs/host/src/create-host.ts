@@ -1,6 +1,6 @@
 /** Creates the data directory of a host, for `triptych init` and `triptych join`. */
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { createCluster, type HostRequest, type JoinToken, type ProvisionedHost, redeemInvitation } from '@app/cluster-agent';
 import { isLoopback, type NewCluster, type NewHost, noKeysIn, publicKeysIn } from '@app/environment';
@@ -58,10 +58,19 @@ async function createHost(
     createSettings(files.settings, address);
     return host;
   } catch (error) {
-    for (const file of created === undefined ? own : [created]) if (existsSync(file)) rmSync(file, { recursive: true });
     const isSystemError = error instanceof Error && 'syscall' in error;
+    // A rejected token has written nothing. Any files are then those of a concurrent command.
+    if (isSystemError) for (const file of own.filter((one) => existsSync(one))) rmSync(file, { recursive: true });
+    if (created !== undefined) removeIfEmpty(directory, created);
     throw isSystemError ? new CommandError(`cannot create a host in ${directory}: ${error.message}`, { cause: error }) : error;
   }
+}
+
+/** Removes `directory` and its parents up to `last`, as long as they are empty. */
+function removeIfEmpty(directory: string, last: string): void {
+  if (readdirSync(directory).length > 0) return;
+  rmdirSync(directory);
+  if (directory !== last) removeIfEmpty(path.dirname(directory), last);
 }
 
 /** Returns a URL unchanged, and the contents of a file, because the other hosts do not have that file. */

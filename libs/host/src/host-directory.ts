@@ -7,7 +7,7 @@ export type Role = (typeof ROLES)[number];
 export interface HostFiles {
   readonly settings: string;
   readonly adminToken: string;
-  /** A copy of the token secrets in the cluster state. */
+  /** The value of TRIPTYCH_SECRET_FILE. The file does not exist, because the token secrets are in the cluster state. */
   readonly secret: string;
   /** A copy of the key file that `init` was given, if any. */
   readonly authKeys: string;

@@ -49,7 +49,6 @@ export function hostVariables(host: Host, { clusterId, name, role }: AgentIdenti
     TRIPTYCH_PORT_ADMIN: String(ports.adminPort),
     TRIPTYCH_PORT_METRICS: String(ports.metricsPort),
   };
-  if (role === 'gateway') replaceFile(files.secret, state.get('token-secrets')!.join('\n'));
   // A gateway can always reach the store node of its own host, whatever addresses its copy of the state has.
   const ownStore = role === 'gateway' && host.store !== null ? `127.0.0.1:${storePorts.adminPort}` : undefined;
   return {

@@ -1,23 +1,19 @@
 /** Prepares a host's data directory for `triptych serve`. */
-import { X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
-import path from 'node:path';
-import { fingerprintOf } from '@app/certificates';
-import { type AgentIdentity, type ClusterState, openState, processesIn, readIdentity } from '@app/cluster-agent';
+import { type AgentIdentity, type ClusterState, openState, readIdentity } from '@app/cluster-agent';
 import { type Environment, gatewayConfiguration, hostAddress, storeConfiguration } from '@app/environment';
 import { tryLock } from '@app/files';
 import { createLogger } from '@app/logging';
 import { CommandError, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
-import { bootstrapWait } from './bootstrap.js';
 import { filesOf, type HostFiles, type Role, ROLES } from './host-directory.js';
 import { type Host, hostVariables } from './host-variables.js';
 import type { RoleVariables } from './role-variables.js';
 import type { ServeFlags } from './serve-flags.js';
 import { readSettings, saveSetting } from './settings-file.js';
-import { type Waiting, waitForCluster } from './waiting-host.js';
+import { exclusionOf, waitReason } from './start-conditions.js';
+import { waitForCluster, type WaitingPorts, type WaitingRole } from './waiting-host.js';
 
-export interface HostPorts extends Pick<Waiting, 'release' | 'signal'> {
+export interface HostPorts extends WaitingPorts {
   readonly environment: Environment;
   /** Receives the log lines. Default: standard output. */
   readonly destination?: { write(line: string): void };
@@ -60,31 +56,24 @@ async function untilStartable(
   directory: string,
   ports: HostPorts,
 ): Promise<RoleVariables> {
-  const { files } = host;
-  const stateOf = ({ role }: AgentIdentity): ClusterState => openState(files.agent(role), systemClock);
-  const reasonOf = ({ role, name }: Pick<AgentIdentity, 'role' | 'name'>, state: ClusterState): string | null =>
-    isListed(name, state) ? waitReason(files, role, state) : null;
-  const roleOf = (identity: AgentIdentity): Waiting['roles'][number] => {
-    const read = identity.role === 'store' ? storeConfiguration : gatewayConfiguration;
-    const configuration = read(hostVariables(host, identity, stateOf(identity)));
-    const names = { role: identity.role, node: identity.name, zone: configuration.zone };
-    return { configuration, log: createLogger(names, configuration.logLevel, ports.destination) };
+  const stateOf = ({ role }: AgentIdentity): ClusterState => openState(host.files.agent(role), systemClock);
+  const isIncluded = (identity: AgentIdentity): boolean => exclusionOf(identity, stateOf(identity)) === null;
+  const variablesOf = (identity: AgentIdentity): Environment => hostVariables(host, identity, stateOf(identity));
+  const roleOf = (identity: AgentIdentity): WaitingRole => {
+    const { role, name } = identity;
+    const configuration = (role === 'store' ? storeConfiguration : gatewayConfiguration)(variablesOf(identity));
+    const log = createLogger({ role, node: name, zone: configuration.zone }, configuration.logLevel, ports.destination);
+    return { configuration, log, reasonOf: ({ state, hasSynced }) => waitReason(host, identity, state, hasSynced) };
   };
-  if (identities.some((identity) => reasonOf(identity, stateOf(identity)) !== null))
-    await waitForCluster({ ...ports, roles: identities.map(roleOf), reasonOf: ({ options, state }) => reasonOf(options, state) });
+  if (identities.some((identity) => waitReason(host, identity, stateOf(identity), false) !== null))
+    await waitForCluster(identities.filter(isIncluded).map(roleOf), ports);
 
-  const removed = identities.filter((identity) => !isListed(identity.name, stateOf(identity)));
-  if (removed.length === identities.length) {
-    const names = `${removed.map(({ name }) => name).join(' and ')} ${removed.length > 1 ? 'were' : 'was'}`;
-    throw new UsageError(
-      `${names} removed from the cluster: to use this host again, delete ${directory} and run triptych join with a new token`,
-    );
-  }
-  for (const identity of removed)
-    roleOf(identity).log.warn({}, 'this role does not start, because it was removed from the cluster');
-  const remaining = identities.filter((identity) => !removed.includes(identity));
-  for (const identity of remaining) requireOwnName(identity, stateOf(identity), directory);
-  return Object.fromEntries(remaining.map((identity) => [identity.role, hostVariables(host, identity, stateOf(identity))]));
+  const included = identities.filter(isIncluded);
+  const reason = identities.flatMap((identity) => exclusionOf(identity, stateOf(identity)) ?? []).join(', and ');
+  if (included.length === 0)
+    throw new UsageError(`${reason}: to use this host again, delete ${directory} and run triptych join with a new token`);
+  if (reason !== '') roleOf(included[0]!).log.warn({ reason }, 'only one role of this host starts');
+  return Object.fromEntries(included.map((identity) => [identity.role, variablesOf(identity)]));
 }
 
 function identitiesIn(directory: string, wanted: Role | undefined): AgentIdentity[] {
@@ -106,22 +95,3 @@ function lock(files: HostFiles, role: Role, directory: string): { release(): voi
 /** An empty variable counts as unset. */
 const withoutEmpty = (variables: Environment): Environment =>
   Object.fromEntries(Object.entries(variables).filter(([, value]) => value));
-
-const isListed = (name: string, state: ClusterState): boolean => processesIn(state).some((process) => process.name === name);
-
-function requireOwnName({ name, credential }: AgentIdentity, state: ClusterState, directory: string): void {
-  if (state.get(`process/${name}`)?.key === fingerprintOf(credential.certificate)) return;
-  throw new UsageError(
-    `another host that joined at the same time has the name ${name}: delete ${directory} and run triptych join with a new token`,
-  );
-}
-
-function waitReason(files: HostFiles, role: Role, state: ClusterState): string | null {
-  if (state.get('bootstrap') === undefined)
-    return bootstrapWait(processesIn(state).filter((process) => process.role === 'store'));
-  // A store node signs its own certificate.
-  if (role === 'store') return null;
-  const file = path.join(files.agent(role), 'tls/tls.crt');
-  const isValid = existsSync(file) && new X509Certificate(readFileSync(file)).validToDate.getTime() > systemClock.wallMs();
-  return isValid ? null : "waiting for a store node to issue the gateway's certificate";
-}

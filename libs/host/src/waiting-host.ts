@@ -1,5 +1,5 @@
 /**
- * A host that cannot start its roles yet, because the cluster has no initial members or the gateway has no certificate. It runs
+ * A host that cannot start its roles yet, for example because the cluster has no initial members. It runs
  * only the agents and their admin ports, so that other hosts can join.
  */
 import { setTimeout as delay } from 'node:timers/promises';
@@ -11,29 +11,33 @@ import { systemRandom } from '@app/time';
 import { initialMembers, isFirstHost } from './bootstrap.js';
 import { serveWaiting } from './waiting-ports.js';
 
-type Configuration = StoreConfiguration | GatewayConfiguration;
-type Log = Parameters<typeof serveAdmin>[1]['log'];
-
-export interface Waiting {
-  /** The store node comes first. */
-  readonly roles: readonly { readonly configuration: Configuration; readonly log: Log }[];
-  readonly release: string | null;
-  /** Returns what an agent's role is waiting for, or null. */
+export interface WaitingRole {
+  readonly configuration: StoreConfiguration | GatewayConfiguration;
+  readonly log: Parameters<typeof serveAdmin>[1]['log'];
+  /** Returns what the role is waiting for, or null. */
   readonly reasonOf: (agent: ClusterAgent) => string | null;
+}
+
+export interface WaitingPorts {
+  readonly release: string | null;
+  /** Ends the wait. */
   readonly signal: AbortSignal;
 }
 
-const POLL_MS = 50;
-const ANNOUNCE_MS = 1_000;
+const POLL_MS = 100;
+/** How long the first host tries to tell every process about the initial members, before it closes its admin port to start. */
+const ANNOUNCE_MS = 5_000;
 
 /**
  * Resolves, with all its ports closed again, once no role has a reason to wait.
+ * @param roles the store node comes first
  * @throws the system's error if a port is unavailable; an AbortError if the signal is aborted
  */
-export async function waitForCluster({ roles, release, reasonOf, signal }: Waiting): Promise<void> {
+export async function waitForCluster(roles: readonly WaitingRole[], { release, signal }: WaitingPorts): Promise<void> {
   const agents: ClusterAgent[] = [];
   const closers: (() => Promise<void>)[] = [];
-  const reason = (): string | null => agents.map(reasonOf).find((one) => one !== null) ?? null;
+  const reason = (): string | null =>
+    agents.map((agent, index) => roles[index]!.reasonOf(agent)).find((one) => one !== null) ?? null;
   const notReadyReason = (): string => reason() ?? 'this host is starting';
   try {
     for (const { configuration, log } of roles) {

@@ -1,0 +1,69 @@
+import 'reflect-metadata';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { pino } from 'pino';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { storeConfiguration } from '@app/environment';
+import { finishStoreNode } from '@app/favorites-service';
+import { rolesOfVariables } from '@app/host';
+import { freePortBlock } from '@app/local-cluster';
+import { RUNNING_NODE } from '@app/store/module';
+import type { RunningNode } from '@app/store/server';
+import { createServerApplication } from './server.module.js';
+
+const HOST = '127.0.0.1';
+
+it('a gateway writes through the store node of its process without a connection, and drains before that node', async () => {
+  const directory = mkdtempSync(path.join(tmpdir(), 'triptych-server-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const secret = path.join(directory, 'secret');
+  writeFileSync(secret, 'ab'.repeat(32), { mode: 0o600 });
+  const port = await freePortBlock(HOST, 4);
+  const { store, gateway } = rolesOfVariables(
+    {
+      TRIPTYCH_CLUSTER_ID: 'test',
+      TRIPTYCH_NODE_ID: 'a1',
+      TRIPTYCH_ZONE: 'a',
+      TRIPTYCH_REGION: 'local',
+      TRIPTYCH_MEMBERS: JSON.stringify([{ node: 'a1', zone: 'a', region: 'local', host: HOST, port: port + 1, weight: 1 }]),
+      TRIPTYCH_SEEDS: `${HOST}:${port + 1}`,
+      TRIPTYCH_REPLICATION_FACTOR: '1',
+      TRIPTYCH_PORT_HTTP: String(port),
+      TRIPTYCH_PORT_WIRE: String(port + 1),
+      TRIPTYCH_PORT_ADMIN: String(port + 2),
+      TRIPTYCH_DATA_DIR: path.join(directory, 'data'),
+      TRIPTYCH_SECRET_FILE: secret,
+      TRIPTYCH_ADMIN_TOKEN_FILE: secret,
+      TRIPTYCH_WARM_UP: 'off',
+      TRIPTYCH_LOG_LEVEL: 'silent',
+    },
+    undefined,
+  );
+  const die = vi.fn();
+  const options = {
+    configuration: storeConfiguration(store!),
+    adminToken: () => 'ab'.repeat(32),
+    log: pino({ enabled: false }),
+    die,
+  };
+  const app = await createServerApplication(
+    { ...options, release: null, tracing: null, signal: new AbortController().signal },
+    gateway!,
+  );
+  await app.startAllMicroservices();
+  await app.listen(port, HOST);
+  const { server, engine } = app.get<RunningNode>(RUNNING_NODE);
+  const url = `http://${HOST}:${port}`;
+  await vi.waitFor(async () => expect((await fetch(`${url}/health/ready`, { method: 'HEAD' })).status).toBe(200), 30_000);
+
+  // The shutdown begins as the add arrives, before the gateway has called the store node.
+  const direct = vi.spyOn(server, 'directCallEnded');
+  const closed = new Promise((resolve) => app.getHttpServer().prependOnceListener('request', () => resolve(app.close())));
+  const added = await fetch(`${url}/v1/users/ann/favorites/alien-1979`, { method: 'PUT' });
+  expect(await added.json()).toMatchObject({ filmId: 'alien-1979' });
+  expect(direct).toHaveBeenCalled();
+  await closed;
+  await finishStoreNode(app);
+  expect([engine.state, die.mock.calls]).toEqual(['closed', []]);
+});

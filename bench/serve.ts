@@ -1,0 +1,67 @@
+/** Compares the cost per request of three hosts that run `triptych serve` as one process, and as a process for each role. */
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { freePortBlock } from '../libs/local-cluster/src/plan/free-ports.js';
+import type { Bench } from './bench.js';
+import { ended, endWithBench } from './end-with-bench.js';
+import type { Finding } from './report.js';
+import type { Server } from './targets.js';
+import { compareClusters } from './two-clusters.js';
+
+const HOST = '127.0.0.1';
+const ZONES = ['a', 'b', 'c'];
+const PORTS_PER_HOST = 6;
+const READY_WITHIN_MS = 90_000;
+
+export const serve = (bench: Bench): Promise<Finding> =>
+  compareClusters(bench, {
+    name: 'One process per host',
+    difference: 'whether each of their three hosts runs its gateway and its store node in one process',
+    goal: { what: 'CPU per request with one process per host, relative to two', atMost: 0.95 },
+    column: 'processes per host',
+    sides: [
+      { label: 'two', start: () => startHosts(bench, 'two-processes', [['--role=store'], ['--role=gateway']]) },
+      { label: 'one', start: () => startHosts(bench, 'one-process', [[]]) },
+    ],
+  });
+
+/** @param processes the flags of each process of a host */
+async function startHosts({ programs, directory }: Bench, name: string, processes: readonly string[][]): Promise<Server> {
+  const env = { ...process.env, TRIPTYCH_LOG_LEVEL: 'error', TRIPTYCH_DRAIN_MS: '0' };
+  const triptych = (...args: string[]): string =>
+    execFileSync(process.execPath, [path.join(programs, 'cli', 'main.js'), ...args], { env, encoding: 'utf8', stdio: 'pipe' });
+  const data = (zone: string): string => `--data=${path.join(directory, name, zone)}`;
+  const firstPort = await freePortBlock(HOST, ZONES.length * PORTS_PER_HOST);
+  const ports = ZONES.map((_, index) => firstPort + index * PORTS_PER_HOST);
+  const children: ChildProcess[] = [];
+  const server: Server = {
+    name,
+    urls: ports.map((port) => `http://${HOST}:${port}`),
+    pids: () => ({ hosts: children.map(({ pid }) => pid!) }),
+    stop: async () => void (await Promise.all(children.map((child) => ended(child, () => child.kill())))),
+  };
+  try {
+    for (const [index, zone] of ZONES.entries()) {
+      const command = index === 0 ? ['init', '--no-auth'] : ['join', triptych('invite', data(ZONES[0]!))];
+      triptych(...command, `--zone=${zone}`, `--advertise=${HOST}`, `--port=${ports[index]}`, data(zone));
+      for (const flags of processes) {
+        const args = [path.join(programs, 'server', 'main.js'), data(zone), ...flags];
+        children.push(spawn(process.execPath, args, { env, stdio: 'inherit' }));
+        endWithBench(children.at(-1)!);
+      }
+    }
+    const signal = AbortSignal.timeout(READY_WITHIN_MS);
+    for (const url of server.urls) while (!(await isReady(url))) await delay(200, null, { signal });
+    return server;
+  } catch (error) {
+    await server.stop();
+    throw error;
+  }
+}
+
+const isReady = (url: string): Promise<boolean> =>
+  fetch(`${url}/health/ready`, { method: 'HEAD' }).then(
+    ({ ok }) => ok,
+    () => false,
+  );
