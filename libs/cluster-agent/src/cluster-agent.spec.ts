@@ -57,6 +57,7 @@ describe('joining with a token', () => {
       redeemInvitation(token, { zone: 'b', directories: cluster.directoriesOf(host) });
 
     const token = await tokenOf(a);
+    expect(JSON.stringify(a.agent.state.entriesFor('store'))).not.toContain(token.secret);
     await expect(redeem({ ...token, secret: '0'.repeat(32) })).rejects.toThrow(/did not issue/);
     await expect(redeem({ ...(await tokenOf(other)), address: token.address })).rejects.toThrow(/another cluster/);
     await expect(redeem(await tokenOf(a, { for: 'host', zone: 'c' }))).rejects.toThrow(/in the zone c, not b/);

@@ -54,7 +54,7 @@ it('keeps only the latest audit entries, and forgets old invitations but no revo
   const state = copyAt(0);
   const entry = { at: '', by: '', via: '', call: '', outcome: 'done' } as const;
   state.set(Object.fromEntries(Array.from({ length: AUDIT_ENTRIES_MAX + 5 }, (_, i) => [`audit/${10_000 + i}`, entry])));
-  state.set(change('invitation/1', { grant: { for: 'host' }, by: '', issuer: '', secret: '', expiresAtMs: DAY_MS }));
+  state.set(change('invitation/1', { grant: { for: 'host' }, by: '', issuer: '', expiresAtMs: DAY_MS }));
   state.set(change('removed/k', { name: 'a1', role: 'store' }));
   expect([state.list('audit').length, state.list('audit')[0]![0]]).toEqual([AUDIT_ENTRIES_MAX, '10005']);
   const later = copyAt(32 * DAY_MS);

@@ -1,4 +1,6 @@
 /** A join token has the form `triptych-FOR.ADDRESS.ID.SECRET`. ADDRESS is the issuer's admin port, encoded in base64url. */
+import { createHmac } from 'node:crypto';
+import type { CertifiedKey } from '@app/certificates';
 import { type Address, readAddresses, textOfAddresses } from '@app/environment';
 import { UsageError } from '@app/terminal';
 import type { Grant } from './state-keys.js';
@@ -29,3 +31,10 @@ export function readJoinToken(text: string): JoinToken {
     throw new UsageError('the join token is incomplete or malformed: copy all that triptych invite printed');
   return { for: kind as Grant['for'], address, id: id!, secret: secret! };
 }
+
+/**
+ * Derives the secret of a token from the issuer's private key. The secret is not stored in the cluster state, because a store node
+ * that is removed later could otherwise use the tokens that were open at the time.
+ */
+export const secretOfToken = (id: string, issuer: CertifiedKey): string =>
+  createHmac('sha256', issuer.key).update(`triptych join token ${id}`).digest('hex').slice(0, 32);

@@ -55,7 +55,6 @@ export interface Invitation {
   readonly by: string;
   /** The only store node that redeems the invitation. A single use therefore needs no consensus. */
   readonly issuer: string;
-  readonly secret: string;
   /** Unix time on the issuer's clock. */
   readonly expiresAtMs: number;
   /** The key that redeemed the invitation, and the names that it received. */

@@ -5,6 +5,7 @@ import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import type { StateEntries } from '../cluster-state.js';
 import { Applicant, type Enrolled, isProof, type Keys, proofOf } from '../enrollment.js';
+import { secretOfToken } from '../join-token.js';
 import { callerWith, isRemoved } from '../principals.js';
 import { newHostNames } from '../process-names.js';
 import { change, type Invitation, type StateChanges } from '../state-keys.js';
@@ -81,9 +82,10 @@ function withInvitation(
 ): Admission & { readonly secret: string } {
   const { state, options, clock } = agent;
   const invitation = state.get(`invitation/${applicant.invitation}`);
-  if (invitation?.issuer !== options.name || !isProof(proof, 'client', invitation.secret, keys))
+  const secret = secretOfToken(applicant.invitation, agent.credential);
+  if (invitation?.issuer !== options.name || !isProof(proof, 'client', secret, keys))
     throw denied('this store node did not issue the join token, or the token was withdrawn: it may be from another cluster');
-  const { secret, used, expiresAtMs, grant } = invitation;
+  const { used, expiresAtMs, grant } = invitation;
   if (used?.key === keys.client) return { secret, names: used.names, changes: {} };
   const remedy = 'create another one with triptych invite';
   if (used !== undefined) throw denied(`the join token was already used by ${used.names[0]}: ${remedy}`);

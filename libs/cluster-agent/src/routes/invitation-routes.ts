@@ -5,7 +5,7 @@ import { adminRoute, type AdminRoute } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { Name } from '../enrollment.js';
-import { textOfToken } from '../join-token.js';
+import { secretOfToken, textOfToken } from '../join-token.js';
 import { change, type Invitation } from '../state-keys.js';
 
 export interface CreatedInvitation {
@@ -53,14 +53,14 @@ export function invitationRoutes(agent: ClusterAgent): AdminRoute[] {
         '..., "token": ..., "expiresAt": ...}`.',
       body: Request,
       handle({ expiresInMs: lifetimeMs, ...grant }, _, caller): CreatedInvitation {
-        const [id, secret] = [randomBytes(8).toString('hex'), randomBytes(16).toString('hex')];
+        const id = randomBytes(8).toString('hex');
         const expiresAtMs = clock.wallMs() + lifetimeMs;
         // Only this node needs the invitation, so no majority is required.
-        state.set(change(`invitation/${id}`, { grant, by: caller.name, issuer: options.name, secret, expiresAtMs }));
+        state.set(change(`invitation/${id}`, { grant, by: caller.name, issuer: options.name, expiresAtMs }));
         const address = { host: options.address.host, port: options.address.adminPort };
         return {
           id,
-          token: textOfToken({ for: grant.for, address, id, secret }),
+          token: textOfToken({ for: grant.for, address, id, secret: secretOfToken(id, agent.credential) }),
           expiresAt: new Date(expiresAtMs).toISOString(),
         };
       },
