@@ -16,6 +16,9 @@ const CONNECTIONS: Readonly<Record<ConsoleModel['connection'], string>> = {
   refused: 'access denied',
 };
 
+/** Shortens the UUID of a local cluster, and leaves any other id as it is. */
+const shortId = (clusterId: string): string => clusterId.replace(/^([0-9a-f]{8})-[0-9a-f-]{27}$/, '$1');
+
 export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.Element {
   const { connection, state, user, samples, notice } = model;
   const list = state?.list ?? null;
@@ -28,7 +31,7 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
         : h(
             'p',
             { class: 'quiet' },
-            `cluster ${state.cluster.clusterId.slice(0, 8)}, ${state.cluster.epoch === null ? 'membership unknown' : `epoch ${state.cluster.epoch}`}${state.cluster.phase === 'joint' ? ', membership changing' : ''}, ${state.cluster.replicationFactor} replicas`,
+            `cluster ${shortId(state.cluster.clusterId)}, ${state.cluster.epoch === null ? 'membership unknown' : `epoch ${state.cluster.epoch}`}${state.cluster.phase === 'joint' ? ', membership changing' : ''}, ${state.cluster.replicationFactor} replicas`,
           ),
       h('p', { class: 'connection', role: 'status' }, CONNECTIONS[connection]),
     ]),
