@@ -6,6 +6,8 @@ import { markRoutes } from '../../apps/favorites-service/src/admin/mark-route.js
 import { memberRoutes } from '../../apps/favorites-service/src/admin/member-routes.js';
 import { possibleLossRoute } from '../../apps/favorites-service/src/admin/possible-loss-route.js';
 import { rowRoutes } from '../../apps/favorites-service/src/admin/row-route.js';
+import { restoreRoutes } from '../../apps/favorites-service/src/backup/restore-routes.js';
+import { scheduleRoutes } from '../../apps/favorites-service/src/backup/schedule-routes.js';
 import { adminState as gatewayState } from '../../apps/gateway/src/admin/admin-state.js';
 import { servicesState } from '../../apps/gateway/src/admin/services-state.js';
 import { settingsRoutes } from '../../apps/gateway/src/admin/settings-routes.js';
@@ -15,7 +17,18 @@ import { adminApiPage } from './admin-api-page.js';
 type RouteFactory = (...dependencies: never[]) => AdminRoute | AdminRoute[];
 
 const GATEWAY = [gatewayState, servicesState, settingsRoutes, keysRoute, loopDelayRoute, faultRoutes];
-const STORE = [storeState, memberRoutes, rowRoutes, possibleLossRoute, markRoutes, keysRoute, loopDelayRoute, faultRoutes];
+const STORE = [
+  storeState,
+  memberRoutes,
+  rowRoutes,
+  possibleLossRoute,
+  markRoutes,
+  scheduleRoutes,
+  restoreRoutes,
+  keysRoute,
+  loopDelayRoute,
+  faultRoutes,
+];
 
 /** No handler is called, so empty objects can stand in for the dependencies. */
 const routesOf = (factories: readonly RouteFactory[]): AdminRoute[] =>

@@ -78,7 +78,7 @@ export async function prepareStoreNode(
   const stop = new StopRequest(log);
   const tracing = await tracingOf(names, environment, { log, problems: new SummarizedLog(log, systemClock) });
   const token = reloadedAdminToken(configuration.adminTokenFile, log);
-  return { options: { configuration, adminToken: token, log, die, release, tracing, signal: stop.signal }, stop };
+  return { options: { configuration, environment, adminToken: token, log, die, release, tracing, signal: stop.signal }, stop };
 }
 
 /** Logs the node's ports, and returns them. */

@@ -1,5 +1,5 @@
 import type { Tracing } from '@app/contracts';
-import type { StoreConfiguration } from '@app/environment';
+import type { Environment, StoreConfiguration } from '@app/environment';
 import type { Logger } from 'pino';
 
 /** Injects the `StoreNodeOptions`. */
@@ -8,6 +8,8 @@ export const STORE_NODE_OPTIONS = Symbol('STORE_NODE_OPTIONS');
 /** The configuration of a store node, and the dependencies that its process supplies. */
 export interface StoreNodeOptions {
   readonly configuration: StoreConfiguration;
+  /** The variables that scheduled backups inherit, such as the credentials for S3. Default: none. */
+  readonly environment?: Environment;
   /** Returns the current admin token. */
   readonly adminToken: () => string;
   readonly log: Logger;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { AUDIT_ENTRIES_MAX, ClusterState } from './cluster-state.js';
-import { change } from './state-keys.js';
+import { change, type StateChanges } from './state-keys.js';
 
 const DAY_MS = 86_400_000;
 const at = (nowMs: number) => ({ wallMs: () => nowMs });
@@ -53,7 +53,8 @@ it("a gateway's copy has the digest that store nodes expect, and none of their s
 it('keeps only the latest audit entries, and forgets old invitations but no revocation', () => {
   const state = copyAt(0);
   const entry = { at: '', by: '', via: '', call: '', outcome: 'done' } as const;
-  state.set(Object.fromEntries(Array.from({ length: AUDIT_ENTRIES_MAX + 5 }, (_, i) => [`audit/${10_000 + i}`, entry])));
+  const entries = Array.from({ length: AUDIT_ENTRIES_MAX + 5 }, (_, i) => [`audit/${10_000 + i}`, entry]);
+  state.set(Object.fromEntries(entries) as StateChanges);
   state.set(change('invitation/1', { grant: { for: 'host' }, by: '', issuer: '', expiresAtMs: DAY_MS }));
   state.set(change('removed/k', { name: 'a1', role: 'store' }));
   expect([state.list('audit').length, state.list('audit')[0]![0]]).toEqual([AUDIT_ENTRIES_MAX, '10005']);

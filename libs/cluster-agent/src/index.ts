@@ -2,6 +2,15 @@
 export { type AdminCall, AdminClient, type AdminTarget, NoResponse } from './admin-client.js';
 export { type AgentIdentity, openState, readIdentity } from './agent-directory.js';
 export { type AgentLog, type AgentOptions, agentOptionsOf } from './agent-options.js';
+export {
+  type BackupRun,
+  type BackupSchedule,
+  isRestorePending,
+  RESTORE_PENDING,
+  type RestoreState,
+  type ScheduleReport,
+  SHORTEST_BACKUP_INTERVAL_MS,
+} from './backup-state.js';
 export { CLUSTER_AGENT, ClusterAgent } from './cluster-agent.js';
 export { ClusterState } from './cluster-state.js';
 export { type JoinToken, readJoinToken } from './join-token.js';

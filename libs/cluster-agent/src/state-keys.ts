@@ -1,6 +1,7 @@
 /** The keys and values of the cluster state. A process keeps and passes on keys that its release does not know. */
 import type { CertifiedKey } from '@app/certificates';
 import type { RingMember } from '@app/contracts';
+import type { BackupRun, BackupSchedule, RestoreState } from './backup-state.js';
 
 export type ProcessRole = 'store' | 'gateway';
 export type OperatorRole = 'admin' | 'read-only';
@@ -90,8 +91,10 @@ export interface StateValues {
   readonly bootstrap: readonly RingMember[];
   /** The TRIPTYCH_* variables that `triptych init` set for all hosts. */
   readonly variables: Readonly<Record<string, string>>;
-  /** Gateways serve no lists while a restore is awaited or running. */
-  readonly restore: { readonly state: 'awaited' | 'running' | 'done' };
+  /** The cluster serves no lists while a restore is awaited or running. */
+  readonly restore: RestoreState;
+  readonly 'backup-schedule': BackupSchedule;
+  readonly 'backup-run': BackupRun;
 }
 
 export type StateKey = keyof StateValues;

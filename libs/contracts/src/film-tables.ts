@@ -8,3 +8,6 @@ export const FILM_TABLES = [
   { name: 'user-sets', siblings: 'earliest', maxItemsPerRow: 10_000, addedLater: true, activatedByUse: true },
   { name: 'user-maps', siblings: 'latest', maxItemsPerRow: 10_000, addedLater: true, activatedByUse: true },
 ] as const;
+
+/** The only table without rows of users. It holds the catalog, the settings and the gateways' own rows. */
+export const SHARED_TABLE = 'catalog';

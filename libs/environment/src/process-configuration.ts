@@ -107,6 +107,11 @@ export const storeSchema = z
     TRIPTYCH_SURVIVE: oneOf('zone', 'node', 'nothing').default('nothing'),
     TRIPTYCH_DURABILITY: oneOf('commit', 'periodic').default('commit'),
     TRIPTYCH_PERIODIC_SYNC_MS: wholeNumber(1, 10_000).default(10_000),
+    TRIPTYCH_AWAIT_RESTORE: oneOf('off', 'on').default('off'),
+  })
+  .refine((read) => read.TRIPTYCH_AWAIT_RESTORE === 'off' || read.TRIPTYCH_CLUSTER_DIR !== undefined, {
+    path: ['TRIPTYCH_CLUSTER_DIR'],
+    message: 'a directory, because TRIPTYCH_AWAIT_RESTORE is on',
   })
   .superRefine(needsCertificates)
   .superRefine(needsClusterDirectory)
@@ -117,6 +122,7 @@ export const storeSchema = z
     survive: read.TRIPTYCH_SURVIVE,
     durability: read.TRIPTYCH_DURABILITY,
     periodicSyncMs: read.TRIPTYCH_PERIODIC_SYNC_MS,
+    ...(read.TRIPTYCH_AWAIT_RESTORE === 'on' && { awaitsRestore: true }),
   }));
 export type StoreConfiguration = Readonly<z.infer<typeof storeSchema>>;
 

@@ -42,6 +42,7 @@ export type { Survival } from './core/ring/check-layout.js';
 export { schemaHash, TABLES } from './node/default-tables.js';
 export { LIST_LIMIT_MAX } from './node/replication/coordinator.js';
 export type { StoreNodeOptions, StoreNodeStats } from './node/node-parts.js';
+export { IDENTITY_FILE } from './node/storage/data-directory.js';
 export { StoreNode } from './node/store-node.js';
 export type { EngineStats, Recovery, StorageEngine } from './ports/storage-engine.js';
 export type { PeerReply, PeerRequest, PeerTransport } from './ports/transport.js';

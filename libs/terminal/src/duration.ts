@@ -12,3 +12,9 @@ export function readDuration(option: string, text: string): number {
   if (ms > 0) return ms;
   throw new UsageError(`${option} is ${JSON.stringify(text)}: expected a duration such as 60s, 15m, 12h or 30d`);
 }
+
+/** Writes a whole number of seconds in the form that `readDuration` reads, with the largest unit that divides it. */
+export function durationText(ms: number): string {
+  const [unit, unitMs] = Object.entries(UNITS_MS).findLast(([, size]) => ms % size === 0) ?? ['s', 1_000];
+  return `${ms / unitMs}${unit}`;
+}

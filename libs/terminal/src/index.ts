@@ -1,5 +1,5 @@
 export { CommandError, UsageError } from './command-error.js';
-export { readDuration } from './duration.js';
+export { durationText, readDuration } from './duration.js';
 export { commandTo } from './command-to.js';
 export { counted } from './counted.js';
 export { tableOf } from './table.js';

@@ -1,10 +1,10 @@
 /** Options and arguments that `backup`, `restore` and `export` share. */
 import { Option } from '@commander-js/extra-typings';
-import { type ClusterConnection, connectCluster } from '@app/cluster-admin';
 import { FILM_TABLES } from '@app/contracts';
 import { backupLocation, localPath, readTime, TIME_EXPECTED } from '@app/environment';
 import { UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
+import { connect } from '../options.js';
 
 export const fromOption = () =>
   new Option('--from <dir>', 'the backup: a directory, or s3://BUCKET/PREFIX')
@@ -31,8 +31,8 @@ export function keyFileOf(flag: string | undefined, { environment }: Context): s
  * Connects to the cluster without passing on TRIPTYCH_BACKUP_KEY. Only `keyFileOf` reads that variable, and it does so only if
  * --key-file is absent.
  */
-export const clusterOf = (data: string | undefined, { environment }: Context): ClusterConnection =>
-  connectCluster(data, { ...environment, TRIPTYCH_BACKUP_KEY: undefined });
+export const clusterOf: typeof connect = (options, { environment, output }, needs) =>
+  connect(options, { environment: { ...environment, TRIPTYCH_BACKUP_KEY: undefined }, output }, needs);
 
 export function timeOf(option: string, text: string): number {
   const ms = readTime(text);

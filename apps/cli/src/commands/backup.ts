@@ -1,55 +1,83 @@
-import { Command } from '@commander-js/extra-typings';
-import { runBackup } from '@app/backup';
+import { Command, Option } from '@commander-js/extra-typings';
+import { endSchedule, probeLocation, readSchedule, runBackup, scheduleLines, setSchedule } from '@app/backup';
+import { SHORTEST_BACKUP_INTERVAL_MS } from '@app/cluster-agent';
 import { backupLocation } from '@app/environment';
 import { releaseIn } from '@app/runtime';
 import { readDuration, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
-import { dataOption } from '../options.js';
+import { jsonOption, report, withClusterOptions } from '../options.js';
 import { clusterOf, keyFileOf, keyFileOption } from './backup-options.js';
 
 /** This rate costs a store node at most a tenth of a core. */
 const MB_PER_SECOND = 16;
-/** The interval has a minimum because each run makes every node close a log segment. */
-const SHORTEST_INTERVAL_MS = 5_000;
+
+const withBackupOptions = (command: Command, every: string) =>
+  withClusterOptions(
+    command
+      .option('--to <dir>', 'the backup: a directory, or s3://BUCKET/PREFIX', (text) => backupLocation(text, '--to'))
+      .option('--keep <duration>', 'retention period, such as 30d (default: keep everything)', (text) =>
+        readDuration('--keep', text),
+      )
+      .option('--every <duration>', `${every}; at least 5s`, readInterval)
+      .addOption(keyFileOption())
+      .option('--mb-per-second <n>', 'rate limit for reading from the store nodes', readRate, MB_PER_SECOND),
+  );
 
 export const backup = (context: Context) =>
-  new Command('backup')
-    .summary('back up a running cluster')
+  withBackupOptions(new Command('backup'), 'run until stopped, backing up each write within this time')
+    .summary('back up a running cluster, now or on a schedule')
     .description(
-      'Adds a restore point to an incremental backup while the cluster serves requests. A production deployment is named by ' +
-        'TRIPTYCH_CLUSTER_ID and TRIPTYCH_SEEDS, plus TRIPTYCH_TLS and TRIPTYCH_TLS_DIR if it uses TLS. The first run creates ' +
-        'the key file if it does not exist.',
+      'Adds a restore point to the incremental backup in --to while the cluster serves requests. The first run creates the key ' +
+        'file if it does not exist.',
     )
-    .requiredOption('--to <dir>', 'the backup: a directory, or s3://BUCKET/PREFIX', (text) => backupLocation(text, '--to'))
-    .option('--keep <duration>', 'retention period, such as 30d (default: keep everything)', (text) =>
-      readDuration('--keep', text),
-    )
-    .option('--every <duration>', 'run until stopped, backing up each write within this time; at least 5s', readInterval)
-    .addOption(keyFileOption())
-    .option('--mb-per-second <n>', 'rate limit for reading from the store nodes', readRate, MB_PER_SECOND)
-    .addOption(dataOption())
-    .action(async ({ to, keep = null, every = null, keyFile, mbPerSecond, data }) => {
-      const request = {
-        to,
-        keyFile: keyFileOf(keyFile, context),
-        keepMs: keep,
-        everyMs: every,
-        bytesPerSecond: mbPerSecond * 1e6,
-      };
+    // A store node passes the id of the check and the name of the first node (backup-process.ts in apps/favorites-service).
+    .addOption(new Option('--probe <values...>').hideHelp())
+    .enablePositionalOptions()
+    .addCommand(schedule(context))
+    .hook('preSubcommand', (command) => {
+      const misplaced = command.options.find((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
+      if (misplaced !== undefined) throw new UsageError(`put ${misplaced.long} after the word "schedule"`);
+    })
+    .action(async (options) => {
+      const { to, keep: keepMs = null, every: everyMs = null, mbPerSecond, probe } = options;
+      if (to === undefined) throw new UsageError('--to <dir> is required');
+      const request = { to, keyFile: keyFileOf(options.keyFile, context), keepMs, everyMs, bytesPerSecond: mbPerSecond * 1e6 };
       // Lower the CPU priority, so that the backup does not slow down a store node on the same host.
       context.lowerPriority?.();
-      const isUpToDate = await runBackup(
-        clusterOf(data, context),
-        { ...request, release: releaseIn(context.build) },
-        context.output,
-      );
-      if (!isUpToDate) context.exitCode = 1;
+      const cluster = await clusterOf(options, context, { wire: true });
+      if (probe !== undefined) return probeLocation(cluster, request, { id: probe[0]!, first: probe[1]! }, context.output);
+      if (!(await runBackup(cluster, { ...request, release: releaseIn(context.build) }, context.output))) context.exitCode = 1;
+    });
+
+const schedule = (context: Context) =>
+  withBackupOptions(new Command('schedule'), 'the interval between backups')
+    .summary('show, set or end the backup schedule')
+    .description(
+      'With --to and --every, makes the store nodes back up the cluster. All of them must be able to write to the location. ' +
+        'Without options, shows the schedule, and exits with code 1 if its last run failed or is overdue.',
+    )
+    .addOption(new Option('--off', 'end the schedule, and keep the backup').conflicts(['to', 'every', 'keep', 'keyFile']))
+    .addOption(jsonOption())
+    .action(async (options, command) => {
+      const { to, every: everyMs, keep: keepMs = null, keyFile, mbPerSecond, off, json } = options;
+      const isSetting =
+        (to ?? everyMs ?? keepMs ?? keyFile) !== undefined || command.getOptionValueSource('mbPerSecond') === 'cli';
+      if (isSetting && (to === undefined || everyMs === undefined)) throw new UsageError('a schedule needs --to and --every');
+      const cluster = await clusterOf(options, context);
+      if (off) await endSchedule(cluster);
+      if (to !== undefined && everyMs !== undefined) {
+        const request = { to, keyFile: keyFileOf(keyFile, context), keepMs, everyMs, bytesPerSecond: mbPerSecond * 1e6 };
+        await setSchedule(cluster, request, context.output);
+      }
+      const result = await readSchedule(cluster);
+      report(context, json, result, scheduleLines(result));
+      if (result.problem !== null) context.exitCode = 1;
     });
 
 function readInterval(text: string): number {
   const ms = readDuration('--every', text);
-  if (ms >= SHORTEST_INTERVAL_MS) return ms;
-  throw new UsageError(`--every is ${JSON.stringify(text)}: expected at least ${SHORTEST_INTERVAL_MS / 1_000}s`);
+  if (ms >= SHORTEST_BACKUP_INTERVAL_MS) return ms;
+  throw new UsageError(`--every is ${JSON.stringify(text)}: expected at least ${SHORTEST_BACKUP_INTERVAL_MS / 1_000}s`);
 }
 
 function readRate(text: string): number {

@@ -1,23 +1,29 @@
+import { existsSync } from 'node:fs';
+import path from 'node:path';
 import { Command, Option } from '@commander-js/extra-typings';
-import { restoreLists, restoreStore, type RestoreScope } from '@app/backup';
+import { cancelRestore, restoreLists, restoreRunningCluster, restoreStore, type RestoreScope } from '@app/backup';
+import { type ClusterChoice, openCluster } from '@app/cluster-admin';
 import { ID_PATTERN } from '@app/contracts';
 import { startConfiguration, storeConfiguration } from '@app/environment';
 import { restoreCluster } from '@app/local-cluster';
+import { IDENTITY_FILE } from '@app/store';
 import { commandTo, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
-import { dataOption } from '../options.js';
+import { withClusterOptions } from '../options.js';
 import { atOption, clusterOf, fromOption, keyFileOf, keyFileOption, readTable, timeOf } from './backup-options.js';
 
 const NOT_WITH_UNDO = ['user', 'table', 'at'];
+const NOT_WITH_CANCEL = [...NOT_WITH_UNDO, 'from', 'undoRemovals', 'withRemoved', 'dryRun', 'zones', 'nodesPerZone'];
 
 export const restore = (context: Context) =>
-  new Command('restore')
-    .summary('restore a cluster, a store node or some lists from a backup')
+  withClusterOptions(new Command('restore'))
+    .summary('restore a cluster or some lists from a backup')
     .description(
-      'With --user, --table or --undo-removals, restores lists into a running cluster. Otherwise, fills an empty data directory: ' +
-        "that of one store node if the node's variables are set and --data is not given, and that of a new local cluster if not.",
+      'Restores a whole backup into a new, empty, running cluster. If the command is interrupted, run it again. With --user, ' +
+        '--table or --undo-removals, restores some lists into a cluster that is in use. It can also fill an empty data ' +
+        "directory: that of a new local cluster, or that of one store node if the node's variables are set.",
     )
-    .addOption(fromOption())
+    .addOption(fromOption().makeOptionMandatory(false))
     .addOption(atOption())
     .addOption(keyFileOption())
     .addOption(new Option('--user <user>', "put back the items of this user's lists").argParser(readUser).conflicts('table'))
@@ -25,12 +31,14 @@ export const restore = (context: Context) =>
     .option('--with-removed', 'with --table: put back every item that the table had, even if it was removed since')
     .addOption(new Option('--undo-removals <times...>', 'put back the items removed between two times').conflicts(NOT_WITH_UNDO))
     .option('--dry-run', 'list the changes to a running cluster without making them')
-    .addOption(dataOption())
     .option('--zones <n>', 'zones of a new local cluster, 1 to 9 (default: as in the backup)')
     .option('--nodes-per-zone <n>', 'store nodes per zone of a new local cluster, 1 to 9 (default: as in the backup)')
+    .addOption(new Option('--cancel', 'stop waiting for a restore, and serve empty lists').conflicts(NOT_WITH_CANCEL))
     .action(async (options) => {
       const { from, at = null, keyFile, user, table, withRemoved = false, undoRemovals, dryRun = false, data } = options;
       const { environment, output } = context;
+      if (options.cancel) return cancelRestore(await clusterOf(options, context), output);
+      if (from === undefined) throw new UsageError('--from <dir> is required');
       const source = { backup: from, atMs: at, keyFile: keyFileOf(keyFile, context) };
       if (withRemoved && table === undefined) throw new UsageError('--with-removed needs --table');
       let scope: RestoreScope | undefined = undoRemovals && removalsBetween(undoRemovals);
@@ -38,13 +46,17 @@ export const restore = (context: Context) =>
       if (table !== undefined) scope = { kind: 'table', table, withRemoved };
       if (dryRun && !scope) throw new UsageError('--dry-run needs --user, --table or --undo-removals');
 
-      const connection = clusterOf(data, context);
-      const dataDirectory = data === undefined && environment['TRIPTYCH_DATA_DIR'] ? null : connection.dataDirectory;
-      if ((scope || dataDirectory === null) && (options.zones ?? options.nodesPerZone) !== undefined)
+      const target = scope ? 'running' : await targetOf(options, context);
+      if (typeof target === 'string' && (options.zones ?? options.nodesPerZone) !== undefined)
         throw new UsageError('--zones and --nodes-per-zone apply only to the restore of a whole local cluster');
-      if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun }, output);
-      if (dataDirectory === null) return restoreStore(source, storeConfiguration(environment), output);
+      if (target === 'store node') return restoreStore(source, storeConfiguration(environment), output);
+      if (target === 'running') {
+        const connection = await clusterOf(options, context, { wire: true });
+        if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun }, output);
+        return restoreRunningCluster(connection, source, output);
+      }
 
+      const { dataDirectory } = target;
       const { TRIPTYCH_ZONES, TRIPTYCH_NODES_PER_ZONE } = environment;
       const given = { zones: options.zones, 'nodes-per-zone': options.nodesPerZone };
       const { zones, nodesPerZone, isGiven } = startConfiguration(given, { TRIPTYCH_ZONES, TRIPTYCH_NODES_PER_ZONE });
@@ -54,6 +66,22 @@ export const restore = (context: Context) =>
         data === undefined ? [] : ['--data', /^[\w./-]+$/.test(data) ? data : `'${dataDirectory.replaceAll("'", "'\\''")}'`];
       output.print(`The cluster is restored. Start it with: ${commandTo('start', ...flags)}`);
     });
+
+/** Decides whether to restore into a running cluster, the directory of one store node, or that of a new local cluster. */
+async function targetOf(
+  choice: ClusterChoice,
+  { environment }: Context,
+): Promise<'running' | 'store node' | { readonly dataDirectory: string }> {
+  const { TRIPTYCH_CONTEXT, TRIPTYCH_CLUSTER_DIR, TRIPTYCH_DATA_DIR } = environment;
+  if (choice.data === undefined && choice.context === undefined && !TRIPTYCH_CONTEXT && TRIPTYCH_DATA_DIR)
+    return TRIPTYCH_CLUSTER_DIR && existsSync(path.join(TRIPTYCH_DATA_DIR, IDENTITY_FILE)) ? 'running' : 'store node';
+  const { origin, dataDirectory, status } = await openCluster(choice, environment);
+  if (dataDirectory === null) return origin.kind === 'variables' && !TRIPTYCH_CLUSTER_DIR ? 'store node' : 'running';
+  return status().then(
+    () => 'running',
+    () => ({ dataDirectory }),
+  );
+}
 
 function removalsBetween(times: readonly string[]): RestoreScope {
   const [fromMs, toMs, ...more] = times.map((text) => timeOf('--undo-removals', text));

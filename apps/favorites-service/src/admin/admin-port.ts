@@ -4,6 +4,9 @@ import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { systemClock, systemRandom } from '@app/time';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
+import { BackupProcess } from '../backup/backup-process.js';
+import { restoreRoutes } from '../backup/restore-routes.js';
+import { scheduleRoutes } from '../backup/schedule-routes.js';
 import { HealthService } from '../health/health.service.js';
 import { NodeFaults } from '../node/node-faults.js';
 import { NodeNetwork } from '../node/node-network.js';
@@ -29,6 +32,7 @@ export class AdminPort implements OnApplicationShutdown {
     private readonly network: NodeNetwork,
     private readonly faults: NodeFaults,
     private readonly health: HealthService,
+    private readonly backups: BackupProcess,
     transport: StoreTransport,
   ) {
     transport.onListening(() => this.#listen());
@@ -48,6 +52,7 @@ export class AdminPort implements OnApplicationShutdown {
       possibleLossRoute(running.node),
       ...markRoutes(running),
       keysRoute(() => reloadKeys(agent, configuration.secretFile, this.network.tls)),
+      ...(agent === null ? [] : [...scheduleRoutes(agent, this.backups), ...restoreRoutes(agent)]),
       loopDelayRoute(),
       ...faultRoutes(this.faults.injectable, log, systemClock),
     ];

@@ -1,4 +1,5 @@
 import { Module } from '@nestjs/common';
+import { BackupModule } from '../backup/backup.module.js';
 import { HealthModule } from '../health/health.module.js';
 import { NodeModule } from '../node/node.module.js';
 import { AdminPort } from './admin-port.js';
@@ -6,5 +7,5 @@ import { LogLevel } from './log-level.js';
 import { MetricsPort } from './metrics-port.js';
 
 /** The two HTTP ports for operators. Both stay open while the node drains. */
-@Module({ imports: [NodeModule, HealthModule], providers: [MetricsPort, AdminPort, LogLevel] })
+@Module({ imports: [NodeModule, HealthModule, BackupModule], providers: [MetricsPort, AdminPort, LogLevel] })
 export class AdminModule {}

@@ -3,6 +3,7 @@ import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { systemClock } from '@app/time';
 import { Inject, Injectable } from '@nestjs/common';
+import { BackupScheduler } from '../backup/backup-scheduler.js';
 import { MembershipService } from '../membership/membership.service.js';
 import { NodeFaults } from '../node/node-faults.js';
 import { NodeNetwork } from '../node/node-network.js';
@@ -21,6 +22,7 @@ export class HealthService {
     private readonly network: NodeNetwork,
     private readonly faults: NodeFaults,
     private readonly membership: MembershipService,
+    private readonly backups: BackupScheduler,
     private readonly transport: StoreTransport,
   ) {
     transport.onListening(() => this.#start());
@@ -43,6 +45,7 @@ export class HealthService {
     this.#monitor = storeMonitor({
       running,
       joinObstacle,
+      backups: this.backups,
       zone: configuration.zone,
       network,
       connections,

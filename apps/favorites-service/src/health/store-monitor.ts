@@ -1,6 +1,6 @@
 /** Builds the monitor of a store node, which derives readiness, problems and log events from the running node. */
 import type { ConnectionLog, HandshakeFailure, LineLog } from '@app/logging';
-import { ProcessMonitor } from '@app/metrics';
+import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
 import type { NodeId } from '@app/contracts';
 import type { StoreNodeStats } from '@app/store';
 import type { RunningNode } from '@app/store/server';
@@ -13,6 +13,7 @@ import { notReadyReason } from './store-readiness.js';
 export interface StoreMonitorPorts {
   readonly running: RunningNode;
   readonly joinObstacle: () => string | null;
+  readonly backups: { problems(): ProcessProblem[] };
   readonly zone: string;
   /** Null without TLS. */
   readonly network: TlsNetwork | null;
@@ -24,6 +25,7 @@ export interface StoreMonitorPorts {
 export function storeMonitor({
   running,
   joinObstacle,
+  backups,
   zone,
   network,
   connections,
@@ -59,7 +61,10 @@ export function storeMonitor({
     connections: connections.connections,
     calls: server.callsByPattern(),
   });
-  const problems = () => storeProblems({ node: node.id, zone }, node.stats(), ownCertificateProblem());
+  const problems = () => [
+    ...storeProblems({ node: node.id, zone }, node.stats(), ownCertificateProblem()),
+    ...backups.problems(),
+  ];
   const observations = () => storeObservations(snapshot());
   return new ProcessMonitor({ notReadyReason: readiness, problems, observations, connections }, log, clock);
 }

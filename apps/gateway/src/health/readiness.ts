@@ -1,4 +1,5 @@
-import { Injectable } from '@nestjs/common';
+import { Inject, Injectable, Optional } from '@nestjs/common';
+import { CLUSTER_AGENT, type ClusterAgent, isRestorePending, RESTORE_PENDING } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
 import { AccessControl } from '../access/access-control.js';
 import { Drain } from '../http/drain.js';
@@ -12,11 +13,17 @@ export class Readiness {
     private readonly access: AccessControl,
     private readonly connection: StoreConnection,
     private readonly drain: Drain,
+    @Optional() @Inject(CLUSTER_AGENT.gateway) private readonly agent?: ClusterAgent | null,
   ) {}
+
+  /** Returns an error while the cluster waits for a restore, and otherwise null. */
+  pendingRestore(): TriptychError | null {
+    return this.agent && isRestorePending(this.agent.state) ? new TriptychError('GATEWAY_STARTING', RESTORE_PENDING) : null;
+  }
 
   /** Returns the reason why requests cannot be served, such as missing signing keys or no reachable quorum, or null. */
   obstacle(): TriptychError | null {
-    return this.access.obstacle() ?? this.connection.obstacle();
+    return this.access.obstacle() ?? this.connection.obstacle() ?? this.pendingRestore();
   }
 
   /** Delays readiness until the warm-up is over. */

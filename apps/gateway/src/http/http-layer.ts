@@ -16,6 +16,7 @@ import { ANYONE } from '../access/caller.js';
 import { FairUse } from '../access/fair-use.js';
 import { type CountedRequest, RequestCounters } from '../admin/request-counters.js';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { Readiness } from '../health/readiness.js';
 import { RequestContexts } from '../request/request-contexts.js';
 import { CLOCK, ProcessName, RANDOM, TRACING } from '../tokens.js';
 import { Admission } from './admission.js';
@@ -26,16 +27,20 @@ import { refuseEarly } from './early-refusal.js';
 import { KnownRoutes } from './known-routes.js';
 import { Listener } from './listener.js';
 import { ProblemFilter } from './problem.filter.js';
+import { preparedProblem, refusalOf, sendRefusal } from './refusal.js';
 import { faultOf } from './request-fault.js';
 import { logRequest } from './request-log.js';
 import { traceRequest } from './request-trace.js';
 import { echoRetryToken } from './retry-token-header.js';
+import { isPublic } from './routed-path.js';
 
 declare module 'fastify' {
   interface FastifyRequest {
     counted: CountedRequest;
   }
 }
+
+const RESTORE_RETRY_SECONDS = 5;
 
 @Injectable()
 export class HttpLayer implements OnModuleInit {
@@ -60,6 +65,7 @@ export class HttpLayer implements OnModuleInit {
     private readonly contexts: RequestContexts,
     private readonly filter: ProblemFilter,
     private readonly drain: Drain,
+    private readonly readiness: Readiness,
     readonly listener: Listener,
   ) {
     this.traceIdOf = traceIds(random);
@@ -112,6 +118,9 @@ export class HttpLayer implements OnModuleInit {
     if (this.drain.begun) void reply.header('connection', 'close');
     const fault = faultOf(request.raw);
     if (fault !== null) return done(fault);
+    const restore = this.readiness.pendingRestore();
+    if (restore !== null && !request.is404 && !isPublic(request.routeOptions.url!))
+      return sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(restore), RESTORE_RETRY_SECONDS));
     if (!request.is404) return done();
     const methods = this.#routes.methodsOf(request.url);
     if (methods.length === 0) return done();

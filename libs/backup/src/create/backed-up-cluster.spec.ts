@@ -200,7 +200,10 @@ it('a backup of a local cluster skips stopped nodes, is reported, and keeps the 
   const status = async () =>
     ({ ...settings, clusterId: CLUSTER_ID, replicationFactor: 1, processes }) as unknown as ClusterRecord;
 
-  await runBackup({ ...connectCluster(data, {}), status }, { ...cluster.request, release: null }, cluster.output);
+  // An older release has no cluster state, so the keys come from the file.
+  const call = () => Promise.reject(new Error('unknown admin call', { cause: { status: 404 } }));
+
+  await runBackup({ ...connectCluster(data, {}), status, call }, { ...cluster.request, release: null }, cluster.output);
   expect(cluster.printed).toContain('a2 cannot be backed up (it is not running); skipping this node');
   expect(await cluster.films()).toEqual(['alien']);
   expect(readReport(data)).toEqual({ [cluster.in('backup')]: { coveredMs: expect.any(Number), withinMs: null, failure: null } });

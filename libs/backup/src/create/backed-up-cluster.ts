@@ -56,7 +56,12 @@ export async function readCluster(connection: ClusterConnection, release: string
     processIdentity({ clusterId, name, role: BACKUP_ROLE, ...(release !== null && { release }) });
   if (connection.dataDirectory !== null) {
     const record = await connection.status();
-    return { ...(await readLocalCluster(record, connection.dataDirectory)), identity: identityOf(record.clusterId, BACKUP_ROLE) };
+    const local = await readLocalCluster(record, connection.dataDirectory);
+    return {
+      ...local,
+      secret: await readSecrets(connection, secretFilesIn(connection.dataDirectory).secretFile),
+      identity: identityOf(record.clusterId, BACKUP_ROLE),
+    };
   }
   const { clusterId, nodeId: name, seeds, secretFile, tls } = backupConfiguration(connection.variables());
   const wire = { identity: identityOf(clusterId, name), network: await orFail('TRIPTYCH_TLS_DIR', () => connection.network()) };
@@ -64,13 +69,33 @@ export async function readCluster(connection: ClusterConnection, release: string
   const sizes = [...Map.groupBy(members, ({ zone }) => zone).values()].map(({ length }) => length);
   const layout = { zones: Math.min(LAYOUT_MAX, sizes.length), nodesPerZone: Math.min(LAYOUT_MAX, Math.max(...sizes)) };
   const settings = { clusterId, release: null, ...layout, replicationFactor, ...(tls && { tls: tls.mode }) };
-  const secret = secretFile === undefined ? null : await orFail(secretFile, () => readFileSync(secretFile));
-  return { ...wire, settings, secret, members, stopped: [] };
+  return { ...wire, settings, secret: await readSecrets(connection, secretFile), members, stopped: [] };
 }
 
-async function readLocalCluster(record: ClusterRecord, dataDirectory: string): Promise<Omit<BackedUpCluster, 'identity'>> {
+/** Prefers the keys in the cluster state, because a rotation does not change the file. */
+async function readSecrets(connection: ClusterConnection, file: string | undefined): Promise<Uint8Array | null> {
+  if (connection.origin.kind !== 'variables' || connection.variables()['TRIPTYCH_CLUSTER_DIR']) {
+    try {
+      const { secrets } = await connection.call<{ secrets: string[] }>({
+        method: 'GET',
+        path: 'token-secrets',
+        timeoutMs: 5_000,
+      });
+      return Buffer.from(`${secrets.join('\n')}\n`);
+    } catch (error) {
+      // Older releases have no cluster state.
+      if (((error as Error).cause as { status?: number } | undefined)?.status !== 404) throw error;
+    }
+  }
+  return file === undefined ? null : orFail(file, () => readFileSync(file));
+}
+
+async function readLocalCluster(
+  record: ClusterRecord,
+  dataDirectory: string,
+): Promise<Omit<BackedUpCluster, 'identity' | 'secret'>> {
   const { clusterId, zones, nodesPerZone, replicationFactor, builds, tls = 'off', processes } = record;
-  const { secretFile, authKeyFile } = secretFilesIn(dataDirectory);
+  const { authKeyFile } = secretFilesIn(dataDirectory);
   const stores = processes.filter(({ role }) => role === 'store');
   const security = { ...(record.tls && { tls }), ...(existsSync(authKeyFile) && { authKey: readFileSync(authKeyFile, 'utf8') }) };
   const directory = certificatesIn(dataDirectory);
@@ -82,7 +107,6 @@ async function readLocalCluster(record: ClusterRecord, dataDirectory: string): P
   };
   return {
     settings: { clusterId, release: builds?.release ?? null, zones, nodesPerZone, replicationFactor, ...security },
-    secret: await orFail(secretFile, () => readFileSync(secretFile)),
     members: stores.map(({ name, host, port }) => ({ node: nodeId(name), host, port })),
     stopped: stores.filter(({ state }) => state !== 'running').map(({ name }) => name),
     network: await orFail(directory, network),

@@ -6,6 +6,7 @@
  *     cluster.secret       the keys with which gateways sign session tokens
  *     key-000000           the id of the encryption key, if any; written first; named like a chain so that earlier releases accept it
  *     index-000000         in a large backup, the range of restore point numbers (restore-point-files.ts)
+ *     probe-000000         the files with which store nodes checked this location for a schedule (probe-location.ts)
  *     lock                 held during a run, if the backup is a directory
  *
  * If the backup has a key (backup-key.ts), the restore points, the chains and cluster.secret are encrypted.
@@ -24,6 +25,7 @@ import { isBucket, storageAt } from '../storage/storage-at.js';
 
 const SECRET_FILE = 'cluster.secret';
 const KEY_ID_FILE = 'key-000000';
+export const PROBE_FOLDER = 'probe-000000';
 const CHAIN_FOLDER = /^[\w.~-]+-\d{6,}$/;
 /** A node that has missed more runs than this gets a new chain. This limits how many old restore points a run has to read. */
 const MISSED_RUNS_MAX = 100;
@@ -63,11 +65,7 @@ export class Backup {
 
   /** @throws CommandError if the backup is in use, needs a different key, belongs to another cluster, or cannot be written */
   static async open({ to, clusterId, keyFile, warn }: BackupOptions): Promise<Backup> {
-    if (isBucket(to) && keyFile === null)
-      throw new CommandError('a backup in a bucket is always encrypted: add --key-file FILE, which is created if necessary');
-    if (keyFile !== null && !isBucket(to) && !path.relative(to, keyFile).startsWith('..')) {
-      throw new CommandError(`${keyFile} is inside the backup: keep the key elsewhere, or anyone with the backup can decrypt it`);
-    }
+    checkKeyFile(to, keyFile);
     const storage = await orFail(to, () => storageAt(to));
     try {
       const files = await RestorePointFiles.find(storage);
@@ -246,6 +244,7 @@ export class Backup {
     const top = new Set([...(await this.storage.list('')).keys()].map((name) => name.split('/')[0]!));
     const used = foldersOf(pointsOf([...pruned, ...kept]))
       .add(KEY_ID_FILE)
+      .add(PROBE_FOLDER)
       .add(INDEX_FOLDER);
     // Keep folders with later numbers. They belong either to an interrupted run that this run resumes, or to another run that has
     // just started.
@@ -254,6 +253,15 @@ export class Backup {
 
   close(): void {
     this.storage.close();
+  }
+}
+
+/** @throws CommandError if the location needs a key and has none, or contains the key file */
+export function checkKeyFile(to: string, keyFile: string | null): void {
+  if (isBucket(to) && keyFile === null)
+    throw new CommandError('a backup in a bucket is always encrypted: add --key-file FILE, which is created if necessary');
+  if (keyFile !== null && !isBucket(to) && !path.relative(to, keyFile).startsWith('..')) {
+    throw new CommandError(`${keyFile} is inside the backup: keep the key elsewhere, or anyone with the backup can decrypt it`);
   }
 }
 

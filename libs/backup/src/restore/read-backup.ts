@@ -30,7 +30,15 @@ export async function withBackup<T>(
   output: Output,
   use: (rows: RestoredRows, read: ReadBackup) => Promise<T> | T,
 ): Promise<T> {
-  const opened = await openBackup(source, output.warn);
+  return withRows(await openBackup(source, output.warn), output, use);
+}
+
+/** Like `withBackup`, for a backup that is already open. */
+export async function withRows<T>(
+  opened: OpenedBackup,
+  output: Output,
+  use: (rows: RestoredRows, read: ReadBackup) => Promise<T> | T,
+): Promise<T> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
   const scratch = path.join(directory, 'fetched');
   // The directory holds the lists in plaintext even if the backup is encrypted, so it must also be removed after a signal.

@@ -62,7 +62,7 @@ async function* keysOf(rows: RestoredRows, table: string): AsyncGenerator<{ read
   for await (const key of inTurns(rows.rowsOf(table))) yield { key };
 }
 
-async function storeOptionsOf(connection: ClusterConnection): Promise<ListStoreConnectionOptions> {
+export async function storeOptionsOf(connection: ClusterConnection): Promise<ListStoreConnectionOptions> {
   // During a migration from Cassandra, the seeds of a local cluster are not its store nodes.
   const stores = connection.dataDirectory && (await connection.status()).processes.filter(({ role }) => role === 'store');
   const variables = connection.variables();

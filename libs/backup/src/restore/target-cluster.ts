@@ -1,6 +1,6 @@
 /** The store nodes of a running cluster into which a whole backup is restored. Every replica must acknowledge every row. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { FILM_TABLES, type TriptychError } from '@app/contracts';
+import { FILM_TABLES, SHARED_TABLE, type TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
 import { ringOf, tokenOf, type RestoreStanding } from '@app/store';
 import { RestoreTarget, type RestoredRows } from '@app/store/adapters';
@@ -17,8 +17,6 @@ export interface TargetOptions {
   readonly readyTimeoutMs?: number;
 }
 
-/** The table of the catalog, the settings and the gateways' own rows. A new cluster may have written to it already. */
-const SHARED_TABLE = 'catalog';
 const READY_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
 
@@ -30,7 +28,14 @@ export class TargetCluster {
     private readonly output: Output,
   ) {}
 
+  /** Waits until all store nodes can take rows, and returns their names. */
+  async members(): Promise<string[]> {
+    await this.#untilReady([], false);
+    return [...this.#nodes.keys()];
+  }
+
   /**
+   * Ignores the catalog and the settings, which a new cluster may have already.
    * @param isBlocked whether the nodes already reject clients. If so, the check first waits for the requests in flight.
    * @throws CommandError if a node has a row of a user, or the nodes are not ready in time
    */

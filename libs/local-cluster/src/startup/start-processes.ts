@@ -1,6 +1,7 @@
 /** Starts the processes of a cluster in dependency order, and waits until the gateways are ready. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type AdminConnection, gatewayNotReadyReason, syncProgress } from '@app/cluster-admin';
+import { RESTORE_PENDING } from '@app/cluster-agent';
 import { unlessAborted } from '@app/runtime';
 import { CommandError, type Output, type Progress } from '@app/terminal';
 import { START_ORDER } from '../plan/cluster-plan.js';
@@ -47,7 +48,10 @@ export function gatewaysReady(start: GatewayStart): Promise<void> {
 }
 
 /** After a restore, the store nodes may take a long time to compare their rows, so any progress resets the timeout. */
-async function waitForGateways({ children, connection, timeoutMs, signal }: GatewayStart, progress: Progress): Promise<void> {
+async function waitForGateways(
+  { children, connection, timeoutMs, output, signal }: GatewayStart,
+  progress: Progress,
+): Promise<void> {
   let waiting = children.map(({ record }) => record).filter(({ role }) => role === 'gateway');
   let deadlineMs = performance.now() + timeoutMs;
   let nextSyncPollMs = 0;
@@ -62,6 +66,8 @@ async function waitForGateways({ children, connection, timeoutMs, signal }: Gate
     signal.throwIfAborted();
     waiting = waiting.filter(({ name }) => reports.get(name) !== null);
     if (waiting[0] === undefined) return;
+    // An interrupted restore can be completed only while the cluster runs.
+    if (waiting.every(({ name }) => reports.get(name) === RESTORE_PENDING)) return output.warn(`warning: ${RESTORE_PENDING}`);
     if (performance.now() >= nextSyncPollMs) {
       nextSyncPollMs = performance.now() + SYNC_POLL_MS;
       note('store nodes', await syncProgress(connection));

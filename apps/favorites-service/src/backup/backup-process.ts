@@ -1,0 +1,120 @@
+/**
+ * Runs `triptych backup` for a schedule, in a child process at the lowest priority. Compression, encryption or a hung mount then
+ * cannot delay requests. The child connects directly to the store nodes, with the role that can only read backups.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { constants, setPriority } from 'node:os';
+import path from 'node:path';
+import { Inject, Injectable } from '@nestjs/common';
+import { type BackupSchedule, CLUSTER_AGENT, type ClusterAgent, writeTlsDirectory } from '@app/cluster-agent';
+import { BACKUP_ROLE } from '@app/contracts';
+import { type Environment, textOfAddresses } from '@app/environment';
+import { StoreNode } from '@app/store';
+import { durationText } from '@app/terminal';
+import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
+
+/** In a build, this file is part of apps/PROGRAM/main.js. */
+const COMMAND = path.join(import.meta.dirname, '../cli/main.js');
+const MESSAGE_MAX_LENGTH = 1_000;
+
+@Injectable()
+export class BackupProcess {
+  constructor(
+    @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent,
+    private readonly node: StoreNode,
+  ) {
+    // A node that was killed leaves the keys of its last run behind.
+    if (options.configuration.agent !== undefined) rmSync(this.#parent, { recursive: true, force: true });
+  }
+
+  /**
+   * Never rejects. Resolves to null if the command succeeded, and otherwise to its error message.
+   * @param flags further flags of the command
+   */
+  async run(schedule: BackupSchedule, flags: readonly string[], timeoutMs: number, signal?: AbortSignal): Promise<string | null> {
+    let directory: string | undefined;
+    try {
+      mkdirSync(this.#parent, { recursive: true, mode: 0o700 });
+      directory = mkdtempSync(`${this.#parent}/`);
+      const args = [...argumentsOf(schedule, directory), ...flags];
+      return await runCommand(args, { env: this.#environment(directory), timeout: timeoutMs, signal });
+    } catch (error) {
+      return (error as Error).message;
+    } finally {
+      if (directory !== undefined) rmSync(directory, { recursive: true, force: true });
+    }
+  }
+
+  get #parent(): string {
+    return path.join(this.agent.options.directory, 'backup');
+  }
+
+  #environment(directory: string): Environment {
+    const { clusterId, nodeId } = this.options.configuration;
+    const inherited = Object.entries(this.options.environment ?? {}).filter(([name]) => !/^TRIPTYCH_(?!S3_)/.test(name));
+    const certificates = this.#certificates(directory);
+    return {
+      ...Object.fromEntries(inherited),
+      TRIPTYCH_CLUSTER_ID: clusterId,
+      TRIPTYCH_NODE_ID: nodeId,
+      TRIPTYCH_SEEDS: textOfAddresses(this.node.ring().members),
+      TRIPTYCH_SECRET_FILE: privateFile(directory, 'cluster.secret', this.agent.tokenSecrets()),
+      ...(certificates !== null && { TRIPTYCH_TLS: this.agent.options.tls, TRIPTYCH_TLS_DIR: certificates }),
+    };
+  }
+
+  /** Returns the directory of a certificate for `backup/NODE`, or null to connect without TLS. */
+  #certificates(directory: string): string | null {
+    const { clusterId, nodeId: name, tls } = this.options.configuration;
+    if (tls === undefined) return null;
+    const issued = this.agent.issue([{ clusterId, role: BACKUP_ROLE, name }]);
+    if (issued !== null) {
+      writeTlsDirectory(directory, issued);
+      return directory;
+    }
+    // `triptych certificates` writes store/NODE and backup/NODE. Otherwise, the node's own certificate may have both names.
+    const beside = path.join(tls.directory, '../..', BACKUP_ROLE, name);
+    if (existsSync(beside)) return beside;
+    return tls.mode === 'required' ? tls.directory : null;
+  }
+}
+
+const argumentsOf = ({ to, keepMs, bytesPerSecond, key }: BackupSchedule, directory: string): string[] => [
+  `--to=${to}`,
+  `--mb-per-second=${bytesPerSecond / 1e6}`,
+  ...(keepMs === null ? [] : [`--keep=${durationText(keepMs)}`]),
+  ...(key === null ? [] : [`--key-file=${privateFile(directory, 'backup.key', [key])}`]),
+];
+
+function privateFile(directory: string, name: string, lines: readonly string[]): string {
+  const file = path.join(directory, name);
+  writeFileSync(file, `${lines.join('\n')}\n`, { mode: 0o600 });
+  return file;
+}
+
+function runCommand(
+  args: readonly string[],
+  options: { readonly env: Environment; readonly timeout: number; readonly signal: AbortSignal | undefined },
+): Promise<string | null> {
+  return new Promise((resolve) => {
+    // A run can be repeated after any interruption, and SIGKILL also ends a process that waits for a hung mount.
+    const child = execFile(
+      process.execPath,
+      [COMMAND, 'backup', ...args],
+      { ...options, killSignal: 'SIGKILL' },
+      (error, _, stderr) => {
+        if (error === null) return resolve(null);
+        if (error.killed === true) return resolve(`it did not finish within ${durationText(options.timeout)}`);
+        const message = /^triptych: (.*)/s.exec(stderr.split(/^(?=triptych: )/m).at(-1)!)?.[1];
+        resolve(
+          (message ?? `it ended with ${error.signal ?? error.code}: ${stderr.slice(-MESSAGE_MAX_LENGTH / 2)}`)
+            .trim()
+            .slice(0, MESSAGE_MAX_LENGTH),
+        );
+      },
+    );
+    if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
+  });
+}

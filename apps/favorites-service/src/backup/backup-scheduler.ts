@@ -1,0 +1,89 @@
+import { Inject, Injectable } from '@nestjs/common';
+import { type BackupSchedule, CLUSTER_AGENT, type ClusterAgent, isRestorePending } from '@app/cluster-agent';
+import type { ProcessProblem } from '@app/metrics';
+import { StoreNode } from '@app/store';
+import { StoreTransport } from '@app/store/module';
+import { repeat } from '@app/time';
+import { BackupProcess } from './backup-process.js';
+import { isDue, lastRunIn, runnerOf, scheduleProblem } from './backup-turn.js';
+
+const CHECK_EVERY_MS = 1_000;
+/** A stuck run must not block later runs. The next run resumes the copy. */
+const RUN_TIMEOUT_MS = 3 * 60 * 60 * 1_000;
+
+/** Runs the cluster's backup schedule whenever it is this node's turn (backup-turn.ts). */
+@Injectable()
+export class BackupScheduler {
+  #running: { readonly sinceMs: number; readonly stop: AbortController } | null = null;
+
+  constructor(
+    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
+    private readonly node: StoreNode,
+    private readonly process: BackupProcess,
+    transport: StoreTransport,
+  ) {
+    if (agent === null) return;
+    transport.onListening(() => {
+      const cancel = repeat(
+        agent.clock,
+        () => CHECK_EVERY_MS,
+        () => this.#check(agent),
+      );
+      transport.onDraining(() => {
+        cancel();
+        this.#running?.stop.abort();
+      });
+    });
+  }
+
+  /** Only the node whose turn it is reports a problem, so that `status` shows it once. */
+  problems(): ProcessProblem[] {
+    const { agent } = this;
+    const schedule = agent && this.#ownSchedule(agent);
+    const detail = schedule && scheduleProblem(schedule, lastRunIn(agent.state), agent.clock.wallMs());
+    return detail === null ? [] : [{ kind: 'backup', detail }];
+  }
+
+  #check(agent: ClusterAgent): void {
+    if (this.#running !== null) {
+      if (this.#running.sinceMs !== agent.state.get('backup-schedule')?.sinceMs) this.#running.stop.abort();
+      return;
+    }
+    const schedule = this.#ownSchedule(agent);
+    if (schedule === null || !isDue(schedule, lastRunIn(agent.state), agent.clock.wallMs())) return;
+    const stop = new AbortController();
+    this.#running = { sinceMs: schedule.sinceMs, stop };
+    void this.#run(agent, schedule, stop.signal).finally(() => (this.#running = null));
+  }
+
+  /** Returns the schedule if it is this node's turn. A backup during a restore would record incomplete lists. */
+  #ownSchedule(agent: ClusterAgent): BackupSchedule | null {
+    const schedule = agent.state.get('backup-schedule');
+    if (schedule === undefined || isRestorePending(agent.state) || this.node.standing === 'unknown') return null;
+    const { peers, membership } = this.node.stats();
+    const withAgent = new Set(agent.processes().map(({ name }) => name));
+    const up = membership.members.map(({ node }) => node).filter((node) => peers[node]?.state !== 'down');
+    // A node in a minority would only fail, and its result could hide that of the majority.
+    if (2 * up.length <= membership.members.length) return null;
+    return runnerOf(
+      up.filter((node) => withAgent.has(node)),
+      lastRunIn(agent.state),
+    ) === this.node.id
+      ? schedule
+      : null;
+  }
+
+  async #run(agent: ClusterAgent, schedule: BackupSchedule, signal: AbortSignal): Promise<void> {
+    const { clock, log, state } = agent;
+    const { to, sinceMs } = schedule;
+    const startedAtMs = clock.wallMs();
+    const failure = await this.process.run(schedule, [], RUN_TIMEOUT_MS, signal);
+    if (signal.aborted) return;
+    const endedAtMs = clock.wallMs();
+    if (failure === null) log.info({ to, durationMs: endedAtMs - startedAtMs }, 'scheduled backup completed');
+    const coveredMs = failure === null ? startedAtMs : (lastRunIn(state)?.coveredMs ?? null);
+    await agent
+      .write({ 'backup-run': { sinceMs, node: this.node.id, startedAtMs, endedAtMs, coveredMs, failure } })
+      .catch((error: Error) => log.warn({ reason: error.message }, 'could not share the result of the scheduled backup'));
+  }
+}

@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import type { BackupRun, BackupSchedule } from '@app/cluster-agent';
+import { isDue, runnerOf, scheduleProblem } from './backup-turn.js';
+
+const MINUTE = 60_000;
+const schedule: BackupSchedule = { to: '/backup', everyMs: 15 * MINUTE, keepMs: null, bytesPerSecond: 1, key: null, sinceMs: 0 };
+const succeeded: BackupRun = { sinceMs: 0, node: 'b1', startedAtMs: 0, endedAtMs: 5 * MINUTE, coveredMs: 0, failure: null };
+const failed: BackupRun = { ...succeeded, failure: 'the disk is full' };
+
+it('a node keeps the turn until it is lost or its run fails', () => {
+  const all = ['c1', 'a1', 'b1'];
+  expect(runnerOf(all, null)).toBe('a1');
+  expect(runnerOf(all, succeeded)).toBe('b1');
+  expect(runnerOf(['a1', 'c1'], succeeded)).toBe('c1');
+  expect(runnerOf(all, failed)).toBe('c1');
+  expect(runnerOf(all, { ...failed, node: 'c1' })).toBe('a1');
+  expect(runnerOf(['b1'], failed)).toBe('b1');
+});
+
+it('a run is due at once, one interval after a run began, and a minute after a failure', () => {
+  const dueAt = (last: BackupRun | null, ...minutes: number[]) => minutes.map((minute) => isDue(schedule, last, minute * MINUTE));
+  expect(dueAt(null, 0)).toEqual([true]);
+  expect(dueAt(succeeded, 14.9, 15, -60)).toEqual([false, true, true]);
+  expect(dueAt(failed, 5.9, 6)).toEqual([false, true]);
+});
+
+it('a failed or overdue backup is a problem', () => {
+  expect(scheduleProblem(schedule, succeeded, 35 * MINUTE)).toBeNull();
+  expect(scheduleProblem(schedule, failed, 0)).toBe('the scheduled backup to /backup failed on b1: the disk is full');
+  for (const last of [null, succeeded]) expect(scheduleProblem(schedule, last, 36 * MINUTE)).toContain('is overdue');
+});

@@ -1,0 +1,41 @@
+/**
+ * Decides which store node runs the scheduled backup, and when. Every node decides for itself, without an election. Nodes that
+ * disagree may start two runs at once. That is harmless, because the backup's lock or a conditional write lets only one finish.
+ */
+import type { BackupRun, BackupSchedule, ClusterState } from '@app/cluster-agent';
+
+/** A failed run is retried after this time, or after the interval if that is shorter. */
+const RETRY_MS = 60_000;
+/** A backup is overdue when it has missed one whole interval and this margin, which leaves time for copying. */
+const OVERDUE_MARGIN_MS = 5 * 60_000;
+
+/** Returns null if the current schedule has not run yet. */
+export function lastRunIn(state: Pick<ClusterState, 'get'>): BackupRun | null {
+  const last = state.get('backup-run');
+  return last !== undefined && last.sinceMs === state.get('backup-schedule')?.sinceMs ? last : null;
+}
+
+/**
+ * Returns the node whose turn it is. A node keeps the turn until it is lost or its run fails.
+ * @param up the names of the store nodes that respond
+ */
+export function runnerOf(up: readonly string[], last: BackupRun | null): string | undefined {
+  const sorted = up.toSorted();
+  const next = last && sorted.find((node) => (last.failure === null ? node >= last.node : node > last.node));
+  return next ?? sorted[0];
+}
+
+/** Compares absolute differences, so that a run recorded by a node with a fast clock cannot postpone backups for long. */
+export function isDue({ everyMs }: BackupSchedule, last: BackupRun | null, nowMs: number): boolean {
+  if (last === null) return true;
+  if (last.failure === null) return Math.abs(nowMs - last.startedAtMs) >= everyMs;
+  return Math.abs(nowMs - last.endedAtMs) >= Math.min(everyMs, RETRY_MS);
+}
+
+/** Describes a failed or overdue backup. Returns null if the schedule is being kept. */
+export function scheduleProblem({ to, everyMs, sinceMs }: BackupSchedule, last: BackupRun | null, nowMs: number): string | null {
+  if (last !== null && last.failure !== null) return `the scheduled backup to ${to} failed on ${last.node}: ${last.failure}`;
+  const coveredMs = last?.coveredMs ?? sinceMs;
+  if (nowMs - coveredMs <= 2 * everyMs + OVERDUE_MARGIN_MS) return null;
+  return `the scheduled backup to ${to} is overdue: no run has completed since ${new Date(coveredMs).toISOString()}`;
+}

@@ -1,0 +1,74 @@
+/** The admin calls with which `triptych restore` stops and resumes the serving of lists (restore-cluster.ts in libs/backup). */
+import { z } from 'zod';
+import type { AdminRoute } from '@app/admin-api';
+import type { ClusterAgent, RestoreState } from '@app/cluster-agent';
+import { TriptychError } from '@app/contracts';
+
+const APPLY_TIMEOUT_MS = 5_000;
+
+const point = z.string().min(1).max(200);
+const RestoreChange = z.discriminatedUnion('state', [
+  z.strictObject({ state: z.literal('awaited') }),
+  z.strictObject({ state: z.literal('running'), point }),
+  z.strictObject({
+    state: z.literal('done'),
+    point: point.optional(),
+    secrets: z
+      .array(z.string().regex(/^[0-9a-f]{64}$/))
+      .max(100)
+      .optional(),
+  }),
+]);
+type RestoreChange = z.output<typeof RestoreChange>;
+
+export function restoreRoutes(agent: Pick<ClusterAgent, 'state' | 'tokenSecrets' | 'untilApplied' | 'write'>): AdminRoute[] {
+  const change: AdminRoute<RestoreChange> = {
+    method: 'PUT',
+    path: 'restore',
+    description:
+      'Changes the state of the restore. The cluster serves no lists while `state` is `awaited` or `running`. Once it is ' +
+      '`running`, only a request with the same `point` is accepted. With `done`, `secrets` are added to the keys that verify ' +
+      'session tokens. Returns `{"pending": [...]}` with the processes that have not applied the change.',
+    body: RestoreChange,
+    handle: async (request) => {
+      const { secrets = [], ...restore } = request as RestoreState & { readonly secrets?: readonly string[] };
+      checkChange(agent.state.get('restore'), restore);
+      const added = secrets.length > 0 && { 'token-secrets': [...new Set([...agent.tokenSecrets(), ...secrets])] };
+      await agent.write({ ...added, restore });
+      return { pending: await agent.untilApplied(APPLY_TIMEOUT_MS) };
+    },
+  };
+  return [
+    {
+      method: 'GET',
+      path: 'restore',
+      description:
+        'Returns the `state` of the restore into this cluster (`awaited`, `running`, `done`, or null if there was none), and ' +
+        'the `point` that identifies its backup and time.',
+      handle: () => agent.state.get('restore') ?? { state: null },
+    },
+    change,
+    {
+      method: 'GET',
+      path: 'token-secrets',
+      access: 'write',
+      // A continuous backup would fill the audit log.
+      isAudited: false,
+      description:
+        'Returns `{"secrets": [...]}` with the keys of session tokens, which a backup includes. Requires the admin role.',
+      handle: () => ({ secrets: agent.tokenSecrets() }),
+    },
+  ];
+}
+
+/** Rejects any change that would mix two restores, or serve the lists of an incomplete restore. */
+function checkChange(current: RestoreState | undefined, next: RestoreState): void {
+  if (current?.state === 'running' && next.point !== current.point)
+    throw new TriptychError(
+      'REQUEST_CONFLICT',
+      `the cluster has part of the lists of ${current.point}: complete that restore with the same --from and that time in ` +
+        '--at, or deploy a new cluster',
+    );
+  if (next.state === 'running' && current?.state !== 'awaited' && current?.state !== 'running')
+    throw new TriptychError('REQUEST_CONFLICT', 'the cluster no longer waits for a restore: it was cancelled, or has completed');
+}

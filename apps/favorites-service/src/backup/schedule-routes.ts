@@ -1,0 +1,110 @@
+/** The admin calls that show, set and end the cluster's backup schedule. */
+import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
+import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { type ClusterAgent, type ScheduleReport, SHORTEST_BACKUP_INTERVAL_MS, storesIn } from '@app/cluster-agent';
+import { ID_PATTERN, TriptychError } from '@app/contracts';
+import type { BackupProcess } from './backup-process.js';
+import { lastRunIn, scheduleProblem } from './backup-turn.js';
+
+const PROBE_TIMEOUT_MS = 40_000;
+const PING = { method: 'GET', path: 'cluster', timeoutMs: 3_000 } as const;
+
+const ScheduleRequest = z.strictObject({
+  to: z
+    .string()
+    .max(1_000)
+    .regex(/^(?:\/|s3:\/\/)/, 'expected an absolute path, or s3://BUCKET/PREFIX'),
+  everyMs: z.int().min(SHORTEST_BACKUP_INTERVAL_MS).multipleOf(1_000),
+  keepMs: z.int().positive().multipleOf(1_000).nullable().default(null),
+  bytesPerSecond: z.number().positive().default(16e6),
+  key: z
+    .string()
+    .regex(/^[0-9a-f]{64}$/)
+    .nullable()
+    .default(null),
+});
+type ScheduleRequest = z.output<typeof ScheduleRequest>;
+
+export function scheduleRoutes(agent: ClusterAgent, process: Pick<BackupProcess, 'run'>): AdminRoute[] {
+  return [
+    {
+      method: 'GET',
+      path: 'backup-schedule',
+      description: 'Returns the `schedule` without its key, its `lastRun` and its `problem`. Each of them can be null.',
+      handle: () => reportOf(agent),
+    },
+    adminRoute({
+      method: 'PUT',
+      path: 'backup-schedule',
+      description:
+        'Sets the backup schedule, once every running store node has checked the location. The body has `to` and `everyMs`, ' +
+        'and optionally `keepMs`, `bytesPerSecond` and `key` (64 hexadecimal digits). Returns `{"unchecked": [...]}` with ' +
+        'the store nodes that did not respond.',
+      body: ScheduleRequest,
+      async handle(schedule) {
+        const unchecked = await checkLocation(agent, schedule);
+        await agent.write({ 'backup-schedule': { ...schedule, sinceMs: agent.clock.wallMs() } });
+        return { unchecked };
+      },
+    }),
+    {
+      method: 'DELETE',
+      path: 'backup-schedule',
+      description: 'Ends the backup schedule, and forgets its key. The backup is kept. Returns `{}`.',
+      handle: () => agent.write({ 'backup-schedule': null }).then(() => ({})),
+    },
+    adminRoute({
+      method: 'POST',
+      path: 'backup-schedule/probe',
+      access: 'store',
+      description: 'Checks that this node can use a location. Returns `{"failure": ...}`.',
+      body: z.strictObject({ schedule: ScheduleRequest, id: z.uuid(), first: z.string().regex(ID_PATTERN) }),
+      handle: async ({ schedule, id, first }) => ({
+        failure: await process.run({ ...schedule, sinceMs: 0 }, ['--probe', id, first], PROBE_TIMEOUT_MS),
+      }),
+    }),
+  ];
+}
+
+function reportOf({ state, clock }: ClusterAgent): ScheduleReport {
+  const stored = state.get('backup-schedule');
+  if (stored === undefined) return { schedule: null, lastRun: null, problem: null };
+  const { key, ...schedule } = stored;
+  const lastRun = lastRunIn(state);
+  return {
+    schedule: { ...schedule, isEncrypted: key !== null },
+    lastRun,
+    problem: scheduleProblem(stored, lastRun, clock.wallMs()),
+  };
+}
+
+/**
+ * Checks the location on this node, and then on the others (probe-location.ts in libs/backup).
+ * @returns the nodes that do not respond
+ * @throws TriptychError REQUEST_INVALID with the reason of each node that cannot use the location
+ */
+async function checkLocation(agent: ClusterAgent, schedule: ScheduleRequest): Promise<string[]> {
+  const first = agent.options.name;
+  const body = { schedule, id: randomUUID(), first };
+  const probe = { method: 'POST', path: 'backup-schedule/probe', body, timeoutMs: PROBE_TIMEOUT_MS + 5_000 } as const;
+  const [unchecked, failures]: [string[], string[]] = [[], []];
+  const check = async (name: string): Promise<void> => {
+    const isUp = await agent.call(name, PING).then(
+      () => true,
+      () => false,
+    );
+    if (!isUp && name !== first) return void unchecked.push(name);
+    const { failure } = await agent
+      .call<{ failure: string | null }>(name, probe)
+      .catch((error: Error) => ({ failure: error.message }));
+    if (failure !== null) failures.push(`${name}: ${failure}`);
+  };
+  await check(first);
+  if (failures.length === 0) await Promise.all(storesIn(agent.state).flatMap(({ name }) => (name === first ? [] : check(name))));
+  if (failures.length === 0) return unchecked.sort();
+  throw new TriptychError(
+    'REQUEST_INVALID',
+    `the schedule was not set, because a store node cannot run it:\n${failures.sort().join('\n')}`,
+  );
+}

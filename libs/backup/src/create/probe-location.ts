@@ -1,0 +1,51 @@
+/**
+ * Checks that a store node can write to the location of a backup schedule, and that all nodes reach the same storage there. Each
+ * node writes the id of the check to a file with its own name. Every node after the first must also find the first node's file.
+ */
+import { mkdirSync } from 'node:fs';
+import type { ClusterConnection } from '@app/cluster-admin';
+import { CommandError, type Output } from '@app/terminal';
+import { Backup, PROBE_FOLDER, type BackupOptions } from '../format/backup.js';
+import { BackupBusy, orFail } from '../storage/backup-storage.js';
+import { unlockedStorageAt } from '../storage/storage-at.js';
+import { readCluster } from './backed-up-cluster.js';
+
+export interface Probe {
+  /** Unique to this check. */
+  readonly id: string;
+  /** The node that is checked first. */
+  readonly first: string;
+}
+
+/**
+ * @param connection its TRIPTYCH_NODE_ID names this node
+ * @throws CommandError if the store nodes reject this process, or if the location is not shared, is not writable, or holds a
+ *   backup with another cluster id or key
+ */
+export async function probeLocation(
+  connection: ClusterConnection,
+  { to, keyFile }: Pick<BackupOptions, 'to' | 'keyFile'>,
+  { id, first }: Probe,
+  { warn }: Output,
+): Promise<void> {
+  const { clusterId, name: node } = (await readCluster(connection, null)).identity;
+  const storage = unlockedStorageAt(to);
+  try {
+    if (node !== first) {
+      const found = await orFail(to, () => storage.read(`${PROBE_FOLDER}/${first}`));
+      if (found === null || Buffer.from(found).toString() !== id)
+        throw new CommandError(`${to} is not shared with ${first}: mount the same directory on every store host, or use s3://`);
+    }
+    try {
+      (await Backup.open({ to, keyFile, clusterId, warn })).close();
+    } catch (error) {
+      if (!(error instanceof BackupBusy)) throw error;
+    }
+    await orFail(to, () => {
+      mkdirSync(storage.directoryOf(PROBE_FOLDER), { recursive: true, mode: 0o700 });
+      return storage.write(`${PROBE_FOLDER}/${node}`, Buffer.from(id));
+    });
+  } finally {
+    storage.close();
+  }
+}

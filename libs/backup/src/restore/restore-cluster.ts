@@ -1,0 +1,101 @@
+/**
+ * Restores a whole backup into a new cluster that is already running.
+ *
+ * A removal of an absent film leaves no record, so the film would come back if its row arrived later. The cluster therefore
+ * serves no lists until the restore is complete. Its state records the progress:
+ *
+ *     awaited  the cluster serves no lists, and has received no rows; it can return to serving
+ *     running  the cluster has rows of one restore point, and only a restore of that point can continue
+ *     done     the cluster serves lists
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { AdminConnection, ClusterConnection } from '@app/cluster-admin';
+import { processIdentity } from '@app/store';
+import { CommandError, commandTo, counted, type Output } from '@app/terminal';
+import { tcpNetwork } from '@app/wire';
+import { readSecret } from '../format/backup.js';
+import { timeOf } from '../format/restore-point.js';
+import { openBackup, type BackupSource, type OpenedBackup } from './choose-restore-point.js';
+import { withRows } from './read-backup.js';
+import { RestoreControl } from './restore-control.js';
+import { storeOptionsOf } from './restore-lists.js';
+import { TargetCluster } from './target-cluster.js';
+
+const STATE = { method: 'GET', path: 'state', timeoutMs: 3_000 } as const;
+const SERVING_TIMEOUT_MS = 30_000;
+const POLL_MS = 200;
+
+/** @throws CommandError if the backup cannot be read, the cluster has other data, or the restore is incomplete */
+export async function restoreRunningCluster(connection: ClusterConnection, source: BackupSource, output: Output): Promise<void> {
+  const opened = await openBackup(source, output.warn);
+  const { seeds, clusterId, nodeName: name, network = tcpNetwork() } = await storeOptionsOf(connection);
+  const target = new TargetCluster({ seeds, network, identity: processIdentity({ clusterId, name, role: 'gateway' }) }, output);
+  try {
+    await restore(opened, target, await RestoreControl.open(connection, await target.members()), output);
+  } finally {
+    target.close();
+  }
+  await untilServing(connection, output);
+}
+
+/**
+ * Lets a cluster that waits for a restore serve its lists as they are.
+ * @throws CommandError if the cluster has received rows
+ */
+export async function cancelRestore(connection: AdminConnection, output: Output): Promise<void> {
+  const control = await RestoreControl.open(connection, []);
+  if ((control.found.state ?? 'done') === 'done') return output.print('The cluster is not waiting for a restore.');
+  await control.change({ state: 'done' });
+  await untilServing(connection, output);
+}
+
+async function restore(opened: OpenedBackup, target: TargetCluster, control: RestoreControl, output: Output): Promise<void> {
+  const secret = await readSecret(opened.files, opened.cipher, opened.point);
+  const point = `cluster ${opened.point.clusterId} at ${timeOf(opened.atMs)}`;
+  const { found } = control;
+  if (found.state === 'done' && found.point === point) return output.print(`The lists of ${point} are already restored.`);
+  let hasRows = found.state === 'running';
+  // These checks change nothing, so a cluster with data continues to serve it without a pause.
+  await (hasRows ? control.change({ state: 'running', point }) : target.requireEmpty(false));
+  output.print(`Restoring the lists as of ${timeOf(opened.atMs)} from ${opened.files.location} ...`);
+  try {
+    if (!hasRows) {
+      await control.change({ state: 'awaited' });
+      await target.requireEmpty(true);
+    }
+    const count = await withRows(opened, output, async (rows) => {
+      await control.change({ state: 'running', point });
+      hasRows = true;
+      return target.fill(rows);
+    });
+    await control.change({ state: 'done', point }, String(Buffer.from(secret ?? [])).match(/\S+/g) ?? []);
+    output.print(`Restored ${counted(count, 'list')}.`);
+  } catch (error) {
+    const release = (): Promise<boolean> =>
+      control.change({ state: 'done' }).then(
+        () => true,
+        () => false,
+      );
+    if (!hasRows && found.state !== 'awaited' && (await release())) throw error;
+    const remedy = `run the same command again${hasRows ? '' : `, or give up with ${commandTo('restore', '--cancel')}`}`;
+    throw new CommandError(`${(error as Error).message}\nThe cluster serves no lists yet: ${remedy}`, { cause: error });
+  }
+  if (secret === null) output.warn('The backup has no keys, so devices need new session tokens.');
+}
+
+/** Waits for the gateways that respond. A gateway that is not ready causes only a warning, because the restore is over. */
+async function untilServing(connection: AdminConnection, output: Output): Promise<void> {
+  const gateways = (await connection.status()).processes.filter(({ role }) => role === 'gateway');
+  const untilMs = performance.now() + SERVING_TIMEOUT_MS;
+  const isServing = async (gateway: (typeof gateways)[number]): Promise<boolean> => {
+    for (; ; await delay(POLL_MS)) {
+      const state = await connection.admin<{ notReadyReason: string | null }>(gateway, STATE).catch(() => null);
+      if (state?.notReadyReason === null) return true;
+      if (state !== null && performance.now() < untilMs) continue;
+      output.warn(`${gateway.name} ${state === null ? 'does not respond' : `is not ready: ${state.notReadyReason}`}`);
+      return false;
+    }
+  };
+  const isAnyServing = (await Promise.all(gateways.map(isServing))).includes(true);
+  output.print(isAnyServing ? 'The cluster serves requests.' : 'The store nodes serve lists, but no gateway is ready yet.');
+}
