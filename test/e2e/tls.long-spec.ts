@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { processIdentity } from '@app/store';
 import { SeededRandom, systemClock, systemRandom } from '@app/time';
-import { tcpNetwork, WireClient, type WireNetwork } from '@app/wire';
+import { tcpNetwork, type TlsState, WireClient, type WireNetwork } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
@@ -71,7 +71,7 @@ function strangerAt(port: number): Promise<number> {
 }
 
 it.runIf(isSelected('test/e2e/tls.long-spec.ts'))(
-  'TLS is turned on and off while the cluster serves: no request of a device that tries a second gateway fails, and connections without it are refused',
+  'TLS is turned on, the keys are rotated, and TLS is turned off while the cluster serves: no request of a device that tries a second gateway fails, and connections without it are refused',
   async () => {
     const seed = COMMIT.number;
     const devices = new RecordedDevices({
@@ -100,6 +100,13 @@ it.runIf(isSelected('test/e2e/tls.long-spec.ts'))(
     await expect(ringOver(tcpNetwork())).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'tls' } });
     expect(await ringOver(cluster.connection.network())).toMatchObject({ members: expect.any(Array) });
     expect(await strangerAt(cluster.processes.find(({ name }) => name === 'b1')!.port)).toBeLessThan(5_000);
+
+    const issuers = async (): Promise<string[]> => ((await tlsStates()) as TlsState[]).map(({ issuer }) => issuer!);
+    const [oldIssuer] = await issuers();
+    expect(await runOn(cluster.dataDirectory, ['rotate', 'all'], () => {})).toBe(0);
+    expect(await issuers()).not.toContain(oldIssuer);
+    await devices.answered(20);
+    expect(await ringOver(cluster.connection.network())).toMatchObject({ members: expect.any(Array) });
 
     expect(await turnTls('off')).toBe('done: TLS between processes is off');
     expect(await tlsStates()).toEqual(Array(6).fill(null));

@@ -44,7 +44,7 @@ const COVERED = {
   'test/engines/promises.long-spec.ts': [...STORE, ...CASSANDRA, 'apps/favorites-service/'],
   'test/engines/nearest-replicas.long-spec.ts': CASSANDRA,
   'test/e2e/drill-all.long-spec.ts': [...CLUSTER, ...libs('client', 'history'), 'apps/drill/'],
-  'test/e2e/tls.long-spec.ts': [...CLUSTER, 'libs/certificates/'],
+  'test/e2e/tls.long-spec.ts': [...CLUSTER, 'libs/certificates/', 'libs/cluster-admin/src/rotation/'],
   'test/e2e/install.long-spec.ts': PACKAGE,
   'test/deploy/container.long-spec.ts': [...PACKAGE, 'deploy/Containerfile', 'libs/environment/'],
   'test/e2e/bench-release.long-spec.ts': ['bench/'],

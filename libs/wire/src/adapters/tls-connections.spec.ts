@@ -103,7 +103,7 @@ describe.each([
     ends[end].clock.advance(5000);
     await vi.waitUntil(() => events.length >= 4, soon);
     expect(events.slice(1).map(({ kind }) => kind)).not.toContain('up');
-    await expect(call('echo')).rejects.toThrow();
+    await expect(call('echo')).rejects.toMatchObject({ applied: 'no' });
   });
 
   it('a connection remains open if an unrelated CA is withdrawn', async () => {
