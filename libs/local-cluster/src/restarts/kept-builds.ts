@@ -19,8 +19,10 @@ import { entriesIn } from '../supervisor/entries.js';
 
 const { cassandra: CASSANDRA, ...OWN_PROGRAMS } = entriesIn('apps');
 const PROGRAMS = Object.values(OWN_PROGRAMS);
-/** The API documentation pages, the tracing bundle and the Cassandra programs. Builds of earlier releases may lack them. */
-const OPTIONAL_FOLDERS = ['apps/gateway/docs', 'apps/tracing', path.dirname(CASSANDRA)];
+/** Store nodes run scheduled backups with these bundles. */
+const BACKUP_PROGRAMS = ['apps/cli/main.js', 'apps/cluster/sdk-bucket.js'];
+/** The API documentation pages, the tracing bundle and further programs. Builds of earlier releases may lack them. */
+const OPTIONAL_PARTS = ['apps/gateway/docs', 'apps/tracing', path.dirname(CASSANDRA), ...BACKUP_PROGRAMS];
 
 export class KeptBuilds {
   record: BuildsRecord;
@@ -96,9 +98,8 @@ function copyBuild(build: string, copy: string): void {
     if (fs.existsSync(`${from}.map`)) copyMap(`${from}.map`, `${to}.map`);
   }
   fs.writeFileSync(path.join(copy, 'package.json'), '{ "type": "module" }\n');
-  for (const folder of OPTIONAL_FOLDERS)
-    if (fs.existsSync(path.join(build, folder)))
-      fs.cpSync(path.join(build, folder), path.join(copy, folder), { recursive: true });
+  for (const part of OPTIONAL_PARTS)
+    if (fs.existsSync(path.join(build, part))) fs.cpSync(path.join(build, part), path.join(copy, part), { recursive: true });
   linkPackages(build, copy);
 }
 
