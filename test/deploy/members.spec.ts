@@ -12,14 +12,12 @@ import { agentCluster, freePort, type TestProcess } from '../../libs/cluster-age
 async function deployment() {
   const stores = testCluster();
   const joins = new Map<string, SelfJoin>();
+  const askedForKeys = new Set<string>();
   const agents = agentCluster(({ options: { name } }) => [
     ...memberRoutes(stores.node(name), 'local'),
-    {
-      method: 'GET',
-      path: 'state',
-      description: '',
-      handle: () => ({ notReadyReason: joins.get(name)?.obstacle ?? null, tls: null }),
-    },
+    { method: 'GET', path: 'state', description: '', handle: () => ({ notReadyReason: joins.get(name)?.obstacle ?? null }) },
+    // A rotation reads the keys first, and ends there because the wire has no TLS.
+    { method: 'GET', path: 'keys', description: '', handle: () => (askedForKeys.add(name), { tls: null }) },
   ]);
   const until = (check: () => unknown) => agents.eventually(() => (stores.advance(1_000), check()));
   const hosts = new Map<string, TestProcess>();
@@ -78,11 +76,11 @@ async function deployment() {
       .node('c1')
       .members.history.map(({ what, by, outcome }) => `${what}, by ${by}: ${outcome}`)
       .slice(1);
-  return { stores, agents, hosts, joins, until, join, start, run, kill, history, processesOn };
+  return { stores, agents, hosts, askedForKeys, until, join, start, run, kill, history, processesOn };
 }
 
 it('replaces the dead first host with an invited one, and revokes both of its processes', async () => {
-  const { run, kill, join, start, history, processesOn } = await deployment();
+  const { run, kill, join, start, history, processesOn, askedForKeys } = await deployment();
   await kill('a1');
   const replace = run('members', 'replace', 'a1');
   await join(await replace.token(), 'a2');
@@ -95,6 +93,7 @@ it('replaces the dead first host with an invited one, and revokes both of its pr
   for (const command of [replace, resumed]) expect(await command.end()).toMatchObject({ code: 0, last: 'a2 has replaced a1' });
   expect(history()).toEqual(['a2 replaces a1, by ann: done']);
   expect(processesOn('c1').map(({ name }) => name)).toEqual(['a2', 'b1', 'c1', 'gateway-a2', 'gateway-b1', 'gateway-c1']);
+  expect(askedForKeys).toEqual(new Set(['a2', 'b1', 'c1']));
   expect(await run('members', 'remove', 'a1').end()).toMatchObject({ code: 0 });
 });
 
@@ -131,7 +130,10 @@ it('cancelling a join revokes the new host, and remove forgets a gateway or a ho
   const { stores, agents, hosts, run, join, start, history, until, processesOn } = await deployment();
   stores.newNode('b');
   await join(await agents.invite(hosts.get('a1')!), 'b2');
+  const addNamed = run('members', 'add', 'c2');
+  await addNamed.printed(/waiting for a store node c2 to start/);
   await join(await agents.invite(hosts.get('a1')!), 'c2');
+  await addNamed.printed(/waiting for c2: it is not running/);
   stores.beginChange({ kind: 'join', member: stores.memberOf('b2') });
   stores.clock.runUntil(() => stores.node('c1').members.status().phase === 'joint', 10_000);
   await start('b2');
@@ -144,10 +146,10 @@ it('cancelling a join revokes the new host, and remove forgets a gateway or a ho
 
   for (const name of ['c2', 'gateway-b1']) expect(await run('members', 'remove', name).end()).toMatchObject({ code: 0 });
   await until(() => expect(processesOn('c1').map(({ name }) => name)).toEqual(['a1', 'b1', 'c1', 'gateway-a1', 'gateway-c1']));
+  expect(await addNamed.end()).toMatchObject({ code: 1, last: 'triptych: c2 was removed before it became a member' });
   for (const [words, message] of [
     ['remove x9', 'there is no store node "x9": choose one of a1, b1, c1'],
     ['add c1', 'c1 is already a member'],
-    ['replace c1 --with c9', 'there is no store node "c9": start it first'],
     [`remove c1 --data ${path.join(agents.root, 'c1')}`, 'would revoke its own key'],
   ] as const)
     expect(await run('members', ...words.split(' ')).end()).toMatchObject({ code: 1, last: expect.stringContaining(message) });

@@ -35,6 +35,7 @@ describe('a store node', () => {
   it.each<[string, Partial<NodeCondition>]>([
     ['all is well', {}],
     ['it is the only member', { membership: clusterOf('a1', 1) }],
+    ['it became a member although its request failed', { joinObstacle: 'timed out' }],
     ['one peer is down', down('b1')],
     ['another zone is down', { membership: SIX, ...down('b1', 'b2') }],
     ['only the rows of other nodes lack a quorum', { membership: SIX, ...down('a2', 'b1') }],
@@ -49,6 +50,7 @@ describe('a store node', () => {
     ['its certificate is wrong', { certificateProblem: 'the certificate expired' }, /certificate expired/],
     ['it knows no members', { membership: null }, /not joined/],
     ['it knows the members and is none of them', { membership: clusterOf('a11 b1 c1') }, /not joined/],
+    ['it cannot add itself', { membership: null, joinObstacle: 'no member responds' }, /cannot join.*: no member responds/],
     ['it was removed', { membership: { ...SIX, members: ['a2', 'b1', 'c1'].map(member) } }, /removed/],
     ['it is cut off', down('b1', 'c1'), /cut off.*b1 is unreachable, c1 is unreachable/],
     ['some of its rows lack a quorum', { membership: SIX, ...down('b1', 'c1') }, /cut off/],

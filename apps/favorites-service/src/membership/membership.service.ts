@@ -21,7 +21,7 @@ export class MembershipService {
     updateAddresses();
     const subscription = agent.state.changes$.subscribe(updateAddresses);
     const join = (this.#join = new SelfJoin(agent, configuration.region, configuration.members));
-    transport.onListening(() => void subscription.add(join.start()));
+    transport.onListening(() => subscription.add(join.start()));
     transport.onDraining(() => subscription.unsubscribe());
   }
 

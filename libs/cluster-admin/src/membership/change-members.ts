@@ -44,7 +44,7 @@ export async function changeMembers(ports: MembershipPorts, command: MemberComma
       const name = command.node;
       const zone = await zoneOf(ports, before, name);
       if (hasLeft(before, name)) return retireAfterChange(ports, before, name);
-      const added = await nodes.admit({ target: command.with ?? zone, isNode: command.with !== undefined, replaces: name, gone });
+      const added = await nodes.admit({ target: command.with ?? zone, replaces: name, gone });
       await retireAfterChange(ports, before, name);
       return print(`${added} has replaced ${name}`);
     }

@@ -19,8 +19,6 @@ export interface StepPorts {
 export interface NewNode {
   /** The name of a zone, or of a store node that already runs. */
   readonly target: string | undefined;
-  /** Whether `target` must be a store node. */
-  readonly isNode?: boolean;
   readonly replaces?: string;
   readonly gone: readonly NodeId[];
 }

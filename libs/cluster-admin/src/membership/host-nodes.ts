@@ -15,6 +15,9 @@ import { changeMembers, type NodeLifecycle } from './change-members.js';
 import { beginJoin, deleteProcess, type NewNode, POLL_MS, RESPONSE_TIMEOUT_MS } from './change-steps.js';
 import { includes, type MembersState, pollMembers, readMembers } from './read-members.js';
 
+/** How long to wait for a store node that the operator has just started, such as a new pod. */
+const START_TIMEOUT_MS = 120_000;
+
 /**
  * Runs a membership command against a production deployment.
  * @throws CommandError with the reason. A change that has already begun remains in progress.
@@ -50,17 +53,14 @@ class HostNodes implements NodeLifecycle {
   async admit(request: NewNode): Promise<string> {
     const { target, replaces } = request;
     const { members } = await readMembers(this.cluster);
+    if (target !== undefined && includes(members, target)) throw new CommandError(`${target} is already a member`);
     const stores = (await describe(this.cluster)).processes.filter(({ role }) => role === 'store');
-    const named = stores.find(({ name }) => name === target);
-    if (named !== undefined && includes(members, named.name)) throw new CommandError(`${target} is already a member`);
-    if (named !== undefined && named.join === undefined) return this.#addRunning(named.name, request);
-    if (named === undefined && request.isNode)
-      throw new CommandError(`there is no store node ${JSON.stringify(target)}: start it first`);
+    if (target !== undefined && ![...members, ...stores].some(({ zone }) => zone === target))
+      return this.#admitNamed(target, request);
 
     const isWanted = ({ name, zone, join }: NamedProcess): boolean =>
-      [undefined, name, zone].includes(target) && (join === undefined || join.replaces === replaces) && !includes(members, name);
+      zone === (target ?? zone) && (join === undefined || join.replaces === replaces) && !includes(members, name);
     const invited = stores.find((store) => store.join !== undefined && isWanted(store));
-    if (named !== undefined && invited === undefined) throw new CommandError(`${target} was invited for a different change`);
     const isNew = (store: NamedProcess): boolean => isWanted(store) && !stores.some(({ name }) => name === store.name);
     const { name } = invited ?? (await this.#invite(request, isNew));
     await this.#untilBegun(name);
@@ -79,7 +79,7 @@ class HostNodes implements NodeLifecycle {
     await rotateAuthority(cluster, output).catch((error: unknown) => {
       if (!(error instanceof CommandError)) throw error;
       throw new CommandError(
-        `${name} has left, but it still knows the key of the CA, because ${error.message}. Run triptych rotate ca`,
+        `${name} has left, but it knows the key of the CA: run triptych rotate ca. The rotation failed: ${error.message}`,
       );
     });
     output.print(`${name} has left: stop it, and delete its data directory`);
@@ -90,14 +90,27 @@ class HostNodes implements NodeLifecycle {
     this.output.print(`revoked ${name}: stop it if it still runs`);
   }
 
-  /** Adds a node that was configured by variables, and so does not add itself. */
-  async #addRunning(name: string, request: NewNode): Promise<string> {
+  /** Waits for a node that may still be starting, and adds it unless it was invited and so adds itself. */
+  async #admitNamed(name: string, request: NewNode): Promise<string> {
     const { cluster, output } = this;
-    const running = (await runningProcesses(cluster, 'store')).filter((store) => store.name === name);
-    const [state] = await pollProcesses<MembersState>(cluster, running, 'members', RESPONSE_TIMEOUT_MS);
-    if (state?.region === undefined) throw new CommandError(`${name} does not respond: start it first`);
-    await beginJoin({ cluster, output }, { ...running[0]!, region: state.region }, request);
-    return name;
+    const deadlineMs = performance.now() + START_TIMEOUT_MS;
+    for (let isFirst = true; performance.now() < deadlineMs; isFirst = false, await delay(POLL_MS)) {
+      const join = (await this.#processes())?.find((process) => process.name === name)?.join;
+      if (join !== undefined) {
+        if (join.replaces !== request.replaces) throw new CommandError(`${name} was invited for a different change`);
+        await this.#untilBegun(name);
+        return name;
+      }
+      const running = (await runningProcesses(cluster, 'store')).filter((store) => store.name === name);
+      const [state] = await pollProcesses<MembersState>(cluster, running, 'members');
+      if (state?.region !== undefined) {
+        await beginJoin({ cluster, output }, { ...running[0]!, region: state.region }, request);
+        return name;
+      }
+      if (isFirst)
+        output.print(`waiting for a store node ${name} to start. If ${name} is a new zone, use triptych invite instead`);
+    }
+    throw new CommandError(`there is no zone or running store node ${JSON.stringify(name)}`);
   }
 
   /** Waits for any suitable host, so that the token of an interrupted command works too. */

@@ -259,6 +259,19 @@ it('members move to other addresses in the same epoch, and their peers and clien
   expect(await vi.waitFor(list, 10_000)).toMatchObject({ items: [{ item: 'milk' }] });
 });
 
+it('stops calling an initial member that has left once the current addresses no longer list it', async () => {
+  const ports = await freePorts(2);
+  const members = ports.map((port, i): ClusterMember => ({ zone: `zone-${'ab'[i]}`, host: HOST, port }));
+  const [a, b] = await Promise.all(members.map(({ zone }) => started({ zone, members, replicationFactor: 1 })));
+  const leave = () =>
+    new Promise((resolve) => a!.node.members.change({ kind: 'leave', node: b!.node.id }, 'test', 10_000, resolve));
+  await vi.waitFor(async () => expect(await leave()).toMatchObject({ ok: true }), 10_000);
+  await vi.waitFor(() => expect(a!.node.members.status().epoch).toBe(3), 10_000);
+  expect(b!.server.callers()).toHaveLength(1);
+  a!.setAddresses([{ node: a!.node.id, ...a!.address }]);
+  await vi.waitFor(() => expect(b!.server.callers()).toEqual([]), 10_000);
+});
+
 it('tells its peers how far its log is when it stops', async () => {
   const ports = await freePorts(2);
   const members = ports.map((port, i): ClusterMember => ({ zone: `zone-${'ab'[i]}`, host: HOST, port }));
