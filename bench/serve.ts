@@ -28,7 +28,7 @@ export const serve = (bench: Bench): Promise<Finding> =>
 
 /** @param processes the flags of each process of a host */
 async function startHosts({ programs, directory }: Bench, name: string, processes: readonly string[][]): Promise<Server> {
-  const env = { ...process.env, TRIPTYCH_LOG_LEVEL: 'error', TRIPTYCH_DRAIN_MS: '0' };
+  const env = { TRIPTYCH_LOG_LEVEL: 'error', ...process.env, TRIPTYCH_DRAIN_MS: '0' };
   const triptych = (...args: string[]): string =>
     execFileSync(process.execPath, [path.join(programs, 'cli', 'main.js'), ...args], { env, encoding: 'utf8', stdio: 'pipe' });
   const data = (zone: string): string => `--data=${path.join(directory, name, zone)}`;
@@ -51,8 +51,8 @@ async function startHosts({ programs, directory }: Bench, name: string, processe
         endWithBench(children.at(-1)!);
       }
     }
-    const signal = AbortSignal.timeout(READY_WITHIN_MS);
-    for (const url of server.urls) while (!(await isReady(url))) await delay(200, null, { signal });
+    const deadlineMs = performance.now() + READY_WITHIN_MS;
+    for (const url of server.urls) await untilReady(url, deadlineMs);
     return server;
   } catch (error) {
     await server.stop();
@@ -60,8 +60,10 @@ async function startHosts({ programs, directory }: Bench, name: string, processe
   }
 }
 
-const isReady = (url: string): Promise<boolean> =>
-  fetch(`${url}/health/ready`, { method: 'HEAD' }).then(
-    ({ ok }) => ok,
-    () => false,
-  );
+async function untilReady(url: string, deadlineMs: number): Promise<void> {
+  for (; ; await delay(200)) {
+    const reason = await fetch(`${url}/health/ready`).then(async (response) => (response.ok ? null : response.text()), String);
+    if (reason === null) return;
+    if (performance.now() > deadlineMs) throw new Error(`${url} is not ready: ${reason}`);
+  }
+}

@@ -40,7 +40,7 @@ it('a gateway writes through the store node of its process without a connection,
     },
     undefined,
   );
-  const die = vi.fn();
+  const die = vi.fn<() => void>();
   const options = {
     configuration: storeConfiguration(store!),
     adminToken: () => 'ab'.repeat(32),

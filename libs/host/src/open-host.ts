@@ -26,7 +26,7 @@ export interface OpenHost extends RoleVariables {
 
 /**
  * Locks the directory for the roles to run, waits until these roles can start, and returns their variables.
- * @throws UsageError if the host cannot start as it is configured; CommandError if it is already running; a system error
+ * @throws UsageError if the host cannot start as it is configured; CommandError if it is already running or a port is in use; a system error
  */
 export async function openHost(
   directory: string,
@@ -46,7 +46,9 @@ export async function openHost(
     return { ...(await untilStartable(host, identities, directory, ports)), unlock };
   } catch (error) {
     unlock();
-    throw error;
+    const { code, port } = error as NodeJS.ErrnoException & { readonly port?: number };
+    if (code !== 'EADDRINUSE') throw error;
+    throw new CommandError(`port ${port} is in use: stop the program that uses it, or change TRIPTYCH_PORT in ${files.settings}`);
   }
 }
 
