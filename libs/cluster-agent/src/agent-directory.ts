@@ -40,21 +40,27 @@ export function createAgentDirectory(directory: string, identity: AgentIdentity,
  * Returns the state in the directory. Every change is saved there, so only the agent may change it.
  * @throws CommandError if the file cannot be used
  */
-export function openState(directory: string, clock: Pick<Clock, 'wallMs'>): ClusterState {
-  const stored = read<{ entries: StateEntries }>(directory, 'state.json');
-  return new ClusterState(stored?.entries ?? {}, clock, (entries) => write(directory, 'state.json', { entries }));
+export function openState(directory: string, clock: Pick<Clock, 'wallMs'>, { mayStartEmpty = false } = {}): ClusterState {
+  const entries = read<{ entries: StateEntries }>(directory, 'state.json', { isExpendable: true })?.entries;
+  if (entries === undefined && !mayStartEmpty) {
+    const remedy = 'replace it with a copy of the same file from another host';
+    throw new CommandError(`${path.join(directory, 'state.json')} is missing or damaged: ${remedy}`);
+  }
+  return new ClusterState(entries ?? {}, clock, (changed) => write(directory, 'state.json', { entries: changed }));
 }
 
 const write = (directory: string, name: string, content: object): void =>
   replaceFile(path.join(directory, name), `${JSON.stringify({ format: FORMAT, ...content })}\n`);
 
-function read<T>(directory: string, name: string): T | null {
+/** Returns null if the file is missing, or is damaged and expendable. */
+function read<T>(directory: string, name: string, { isExpendable = false } = {}): T | null {
   const file = path.join(directory, name);
   let content: (T & { readonly format?: number }) | null;
   try {
     content = JSON.parse(readFileSync(file, 'utf8')) as typeof content;
   } catch (error) {
     if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return null;
+    if (error instanceof SyntaxError && isExpendable) return null;
     // The message of a SyntaxError quotes the file, which contains keys.
     throw new CommandError(`cannot read ${file}: ${error instanceof SyntaxError ? 'it is damaged' : (error as Error).message}`);
   }

@@ -2,11 +2,14 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { secretOf } from '@app/admin-api';
 import { newAuthority, newCredential } from '@app/certificates';
 import { AdminClient } from './admin-client.js';
 import { enroll } from './enrollment.js';
 import { readJoinToken } from './join-token.js';
+import { callerWith, commandNames, revocationOf, revokedNames } from './principals.js';
 import { redeemInvitation } from './provision.js';
+import { change } from './state-keys.js';
 import { agentCluster, freePort, type TestProcess } from './testing/agent-cluster.js';
 
 const DAY_MS = 86_400_000;
@@ -122,6 +125,32 @@ describe('the cluster state', () => {
     await cluster.eventually(() => expect(again.agent.state.get('variables')).toEqual({ A: '2' }));
   });
 
+  it('is not overwritten by a node that is cut off: that node neither rotates keys nor names a host', async () => {
+    const cluster = agentCluster();
+    const { a, b, c } = await cluster.threeHosts();
+    const { address, id, secret } = readJoinToken(await cluster.invite(c, { for: 'gateway' }));
+    await Promise.all([a.stop(), b.stop()]);
+    const before = c.agent.state.digestFor('gateway');
+    const body = { stage: 'add', expected: c.agent.tokenSecrets().map((key) => secretOf(key).id) };
+    const unavailable = { code: 'STORE_QUORUM_UNAVAILABLE' };
+    await expect(c.agent.call('c1', { method: 'POST', path: 'token-secrets', body, timeoutMs })).rejects.toMatchObject(
+      unavailable,
+    );
+    const client = new AdminClient(newCredential(Date.now()));
+    await expect(enroll(client, address, secret, { for: 'gateway', invitation: id, zone: 'c' })).rejects.toMatchObject(
+      unavailable,
+    );
+    expect(c.agent.state.digestFor('gateway')).toBe(before);
+  });
+
+  it('keeps an operator revoked who replaced the key at the same time', async () => {
+    const { state } = (await agentCluster().init()).agent;
+    state.set(revocationOf('ann', { role: 'admin', key: 'old', id: '1' }));
+    state.set(change('operator/ann', { role: 'admin', key: 'new', id: '1' }));
+    expect(callerWith(state, 'new').role).toBe('anonymous');
+    expect(revokedNames(state, 'films')).toEqual(expect.arrayContaining(commandNames('films', 'ann', 'new')));
+  });
+
   it('reaches a node that missed a CA rotation and the expiry of its certificate, and has a new address', async () => {
     const cluster = agentCluster();
     const { a, b, c } = await cluster.threeHosts();
@@ -149,7 +178,7 @@ describe('the cluster state', () => {
     const { store } = cluster.directoriesOf('a');
     await expect(cluster.start(store, { name: 'b1' })).rejects.toThrow(/belongs to the store a1/);
     writeFileSync(path.join(store, 'state.json'), 'secret');
-    await expect(cluster.start(store)).rejects.toThrow(/state.json: it is damaged$/);
+    await expect(cluster.start(store)).rejects.toThrow(/state.json is missing or damaged: replace it/);
   });
 });
 

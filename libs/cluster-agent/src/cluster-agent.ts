@@ -60,7 +60,8 @@ export class ClusterAgent {
   ) {
     const { directory, clusterId, role, name, managesCertificates } = options;
     this.credential = credential;
-    this.state = openState(directory, clock);
+    // With seeds, the process can enroll again, so it does not need a damaged file.
+    this.state = openState(directory, clock, { mayStartEmpty: options.seeds.length > 0 });
     this.#client = new AdminClient(credential);
     this.#sync = new StateSync(options, this.state, this.#client, log);
     this.#certificates = managesCertificates
@@ -97,6 +98,15 @@ export class ClusterAgent {
   /** Returns the keys for tokens and cursors, in hexadecimal. The first one signs. */
   tokenSecrets(): readonly string[] {
     return this.state.get('token-secrets') ?? this.options.fileSecrets();
+  }
+
+  /**
+   * Reads the state from a majority of the store nodes, so that this copy has every acknowledged write. Call it before a write that
+   * depends on the current value. Otherwise a node that is cut off would overwrite a newer value when it returns.
+   * @throws TriptychError STORE_QUORUM_UNAVAILABLE
+   */
+  refresh(): Promise<void> {
+    return this.#sync.refresh();
   }
 
   /**
@@ -168,6 +178,7 @@ export class ClusterAgent {
     }
     let hasLoggedRemoval = false;
     const tick = async (): Promise<void> => {
+      if (state.saveFailure !== null) state.save();
       if (!this.isRemoved) await this.#sync.pullFromNext();
       else if (!hasLoggedRemoval) {
         hasLoggedRemoval = true;
@@ -191,6 +202,11 @@ export class ClusterAgent {
           () => this.#sync.pushToNextGateway(),
         ),
       );
+    this.#running.add(
+      state.changes$.subscribe(
+        () => state.saveFailure && this.log.warn({ reason: state.saveFailure }, 'cannot save the cluster state; will retry'),
+      ),
+    );
     await this.#updateCertificates();
   }
 

@@ -44,7 +44,10 @@ it('the earliest default wins, and any write replaces it', () => {
 
 it("a gateway's copy has the digest that store nodes expect, and none of their secrets", () => {
   const [store, gateway] = [copyAt(1), copyAt(1)];
-  store.set({ authorities: [{ certificate: 'public', key: 'private' }], ...change('operator/ann', { role: 'admin', key: 'k' }) });
+  store.set({
+    authorities: [{ certificate: 'public', key: 'private' }],
+    ...change('operator/ann', { role: 'admin', key: 'k', id: '1' }),
+  });
   gateway.merge(store.entriesFor('gateway'));
   expect(gateway.digestFor('gateway')).toBe(store.digestFor('gateway'));
   expect(JSON.stringify(gateway.entriesFor('store'))).not.toMatch(/private|ann/);
@@ -66,10 +69,16 @@ it('keeps only the latest audit entries, and forgets old invitations but no revo
   ]);
 });
 
-it('does not apply a change that it cannot save', () => {
-  const state = new ClusterState({}, at(1), () => {
-    throw new Error('the disk is full');
+it('applies a change that it cannot save, and saves it later', () => {
+  const saved: unknown[] = [];
+  let isFull = true;
+  const state = new ClusterState({}, at(1), (entries) => {
+    if (isFull) throw new Error('the disk is full');
+    saved.push(entries);
   });
-  expect(() => state.set({ variables: {} })).toThrow('the disk is full');
-  expect(state.get('variables')).toBeUndefined();
+  state.set({ variables: {} });
+  expect([state.get('variables'), state.saveFailure]).toEqual([{}, 'the disk is full']);
+  isFull = false;
+  state.save();
+  expect([saved, state.saveFailure]).toEqual([[state.entriesFor('store')], null]);
 });

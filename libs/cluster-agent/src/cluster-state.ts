@@ -38,11 +38,14 @@ export class ClusterState {
   /** Emits synchronously after each change. */
   readonly changes$: Observable<void> = this.#changes$.asObservable();
 
-  /** @param save stores the entries durably. If it throws, the change is not applied. */
+  /** Why the current entries are not on disk, or null. Changes apply in any case, so that a full disk cannot block a revocation. */
+  saveFailure: string | null = null;
+
+  /** @param write stores the entries durably, or throws */
   constructor(
     entries: StateEntries,
     private readonly clock: Pick<Clock, 'wallMs'>,
-    private readonly save: (entries: StateEntries) => void = () => {},
+    private readonly write: (entries: StateEntries) => void = () => {},
   ) {
     this.#entries = new Map(Object.entries(entries));
   }
@@ -78,10 +81,20 @@ export class ClusterState {
     for (const [key, entry] of Object.entries(entries)) if (supersedes(entry, merged.get(key))) merged.set(key, entry);
     prune(merged, this.clock.wallMs());
     if (merged.size === this.#entries.size && [...merged].every(([key, entry]) => this.#entries.get(key) === entry)) return;
-    this.save(Object.fromEntries(merged));
     this.#entries = merged;
     this.#digests.clear();
+    this.save();
     this.#changes$.next();
+  }
+
+  /** Every change calls this. Call it again to retry after a failure. */
+  save(): void {
+    try {
+      this.write(Object.fromEntries(this.#entries));
+      this.saveFailure = null;
+    } catch (error) {
+      this.saveFailure = (error as Error).message;
+    }
   }
 
   /** Returns the entries that a process with this role may have. */

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Caller } from '@app/admin-api';
 import type { CertifiedName } from '@app/contracts';
 import type { ClusterState } from './cluster-state.js';
-import type { NamedProcess, OperatorEntry, ProcessAddress } from './state-keys.js';
+import { change, type NamedProcess, type OperatorEntry, type ProcessAddress, type StateChanges } from './state-keys.js';
 
 export type StartedProcess = NamedProcess & { readonly address: ProcessAddress };
 
@@ -17,8 +17,16 @@ export const processesIn = (state: ClusterState): NamedProcess[] =>
 export const storesIn = (state: ClusterState): StartedProcess[] =>
   processesIn(state).filter((process): process is StartedProcess => process.role === 'store' && process.address !== null);
 
+const isRevoked = (state: ClusterState, { key, id }: OperatorEntry): boolean => isRemoved(state, key) || isRemoved(state, id);
+
 export const operatorsIn = (state: ClusterState): (OperatorEntry & { readonly name: string })[] =>
-  state.list('operator').flatMap(([name, entry]) => (isRemoved(state, entry.key) ? [] : { name, ...entry }));
+  state.list('operator').flatMap(([name, entry]) => (isRevoked(state, entry) ? [] : { name, ...entry }));
+
+/** Returns the changes that revoke an operator's credential. */
+export const revocationOf = (name: string, { role, key, id }: OperatorEntry): StateChanges => ({
+  ...change(`removed/${key}`, { name, role }),
+  ...change(`removed/${id}`, { name, role }),
+});
 
 /** Returns the process or operator that has this key, or an anonymous caller. */
 export function callerWith(state: ClusterState, key: string): Caller {
@@ -38,9 +46,13 @@ export function commandNames(clusterId: string, name: string, key: string): Cert
 /** Returns the identities whose certificates are revoked. A deployment configured by variables can reuse a process's name. */
 export function revokedNames(state: ClusterState, clusterId: string): CertifiedName[] {
   const current = new Set(processesIn(state).map(({ name }) => name));
-  return state.list('removed').flatMap(([key, { name, role }]) => {
+  const escaped = state
+    .list('operator')
+    .flatMap(([name, entry]) => (isRevoked(state, entry) ? commandNames(clusterId, name, entry.key) : []));
+  const removed = state.list('removed').flatMap(([key, { name, role }]) => {
     const own = role === 'store' ? ['store', 'backup'] : role === 'gateway' ? [role] : [];
     const names = current.has(name) ? [] : own.map((one) => ({ clusterId, role: one, name }));
     return [...names, ...commandNames(clusterId, name, key)];
   });
+  return [...removed, ...escaped];
 }

@@ -3,7 +3,7 @@ import type { ClusterState } from './cluster-state.js';
 
 /**
  * Returns names such as `a2` and `gateway-a2` that the cluster has never used. If two store nodes choose the same name at the same
- * time, the state keeps only one of the two keys, and the other host must join again.
+ * instant, the state keeps only one of the two keys, and the other host must join again.
  */
 export function newHostNames(state: ClusterState, zone: string): { readonly store: string; readonly gateway: string } {
   const used = new Set([...state.list('process').map(([name]) => name), ...state.list('removed').map(([, { name }]) => name)]);

@@ -69,7 +69,7 @@ const RETRY_FOR_MS = 15_000;
 const RETRY_MS = 1_000;
 
 /**
- * Enrolls a credential at the store node that issued the token. It retries for a while, because that node may be restarting.
+ * Enrolls a credential at the store node that issued the token. It retries for a while, because nodes may be restarting.
  * @throws CommandError with the reason
  */
 export async function redeem(token: JoinToken, credential: CertifiedKey, applicant: Applicant): Promise<Enrolled> {
@@ -80,10 +80,13 @@ export async function redeem(token: JoinToken, credential: CertifiedKey, applica
       try {
         return await enroll(client, token.address, token.secret, applicant);
       } catch (error) {
-        if (error instanceof TriptychError) throw new CommandError(error.message, { cause: error });
-        if (!(error instanceof NoResponse)) throw error;
-        if (error.kind === 'untrusted' || systemClock.monotonicMs() > deadlineMs)
+        const isTemporary =
+          error instanceof NoResponse ? error.kind !== 'untrusted' : (error as TriptychError).code === 'STORE_QUORUM_UNAVAILABLE';
+        if (!isTemporary || systemClock.monotonicMs() > deadlineMs) {
+          if (error instanceof TriptychError) throw new CommandError(error.message, { cause: error });
+          if (!(error instanceof NoResponse)) throw error;
           throw new CommandError(`${error.message}. A token works only at the store node that issued it.`, { cause: error });
+        }
         await new Promise<void>((resolve) => systemClock.after(RETRY_MS, resolve));
       }
     }

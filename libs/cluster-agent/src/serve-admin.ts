@@ -52,8 +52,8 @@ export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }
   const audit = (call: AuditedCall): void => {
     const entry = auditEntryOf(call, agent?.options.name ?? '', Date.now());
     ports.log.info({ by: entry.by, call: entry.call, body: entry.body, outcome: entry.outcome }, 'admin call');
-    // The store node that forwarded a call records it.
-    if (!call.caller.isForwarded) agent?.record(entry);
+    // The store node that forwarded a call records it. A read-only operator must not be able to push other entries out of the log.
+    if (!call.caller.isForwarded && call.caller.role !== 'read-only') agent?.record(entry);
   };
   if (agent === null) return listenAdmin(adminServer(routes, { ...ports, audit }), port, null);
 

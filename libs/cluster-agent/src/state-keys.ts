@@ -43,6 +43,8 @@ export interface NamedProcess extends ProcessEntry {
 export interface OperatorEntry {
   readonly role: OperatorRole;
   readonly key: string;
+  /** Remains the same when the key is replaced. A revocation names it too, so that a concurrent replacement cannot escape. */
+  readonly id: string;
 }
 
 /** What a join token allows. A `host` runs a store node and a gateway. */
@@ -54,6 +56,8 @@ export type Grant =
 export interface Invitation {
   readonly grant: Grant;
   readonly by: string;
+  /** The key of its creator. Revoking or replacing that key withdraws the invitation. Absent for the admin token. */
+  readonly byKey?: string | undefined;
   /** The only store node that redeems the invitation. A single use therefore needs no consensus. */
   readonly issuer: string;
   /** Unix time on the issuer's clock. */
@@ -78,7 +82,7 @@ export interface AuditEntry {
 export interface StateValues {
   readonly [process: `process/${string}`]: ProcessEntry;
   readonly [operator: `operator/${string}`]: OperatorEntry;
-  /** By key fingerprint. These entries are permanent, so a concurrent write cannot undo a revocation. */
+  /** By key fingerprint or operator id. These entries are permanent, so a concurrent write cannot undo a revocation. */
   readonly [key: `removed/${string}`]: { readonly name: string; readonly role: ProcessRole | OperatorRole };
   readonly [id: `invitation/${string}`]: Invitation;
   /** The ids sort by time. */

@@ -10,7 +10,7 @@ import type { AgentLog, AgentOptions } from './agent-options.js';
 import type { ClusterState, StateEntries } from './cluster-state.js';
 import { enroll } from './enrollment.js';
 import { processesIn, type StartedProcess, storesIn } from './principals.js';
-import { change, type AuditEntry, type NamedProcess, type ProcessAddress, type StateChanges } from './state-keys.js';
+import { change, type AuditEntry, type ProcessAddress, type StateChanges } from './state-keys.js';
 
 export interface SyncRequest {
   readonly digest: string;
@@ -78,22 +78,44 @@ export class StateSync {
     return this.client.call({ ...this.#lastReached, isTrusted: this.#isStoreKey }, call);
   }
 
+  /** See `ClusterAgent.refresh`. */
+  async refresh(): Promise<void> {
+    const failed = await this.#withMajority(async ({ name, address: { host, adminPort: port } }) => {
+      if (name !== this.options.name) await this.#exchange({ host, port }, this.options.address, TIMEOUT_MS);
+    });
+    if (failed !== null)
+      throw new TriptychError(
+        'STORE_QUORUM_UNAVAILABLE',
+        `${this.options.name} needs a majority of the store nodes, but cannot reach ${failed}`,
+      );
+  }
+
   /** See `ClusterAgent.write`. */
   async write(changes: StateChanges): Promise<void> {
-    const entries = this.state.set(changes);
+    const changed = this.state.set(changes);
+    // Earlier entries are sent too, so that no node receives a new key without the revocation that caused it.
+    const earlier = Object.entries(this.state.entriesFor('store')).filter(([key]) => !key.startsWith('audit/'));
+    const entries = { ...Object.fromEntries(earlier), ...changed };
+    const failed = await this.#withMajority(async (store) => {
+      if (!(await this.#push(store, entries))) throw new Error('not stored');
+    });
+    if (failed === null) return;
+    const message = `a majority of the store nodes must store the change, but ${failed} did not; the change may still take effect`;
+    throw new TriptychError('STORE_WRITE_UNCERTAIN', message);
+  }
+
+  /** Resolves to null once `attempt` has succeeded for a majority of the store nodes, and otherwise to the names of those that failed. */
+  #withMajority(attempt: (store: StartedProcess) => Promise<void>): Promise<string | null> {
     const stores = storesIn(this.state);
     const failed: string[] = [];
-    let stored = 0;
-    await new Promise<void>((resolve, reject) => {
+    let succeeded = 0;
+    return new Promise((resolve) => {
       for (const store of stores)
-        void this.#push(store, entries).then((isStored) => {
-          if (!isStored) failed.push(store.name);
-          else if (2 * ++stored > stores.length) resolve();
-          if (2 * failed.length < stores.length) return;
-          const message = `a majority of the store nodes must store the change, but ${failed.join(', ')} did not respond`;
-          reject(new TriptychError('STORE_WRITE_UNCERTAIN', `${message}; the change may still take effect`));
-        });
-      if (stores.length === 0) resolve();
+        attempt(store).then(
+          () => 2 * ++succeeded > stores.length && resolve(null),
+          () => 2 * failed.push(store.name) >= stores.length && resolve(failed.join(', ')),
+        );
+      if (stores.length === 0) resolve(null);
     });
   }
 
@@ -110,8 +132,8 @@ export class StateSync {
     return [...lagging];
   }
 
-  async #push({ name, key, address }: NamedProcess & StartedProcess, entries: StateEntries): Promise<boolean> {
-    if (name === this.options.name) return true;
+  async #push({ name, key, address }: StartedProcess, entries: StateEntries): Promise<boolean> {
+    if (name === this.options.name) return this.state.saveFailure === null;
     const target = { host: address.host, port: address.adminPort, isTrusted: (shown: string) => shown === key };
     const call = { method: 'POST', path: 'cluster/entries', body: { entries }, timeoutMs: TIMEOUT_MS } as const;
     return this.client.call(target, call).then(

@@ -119,7 +119,7 @@ it('says so if no gateway can do it', async () => {
     throw new TriptychError('STORE_WRITE_UNCERTAIN', 'who knows');
   });
   await expect(change({ a: '1' })).rejects.toThrow(
-    'the request failed on every gateway: gateway-b responded with status 503. The change may have been applied anyway: check with npx triptych settings --history',
+    'the request failed on every gateway: gateway-b responded with status 503: who knows. The change may have been applied anyway: check with npx triptych settings --history',
   );
 });
 

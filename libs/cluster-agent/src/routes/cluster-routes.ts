@@ -3,7 +3,6 @@ import type { AdminRoute, Caller } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import type { TlsMode } from '@app/environment';
 import type { ClusterAgent } from '../cluster-agent.js';
-import { revocationOf } from '../revocation.js';
 import { change, type NamedProcess } from '../state-keys.js';
 
 export interface ClusterDescription {
@@ -60,7 +59,10 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
         const process = state.get(`process/${name}`);
         if (process === undefined)
           throw new TriptychError('ITEM_NOT_FOUND', `the cluster has no process ${JSON.stringify(name)}`);
-        await agent.write({ ...revocationOf(state, { name, ...process }), ...change(`process/${name}`, null) });
+        await agent.write({
+          ...change(`removed/${process.key}`, { name, role: process.role }),
+          ...change(`process/${name}`, null),
+        });
         return {};
       },
     },

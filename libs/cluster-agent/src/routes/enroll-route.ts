@@ -6,7 +6,7 @@ import type { ClusterAgent } from '../cluster-agent.js';
 import type { StateEntries } from '../cluster-state.js';
 import { Applicant, type Enrolled, isProof, type Keys, proofOf } from '../enrollment.js';
 import { secretOfToken } from '../join-token.js';
-import { callerWith, isRemoved } from '../principals.js';
+import { callerWith, isRemoved, revocationOf } from '../principals.js';
 import { newHostNames } from '../process-names.js';
 import { change, type Invitation, type StateChanges } from '../state-keys.js';
 
@@ -29,6 +29,13 @@ export function enrollRoute(agent: ClusterAgent): AdminRoute {
     async handle({ applicant, proof }, _, { key = '' }): Promise<Enrolled> {
       if (key === '') throw denied('enrollment requires TLS with a client certificate');
       const keys = { client: key, server: agent.key };
+      if (applicant.for !== 'process') {
+        checkedInvitation(agent, applicant, proof, keys);
+        // A host's name must be new in the whole cluster. An operator must be able to get in during an outage too.
+        await agent.refresh().catch((error: unknown) => {
+          if (applicant.for !== 'operator') throw error;
+        });
+      }
       const { secret, names, changes } =
         applicant.for === 'process'
           ? withAdminToken(agent, applicant, proof, keys)
@@ -74,27 +81,40 @@ function withAdminToken(
   };
 }
 
+/** Returns the invitation if the applicant may redeem it, or already has. */
+function checkedInvitation(
+  { state, options, clock, credential }: ClusterAgent,
+  applicant: Invited,
+  proof: string,
+  keys: Keys,
+): Invitation {
+  const invitation = state.get(`invitation/${applicant.invitation}`);
+  if (invitation?.issuer !== options.name || !isProof(proof, 'client', secretOfToken(applicant.invitation, credential), keys))
+    throw denied('this store node did not issue the join token: it may be from another cluster');
+  const { used, expiresAtMs, grant, by, byKey } = invitation;
+  if (used?.key === keys.client) return invitation;
+  const remedy = 'create another one with triptych invite';
+  if (used !== undefined) throw denied(`the join token was already used by ${used.names[0]}: ${remedy}`);
+  if (clock.wallMs() > expiresAtMs) throw denied(`the join token expired at ${new Date(expiresAtMs).toISOString()}: ${remedy}`);
+  if (byKey !== undefined && isRemoved(state, byKey))
+    throw denied(`the join token was withdrawn, because the key of ${by} was revoked or replaced: ${remedy}`);
+  if (grant.for !== applicant.for) throw denied(`the join token is for: ${grant.for}`);
+  const presented = [keys.client, ...('gatewayKey' in applicant ? [applicant.gatewayKey] : [])];
+  if (presented.some((key) => callerWith(state, key).role !== 'anonymous' || isRemoved(state, key)))
+    throw denied('the cluster already knows this key');
+  return invitation;
+}
+
 function withInvitation(
   agent: ClusterAgent,
   applicant: Invited,
   proof: string,
   keys: Keys,
 ): Admission & { readonly secret: string } {
-  const { state, options, clock } = agent;
-  const invitation = state.get(`invitation/${applicant.invitation}`);
+  const { options, clock } = agent;
+  const invitation = checkedInvitation(agent, applicant, proof, keys);
   const secret = secretOfToken(applicant.invitation, agent.credential);
-  if (invitation?.issuer !== options.name || !isProof(proof, 'client', secret, keys))
-    throw denied('this store node did not issue the join token, or the token was withdrawn: it may be from another cluster');
-  const { used, expiresAtMs, grant } = invitation;
-  if (used?.key === keys.client) return { secret, names: used.names, changes: {} };
-  const remedy = 'create another one with triptych invite';
-  if (used !== undefined) throw denied(`the join token was already used by ${used.names[0]}: ${remedy}`);
-  if (clock.wallMs() > expiresAtMs) throw denied(`the join token expired at ${new Date(expiresAtMs).toISOString()}: ${remedy}`);
-  if (grant.for !== applicant.for) throw denied(`the join token is for: ${grant.for}`);
-  const presented = [keys.client, ...('gatewayKey' in applicant ? [applicant.gatewayKey] : [])];
-  if (presented.some((key) => callerWith(state, key).role !== 'anonymous' || isRemoved(state, key)))
-    throw denied('the cluster already knows this key');
-
+  if (invitation.used !== undefined) return { secret, names: invitation.used.names, changes: {} };
   const { names, changes } = admit(agent, invitation, applicant, keys.client);
   const at = new Date(clock.wallMs()).toISOString();
   agent.record({ at, by: names[0]!, via: options.name, call: `joined with the invitation of ${invitation.by}`, outcome: 'done' });
@@ -106,8 +126,8 @@ function admit({ state }: ClusterAgent, { grant, by }: Invitation, applicant: In
   if (grant.for === 'operator') {
     const { name, role } = grant;
     const former = state.get(`operator/${name}`);
-    const revocation = former && change(`removed/${former.key}`, { name, role: former.role });
-    return { names: [name], changes: { ...revocation, ...change(`operator/${name}`, { role, key }) } };
+    const revocation = former && revocationOf(name, former);
+    return { names: [name], changes: { ...revocation, ...change(`operator/${name}`, { role, key, id: applicant.invitation }) } };
   }
   const { zone, gatewayKey = key } = applicant as Partial<Extract<Invited, { for: 'host' }>> & { readonly zone: string };
   const names = newHostNames(state, zone);

@@ -6,6 +6,7 @@ import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { Name } from '../enrollment.js';
 import { secretOfToken, textOfToken } from '../join-token.js';
+import { operatorsIn, processesIn } from '../principals.js';
 import { change, type Invitation } from '../state-keys.js';
 
 export interface CreatedInvitation {
@@ -55,8 +56,10 @@ export function invitationRoutes(agent: ClusterAgent): AdminRoute[] {
       handle({ expiresInMs: lifetimeMs, ...grant }, _, caller): CreatedInvitation {
         const id = randomBytes(8).toString('hex');
         const expiresAtMs = clock.wallMs() + lifetimeMs;
+        // A forwarded call has no key, so look the caller up by name.
+        const byKey = caller.key ?? [...operatorsIn(state), ...processesIn(state)].find(({ name }) => name === caller.name)?.key;
         // Only this node needs the invitation, so no majority is required.
-        state.set(change(`invitation/${id}`, { grant, by: caller.name, issuer: options.name, expiresAtMs }));
+        state.set(change(`invitation/${id}`, { grant, by: caller.name, byKey, issuer: options.name, expiresAtMs }));
         const address = { host: options.address.host, port: options.address.adminPort };
         return {
           id,

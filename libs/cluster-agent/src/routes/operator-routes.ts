@@ -5,8 +5,7 @@ import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { Fingerprint } from '../enrollment.js';
 import type { IssuedCertificate } from '../managed-certificates.js';
-import { callerWith, commandNames, isRemoved, operatorsIn } from '../principals.js';
-import { revocationOf } from '../revocation.js';
+import { callerWith, commandNames, isRemoved, operatorsIn, revocationOf } from '../principals.js';
 import { change } from '../state-keys.js';
 
 export interface CommandCertificate extends IssuedCertificate {
@@ -22,7 +21,7 @@ export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
       path: 'operators',
       description:
         'Returns `{"operators": [{"name": "ann", "role": "admin", "key": ...}]}`, where `key` is a SHA-256 fingerprint.',
-      handle: () => ({ operators: operatorsIn(state) }),
+      handle: () => ({ operators: operatorsIn(state).map(({ name, role, key }) => ({ name, role, key })) }),
     },
     {
       method: 'DELETE',
@@ -31,7 +30,7 @@ export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
       async handle(_, { name = '' }) {
         const operator = state.get(`operator/${name}`);
         if (operator === undefined) throw new TriptychError('ITEM_NOT_FOUND', `there is no operator ${JSON.stringify(name)}`);
-        await agent.write({ ...revocationOf(state, { name, ...operator }), ...change(`operator/${name}`, null) });
+        await agent.write({ ...revocationOf(name, operator), ...change(`operator/${name}`, null) });
         return {};
       },
     },
@@ -46,12 +45,15 @@ export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
       isAudited: true,
       body: z.strictObject({ key: Fingerprint }),
       async handle({ key }, _, caller) {
-        const { name, role, key: former } = operatorsIn(state).find((operator) => operator.key === caller.key) ?? {};
-        if (name === undefined || role === undefined)
-          throw new TriptychError('ACCESS_DENIED', "this call requires an operator's credential");
+        await agent.refresh();
+        const operator = operatorsIn(state).find((one) => one.key === caller.key);
+        if (operator === undefined) throw new TriptychError('ACCESS_DENIED', "this call requires an operator's credential");
+        const { name, role, id, key: former } = operator;
         if (callerWith(state, key).role !== 'anonymous' || isRemoved(state, key))
           throw new TriptychError('REQUEST_CONFLICT', 'the cluster already knows this key');
-        await agent.write({ ...change(`removed/${former}`, { name, role }), ...change(`operator/${name}`, { role, key }) });
+        // Revocations are kept forever. A read-only key needs none, because it has no certificates or tokens.
+        const revocation = role === 'admin' && change(`removed/${former}`, { name, role });
+        await agent.write({ ...revocation, ...change(`operator/${name}`, { role, key, id }) });
         return {};
       },
     }),

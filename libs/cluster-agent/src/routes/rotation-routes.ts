@@ -7,6 +7,7 @@ import type { ClusterAgent } from '../cluster-agent.js';
 export function rotationRoutes(agent: ClusterAgent): AdminRoute[] {
   return [
     stageRoute<string>(
+      agent,
       'token-secrets',
       'Used by `triptych rotate token-secret`. The body is `{"stage": "add", "expected": ["5f1c09aa"]}`. The stage `add` appends a ' +
         'new secret, `promote` makes the last secret sign, and `retire` keeps only the secret that signs. The call fails unless ' +
@@ -19,6 +20,7 @@ export function rotationRoutes(agent: ClusterAgent): AdminRoute[] {
       },
     ),
     stageRoute<CertifiedKey>(
+      agent,
       'authorities',
       'Used by `triptych rotate ca`. Works like `POST /admin/token-secrets`, for the CAs of managed certificates. The id of a CA is ' +
         'its name.',
@@ -32,10 +34,13 @@ export function rotationRoutes(agent: ClusterAgent): AdminRoute[] {
   ];
 }
 
-function stageRoute<Key>(path: string, description: string, list: KeyList<Key>): AdminRoute {
+function stageRoute<Key>(agent: ClusterAgent, path: string, description: string, list: KeyList<Key>): AdminRoute {
   const route: AdminRoute<KeyStage> = {
     ...{ method: 'POST', path, description, body: KeyStage },
-    handle: async (stage) => ({ ids: await applyKeyStage(list, stage) }),
+    async handle(stage) {
+      await agent.refresh();
+      return { ids: await applyKeyStage(list, stage) };
+    },
   };
   return route as AdminRoute;
 }

@@ -10,13 +10,7 @@ import { change, type ProcessRole } from '../state-keys.js';
 const STATE_MAX_BYTES = 16 * 1024 * 1024;
 
 const text = z.string().max(1_000);
-const Audited = z.object({
-  at: z.iso.datetime(),
-  by: text,
-  call: text,
-  body: text.optional(),
-  outcome: z.enum(['done', 'unknown']),
-});
+const Audited = z.object({ by: text, call: text, body: text.optional(), outcome: z.enum(['done', 'unknown']) });
 const Sync = z.object({ digest: z.string(), address: AddressSchema.nullable(), audit: z.array(Audited) });
 const Entries = z.object({ entries: z.record(z.string(), z.object({ version: z.number(), value: z.unknown() })) });
 
@@ -30,6 +24,8 @@ export function entriesRoute(agent: ClusterAgent): AdminRoute {
     bodyMaxBytes: STATE_MAX_BYTES,
     handle({ entries }) {
       agent.state.merge(entries);
+      const { saveFailure } = agent.state;
+      if (saveFailure !== null) throw new TriptychError('STORE_READ_ONLY', `cannot save the cluster state: ${saveFailure}`);
       return {};
     },
   });
@@ -46,7 +42,7 @@ export function syncRoutes(agent: ClusterAgent): AdminRoute[] {
       body: Sync,
       handle({ digest, address, audit }, _, { name, role }) {
         const held = state.get(`process/${name}`)!;
-        for (const entry of audit) agent.record({ ...entry, via: name });
+        for (const entry of audit) agent.record({ ...entry, at: new Date(agent.clock.wallMs()).toISOString(), via: name });
         if (address === null ? held.isTransient : !isDeepStrictEqual(address, held.address))
           agent.write(change(`process/${name}`, address && { ...held, address })).catch(() => {});
         return state.digestFor(role as ProcessRole) === digest ? {} : { entries: state.entriesFor(role as ProcessRole) };
