@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, statSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { fingerprintOf, newCredential } from '@app/certificates';
+import { fingerprintOf, newAuthority, newCredential } from '@app/certificates';
 import { AdminClient } from '@app/cluster-agent';
 import { agentCluster, ADMIN_TOKEN, freePort } from '../../cluster-agent/src/testing/agent-cluster.js';
 import { triptych } from '../../../apps/cli/src/testing/triptych.js';
@@ -63,6 +63,34 @@ describe('a context', () => {
       code: 1,
       err: expect.stringMatching(/no store node responds(.*ECONNREFUSED){4}/),
     });
+  });
+
+  it('prefers a node that reaches the majority, and otherwise uses one that is cut off', async () => {
+    const { cluster, a, b, c, addContext } = await operated();
+    const ann = await addContext('ann');
+    const entry = async () => {
+      await ann.status();
+      return (await ann.call<{ node: string }>({ method: 'GET', path: 'cluster', timeoutMs })).node;
+    };
+    const isCutOff = vi.spyOn(a.agent, 'isCutOff', 'get').mockReturnValue(true);
+    expect(await entry()).not.toBe('a1');
+    isCutOff.mockRestore();
+    await Promise.all([b.stop(), c.stop()]);
+    await cluster.eventually(() => expect(a.agent.isCutOff).toBe(true));
+    expect(await entry()).toBe('a1');
+  });
+
+  it("renews a running command's certificate after the CA has changed", async () => {
+    const { a, addContext, environment } = await operated();
+    await addContext('ann');
+    vi.useFakeTimers({ toFake: ['setInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const { TRIPTYCH_TLS_DIR } = (await openCluster({ context: 'ann', wire: true }, environment)).variables();
+    const authority = newAuthority('films', Date.now());
+    await a.agent.write({ authorities: [authority] });
+    await a.agent.untilApplied(timeoutMs);
+    vi.advanceTimersByTime(5_000);
+    await vi.waitFor(() => expect(readFileSync(`${TRIPTYCH_TLS_DIR}/ca.crt`, 'utf8')).toBe(authority.certificate), timeoutMs);
   });
 
   it('with the read-only role can read, but cannot write, invite, see lists or open a tunnel', async () => {

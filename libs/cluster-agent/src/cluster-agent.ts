@@ -80,6 +80,11 @@ export class ClusterAgent {
     return this.#sync.hasSynced;
   }
 
+  /** Whether this store node has lost contact with a majority of the store nodes. It notices within a few seconds. */
+  get isCutOff(): boolean {
+    return this.#sync.isCutOff;
+  }
+
   /** Whether an operator has removed this process from the cluster. */
   get isRemoved(): boolean {
     return isRemoved(this.state, this.key);

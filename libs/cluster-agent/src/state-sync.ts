@@ -28,6 +28,8 @@ const AUDIT_BATCH_MAX = 50;
 export class StateSync {
   /** Whether a store node has responded since this process started. */
   hasSynced = false;
+  /** Whether the last attempt to reach a majority of the store nodes failed. */
+  isCutOff = false;
   #turn = 0;
   #gatewayTurn = 0;
   #lastReached: Address | null = null;
@@ -48,9 +50,15 @@ export class StateSync {
   }
 
   async pullFromNext(): Promise<void> {
-    if (!this.hasSynced) return this.pullFromAll();
+    if (!this.hasSynced) await this.pullFromAll();
     const sources = this.#sources();
-    if (sources.length > 0) await this.#pull(sources[this.#turn++ % sources.length]!).catch(() => {});
+    const hasFailed =
+      sources.length > 0 &&
+      (await this.#pull(sources[this.#turn++ % sources.length]!).then(
+        () => false,
+        () => true,
+      ));
+    if (this.options.role === 'store' && (hasFailed || this.isCutOff)) await this.refresh().catch(() => {});
   }
 
   /** Sends the state to one gateway. A gateway that was away while every store node changed its address cannot pull it. */
@@ -83,6 +91,7 @@ export class StateSync {
     const failed = await this.#withMajority(async ({ name, address: { host, adminPort: port } }) => {
       if (name !== this.options.name) await this.#exchange({ host, port }, this.options.address, TIMEOUT_MS);
     });
+    this.isCutOff = failed !== null;
     if (failed !== null)
       throw new TriptychError(
         'STORE_QUORUM_UNAVAILABLE',

@@ -22,7 +22,10 @@ export function openTunnel(agent: ClusterAgent, destination: string, socket: Dup
   if (store === undefined) return reject('404 Not Found');
 
   const failed = (): void => reject('502 Bad Gateway');
-  const upstream = connect({ host: store.address.host, port: store.address.port, noDelay: true }, () => {
+  // A host cannot always reach its own advertised address.
+  const { name, listenHost } = agent.options;
+  const host = store.name !== name ? store.address.host : /^[0.:]+$/.test(listenHost) ? '127.0.0.1' : listenHost;
+  const upstream = connect({ host, port: store.address.port, noDelay: true }, () => {
     socket.write('HTTP/1.1 200 OK\r\n\r\n');
     upstream.off('error', failed).write(head);
     upstream.on('error', () => socket.destroy());

@@ -34,6 +34,7 @@ export class EntryPoint {
   async describe(): Promise<ClusterDescription> {
     const description = await this.call<ClusterDescription>(DESCRIBE);
     this.known.learn?.(description);
+    if (description.isCutOff) this.#target = null;
     return description;
   }
 
@@ -66,17 +67,21 @@ export class EntryPoint {
     }
   }
 
+  /** Uses a node that is cut off from the majority only if no other responds, because it reports the others as down. */
   async #choose(): Promise<AdminTarget> {
     const { addresses, keys } = this.known.nodes();
     const found = new AbortController();
     const { signal } = found;
+    let lastResort: AdminTarget | undefined;
     let previous: Promise<unknown> = Promise.resolve();
     const attempts = addresses.map((address, i) => {
       const target = { ...address, isTrusted: (key: string) => keys.includes(key) };
       const turn = i === 0 ? previous : Promise.race([previous.catch(() => {}), delay(i * STAGGER_MS, null, { signal })]);
       const attempt = turn.then(async () => {
-        await this.#client.call(target, { ...DESCRIBE, signal });
-        return target;
+        const { isCutOff } = await this.#client.call<ClusterDescription>(target, { ...DESCRIBE, signal });
+        if (!isCutOff) return target;
+        lastResort ??= target;
+        throw new Error('cut off');
       });
       previous = attempt;
       return attempt;
@@ -84,6 +89,7 @@ export class EntryPoint {
     try {
       return await Promise.any(attempts);
     } catch (error) {
+      if (lastResort !== undefined) return lastResort;
       const failures = (error as AggregateError).errors as Error[];
       const rejection = failures.find((failure) => failure instanceof TriptychError && !wasRemoved(failure));
       if (rejection !== undefined) throw new CommandError(rejection.message, { cause: rejection });

@@ -4,12 +4,15 @@ import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type Duplex, duplexPair } from 'node:stream';
-import { type CommandCertificate, writeTlsDirectory } from '@app/cluster-agent';
+import { type ClusterDescription, type CommandCertificate, writeTlsDirectory } from '@app/cluster-agent';
 import { type Address, backupConfiguration, type Environment, textOfAddresses } from '@app/environment';
 import { CommandError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { plainSockets, tcpNetwork, tlsNetwork, type WireNetwork } from '@app/wire';
 import type { EntryPoint } from './entry-point.js';
+
+const FOLLOW_EVERY_MS = 5_000;
+const RENEW_AFTER_MS = 30 * 24 * 60 * 60 * 1000;
 
 export interface WireAccess {
   variables(): Environment;
@@ -18,30 +21,39 @@ export interface WireAccess {
 
 /** @throws CommandError if the credential is read-only, or the cluster needs a certificate that it cannot issue */
 export async function tunneledWire(entry: EntryPoint, environment: Environment): Promise<WireAccess> {
-  const { clusterId, node, caller, replicationFactor, tls, managesCertificates, processes } = await entry.describe();
+  let cluster = await entry.describe();
+  const { clusterId, node, caller, replicationFactor, tls, managesCertificates, processes } = cluster;
   if (caller.role === 'read-only' || caller.role === 'gateway')
     throw new CommandError(`${caller.name} has the role ${caller.role}, and this command needs the role admin`);
   if (tls === 'required' && !managesCertificates && !environment['TRIPTYCH_TLS_DIR'])
     throw new CommandError(
       'the cluster uses certificates from your own CA: set TRIPTYCH_TLS_DIR and TRIPTYCH_NODE_ID to one of them',
     );
-  const stores = processes.filter(({ role }) => role === 'store');
+  const certificate = tls === 'required' && managesCertificates ? new OwnCertificate(entry) : null;
+  await certificate?.update(cluster);
+  // A continuous backup runs for months, during which nodes are replaced and the CA is rotated.
+  const follow = async (): Promise<void> => {
+    cluster = await entry.describe();
+    await certificate?.update(cluster);
+  };
+  setInterval(() => void follow().catch(() => {}), FOLLOW_EVERY_MS).unref();
+
   // During a migration from Cassandra, the store nodes are the target.
   const seedsVariable = environment['TRIPTYCH_ENGINE'] === 'cassandra' ? 'TRIPTYCH_MIGRATE_SEEDS' : 'TRIPTYCH_SEEDS';
-  const variables: Environment = {
+  const variables = (): Environment => ({
     ...environment,
     TRIPTYCH_CLUSTER_ID: clusterId,
-    TRIPTYCH_ZONE: stores.find(({ name }) => name === node)?.zone,
-    [seedsVariable]: textOfAddresses(stores.flatMap(({ address }) => address ?? [])),
+    TRIPTYCH_ZONE: processes.find(({ name }) => name === node)?.zone,
+    [seedsVariable]: textOfAddresses(cluster.processes.flatMap(({ role, address }) => (role === 'store' && address) || [])),
     TRIPTYCH_REPLICATION_FACTOR: String(replicationFactor),
     TRIPTYCH_TLS: tls === 'required' ? tls : 'off',
-    ...(tls === 'required' && managesCertificates && (await certificateVariables(entry))),
-  };
+    ...(certificate && { TRIPTYCH_TLS_DIR: certificate.directory, TRIPTYCH_NODE_ID: certificate.name }),
+  });
   const dial = (address: Address): Duplex => dialThrough(entry, address);
   return {
-    variables: () => variables,
+    variables,
     network() {
-      const { tls: files } = backupConfiguration(variables);
+      const { tls: files } = backupConfiguration(variables());
       if (files !== undefined) return tlsNetwork({ ...files, clock: systemClock, dial });
       return tcpNetwork({
         ...plainSockets,
@@ -54,13 +66,24 @@ export async function tunneledWire(entry: EntryPoint, environment: Environment):
   };
 }
 
-/** Keeps the certificate in a private directory until the process exits. */
-async function certificateVariables(entry: EntryPoint): Promise<Environment> {
-  const issued = await entry.call<CommandCertificate>({ method: 'POST', path: 'certificates', timeoutMs: 5_000 });
-  const directory = mkdtempSync(path.join(tmpdir(), 'triptych-tls-'));
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-  writeTlsDirectory(directory, issued);
-  return { TRIPTYCH_TLS_DIR: directory, TRIPTYCH_NODE_ID: issued.name };
+/** The command's certificate, in a private directory that is deleted when the process exits. */
+class OwnCertificate {
+  readonly directory = mkdtempSync(path.join(tmpdir(), 'triptych-tls-'));
+  name = '';
+  #issued = { authorities: '', atMs: 0 };
+
+  constructor(private readonly entry: EntryPoint) {
+    process.once('exit', () => rmSync(this.directory, { recursive: true, force: true }));
+  }
+
+  /** Obtains a new certificate if the CAs have changed, or the current one is due for renewal. */
+  async update(cluster: ClusterDescription): Promise<void> {
+    const now = { authorities: cluster.authorities.join(), atMs: Date.now() };
+    if (now.authorities === this.#issued.authorities && now.atMs - this.#issued.atMs < RENEW_AFTER_MS) return;
+    const issued = await this.entry.call<CommandCertificate>({ method: 'POST', path: 'certificates', timeoutMs: 5_000 });
+    writeTlsDirectory(this.directory, issued);
+    [this.name, this.#issued] = [issued.name, now];
+  }
 }
 
 /** Returns a stream at once, as a socket would be. It buffers what is written until the tunnel is open. */

@@ -1,5 +1,6 @@
 /** Admin calls that make any store node an entry point to the whole cluster. */
 import type { AdminRoute, Caller } from '@app/admin-api';
+import { authorityNameOf } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import type { TlsMode } from '@app/environment';
 import type { ClusterAgent } from '../cluster-agent.js';
@@ -9,11 +10,15 @@ export interface ClusterDescription {
   readonly clusterId: string;
   /** The store node that responded. */
   readonly node: string;
+  /** Whether that node cannot reach a majority of the store nodes. */
+  readonly isCutOff: boolean;
   readonly caller: Pick<Caller, 'name' | 'role'>;
   readonly replicationFactor: number;
   /** TLS on the wire, as configured on the responding node. */
   readonly tls: TlsMode;
   readonly managesCertificates: boolean;
+  /** The names of the CAs of managed certificates. The first one signs. */
+  readonly authorities: readonly string[];
   readonly processes: readonly NamedProcess[];
 }
 
@@ -45,7 +50,17 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
       handle(_body, _parameters, { name, role }): ClusterDescription {
         const { clusterId, replicationFactor, tls, managesCertificates } = options;
         const processes = agent.processes();
-        return { clusterId, node: options.name, caller: { name, role }, replicationFactor, tls, managesCertificates, processes };
+        return {
+          clusterId,
+          node: options.name,
+          isCutOff: agent.isCutOff,
+          authorities: (state.get('authorities') ?? []).map(authorityNameOf),
+          caller: { name, role },
+          replicationFactor,
+          tls,
+          managesCertificates,
+          processes,
+        };
       },
     },
     ...(['GET', 'POST', 'PUT', 'DELETE'] as const).map(forwarding),
