@@ -1,8 +1,9 @@
 /** Backs up a local cluster while devices write, undoes a bad deployment, and restores the cluster after the loss of all data. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import type { ScheduleReport } from '@app/cluster-agent';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { triptych } from '../../apps/cli/src/testing/triptych.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
@@ -78,16 +79,37 @@ async function undoRemovals(user: string): Promise<void> {
   expect(await cluster!.films('a', user)).toEqual([...before, 'added-since']);
 }
 
-async function restored(atMs: number | null, nodesPerZone: number): Promise<LocalCluster> {
-  const dataDirectory = path.join(scratch, `restored-${nodesPerZone}`);
-  const at = atMs === null ? [] : ['--at', new Date(atMs).toISOString()];
-  await run('restore', '--from', backup, ...at, '--data', dataDirectory, '--nodes-per-zone', String(nodesPerZone));
-  return localCluster({ dataDirectory, nodesPerZone });
+async function restoredDirectory(): Promise<LocalCluster> {
+  const dataDirectory = path.join(scratch, 'restored');
+  await run('restore', '--from', backup, '--data', dataDirectory, '--nodes-per-zone', '1');
+  return localCluster({ dataDirectory, nodesPerZone: 1 });
+}
+
+/** The cluster takes encrypted backups by itself, and another node takes over when the first one is lost. */
+async function followSchedule(films: number): Promise<void> {
+  const [to, key] = [path.join(scratch, 'scheduled'), path.join(scratch, 'scheduled.key')];
+  const completedOn = (node: string): Promise<void> =>
+    eventually(
+      async () => {
+        const { lines } = await triptych(['backup', 'schedule', '--json', '--data', cluster!.dataDirectory]);
+        expect(lines.join()).not.toContain(readFileSync(key, 'utf8').trim());
+        const { lastRun } = JSON.parse(lines.join('\n')) as ScheduleReport;
+        return lastRun?.node === node && lastRun.failure === null;
+      },
+      60_000,
+      `${node} completes a backup`,
+    );
+  await run('backup', 'schedule', '--to', to, '--every', '5s', '--key-file', key);
+  await completedOn('a1');
+  await run('process', 'kill', 'a1');
+  await completedOn('b1');
+  expect(await run('backup', 'schedule', '--off')).toEqual(['The cluster has no backup schedule.']);
+  expect(await run('export', 'favorites', '--from', to, '--key-file', key)).toHaveLength(films);
 }
 
 it(
   'after the loss of all data, lists are as they were at the last backup or at any second before, in a cluster with fewer nodes',
-  { timeout: 180_000 },
+  { timeout: 240_000 },
   async () => {
     cluster = await localCluster();
     const writers = ['ann', 'bob'].map((user) => new Writer(user));
@@ -104,7 +126,7 @@ it(
     const lists = await Promise.all(['ann', 'bob'].map((user) => cluster!.films('a', user)));
     await cluster.end();
 
-    cluster = await restored(null, 1);
+    cluster = await restoredDirectory();
     expect(await Promise.all(['ann', 'bob'].map((user) => cluster!.films('b', user)))).toEqual(lists);
     // Devices continue with the tokens that they have.
     const { status, headers } = await cluster
@@ -123,9 +145,12 @@ it(
       });
       expect(state.store).toMatchObject({ damagedRows: 0, slotSync: { waitingSlots: 0 } });
     }
+    await followSchedule(lists[0]!.length + 1 + lists[1]!.length);
     await cluster.end();
 
-    cluster = await restored(then.wallMs, 2);
+    cluster = await localCluster();
+    await run('restore', '--from', backup, '--at', new Date(then.wallMs).toISOString());
+    await cluster.at('b').get('/v1/users/ann/favorites?limit=1').set('Session-Token', ann.token).expect(200);
     for (const [index, user] of ['ann', 'bob'].entries()) {
       const found = await cluster.films('a', user);
       const { films } = writers[index]!;

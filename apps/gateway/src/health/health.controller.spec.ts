@@ -1,4 +1,6 @@
+import { ClusterState, RESTORE_PENDING } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
+import { systemClock } from '@app/time';
 import { afterEach, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 
@@ -27,6 +29,20 @@ describe('the health of a gateway', () => {
     expect(isDrainDue).toBe(false);
     gateway.clock.advance(1);
     expect(isDrainDue).toBe(true);
+  });
+
+  it('is not ready and rejects requests for lists until a restore is done', async () => {
+    const state = new ClusterState({}, systemClock);
+    gateway = await testGateway({ agent: { state } });
+    const remove = () => gateway.ask('DELETE', '/v1/users/ann/favorites/heat-1995');
+    for (const pending of ['awaited', 'running'] as const) {
+      state.set({ restore: { state: pending } });
+      for (const { status, body } of [await remove(), await gateway.ask('GET', '/health/ready')])
+        expect([status, body.detail]).toEqual([503, RESTORE_PENDING]);
+      expect((await gateway.ask('GET', '/health/live')).status).toBe(200);
+    }
+    state.set({ restore: { state: 'done' } });
+    expect([(await remove()).status, (await gateway.ask('GET', '/health/ready')).status]).toEqual([204, 200]);
   });
 
   it('is live but not ready during a drain', async () => {

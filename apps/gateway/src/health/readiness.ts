@@ -23,7 +23,7 @@ export class Readiness {
 
   /** Returns the reason why requests cannot be served, such as missing signing keys or no reachable quorum, or null. */
   obstacle(): TriptychError | null {
-    return this.access.obstacle() ?? this.connection.obstacle() ?? this.pendingRestore();
+    return this.pendingRestore() ?? this.access.obstacle() ?? this.connection.obstacle();
   }
 
   /** Delays readiness until the warm-up is over. */

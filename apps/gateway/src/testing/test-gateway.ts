@@ -4,6 +4,7 @@ import type { ModuleMetadata } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { type Logger, pino } from 'pino';
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { of } from 'rxjs';
 import { type AccessPolicy, type Tracing, type TriptychError, zoneId } from '@app/contracts';
 import type { SealSecret, SessionMemory } from '@app/list-store';
@@ -76,6 +77,7 @@ export interface TestGatewayOptions extends Pick<ModuleMetadata, 'imports' | 'co
   readonly settings?: Pick<LiveSettings, 'current' | 'version'>;
   readonly secrets?: readonly SealSecret[];
   readonly sessionMemory?: SessionMemory;
+  readonly agent?: Pick<ClusterAgent, 'state'>;
   readonly tracing?: Tracing;
   readonly clock?: Clock;
   readonly log?: Logger;
@@ -104,6 +106,7 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
     [LiveSettings, settings],
     [Admission, admission],
     [Drain, drain],
+    [CLUSTER_AGENT.gateway, options.agent ?? null],
     [SECRETS, options.secrets ?? TEST_SECRETS],
   ];
   const builder = Test.createTestingModule({
