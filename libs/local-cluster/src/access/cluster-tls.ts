@@ -1,5 +1,6 @@
 import { certificateDirectory } from '@app/certificates';
 import { issueCertificates, OWN_CALLS, type PlannedProcess } from '@app/cluster-admin';
+import { BACKUP_ROLE } from '@app/contracts';
 import type { TlsMode } from '@app/environment';
 
 const RENEWAL_CHECK_MS = 24 * 60 * 60 * 1000;
@@ -31,7 +32,9 @@ export class ClusterTls {
   environmentFor(child: PlannedProcess): NodeJS.ProcessEnv {
     if (child.role === 'round-robin') return {};
     if (this.mode === 'off') return { TRIPTYCH_TLS: 'off', TRIPTYCH_TLS_DIR: undefined };
-    issueCertificates(this.store, [child, OWN_CALLS]);
+    // A store node runs scheduled backups under its own name.
+    const backup = child.role === 'store' ? [{ role: BACKUP_ROLE, name: child.name }] : [];
+    issueCertificates(this.store, [child, OWN_CALLS, ...backup]);
     return { TRIPTYCH_TLS: this.mode, TRIPTYCH_TLS_DIR: certificateDirectory(this.store.directory, child) };
   }
 }
