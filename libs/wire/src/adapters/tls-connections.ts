@@ -15,6 +15,7 @@ import { refusal, revocation } from '../handshake.js';
 import { authorityName, LOOK_EVERY_MS, urisOf, type TlsCredentials, type TlsFiles } from './tls-files.js';
 
 const REPLACE_WITHIN_MS = 2000;
+const RETRY_WITHIN_MAX_MS = 16_000;
 const DISTRUST_AFTER_MS = 5000;
 
 export interface TlsConnection {
@@ -77,10 +78,10 @@ export class TlsConnections {
     }
   }
 
-  /** Repeats until the connection closes, because an attempt to replace it can fail. */
-  #replaceSoon(events: ChannelEvents, timers: Timers): void {
-    timers.replace = this.clock.after(randomInt(REPLACE_WITHIN_MS / 10, REPLACE_WITHIN_MS), () => {
-      this.#replaceSoon(events, timers);
+  /** Repeats until the connection closes, because an attempt can fail. Backs off, since handshakes can be what overloads a process. */
+  #replaceSoon(events: ChannelEvents, timers: Timers, withinMs: number = REPLACE_WITHIN_MS): void {
+    timers.replace = this.clock.after(randomInt(withinMs / 10, withinMs), () => {
+      this.#replaceSoon(events, timers, Math.min(2 * withinMs, RETRY_WITHIN_MAX_MS));
       events.outdated?.();
     });
   }
