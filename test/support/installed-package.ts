@@ -14,6 +14,8 @@ export interface InstalledPackage {
   /** The directory of the project. */
   readonly project: string;
   readonly installMs: number;
+  /** The environment in which its commands run. */
+  readonly environment: NodeJS.ProcessEnv;
   /** Runs a command in the project and returns its output without colors. Rejects if the exit code is not 0. */
   run(command: string, ...words: string[]): Promise<string>;
   /** Starts a command in the project, in its own process group. */
@@ -69,6 +71,7 @@ export async function installProject(
   return {
     project,
     installMs: performance.now() - beganMs,
+    environment: env,
     run: (command, ...words) => runIn(project, env, command, words),
     start: (more, command, ...words) =>
       spawn(command, words, { cwd: project, env: { ...env, ...more }, detached: true, stdio: ['ignore', 'pipe', 'inherit'] }),

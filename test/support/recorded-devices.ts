@@ -24,6 +24,16 @@ export interface DevicesOptions {
   readonly random: SeededRandom;
   /** Number of attempts per operation, each through a different gateway than the last. Default: 1 for a read, 6 for a write. */
   readonly attempts?: number;
+  /** Maximum pause before each operation, in ms. Default: 60. */
+  readonly thinkMs?: number;
+  /** Sends a request, for example with an access token. Default: the global `fetch`. */
+  readonly fetch?: (url: string, request: DeviceRequest) => Promise<Response>;
+}
+
+export interface DeviceRequest {
+  readonly method: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly signal: AbortSignal;
 }
 
 interface Session {
@@ -125,9 +135,9 @@ export class RecordedDevices {
   }
 
   async #device(session: Session): Promise<void> {
-    const { random, users, films } = this.options;
+    const { random, users, films, thinkMs = THINK_MS } = this.options;
     while (!this.#isOver) {
-      await pause(THINK_MS * random.fraction());
+      await pause(thinkMs * random.fraction());
       const user = random.pick(users);
       const chance = random.fraction();
       const kind = chance < 0.75 ? 'add' : 'remove';
@@ -195,7 +205,7 @@ export class RecordedDevices {
   async #request(session: Session, gateway: string, method: string, path: string, retryToken: string | null): Promise<Answered> {
     const { level, token } = session;
     try {
-      const response = await fetch(gateway + path, {
+      const response = await (this.options.fetch ?? fetch)(gateway + path, {
         method,
         headers: {
           consistency: level.toLowerCase(),

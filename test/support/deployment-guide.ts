@@ -1,0 +1,56 @@
+/** Runs the commands of docs/operate/deploy.md on hosts, and no others, so that a test proves the guide. */
+import { readFileSync } from 'node:fs';
+import { expect } from 'vitest';
+import type { Host, Result, RunningCommand } from './hosts/host.js';
+
+/** The reader's own values, by the example value that they replace. Flags cannot be replaced. */
+export type Values = Readonly<Record<string, string>>;
+
+const GUIDE = readFileSync('docs/operate/deploy.md', 'utf8');
+
+const COMMANDS = [...GUIDE.matchAll(/^```sh\n([^]*?)^```/gm)]
+  .flatMap(([, block]) => block!.replaceAll(/\\\n */g, '').split('\n'))
+  .map((line) => line.replace(/ +#.*/, ''));
+
+/** The guide's table of steps. */
+export const STEPS = new Map(
+  [...GUIDE.matchAll(/^\| \[(.+?)\]\(#.+?\) \| (\d+) \| (.+) \|$/gm)].map(([, task, count, names]) => [
+    task!,
+    { count: Number(count), names: names!.replaceAll('`', '').split(', ') },
+  ]),
+);
+
+export class DeploymentGuide {
+  /** The tasks of the table that were completed with exactly their steps. */
+  readonly completed = new Set<string>();
+  #names: string[] = [];
+
+  /** @param valuesOf returns the values that apply to all commands on a host */
+  constructor(private readonly valuesOf: (host: Host) => Values) {}
+
+  /** Runs a task, and checks that its commands are those in the table. */
+  async task<T>(title: string, steps: () => Promise<T>): Promise<T> {
+    this.#names = [];
+    const result = await steps();
+    expect({ count: this.#names.length, names: this.#names }, title).toEqual(STEPS.get(title));
+    this.completed.add(title);
+    return result;
+  }
+
+  /** @param command a line of one of the guide's code blocks */
+  start(host: Host, command: string, values: Values = {}): RunningCommand {
+    expect(COMMANDS, 'the commands of the guide').toContain(command);
+    const name = /^triptych ((?:members|context|backup) [a-z]+|[a-z-]+)/.exec(command)![1]!;
+    this.#names.push(name);
+    const all = { ...this.valuesOf(host), ...values };
+    const args = command.slice(`triptych ${name}`.length).split(' ').slice(1);
+    return host.start('triptych', ...name.split(' '), ...args.map((arg) => (arg.startsWith('--') ? arg : (all[arg] ?? arg))));
+  }
+
+  /** Runs a command, and checks its exit code. */
+  async run(host: Host, command: string, values: Values = {}, code = 0): Promise<Result> {
+    const result = await this.start(host, command, values).ended;
+    expect(result.code, `the exit code of \`${command}\` on ${host.name}, which printed:\n${result.output}\n`).toBe(code);
+    return result;
+  }
+}
