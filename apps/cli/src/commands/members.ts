@@ -20,7 +20,7 @@ export function members(context: Context): Command {
     .summary('list, add, remove, replace and reweight store nodes')
     .description(
       'Changes the store nodes of a cluster while it serves requests. One change runs at a time. A command waits until its ' +
-        'change is complete. If you interrupt the command, the change continues; run the command again to finish it.',
+        'change is complete. If you interrupt the command, the change continues, and `members list` shows its state.',
     );
   const subcommand = (name: string, description: string) => withClusterOptions(group.command(name).description(description));
   const change = (name: string, description: string) =>

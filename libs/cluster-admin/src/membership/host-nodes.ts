@@ -13,7 +13,7 @@ import { rotateAuthority } from '../rotation/rotate-keys.js';
 import type { MemberCommand } from '../supervisor-protocol.js';
 import { changeMembers, type NodeLifecycle } from './change-members.js';
 import { beginJoin, deleteProcess, type NewNode, POLL_MS, RESPONSE_TIMEOUT_MS } from './change-steps.js';
-import { includes, type MembersState, pollMembers, readMembers } from './read-members.js';
+import { includes, type MembersState, newcomerIn, pollMembers, readMembers } from './read-members.js';
 
 /** How long to wait for a store node that the operator has just started, such as a new pod. */
 const START_TIMEOUT_MS = 120_000;
@@ -26,10 +26,9 @@ export async function changeHosts(cluster: ClusterConnection, command: MemberCom
   const nodes = new HostNodes(cluster, output);
   if (command.kind === 'remove' || command.kind === 'replace') {
     const name = command.node;
-    const { caller, processes } = await describe(cluster);
-    if (caller.name === name)
-      throw new CommandError(`this command would revoke its own key: run it on a host other than ${name}, or with --context`);
-    const process = processes.find((one) => one.name === name);
+    const description = await describe(cluster);
+    requireOtherHost(description, name);
+    const process = description.processes.find((one) => one.name === name);
     if (command.kind === 'remove' && process?.role === 'gateway') return nodes.revokeGateway(name);
     const { latest } = await pollMembers(cluster);
     const isMember = includes(latest?.members, name) || includes(latest?.next, name);
@@ -38,7 +37,13 @@ export async function changeHosts(cluster: ClusterConnection, command: MemberCom
     const wasRevoked = process === undefined && isInHistory(latest?.history ?? [], name);
     if (!isMember && (wasNeverStarted || wasRevoked)) return nodes.retire(name);
   }
+  if (command.kind === 'cancel') requireOtherHost(await describe(cluster), newcomerIn(await readMembers(cluster))?.node);
   await changeMembers({ cluster, nodes, output }, command);
+}
+
+function requireOtherHost({ caller }: ClusterDescription, name: string | undefined): void {
+  if (caller.name !== name) return;
+  throw new CommandError(`this command would revoke its own key: run it on a host other than ${name}, or with --context`);
 }
 
 const describe = (cluster: ClusterConnection): Promise<ClusterDescription> =>
@@ -74,20 +79,27 @@ class HostNodes implements NodeLifecycle {
     // In a deployment that is configured by variables, a gateway with this name may run on another machine.
     const isSameHost = gateway !== undefined && (gateway.address === null || gateway.address.host === store?.address?.host);
     const names = [...(isSameHost ? [gateway.name] : []), name];
-    for (const revoked of names) await deleteProcess(cluster, revoked);
-    output.print(`revoked ${names.join(' and ')}`);
-    await rotateAuthority(cluster, output).catch((error: unknown) => {
-      if (!(error instanceof CommandError)) throw error;
-      throw new CommandError(
-        `${name} has left, but it knows the key of the CA: run triptych rotate ca. The rotation failed: ${error.message}`,
-      );
-    });
+    await this.#revoke(names);
     output.print(`${name} has left: stop it, and delete its data directory`);
   }
 
   async revokeGateway(name: string): Promise<void> {
-    await deleteProcess(this.cluster, name);
-    this.output.print(`revoked ${name}: stop it if it still runs`);
+    await this.#revoke([name]);
+    this.output.print(`stop ${name} if it still runs`);
+  }
+
+  /** Also replaces the CA. A store node knows its key, and a certificate would be valid again if its name were reused. */
+  async #revoke(names: readonly string[]): Promise<void> {
+    const { cluster, output } = this;
+    const { tls, managesCertificates } = await describe(cluster);
+    for (const name of names) await deleteProcess(cluster, name);
+    output.print(`revoked ${names.join(' and ')}`);
+    if (tls !== 'off' && !managesCertificates)
+      output.warn('Certificates from your own CA remain valid until you list them in revoked.txt (docs/operate/tls.md).');
+    await rotateAuthority(cluster, output).catch((error: unknown) => {
+      if (!(error instanceof CommandError)) throw error;
+      throw new CommandError(`the removal is complete, but the CA was not replaced: run triptych rotate ca. ${error.message}`);
+    });
   }
 
   /** Waits for a node that may still be starting, and adds it unless it was invited and so adds itself. */

@@ -39,12 +39,16 @@ export function outageCheckOf(survey: Survey): OutageCheck {
     };
     const lost = lostRange(() => true);
     if (lost !== undefined) return `the lists on ${[...new Set(lost.flat())].join(', ')} would have no quorum`;
+    if (!hasGateways(survey)) return null;
     const remaining = ready.filter(([name]) => !stopped.has(name));
     if (remaining.length === 0) return 'no gateway would be ready';
     const serves = remaining.some(([, report]) => lostRange((node) => !unreachedBy(report).includes(node)) === undefined);
     return serves ? null : 'no gateway would reach a quorum of every list';
   };
 }
+
+/** Applications that embed `TriptychModule` are not among the processes, so a working cluster can have no gateways. */
+export const hasGateways = ({ record }: Survey): boolean => record.processes.some(({ role }) => role === 'gateway');
 
 /** Returns whether the store node `from` reports that it cannot reach `to`. A suspect peer is only slow. */
 export function isCutOff({ stores }: Survey, from: string, to: string): boolean {

@@ -146,6 +146,12 @@ describe('the verdict of ok-to-stop', () => {
     expect(summaryOf(world)).toBe('survives the loss of any zone');
   });
 
+  it('allows stopping one end of a broken link, and does not require gateways in a cluster that has none', () => {
+    expect(stopLines({ cuts: ['b1>c1', 'c1>b1'] }, 'b1').at(-1)).toBe('ok to stop b1');
+    expect(stopLines({ gateways: [] }, 'a')).toEqual(['ok to stop a1']);
+    expect(summaryOf({ gateways: [] })).toContain('only its store nodes are checked');
+  });
+
   it('allows stopping a node that is cut off', () => {
     const world: World = { faults: { c1: 'not-ready' }, cuts: ['c1>a1', 'c1>b1', 'a1>c1', 'b1>c1'] };
     expect(stopLines(world, 'c1')).toEqual(['ok to stop c1']);
@@ -199,10 +205,15 @@ it('both verdicts agree with a model that tries every gateway and coordinator fo
     const survey = surveyOf({ ...layout, faults, cuts });
     const survives = ['a', 'b', 'c', 'd', 'e'].every((zone) => serves((name) => zoneOf(name) === zone));
     expect(survivalVerdict(survey).ok).toBe(survives);
-    // ok-to-stop also waits for every node that a healthy peer cannot reach.
+    // ok-to-stop also waits for every node that a healthy, remaining peer cannot reach.
     const isBehind = (name: string): boolean =>
       cuts.some(
-        (cut) => cut.endsWith(`>${name}`) && !cut.startsWith('gateway') && !cut.startsWith(name) && !faults[cut.slice(0, 2)],
+        (cut) =>
+          cut.endsWith(`>${name}`) &&
+          !cut.startsWith('gateway') &&
+          !cut.startsWith(name) &&
+          !faults[cut.slice(0, 2)] &&
+          !stopped.includes(cut.slice(0, 2)),
       );
     const mayStop = serves((name) => stopped.includes(name) || isBehind(name));
     expect(stopVerdict(survey, stopped).ok).toBe(mayStop);

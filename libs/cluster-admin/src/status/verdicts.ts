@@ -1,10 +1,10 @@
 /** The verdicts of `triptych status` and `triptych ok-to-stop`. Both are negative if the survey is not enough to decide. */
 import { checkLayout, type Survival } from '@app/store';
 import { UsageError } from '@app/terminal';
-import { cassandraRingOf, outageCheckOf } from './availability.js';
+import { cassandraRingOf, hasGateways, outageCheckOf } from './availability.js';
 import { type Finding, findingsOf } from './findings.js';
 import { catchUpProblem, storeFault } from './process-faults.js';
-import { membershipOf, type Survey } from './survey.js';
+import { membershipOf, type StoreReport, type Survey } from './survey.js';
 
 export interface Verdict {
   readonly ok: boolean;
@@ -44,6 +44,8 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
   });
   const named = (loss: string): string => (loss.startsWith(survive) ? loss : `${survive} ${loss}`);
   if (fatal.length > 0) return verdict(false, `does not survive the loss of ${fatal.sort().map(named).join(' or ')}`);
+  if (!hasGateways(survey))
+    return verdict(true, `${SURVIVES[survive]}, but knows no gateways, so only its store nodes are checked`);
   const isExternal = places.every(({ isGateway }) => isGateway);
   return verdict(true, `${SURVIVES[survive]}${isExternal ? ', provided that Cassandra does, which is not checked' : ''}`);
 }
@@ -61,7 +63,7 @@ export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict
     throw new UsageError(`there is no zone, store node or gateway ${JSON.stringify(unknown)}: choose from ${known}`);
   }
   const processes = places.flatMap(({ name, zone }) => (targets.includes(name) || targets.includes(zone) ? name : []));
-  const behind = nodesCatchingUp(survey);
+  const behind = nodesCatchingUp(survey, processes);
   const outage =
     unknownMembersReason(survey) ?? outageCheckOf(survey)(new Set([...processes, ...behind.map(({ process }) => process)]));
   const findings = [...findingsOf(survey), ...behind].filter(({ process }) => !processes.includes(process));
@@ -99,11 +101,18 @@ function placesOf(survey: Survey): { readonly name: string; readonly zone: strin
   return [...new Map(places.map((place) => [place.name, place])).values()];
 }
 
-/** Only the view of healthy nodes counts, because a node that is cut off cannot reach any of its peers. */
-function nodesCatchingUp({ stores }: Survey): Finding[] {
+/**
+ * Only the view of healthy nodes counts, because a node that is cut off cannot reach any of its peers. The links of a node that is
+ * about to stop do not matter either, but the hints that it can still deliver do.
+ */
+function nodesCatchingUp({ stores }: Survey, stopping: readonly string[]): Finding[] {
   const healthy = [...stores].filter(([name, report]) => storeFault(name, report) === null);
+  const problemAt = (name: string, peer: string, report: StoreReport): string | null =>
+    peer === name || (stopping.includes(peer) && report.peers?.[name]?.state !== 'up')
+      ? null
+      : catchUpProblem(name, peer, report);
   return healthy.flatMap(([name]) => {
-    const [detail] = healthy.flatMap(([peer, report]) => (peer === name ? null : catchUpProblem(name, peer, report)) ?? []);
+    const [detail] = healthy.flatMap(([peer, report]) => problemAt(name, peer, report) ?? []);
     return detail === undefined ? [] : { process: name, detail, remedy: null };
   });
 }
