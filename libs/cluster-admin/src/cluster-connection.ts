@@ -12,9 +12,9 @@ import { networkFor } from './operator-network.js';
 import { supervisorClient } from './supervisor-client.js';
 import type { SupervisorApi } from './supervisor-protocol.js';
 
-/** How the command found the cluster. */
+/** How the command found the cluster. `variables` has the credential in TRIPTYCH_CLUSTER_DIR, and `seeds` has no credential. */
 export type Origin =
-  | { readonly kind: 'local' | 'variables' }
+  | { readonly kind: 'local' | 'variables' | 'seeds' }
   | { readonly kind: 'context'; readonly name: string }
   | { readonly kind: 'host'; readonly directory: string };
 
@@ -57,7 +57,7 @@ export function connectCluster(data: string | undefined, environment: Environmen
   const admin: ClusterConnection['admin'] = async (process, call) =>
     adminCall(secretFilesIn(requireAdmin(dataDirectory)).adminTokenFile, process, call);
   return {
-    origin: { kind: isLocal ? 'local' : 'variables' },
+    origin: { kind: isLocal ? 'local' : 'seeds' },
     dataDirectory,
     variables,
     network: () => {

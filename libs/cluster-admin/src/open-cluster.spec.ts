@@ -196,7 +196,7 @@ it('a local cluster or TRIPTYCH_SEEDS takes precedence over the current context,
   const local = path.join(cluster.root, 'local');
   mkdirSync(local);
   expect(await kindOf({ TRIPTYCH_DATA: local })).toBe('local');
-  expect(await kindOf({ TRIPTYCH_SEEDS: '127.0.0.1:1' })).toBe('variables');
+  expect(await kindOf({ TRIPTYCH_SEEDS: '127.0.0.1:1' })).toBe('seeds');
   expect(await kindOf({ TRIPTYCH_DATA: local, TRIPTYCH_CONTEXT: 'ann' })).toBe('context');
   expect(await kindOf({ TRIPTYCH_CONTEXT: 'ann' }, { data: path.join(cluster.root, 'a') })).toBe('host');
   await expect(kindOf({}, { context: '../ann' })).rejects.toThrow(/context name/);

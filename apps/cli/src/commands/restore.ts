@@ -76,7 +76,7 @@ async function targetOf(
   if (choice.data === undefined && choice.context === undefined && !TRIPTYCH_CONTEXT && TRIPTYCH_DATA_DIR)
     return TRIPTYCH_CLUSTER_DIR && existsSync(path.join(TRIPTYCH_DATA_DIR, IDENTITY_FILE)) ? 'running' : 'store node';
   const { origin, dataDirectory, status } = await openCluster(choice, environment);
-  if (dataDirectory === null) return origin.kind === 'variables' && !TRIPTYCH_CLUSTER_DIR ? 'store node' : 'running';
+  if (dataDirectory === null) return origin.kind === 'seeds' ? 'store node' : 'running';
   return status().then(
     () => 'running',
     () => ({ dataDirectory }),

@@ -74,7 +74,7 @@ export async function readCluster(connection: ClusterConnection, release: string
 
 /** Prefers the keys in the cluster state, because a rotation does not change the file. */
 async function readSecrets(connection: ClusterConnection, file: string | undefined): Promise<Uint8Array | null> {
-  if (connection.origin.kind !== 'variables' || connection.variables()['TRIPTYCH_CLUSTER_DIR']) {
+  if (connection.origin.kind !== 'seeds') {
     try {
       const { secrets } = await connection.call<{ secrets: string[] }>({
         method: 'GET',

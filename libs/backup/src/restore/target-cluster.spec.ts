@@ -85,6 +85,8 @@ describe.concurrent('a restore into a running cluster', () => {
     await withRows((rows) => target().fill(rows));
 
     await expect(fresh.list()).rejects.toThrow('restoring');
+    // A backup of incomplete lists would become the latest restore point.
+    await expect(fresh.backUp()).rejects.toThrow('restoring');
     node.rejectClients(null);
     expect(await fresh.list()).toEqual(['heat']);
     const counted = () => node.count({ table: 'favorites', item: 'heat' }).sets.reduce((sum, { count }) => sum + count, 0);

@@ -96,6 +96,11 @@ export class StoreNode {
     this.#rejectionOf = rejectionOf;
   }
 
+  /** Returns an error while `rejectClients` rejects any table. The rows may then be incomplete, so they must not be backed up. */
+  backupRejection(): TriptychError | null {
+    return this.options.tables.map(({ name }) => this.#rejectionOf?.(name)).find((error) => error) ?? null;
+  }
+
   /** Responds to a request of a restore into the running cluster (answer-restore.ts). */
   restore = (request: unknown): Observable<RestoreStanding | null> => answerRestore(this.#parts, this.ring, request);
 

@@ -10,7 +10,7 @@ import type { StoreNode } from '../store-node.js';
 import { placeMark } from './place-mark.js';
 
 export interface MarkedNode {
-  readonly node: Pick<StoreNode, 'id' | 'stats' | 'members' | 'hasVoteForAll'>;
+  readonly node: Pick<StoreNode, 'id' | 'stats' | 'members' | 'hasVoteForAll' | 'backupRejection'>;
   readonly engine: Pick<StorageEngine, 'get' | 'write' | 'closeSegment'>;
 }
 
@@ -33,6 +33,8 @@ export function backupStanding(node: MarkedNode['node']): BackupStanding {
  * @param settled called once the mark is durable in a closed segment
  */
 export function markNode({ node, engine }: MarkedNode, mark: Mark, settled: (answer: MarkAnswer | Error) => void): void {
+  const rejection = node.backupRejection();
+  if (rejection !== null) return settled(rejection);
   // Also check the state before the write. Rows that are fetched from now on may be logged after the mark, and would then be
   // missing from the backup.
   const before = backupStanding(node);
