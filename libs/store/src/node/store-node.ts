@@ -35,6 +35,7 @@ import { SLOT_COUNT } from '../core/ring/token-allocator.js';
 import type { UnsyncedReason } from '../core/sync/unsynced-slots.js';
 import type { PeerReply, PeerRequest } from '../ports/transport.js';
 import { answerRestore } from './backup/answer-restore.js';
+import { TABLES } from './default-tables.js';
 import { NodeParts, type StoreNodeOptions, type StoreNodeStats } from './node-parts.js';
 import type { ClusterMembers } from './membership/cluster-members.js';
 import { scanRows } from './rows/scan-rows.js';
@@ -98,7 +99,7 @@ export class StoreNode {
 
   /** Returns an error while `rejectClients` rejects any table. The rows may then be incomplete, so they must not be backed up. */
   backupRejection(): TriptychError | null {
-    return this.options.tables.map(({ name }) => this.#rejectionOf?.(name)).find((error) => error) ?? null;
+    return (this.options.tables ?? TABLES).map(({ name }) => this.#rejectionOf?.(name)).find((error) => error) ?? null;
   }
 
   /** Responds to a request of a restore into the running cluster (answer-restore.ts). */
