@@ -320,7 +320,7 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     const entries = [
       / a1 .* POST .*invitations .*"name":"ann"/,
       / b2 .* joined with the invitation of ann/,
-      / ann .* POST .*backup/,
+      / ann .* PUT \/admin\/backup-schedule/,
       / ann .* DELETE \/admin\/processes\/a1/,
       / ann .* POST .*members .*"kind":"leave","node":"b1"/,
       / ann .* POST \/admin\/token-secrets/,
