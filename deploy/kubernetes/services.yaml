@@ -25,7 +25,7 @@ spec:
       port: 80
       targetPort: http
 ---
-# Allows only one pod to be evicted at a time. With two down in different zones, lists would lose their quorum.
+# Allows only one pod to be evicted at a time. If two zones each lost a pod, lists would lose their quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

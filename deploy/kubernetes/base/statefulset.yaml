@@ -98,8 +98,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 360
-          # The Service needs a ready gateway, and the disruption budget a store node that is a member and has all its rows. A restart
-          # does not help with either, so the other probes use /health/live.
+          # The Service needs a ready gateway, and the disruption budget needs a store node that is a member and has all its rows.
+          # A restart does not help with either, so the other probes use /health/live.
           readinessProbe:
             exec:
               command:
