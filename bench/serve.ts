@@ -1,4 +1,7 @@
-/** Compares the cost per request of three hosts that run `triptych serve` as one process, and as a process for each role. */
+/**
+ * Compares the cost per request of two three-host clusters. In one, each host runs `triptych serve` as a single process. In the
+ * other, each host runs one process per role.
+ */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -26,7 +26,8 @@ export const withClusterOptions = <Args extends unknown[], Options extends Optio
     );
 
 /**
- * Connects to the selected cluster. If a command falls back to the current context, it says so, because that is easy to overlook.
+ * Connects to the selected cluster. If the current context is used by default, prints its name, because the user can easily
+ * overlook which context is current.
  * @throws CommandError with the reason
  */
 export async function connect(

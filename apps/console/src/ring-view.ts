@@ -13,7 +13,7 @@ const NODE_RADIUS = 21;
 /** Horizontal margin for zone labels. */
 const NAME_ROOM = 24;
 
-/** Replace the name of a node in these states. */
+/** The symbols that are shown instead of a node's name when the node is in one of these states. */
 const NODE_MARKS: Readonly<Record<string, string>> = { exited: '✕', paused: '‖', unreachable: '?' };
 
 export function ringView(state: ConsoleState, list: ReplicaTable | null, user: string): JSX.Element {

@@ -90,7 +90,7 @@ export function logListening(app: INestApplicationContext): { readonly wire: num
 }
 
 /**
- * Ends the work that outlives a closed application.
+ * Completes the shutdown after the application has closed: waits for the node to stop, and stops tracing.
  * @throws if the storage did not close successfully
  */
 export async function finishStoreNode(app: INestApplicationContext): Promise<void> {

@@ -23,7 +23,7 @@ export class StopRequest {
     for (const [event, handler] of Object.entries(this.#handlers)) process.once(event, handler);
   }
 
-  /** Leaves later requests to another handler. */
+  /** Removes the event handlers, so that other code can handle later stop requests. */
   release(): void {
     for (const [event, handler] of Object.entries(this.#handlers)) process.off(event, handler);
   }

@@ -53,7 +53,7 @@ for (const [name, value] of Object.entries((store ?? gateway)!)) {
 if (store !== undefined) await (gateway === undefined ? runStoreNode(store) : runServer(store, gateway));
 else if (application === undefined) await runGateway(AppModule);
 else {
-  // The application runs in this process, which holds the lock on the directory.
+  // Run the user's application in this process, because this process holds the lock on the data directory.
   process.argv.splice(1, Infinity, application);
   Module.runMain(application);
 }

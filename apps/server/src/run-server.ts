@@ -38,7 +38,8 @@ async function start(configuration: StoreConfiguration, store: Environment, gate
   try {
     await app.startAllMicroservices();
     logListening(app);
-    // During a migration, the gateway can wait for its settings indefinitely.
+    // A stop signal must be able to abort the start, because during a migration the gateway can wait indefinitely for its
+    // settings.
     await unlessAborted(
       startGateway(app, () => finishStoreNode(app)),
       stop.signal,

@@ -1,6 +1,6 @@
 /**
- * Serves plain HTTP from loopback, and TLS from anywhere, on the same admin port. A TLS connection starts with the byte 22, which
- * no HTTP request does.
+ * Serves two protocols on the same admin port: plain HTTP for loopback clients, and TLS for any client. The first byte identifies
+ * the protocol: a TLS connection starts with the byte 22, and an HTTP request never does.
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
@@ -57,7 +57,7 @@ export async function listenAdmin(server: FastifyInstance, port: number, remote:
       listeners.push(listener);
       const address = listener.address() as AddressInfo;
       bound = address.port;
-      // A name such as localhost can resolve to loopback.
+      // A name such as localhost can resolve to the loopback address, in which case no second listener is needed.
       if (INCLUDES_LOOPBACK.has(address.address)) break;
     }
   } catch (error) {
@@ -96,7 +96,7 @@ function acceptor({ server: http }: FastifyInstance, remote: RemoteListener): (s
   };
 }
 
-/** Returns a function that cancels the closing. */
+/** Destroys the socket after UNKNOWN_PEER_MS. Returns a function that cancels the timer. */
 function closeLater(socket: Socket): () => void {
   const timer = setTimeout(() => socket.destroy(), UNKNOWN_PEER_MS);
   const cancel = (): void => clearTimeout(timer);

@@ -20,7 +20,7 @@ export interface Caller {
   readonly isForwarded?: true;
 }
 
-/** The caller that presents the admin token. Unlike the other names, its name says nothing about who called. */
+/** Represents any caller that presents the admin token. The token is shared, so this name does not identify the caller. */
 export const TOKEN_CALLER: Caller = { name: 'admin token', role: 'admin' };
 
 export interface AdminHandler<Body = unknown> {

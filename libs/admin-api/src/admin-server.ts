@@ -1,7 +1,7 @@
 /**
- * The admin server of a process. Over plain HTTP, it serves only loopback and requires the admin token. It then also checks `Host`
- * and `Origin`, because a web page on this machine can reach loopback too, directly or through DNS rebinding. Over TLS
- * (admin-listener.ts), it identifies callers by their keys.
+ * The admin server of a process. Over plain HTTP, it accepts only loopback connections and requires the admin token. It also
+ * checks `Host` and `Origin` on these connections, because a web page on this machine can reach loopback too, directly or through
+ * DNS rebinding. Over TLS (admin-listener.ts), it identifies callers by their keys.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { type IncomingMessage, maxHeaderSize } from 'node:http';

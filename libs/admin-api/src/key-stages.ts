@@ -15,7 +15,7 @@ export const OTHER_ROTATION = 'another rotation is changing the keys: wait until
 export const KeyStage = z.strictObject({
   /** `add` appends a new key, `promote` moves the last key to the front, and `retire` keeps only the first key. */
   stage: z.enum(['add', 'promote', 'retire']),
-  /** The ids of the current keys, in order. Concurrent rotations detect each other this way. */
+  /** The ids of the current keys, in order. The stage fails if they differ, which detects a concurrent rotation. */
   expected: z.array(z.string()).min(1),
 });
 export type KeyStage = z.output<typeof KeyStage>;
@@ -25,7 +25,7 @@ export interface KeyList<Key> {
   read(): readonly Key[];
   write(keys: readonly Key[]): void | Promise<unknown>;
   create(): Key;
-  /** Returns a name for the key that is not secret. */
+  /** Returns a non-secret identifier for the key. */
   idOf(key: Key): string;
 }
 

@@ -14,7 +14,7 @@ const PEM_BLOCK = /-----BEGIN [^-]+-----[^-]+-----END [^-]+-----\r?\n?/g;
 const blocksIn = (file: string): string[] => (existsSync(file) && readFileSync(file, 'utf8').match(PEM_BLOCK)) || [];
 
 /**
- * Returns the authorities in order. The key is empty for an authority that is only trusted here.
+ * Returns the authorities in order. The key of an authority is empty if ca.key does not contain it.
  * @throws CommandError if the key of the signing authority is missing
  */
 export function readAuthorities(directory: string): CertifiedKey[] {
@@ -29,7 +29,10 @@ export function readAuthorities(directory: string): CertifiedKey[] {
   throw new CommandError(`${keyFile} ${cause}: issue certificates on the host that has the authority's key`);
 }
 
-/** Writes the keys first. Every change keeps the key of the authority that signed before, so an interruption is harmless. */
+/**
+ * Writes ca.key before ca.crt. An interruption between the two writes is harmless, because every change keeps the key of the
+ * authority that was signing until then.
+ */
 export function writeAuthorities(directory: string, authorities: readonly CertifiedKey[]): void {
   replaceFile(path.join(directory, 'ca.key'), authorities.map(({ key }) => key).join(''));
   replaceFile(path.join(directory, 'ca.crt'), authorities.map(({ certificate }) => certificate).join(''));

@@ -49,8 +49,8 @@ const ROLE = /^[a-z][a-z-]{0,31}$/;
 export const certificateDirectory = (directory: string, { role, name }: ProcessName): string => path.join(directory, role, name);
 
 /**
- * Issues missing certificates. Renews those that are not valid yet, have at most a third of their validity period left, or come
- * from another authority than the one that signs.
+ * Issues missing certificates. Renews a certificate if it is not valid yet, has at most a third of its validity period left, or
+ * was not issued by the current signing authority.
  * @throws CommandError if a name is malformed, or the directory belongs to another cluster or has no signing key
  */
 export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] {

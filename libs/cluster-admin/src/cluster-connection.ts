@@ -28,7 +28,7 @@ export interface ClusterConnection {
   variables(): Environment;
   /** The network for calls to store nodes, with TLS if the cluster uses it. */
   network(): WireNetwork;
-  /** @throws CommandError if the cluster is not running, or only TRIPTYCH_SEEDS names it */
+  /** @throws CommandError if the cluster is not running, or was selected by TRIPTYCH_SEEDS without a credential */
   readonly status: () => Promise<ClusterRecord>;
   /** @throws CommandError if the process rejects the call; another Error if it fails, is unreachable or times out */
   readonly admin: <T>(process: ProcessRecord, call: AdminCall) => Promise<T>;
@@ -71,7 +71,10 @@ export function connectCluster(data: string | undefined, environment: Environmen
   };
 }
 
-/** Uses the first store node that responds to a read, so that a call with an effect is sent only once. */
+/**
+ * Probes all running store nodes with a read, and sends the call only to the first that responds. A call with side effects is
+ * therefore sent only once.
+ */
 async function callAnyStore<T>({ status, admin }: AdminConnection, call: AdminCall): Promise<T> {
   const stores = (await status()).processes.filter(({ role, state }) => role === 'store' && state === 'running');
   const probe = { method: 'GET', path: 'cluster', timeoutMs: PROBE_TIMEOUT_MS } as const;

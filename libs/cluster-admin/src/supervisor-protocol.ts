@@ -38,8 +38,8 @@ export interface TokenRequest {
 }
 
 /**
- * `gone` names other members that are permanently lost. The change does not wait for them. A supervisor
- * requires `zone`, and never receives `with`.
+ * `gone` names other members that are permanently lost. The change does not wait for them. In a local cluster, the supervisor
+ * requires `zone` for `add`, and never receives `with`.
  */
 export type MemberCommand = { readonly gone?: readonly string[] } & (
   | { readonly kind: 'add'; readonly zone?: string | undefined }

@@ -65,7 +65,8 @@ export class AdminClient {
     this.key = fingerprintOf(certificate);
     this.#agent = new Agent({
       ...{ cert: certificate, key, minVersion: 'TLSv1.3', keepAlive: true, timeout: IDLE_MS },
-      // `#send` checks the server's key instead. A resumed session would not present it.
+      // `#send` checks the server's key instead of its certificate chain. Session resumption is disabled, because the server does
+      // not present its key in a resumed session.
       ...{ rejectUnauthorized: false, maxCachedSessions: 0 },
     });
   }

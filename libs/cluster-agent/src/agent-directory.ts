@@ -37,7 +37,7 @@ export function createAgentDirectory(directory: string, identity: AgentIdentity,
 }
 
 /**
- * Returns the state in the directory. Every change is saved there, so only the agent may change it.
+ * Returns the state in the directory. Every change is written to state.json, so only the agent may modify the state.
  * @throws CommandError if the file cannot be used
  */
 export function openState(directory: string, clock: Pick<Clock, 'wallMs'>, { mayStartEmpty = false } = {}): ClusterState {

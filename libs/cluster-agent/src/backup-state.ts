@@ -31,7 +31,7 @@ export interface BackupSchedule {
 
 /** The last run of a schedule. Times are in ms since 1970. */
 export interface BackupRun {
-  /** That of the schedule. */
+  /** The `sinceMs` of the schedule that this run belongs to. */
   readonly sinceMs: number;
   readonly node: string;
   readonly startedAtMs: number;

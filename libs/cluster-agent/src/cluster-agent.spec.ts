@@ -64,7 +64,7 @@ describe('joining with a token', () => {
     await expect(redeem({ ...token, secret: '0'.repeat(32) })).rejects.toThrow(/did not issue/);
     await expect(redeem({ ...(await tokenOf(other)), address: token.address })).rejects.toThrow(/another cluster/);
     await expect(redeem(await tokenOf(a, { for: 'host', zone: 'c' }))).rejects.toThrow(/in the zone c, not b/);
-    await expect(redeem({ ...(await tokenOf(a, { for: 'gateway' })), for: 'host' })).rejects.toThrow(/is for: gateway/);
+    await expect(redeem({ ...(await tokenOf(a, { for: 'gateway' })), for: 'host' })).rejects.toThrow(/valid for gateways/);
     const race = await Promise.allSettled([redeem(token, 'one'), redeem(token, 'two')]);
     expect(race.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
     await expect(redeem(token)).rejects.toThrow(/already used by b1/);

@@ -60,7 +60,7 @@ export class ClusterAgent {
   ) {
     const { directory, clusterId, role, name, managesCertificates } = options;
     this.credential = credential;
-    // With seeds, the process can enroll again, so it does not need a damaged file.
+    // A process with seeds can enroll again, so it may start with an empty state if state.json is missing or damaged.
     this.state = openState(directory, clock, { mayStartEmpty: options.seeds.length > 0 });
     this.#client = new AdminClient(credential);
     this.#sync = new StateSync(options, this.state, this.#client, log);
@@ -116,7 +116,7 @@ export class ClusterAgent {
 
   /**
    * Changes the state, and resolves once a majority of the store nodes has stored the change. Only a store node can write.
-   * @throws TriptychError STORE_WRITE_UNCERTAIN. The change then remains on this node, and spreads when the others return.
+   * @throws TriptychError STORE_WRITE_UNCERTAIN. The change then remains on this node, and is replicated when the others return.
    */
   write(changes: StateChanges): Promise<void> {
     return this.#sync.write(changes);
@@ -175,7 +175,8 @@ export class ClusterAgent {
     if (role === 'store' && !this.isRemoved) {
       const held = state.get(`process/${name}`);
       const own = { ...(held?.key === this.key && held), role, zone, key: this.key, address };
-      // Without seeds, another key under this name means that a concurrent join took the name.
+      // If this name is registered with another key, overwrite the entry only if the process has seeds. Without seeds, the other
+      // key belongs to a host that joined at the same time and took the name.
       if ((held?.key === this.key || seeds.length > 0) && !isDeepStrictEqual(own, held))
         state.set(change(`process/${name}`, own));
       if (this.#certificates !== null && state.get('authorities') === undefined)

@@ -1,6 +1,7 @@
 /**
- * A small last-writer-wins map that describes a cluster: its processes, operators and keys. It is not stored in rows, because it is
- * needed in order to reach the store and before the store has a quorum, and because a restore must not bring back old credentials.
+ * A small last-writer-wins map that describes a cluster: its processes, operators and keys. The map is not kept in the replicated
+ * store, for three reasons: processes need it in order to reach the store, they need it before the store has a quorum, and a
+ * restore must not bring back old credentials.
  *
  * Merging is commutative, associative and idempotent, so all processes converge. A write supersedes every version that the writer
  * has seen. Clocks decide only between concurrent writes.
@@ -38,7 +39,10 @@ export class ClusterState {
   /** Emits synchronously after each change. */
   readonly changes$: Observable<void> = this.#changes$.asObservable();
 
-  /** Why the current entries are not on disk, or null. Changes apply in any case, so that a full disk cannot block a revocation. */
+  /**
+   * Why the current entries could not be saved, or null. Changes take effect in memory even if saving fails, so that a full disk
+   * cannot block a revocation.
+   */
   saveFailure: string | null = null;
 
   /** @param write stores the entries durably, or throws */
@@ -71,7 +75,7 @@ export class ClusterState {
     return entries;
   }
 
-  /** Sets a value that loses to every ordinary write and to every earlier default. */
+  /** Sets a default value. Any ordinary write, and any default that was set earlier, takes precedence over it. */
   setDefault<Key extends StateKey>(key: Key, value: StateValues[Key]): void {
     this.merge({ [key]: { version: -this.clock.wallMs(), value } });
   }

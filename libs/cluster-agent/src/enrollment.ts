@@ -1,6 +1,7 @@
 /**
- * Enrollment makes a key known to a cluster, and the cluster known to the key's owner. Each end proves that it knows a shared secret
- * with an HMAC over both TLS keys. The secret is never sent, and a relay cannot use the proofs, because it has different keys.
+ * Enrollment registers a key with a cluster, and gives the key's owner the keys of the cluster's processes. Each end proves that
+ * it knows a shared secret by sending an HMAC over the TLS keys of both ends. The secret itself is never sent. A man in the
+ * middle cannot reuse the proofs, because its connections use different TLS keys.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';

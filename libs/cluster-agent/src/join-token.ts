@@ -28,13 +28,13 @@ export function readJoinToken(text: string): JoinToken {
   const decoded = Buffer.from(encoded, 'base64url').toString();
   const [address] = (/^[\w.:%[\]-]+$/.test(decoded) && readAddresses(decoded)) || [];
   if (address === undefined)
-    throw new UsageError('the join token is incomplete or malformed: copy all that triptych invite printed');
+    throw new UsageError('the join token is incomplete or malformed: copy the whole token that triptych invite printed');
   return { for: kind as Grant['for'], address, id: id!, secret: secret! };
 }
 
 /**
  * Derives the secret of a token from the issuer's private key. The secret is not stored in the cluster state, because a store node
- * that is removed later could otherwise use the tokens that were open at the time.
+ * that is removed later could otherwise use the tokens that were still unused at its removal.
  */
 export const secretOfToken = (id: string, issuer: CertifiedKey): string =>
   createHmac('sha256', issuer.key).update(`triptych join token ${id}`).digest('hex').slice(0, 32);

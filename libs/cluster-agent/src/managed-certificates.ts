@@ -14,7 +14,7 @@ import type { ClusterState } from './cluster-state.js';
 import { revokedNames } from './principals.js';
 
 export const CERTIFICATE_DAYS = 90;
-/** Leaves 60 days for a renewal, of which 30 pass before the alert on expiring certificates fires. */
+/** Renewal starts 60 days before expiry. It can fail for 30 days before the alert for expiring certificates fires. */
 const RENEWAL_MS = 60 * 24 * 60 * 60 * 1000;
 
 /** The contents of a TLS directory. */
@@ -65,7 +65,8 @@ export class ManagedCertificates {
     if (this.#signer?.pem !== pem) this.#signer = { pem, hasSigned: this.#own.checkIssued(new X509Certificate(pem)) };
     const nowMs = this.clock.wallMs();
     const [fromMs, untilMs] = [this.#own.validFromDate.getTime(), this.#own.validToDate.getTime()];
-    // A certificate never outlives its CA, so it can be short-lived from the start.
+    // A certificate never outlives its CA, so its whole lifetime can be shorter than RENEWAL_MS. A short-lived certificate is
+    // renewed after a third of its lifetime.
     return !this.#signer.hasSigned || nowMs < fromMs || untilMs - nowMs < Math.min(RENEWAL_MS, (2 * (untilMs - fromMs)) / 3);
   }
 

@@ -35,15 +35,18 @@ export function callerWith(state: ClusterState, key: string): Caller {
 }
 
 /**
- * Returns the identities under which an operator's commands call store nodes. The name depends on the key, so that a revocation
- * outlasts a new credential with the same name.
+ * Returns the identities with which an operator's commands call store nodes. The name includes a hash of the key, so that an old
+ * certificate remains revoked when the operator receives a new credential under the same name.
  */
 export function commandNames(clusterId: string, name: string, key: string): CertifiedName[] {
   const suffix = createHash('sha256').update(key).digest('hex').slice(0, 8);
   return ['gateway', 'backup'].map((role) => ({ clusterId, role, name: `command-${name.slice(0, 100)}-${suffix}` }));
 }
 
-/** Returns the identities whose certificates are revoked. A deployment configured by variables can reuse a process's name. */
+/**
+ * Returns the identities whose certificates are revoked. The name of a removed process is omitted if a current process uses it,
+ * which can happen in a deployment that is configured by environment variables.
+ */
 export function revokedNames(state: ClusterState, clusterId: string): CertifiedName[] {
   const current = new Set(processesIn(state).map(({ name }) => name));
   const escaped = state

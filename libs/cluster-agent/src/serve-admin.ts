@@ -52,7 +52,8 @@ export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }
   const audit = (call: AuditedCall): void => {
     const entry = auditEntryOf(call, agent?.options.name ?? '', Date.now());
     ports.log.info({ by: entry.by, call: entry.call, body: entry.body, outcome: entry.outcome }, 'admin call');
-    // The store node that forwarded a call records it. A read-only operator must not be able to push other entries out of the log.
+    // Skip forwarded calls, because the forwarding store node records them. Skip calls by read-only operators, who could
+    // otherwise push older entries out of the audit log.
     if (!call.caller.isForwarded && call.caller.role !== 'read-only') agent?.record(entry);
   };
   if (agent === null) return listenAdmin(adminServer(routes, { ...ports, audit }), port, null);
@@ -64,7 +65,7 @@ export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }
 }
 
 function callerOf({ state, options, isRemoved: isSelfRemoved }: ClusterAgent, { socket, headers }: IncomingMessage): Caller {
-  // A removed node no longer learns of revocations.
+  // A removed node no longer receives revocations, so it cannot authenticate callers safely.
   if (isSelfRemoved)
     throw new TriptychError('SERVICE_UNREACHABLE', `${options.name} was removed from the cluster`, { reason: 'removed' });
   const key = peerKeyOf(socket as TLSSocket);

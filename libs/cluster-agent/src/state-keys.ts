@@ -43,7 +43,10 @@ export interface NamedProcess extends ProcessEntry {
 export interface OperatorEntry {
   readonly role: OperatorRole;
   readonly key: string;
-  /** Remains the same when the key is replaced. A revocation names it too, so that a concurrent replacement cannot escape. */
+  /**
+   * Remains the same when the key is replaced. A revocation covers both the key and this id, so that an operator cannot evade it
+   * by replacing the key at the same time.
+   */
   readonly id: string;
 }
 
@@ -56,9 +59,9 @@ export type Grant =
 export interface Invitation {
   readonly grant: Grant;
   readonly by: string;
-  /** The key of its creator. Revoking or replacing that key withdraws the invitation. Absent for the admin token. */
+  /** The key of the invitation's creator. Revoking or replacing that key withdraws the invitation. Absent for the admin token. */
   readonly byKey?: string | undefined;
-  /** The only store node that redeems the invitation. A single use therefore needs no consensus. */
+  /** The only store node that can redeem the invitation. Enforcing single use therefore requires no consensus. */
   readonly issuer: string;
   /** Unix time on the issuer's clock. */
   readonly expiresAtMs: number;

@@ -61,7 +61,10 @@ export class StateSync {
     if (this.options.role === 'store' && (hasFailed || this.isCutOff)) await this.refresh().catch(() => {});
   }
 
-  /** Sends the state to one gateway. A gateway that was away while every store node changed its address cannot pull it. */
+  /**
+   * Pushes the state to the next gateway in turn. Gateways normally pull the state, but a gateway cannot pull if every store node
+   * changed its address while the gateway was down.
+   */
   pushToNextGateway(): void {
     const gateways = processesIn(this.state).filter(
       (one): one is StartedProcess => one.role === 'gateway' && one.address !== null,

@@ -36,8 +36,8 @@ export interface ConsoleFeedPorts {
   readonly processes: () => readonly ProcessRecord[];
   readonly faultOf: (zone: string) => 'slow' | 'cut' | null;
   /**
-   * Updates `processes` during each poll. Only a read-only console has this port. It has no supervisor that knows which processes
-   * are running, so it shows a process that misses a poll as unreachable.
+   * Updates `processes` during each poll. Only a read-only console provides this function. Such a console has no supervisor to
+   * report which processes are running, so it shows a process that misses a poll as unreachable.
    */
   readonly refreshProcesses?: () => Promise<void>;
 }

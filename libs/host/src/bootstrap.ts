@@ -1,6 +1,6 @@
 /**
- * Chooses the initial members of a cluster. They must be identical on every host, so only the host of `triptych init` chooses, and
- * only once. Every other store node adds itself afterwards.
+ * Chooses the initial members of a cluster. The list must be identical on every host, so it is chosen only once, by the host on
+ * which `triptych init` ran. Store nodes that are not in the list add themselves afterwards.
  */
 import type { StartedProcess } from '@app/cluster-agent';
 import { nodeId, type RingMember, zoneId } from '@app/contracts';

@@ -23,7 +23,7 @@ export async function initHost(cluster: NewCluster, awaitsRestore: boolean): Pro
 }
 
 /**
- * Redeems the token, unless a check that needs no token fails.
+ * Redeems the token. Local checks run first, so that a failed check does not use up the token.
  * @throws CommandError with the reason, after which nothing has changed on this host
  */
 export async function joinHost(token: JoinToken, host: NewHost): Promise<ProvisionedHost> {
@@ -59,7 +59,8 @@ async function createHost(
     return host;
   } catch (error) {
     const isSystemError = error instanceof Error && 'syscall' in error;
-    // A rejected token has written nothing. Any files are then those of a concurrent command.
+    // Clean up only after a system error. If the token was rejected, this command has written nothing, so any files belong to a
+    // concurrent command.
     if (isSystemError) for (const file of own.filter((one) => existsSync(one))) rmSync(file, { recursive: true });
     if (created !== undefined) removeIfEmpty(directory, created);
     throw isSystemError ? new CommandError(`cannot create a host in ${directory}: ${error.message}`, { cause: error }) : error;
@@ -73,7 +74,7 @@ function removeIfEmpty(directory: string, last: string): void {
   if (directory !== last) removeIfEmpty(path.dirname(directory), last);
 }
 
-/** Returns a URL unchanged, and the contents of a file, because the other hosts do not have that file. */
+/** Returns a URL unchanged. For a path, returns the keys in the file, because the other hosts do not have that file. */
 function sharedKeys(place: string): string {
   if (!path.isAbsolute(place)) return place;
   const name = `--auth-keys ${place}`;

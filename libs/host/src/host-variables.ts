@@ -12,7 +12,7 @@ import type { DerivedVariable } from './settings-file.js';
 export interface Host {
   readonly files: HostFiles;
   readonly address: HostAddress;
-  /** The environment, on top of the settings file. */
+  /** The variables in the settings file, overridden by the environment. */
   readonly settings: Environment;
   /** The name of the host's store node, even if another process runs it. Null if the host has only a gateway. */
   readonly store: string | null;
@@ -21,7 +21,10 @@ export interface Host {
 /** Long enough for a load balancer that probes every second or two. */
 const DRAIN_MS = 5_000;
 
-/** Before the cluster has initial members, a placeholder takes their place, so that the other variables can be checked. */
+/**
+ * Returns the variables of one role. Until the cluster has initial members, TRIPTYCH_MEMBERS is a placeholder, so that the other
+ * variables can be validated.
+ */
 export function hostVariables(host: Host, { clusterId, name, role }: AgentIdentity, state: ClusterState): Environment {
   const { files, address, settings } = host;
   const { zone } = state.get(`process/${name}`)!;

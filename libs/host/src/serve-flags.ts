@@ -1,4 +1,4 @@
-/** The flags of `triptych serve`. The server reads them itself, so that it does not hold the command line's code in memory. */
+/** The flags of `triptych serve`. The server parses them itself, so that it does not have to keep the CLI code in memory. */
 import { parseArgs } from 'node:util';
 import { type Environment, localPath } from '@app/environment';
 import { UsageError } from '@app/terminal';
@@ -8,13 +8,13 @@ export const SERVE_FLAGS = {
   data: { type: 'string', value: 'dir', help: 'data directory that `init` or `join` created (default: TRIPTYCH_DATA)' },
   role: { type: 'string', value: 'gateway|store', help: 'run only this role (default: both)' },
   advertise: { type: 'string', value: 'host', help: 'change the address at which other hosts reach this host, and save it' },
-  gateway: { type: 'string', value: 'file', help: 'run only the gateway, as your own application, such as dist/main.js' },
+  gateway: { type: 'string', value: 'file', help: 'run only your own gateway application, such as dist/main.js' },
 } as const;
 
 export interface ServeFlags {
-  /** Undefined for a deployment that only variables configure. */
+  /** Undefined if the deployment is configured only by environment variables. */
   readonly directory: string | undefined;
-  /** Undefined for every role that the host has. */
+  /** Undefined to run all roles that the host has. */
   readonly role: Role | undefined;
   readonly advertise: string | undefined;
   /** The program to run in place of the built-in gateway. */
@@ -32,7 +32,7 @@ export function readServeFlags(args: readonly string[], environment: Environment
   if (data === undefined && !environment.TRIPTYCH_NODE_ID)
     throw new UsageError('--data <dir> is required: give the directory that `triptych init` or `triptych join` created');
   if (data === undefined && advertise !== undefined)
-    throw new UsageError('--advertise needs --data: in a deployment that variables configure, set TRIPTYCH_ADVERTISE');
+    throw new UsageError('--advertise needs --data: without a data directory, set TRIPTYCH_ADVERTISE instead');
   return {
     directory: data === undefined ? undefined : localPath(data, '--data'),
     role: gateway === undefined ? role : 'gateway',

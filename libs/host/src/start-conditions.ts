@@ -23,12 +23,13 @@ export function waitReason(host: Host, identity: AgentIdentity, state: ClusterSt
   if (exclusionOf(identity, state) !== null) return null;
   if (state.get('bootstrap') === undefined) return bootstrapWait(processesIn(state).filter(({ role }) => role === 'store'));
   if (identity.role === 'store') return null;
-  // The seeds are fixed at the start, and the store nodes may have moved since this gateway last ran.
+  // A gateway's seeds cannot change after it starts, so first fetch the current addresses. The store nodes may have moved since
+  // this gateway last ran.
   if (host.store === null && !hasSynced) return 'waiting for a store node to respond';
   return isCertified(host.files.agent('gateway'), state) ? null : "waiting for a store node to issue the gateway's certificate";
 }
 
-/** Whether an agent has a valid certificate from the cluster. Until then, it keeps an untrusted certificate in the same file. */
+/** Whether an agent has a valid certificate from the cluster. Until it does, the file holds an untrusted placeholder. */
 function isCertified(directory: string, state: ClusterState): boolean {
   const file = path.join(directory, 'tls/tls.crt');
   if (!existsSync(file)) return false;

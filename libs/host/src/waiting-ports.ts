@@ -1,4 +1,7 @@
-/** The HTTP and metrics ports of a host whose cluster has not started yet. Probes and users learn from them what it waits for. */
+/**
+ * Serves the HTTP and metrics ports of a host whose cluster has not started yet. The responses tell probes and users what the
+ * host is waiting for.
+ */
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import { TriptychError } from '@app/contracts';

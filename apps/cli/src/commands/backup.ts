@@ -30,7 +30,8 @@ export const backup = (context: Context) =>
       'Adds a restore point to the incremental backup in --to while the cluster serves requests. The first run creates the key ' +
         'file if it does not exist.',
     )
-    // A store node passes the id of the check and the name of the first node (backup-process.ts in apps/favorites-service).
+    // A store node uses --probe to check the location of a schedule. The values are the id of the check and the name of the node
+    // that is checked first (backup-process.ts in apps/favorites-service).
     .addOption(new Option('--probe <values...>').hideHelp())
     .enablePositionalOptions()
     .addCommand(schedule(context))
@@ -53,7 +54,7 @@ const schedule = (context: Context) =>
   withBackupOptions(new Command('schedule'), 'the interval between backups')
     .summary('show, set or end the backup schedule')
     .description(
-      'With --to and --every, makes the store nodes back up the cluster. All of them must be able to write to the location. ' +
+      'With --to and --every, makes the store nodes back up the cluster. Every store node needs write access to the location. ' +
         'Without options, shows the schedule, and exits with code 1 if its last run failed or is overdue.',
     )
     .addOption(new Option('--off', 'end the schedule, and keep the backup').conflicts(['to', 'every', 'keep', 'keyFile']))

@@ -35,7 +35,7 @@ export const consoleCommand = (context: Context) =>
       removeHandlers();
     });
 
-/** Returns whether the credential has the read-only role. The admin token of a local cluster never has. */
+/** Returns whether the credential has the read-only role. The admin token of a local cluster is never read-only. */
 async function isReadOnly(cluster: ClusterConnection): Promise<boolean> {
   if (cluster.dataDirectory !== null) return false;
   const { caller } = await cluster.call<ClusterDescription>({ method: 'GET', path: 'cluster', timeoutMs: 4_000 });

@@ -60,7 +60,8 @@ export function contextCommand(context: Context): Command {
     .description('delete a context from this machine, without revoking its credential')
     .argument('<name>', 'the name of a context')
     .action((name) => {
-      // `read` reports an unknown name. A damaged context can still be removed.
+      // Call `read` only to throw its error for an unknown name. It also throws for a damaged context, which must remain
+      // removable.
       if (!contexts.has(name)) contexts.read(name);
       contexts.remove(name);
       print(`Removed the context ${name}.`);

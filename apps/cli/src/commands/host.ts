@@ -17,8 +17,8 @@ export const init = ({ environment, output }: Context) =>
   withHostOptions(new Command('init'))
     .summary('create a cluster on its first host')
     .description(
-      "Creates a cluster, with its keys and its certificate authority, in this host's data directory. Give the three settings " +
-        'of your identity provider, or --no-auth. Hosts that join receive these settings.',
+      "Creates a cluster, with its keys and its certificate authority, in this host's data directory. Specify the three " +
+        '--auth-* options for your identity provider, or --no-auth. Hosts that join later receive these settings.',
     )
     .option('--cluster <id>', 'the name of the cluster (default: a random name)')
     .option('--auth-issuer <iss>', 'the `iss` of the access tokens to accept')

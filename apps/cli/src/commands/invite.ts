@@ -6,7 +6,7 @@ import { commandTo, readDuration, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { connect, withClusterOptions } from '../options.js';
 
-/** A script can run `invite` right after it has started `serve`. */
+/** How long to wait for the store node on this host, because a script may run `invite` immediately after starting `serve`. */
 const STARTUP_MS = 20_000;
 const RETRY_MS = 250;
 

@@ -47,8 +47,8 @@ export function members(context: Context): Command {
   change('add', 'add a store node: start one in a local cluster, or invite a host in production')
     .argument('[zone]', "the new node's zone (optional in production), or a running store node that is not a member yet")
     .action((zone, options) => send({ kind: 'add', zone }, options));
-  change('remove', "move a store node's rows to the other nodes, and stop or revoke it")
-    .argument('<node>', `${NODE}; in production, also that of a gateway`)
+  change('remove', "move a store node's rows to the other nodes, and then stop or revoke the node")
+    .argument('<node>', `${NODE}; in production, you can also name a gateway`)
     .action((node, options) => send({ kind: 'remove', node }, options));
   change('replace', 'replace a store node with a new one in the same zone')
     .argument('<node>', NODE)

@@ -20,8 +20,8 @@ export const restore = (context: Context) =>
     .summary('restore a cluster or some lists from a backup')
     .description(
       'Restores a whole backup into a new, empty, running cluster. If the command is interrupted, run it again. With --user, ' +
-        '--table or --undo-removals, restores some lists into a cluster that is in use. It can also fill an empty data ' +
-        "directory: that of a new local cluster, or that of one store node if the node's variables are set.",
+        '--table or --undo-removals, restores some lists into a cluster that is in use. The command can also restore ' +
+        'into the empty data directory of a new local cluster, or of one store node if its environment variables are set.',
     )
     .addOption(fromOption().makeOptionMandatory(false))
     .addOption(atOption())
@@ -67,7 +67,7 @@ export const restore = (context: Context) =>
       output.print(`The cluster is restored. Start it with: ${commandTo('start', ...flags)}`);
     });
 
-/** Decides whether to restore into a running cluster, the directory of one store node, or that of a new local cluster. */
+/** Selects the target: a running cluster, the data directory of one store node, or the data directory of a new local cluster. */
 async function targetOf(
   choice: ClusterChoice,
   { environment }: Context,

@@ -26,7 +26,8 @@ export const status = (context: Context) =>
     .summary('show the processes of a cluster, and whether it survives the loss of a zone')
     .description(
       'Lists the store nodes and gateways, and shows the membership, the last backup and any problems. Exits with 0 if the ' +
-        'cluster would survive the loss that it was created to survive, and with 1 if it would not or that is unknown.',
+        'cluster can currently survive the loss that it was created for, such as the loss of a zone. Exits with 1 if it ' +
+        'cannot, or if the result is unknown.',
     )
     .option('--wait <duration>', 'wait up to this long for a positive verdict, such as 5m')
     .addOption(jsonOption())
@@ -43,7 +44,7 @@ export const okToStop = (context: Context) =>
     .summary('check that the cluster would keep its quorums without some processes')
     .description(
       'Exits with 0 only if every list would keep its read and write quorums, and a gateway would remain ready, without these ' +
-        'processes. A restarted store node counts once it has caught up. The command stops nothing.',
+        'processes. A restarted store node counts toward a quorum only after it has caught up. The command stops nothing.',
     )
     .argument('<target...>', 'zones, store nodes or gateways')
     .option('--wait <duration>', 'wait up to this long until it is safe, such as 5m')

@@ -60,7 +60,7 @@ export function adminState(
   };
 }
 
-/** Returns null if the file system fails, because the rest of the state is needed most in that case. */
+/** Returns null instead of throwing if the file system fails, so that operators can still read the rest of the state. */
 function diskOf(directory: string): ReturnType<typeof diskSpaceOf> | null {
   try {
     return diskSpaceOf(directory);

@@ -1,8 +1,9 @@
 /**
- * Applies the runtime setting `log-level` to a store node, by asking a gateway for it every few seconds.
+ * Applies the runtime setting `log-level` to a store node. The node polls a gateway for the setting every few seconds.
  *
- * The node does not read the settings row itself. That would need a store client in every node, and after a migration the current
- * settings are in the other engine. Gateways already follow the settings in both cases.
+ * The node does not read the settings row itself, for two reasons: every node would need a store client, and after a migration
+ * the current settings are stored in the other engine. Gateways already have a store client, and read the settings from the
+ * correct engine.
  */
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import type { DescribedSetting } from '@app/settings';

@@ -46,7 +46,7 @@ export function memberRoutes(node: StoreNode, region: string): AdminRoute[] {
     handle({ change, by, ifEpoch }, _, caller) {
       if (ifEpoch !== undefined && ifEpoch !== node.members.membership?.epoch)
         throw new TriptychError('MEMBERSHIP_REFUSED', `the membership is not in epoch ${ifEpoch}`);
-      // A store node calls on behalf of the operator who invited it, or of a user on its host.
+      // If the caller is a store node, keep `by`: the node acts for the operator who invited it, or for a user on its host.
       const author = caller.role === 'store' ? by : authorOf(caller, by);
       return epochOf((settle) => node.members.change(change, author, AGREEMENT_TIMEOUT_MS, settle));
     },

@@ -1,6 +1,7 @@
 /**
- * Runs `triptych backup` for a schedule, in a child process at the lowest priority. Compression, encryption or a hung mount then
- * cannot delay requests. The child connects directly to the store nodes, with the role that can only read backups.
+ * Runs `triptych backup` for a schedule. The command runs in a child process at the lowest priority, so that compression,
+ * encryption or a hung mount cannot delay requests. The child connects directly to the store nodes with the `backup` role, which
+ * can only read data for backups.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -25,7 +26,7 @@ export class BackupProcess {
     @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent,
     private readonly node: StoreNode,
   ) {
-    // A node that was killed leaves the keys of its last run behind.
+    // Delete the key files that an earlier backup run left behind if the node was killed during that run.
     if (options.configuration.agent !== undefined) rmSync(this.#parent, { recursive: true, force: true });
   }
 
@@ -74,7 +75,8 @@ export class BackupProcess {
       writeTlsDirectory(directory, issued);
       return directory;
     }
-    // `triptych certificates` writes store/NODE and backup/NODE. Otherwise, the node's own certificate may have both names.
+    // `triptych certificates` writes backup/NODE next to store/NODE. If backup/NODE does not exist, the certificate of the node
+    // itself may be valid for both names.
     const beside = path.join(tls.directory, '../..', BACKUP_ROLE, name);
     if (existsSync(beside)) return beside;
     return tls.mode === 'required' ? tls.directory : null;
@@ -99,7 +101,7 @@ function runCommand(
   options: { readonly env: Environment; readonly timeout: number; readonly signal: AbortSignal | undefined },
 ): Promise<string | null> {
   return new Promise((resolve) => {
-    // A run can be repeated after any interruption, and SIGKILL also ends a process that waits for a hung mount.
+    // SIGKILL also ends a process that is blocked on a hung mount. It is safe, because an interrupted run can be repeated.
     const child = execFile(
       process.execPath,
       [COMMAND, 'backup', ...args],

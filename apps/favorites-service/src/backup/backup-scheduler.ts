@@ -56,14 +56,18 @@ export class BackupScheduler {
     void this.#run(agent, schedule, stop.signal).finally(() => (this.#running = null));
   }
 
-  /** Returns the schedule if it is this node's turn. A backup during a restore would record incomplete lists. */
+  /**
+   * Returns the schedule if it is this node's turn. Returns null during a restore, because a backup would then contain incomplete
+   * lists.
+   */
   #ownSchedule(agent: ClusterAgent): BackupSchedule | null {
     const schedule = agent.state.get('backup-schedule');
     if (schedule === undefined || isRestorePending(agent.state) || this.node.standing === 'unknown') return null;
     const { peers, membership } = this.node.stats();
     const withAgent = new Set(agent.processes().map(({ name }) => name));
     const up = membership.members.map(({ node }) => node).filter((node) => peers[node]?.state !== 'down');
-    // A node in a minority would only fail, and its result could hide that of the majority.
+    // Skip the run if this node cannot reach a majority. The run would fail, and its result could overwrite the result of a run
+    // on the majority side.
     if (2 * up.length <= membership.members.length) return null;
     return runnerOf(
       up.filter((node) => withAgent.has(node)),

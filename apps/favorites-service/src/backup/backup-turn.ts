@@ -6,7 +6,7 @@ import type { BackupRun, BackupSchedule, ClusterState } from '@app/cluster-agent
 
 /** A failed run is retried after this time, or after the interval if that is shorter. */
 const RETRY_MS = 60_000;
-/** A backup is overdue when it has missed one whole interval and this margin, which leaves time for copying. */
+/** A backup is overdue after two intervals plus this margin, which allows time for copying the data. */
 const OVERDUE_MARGIN_MS = 5 * 60_000;
 
 /** Returns null if the current schedule has not run yet. */
@@ -32,7 +32,7 @@ export function isDue({ everyMs }: BackupSchedule, last: BackupRun | null, nowMs
   return Math.abs(nowMs - last.endedAtMs) >= Math.min(everyMs, RETRY_MS);
 }
 
-/** Describes a failed or overdue backup. Returns null if the schedule is being kept. */
+/** Describes a failed or overdue backup. Returns null if backups are on schedule. */
 export function scheduleProblem({ to, everyMs, sinceMs }: BackupSchedule, last: BackupRun | null, nowMs: number): string | null {
   if (last !== null && last.failure !== null) return `the scheduled backup to ${to} failed on ${last.node}: ${last.failure}`;
   const coveredMs = last?.coveredMs ?? sinceMs;

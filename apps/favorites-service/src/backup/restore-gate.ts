@@ -5,8 +5,8 @@ import { StoreNode } from '@app/store';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 
 /**
- * Rejects requests for lists while a restore is awaited or running. Gateways reject them too, but a gateway may be cut off from the
- * cluster state, and an application that embeds `TriptychModule` has no copy of it.
+ * Rejects requests for lists while a restore is awaited or running. Gateways also reject these requests, but that is not enough:
+ * a gateway may have an outdated copy of the cluster state, and an application that embeds `TriptychModule` has no copy at all.
  */
 @Injectable()
 export class RestoreGate {
@@ -17,7 +17,7 @@ export class RestoreGate {
   ) {
     if (agent === null) return;
     const { state } = agent;
-    // A default loses to the result of a restore, so the variable can stay set afterwards.
+    // The state that a restore writes overrides this default, so TRIPTYCH_AWAIT_RESTORE can remain set after the restore.
     if (configuration.awaitsRestore === true && state.get('restore') === undefined)
       state.setDefault('restore', { state: 'awaited' });
     node.rejectClients((table) =>

@@ -52,7 +52,7 @@ export function restoreRoutes(agent: Pick<ClusterAgent, 'state' | 'tokenSecrets'
       method: 'GET',
       path: 'token-secrets',
       access: 'write',
-      // A continuous backup would fill the audit log.
+      // A continuous backup calls this route repeatedly, which would fill the audit log.
       isAudited: false,
       description:
         'Returns `{"secrets": [...]}` with the keys of session tokens, which a backup includes. Requires the admin role.',
@@ -66,8 +66,8 @@ function checkChange(current: RestoreState | undefined, next: RestoreState): voi
   if (current?.state === 'running' && next.point !== current.point)
     throw new TriptychError(
       'REQUEST_CONFLICT',
-      `the cluster has part of the lists of ${current.point}: complete that restore with the same --from and that time in ` +
-        '--at, or deploy a new cluster',
+      `the cluster has part of the lists of ${current.point}: to complete that restore, use the same --from and pass ` +
+        'this time to --at. Otherwise, deploy a new cluster',
     );
   if (next.state === 'running' && current?.state !== 'awaited' && current?.state !== 'running')
     throw new TriptychError('REQUEST_CONFLICT', 'the cluster no longer waits for a restore: it was cancelled, or has completed');

@@ -51,7 +51,7 @@ export function scheduleRoutes(agent: ClusterAgent, process: Pick<BackupProcess,
     {
       method: 'DELETE',
       path: 'backup-schedule',
-      description: 'Ends the backup schedule, and forgets its key. The backup is kept. Returns `{}`.',
+      description: 'Ends the backup schedule, and deletes its key from the cluster state. The backup is kept. Returns `{}`.',
       handle: () => agent.write({ 'backup-schedule': null }).then(() => ({})),
     },
     adminRoute({

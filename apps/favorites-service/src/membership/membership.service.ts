@@ -5,7 +5,10 @@ import { Inject, Injectable } from '@nestjs/common';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 import { SelfJoin } from './self-join.js';
 
-/** If the node has an agent, gives it the current addresses of its peers, and adds it to the members if it was invited. */
+/**
+ * Passes the current addresses of the peers from the agent to the node, and adds the node to the members if it was invited. Does
+ * nothing if the node has no agent.
+ */
 @Injectable()
 export class MembershipService {
   readonly #join: SelfJoin | undefined;

@@ -2,9 +2,10 @@
  * Lets a store node that joined with a token add itself to the members. The request is the `join` field of the node's entry in
  * the cluster state.
  *
- * The node must ask only once, so that it stays out after it was removed or its change was cancelled. Clearing `join` cannot
- * guarantee that, because the node can crash first. The membership history can: a change and its history entry are one epoch. The
- * node therefore asks only if the history does not name it, and the request is valid only for the epoch whose history it read.
+ * The node must ask only once. Otherwise it would rejoin after an operator removed it or cancelled its change. Clearing `join` is
+ * not enough, because the node can crash after asking and before clearing the field. The membership history is reliable, because
+ * a change and its history entry are committed in the same epoch. The node therefore asks only if the history does not mention
+ * it, and makes its request conditional on the epoch in which it read the history.
  */
 import { change, type ClusterAgent, type JoinRequest, type ProcessEntry } from '@app/cluster-agent';
 import type { RingMember } from '@app/contracts';
@@ -20,7 +21,7 @@ interface MemberView {
 
 const RETRY_MS = 1_000;
 const READ = { method: 'GET', path: 'members', timeoutMs: 2_000 } as const;
-/** Longer than a member takes to check this node and to reach a majority. */
+/** Must exceed the time that a member needs to check this node and to reach a majority. */
 const REQUEST_TIMEOUT_MS = 20_000;
 
 export class SelfJoin {
@@ -60,7 +61,7 @@ export class SelfJoin {
     }
   }
 
-  /** Resolves once the change has begun, now or at any earlier time. */
+  /** Requests the membership change unless it was requested earlier. Resolves once the change has begun. */
   async #askOnce({ by, replaces, gone = [] }: JoinRequest): Promise<void> {
     const { agent, region } = this;
     const { name: node, zone, address } = agent.options;
@@ -72,7 +73,7 @@ export class SelfJoin {
     const wanted = {
       ...(replaces === undefined ? { kind: 'join' } : { kind: 'replace', node: replaces }),
       member: { node, zone, region, host: address.host, port: address.port, weight: 1 },
-      // A lost node may have been replaced since the invitation.
+      // Omit lost nodes that are no longer members: they may have been replaced since the invitation was created.
       gone: gone.filter((lost) => view.members.some((member) => member.node === lost)),
     };
     const body = { change: wanted, by, ifEpoch: view.epoch };
@@ -93,7 +94,7 @@ export class SelfJoin {
     const current = this.#entry();
     if (current === undefined) return;
     const { join: _, ...entry } = current;
-    // Without a majority, the change still spreads from this node.
+    // Ignore a failure to reach a majority. The write is stored on this node, and is replicated later.
     this.agent.write(change(`process/${this.agent.options.name}`, entry)).catch(() => {});
   }
 

@@ -39,7 +39,8 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
       obstacle: () => readiness.obstacle(),
     });
     readiness.waitFor(warmUp);
-    // A store node in this process has already run half as many rounds through the same services and store client.
+    // Halve the rounds if this process also runs a store node. The warm-up of that node has already run the other half through
+    // the same services and store client.
     const rounds = this.localNode === undefined ? ROUNDS : ROUNDS / 2;
     this.#running.add(warmUp.begin(configuration.warmsUp ? rehearse(configuration, connection, log, rounds) : undefined));
     this.#running.add(this.catalog.following$.subscribe());

@@ -14,7 +14,7 @@ import { CLOCK } from '../tokens.js';
 
 const RELOAD_EVERY_MS = 5_000;
 
-/** Keeps the token secrets and the log level of a running gateway up to date. Requests only read the results. */
+/** Keeps the token secrets and the log level of a running gateway up to date. Request handlers never trigger a reload. */
 @Injectable()
 export class LiveConfiguration implements OnModuleInit, OnModuleDestroy {
   readonly #running = new Subscription();

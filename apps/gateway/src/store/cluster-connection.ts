@@ -49,7 +49,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     private readonly settings: LiveSettings,
     @Inject(LOG) private readonly log: Log,
     @Inject(TRACING) private readonly tracing: Tracing | null,
-    // This dependency also ensures that the managed certificates exist before they are loaded.
+    // Injecting the agent also ensures that it has written the managed certificates before this constructor loads them.
     @Optional() @Inject(CLUSTER_AGENT.gateway) agent?: ClusterAgent | null,
     @Optional() @Inject(LOCAL_NODE) localNode?: LocalNode,
   ) {

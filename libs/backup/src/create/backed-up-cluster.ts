@@ -72,7 +72,7 @@ export async function readCluster(connection: ClusterConnection, release: string
   return { ...wire, settings, secret: await readSecrets(connection, secretFile), members, stopped: [] };
 }
 
-/** Prefers the keys in the cluster state, because a rotation does not change the file. */
+/** Prefers the keys in the cluster state, because a rotation does not update the secret file. */
 async function readSecrets(connection: ClusterConnection, file: string | undefined): Promise<Uint8Array | null> {
   if (connection.origin.kind !== 'seeds') {
     try {

@@ -11,7 +11,7 @@ import type { BackupRequest } from './create-restore-point.js';
 type Cluster = Pick<ClusterConnection, 'call'>;
 
 const SCHEDULE = { path: 'backup-schedule', timeoutMs: 10_000 };
-/** The cluster checks the location twice in a row, and each check can take 45 s. */
+/** The cluster checks the location on one store node first, and then on all others in parallel. Each step can take 45 s. */
 const SET_TIMEOUT_MS = 120_000;
 
 /** @throws CommandError if the key file cannot be used, or a store node cannot use the location */

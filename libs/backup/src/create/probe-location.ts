@@ -1,6 +1,6 @@
 /**
  * Checks that a store node can write to the location of a backup schedule, and that all nodes reach the same storage there. Each
- * node writes the id of the check to a file with its own name. Every node after the first must also find the first node's file.
+ * node writes the id of the check to a file named after the node. All other nodes must also find the first node's file.
  */
 import { mkdirSync } from 'node:fs';
 import type { ClusterConnection } from '@app/cluster-admin';

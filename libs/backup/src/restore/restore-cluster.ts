@@ -1,8 +1,10 @@
 /**
  * Restores a whole backup into a new cluster that is already running.
  *
- * A removal of an absent film leaves no record, so the film would come back if its row arrived later. The cluster therefore
- * serves no lists until the restore is complete. Its state records the progress:
+ * The cluster serves no lists until the restore is complete. Otherwise a user could remove a film before its row was restored.
+ * Removing an absent film leaves no record, so the film would reappear when the row arrived.
+ *
+ * The cluster state records the progress:
  *
  *     awaited  the cluster serves no lists, and has received no rows; it can return to serving
  *     running  the cluster has rows of one restore point, and only a restore of that point can continue
@@ -55,7 +57,7 @@ async function restore(opened: OpenedBackup, target: TargetCluster, control: Res
   const { found } = control;
   if (found.state === 'done' && found.point === point) return output.print(`The lists of ${point} are already restored.`);
   let hasRows = found.state === 'running';
-  // These checks change nothing, so a cluster with data continues to serve it without a pause.
+  // Check the cluster before blocking its clients, so that a cluster that already has data is rejected without an outage.
   await (hasRows ? control.change({ state: 'running', point }) : target.requireEmpty(false));
   output.print(`Restoring the lists as of ${timeOf(opened.atMs)} from ${opened.files.location} ...`);
   try {

@@ -1,4 +1,7 @@
-/** Reads and changes the state of a restore. Every command uses the same store node, which thereby orders concurrent restores. */
+/**
+ * Reads and changes the state of a restore. Every command uses the first store node, by name, that responds. That node therefore
+ * serializes the changes of concurrent restores.
+ */
 import type { AdminConnection, ProcessRecord } from '@app/cluster-admin';
 import type { RestoreState } from '@app/cluster-agent';
 import { CommandError } from '@app/terminal';

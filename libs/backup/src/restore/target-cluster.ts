@@ -35,7 +35,7 @@ export class TargetCluster {
   }
 
   /**
-   * Ignores the catalog and the settings, which a new cluster may have already.
+   * Checks that the cluster has no user data. Ignores the catalog and the settings, which a new cluster may already have.
    * @param isBlocked whether the nodes already reject clients. If so, the check first waits for the requests in flight.
    * @throws CommandError if a node has a row of a user, or the nodes are not ready in time
    */
@@ -104,7 +104,7 @@ export class TargetCluster {
     }
   }
 
-  /** Connects to the current members. Returns their standings, or the reason why they are not ready. */
+  /** Connects to the current members. Returns the state of each, or the reason why they are not ready. */
   async #inspect(activate: readonly string[], mustBeIdle: boolean): Promise<RestoreStanding[] | string> {
     this.close();
     const ring = await readRing(this.options.seeds, this.options).catch((error: unknown) => (error as Error).message);
@@ -119,9 +119,7 @@ export class TargetCluster {
       } catch (error) {
         const { code, message } = error as TriptychError;
         if (code !== 'ROUTE_UNKNOWN' && code !== 'STORE_TABLE_UNKNOWN') return `${name} does not respond: ${message}`;
-        throw new CommandError(`${name} runs a release that cannot be restored while it is running: upgrade it`, {
-          cause: error,
-        });
+        throw new CommandError(`${name} runs a release that cannot restore into a running cluster: upgrade it`, { cause: error });
       }
     };
     const outcomes = await Promise.all([...this.#nodes].map(inspect));

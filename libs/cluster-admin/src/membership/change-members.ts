@@ -15,7 +15,7 @@ import { hasLeft, includes, type MembersPoll, newcomerIn, pollMembers } from './
 export interface NodeLifecycle {
   /** Obtains a new store node, and returns its name once its change has begun. */
   admit(request: NewNode): Promise<string>;
-  /** Ends a store node that is not a member, or no longer is. */
+  /** Takes a store node out of service. The node has left the members, or has never been a member. */
   retire(name: string): Promise<void>;
 }
 
@@ -77,7 +77,10 @@ export async function changeMembers(ports: MembershipPorts, command: MemberComma
   }
 }
 
-/** Waits for the change that removes a node, unless that change is over or the node never was a member. */
+/**
+ * Retires a node after its removal has completed and it has delivered its hints. Does not wait for the removal if the node is
+ * already not a member.
+ */
 async function retireAfterChange(ports: MembershipPorts, before: MembersPoll, name: string): Promise<void> {
   const isOut = hasLeft(before, name) && !includes(before.latest?.members, name);
   const after = isOut ? before : await waitUntilApplied(ports, (members) => !includes(members, name));

@@ -142,7 +142,7 @@ export async function waitForHints({ cluster, output, signal }: StepPorts, node:
   }
 }
 
-/** Revokes a process, and deletes it from the cluster state. Does nothing if the state lacks the process, or there is no state. */
+/** Revokes a process, and deletes it from the cluster state. Ignores an unknown process or a missing cluster state. */
 export async function deleteProcess(cluster: StepPorts['cluster'], name: string): Promise<void> {
   const path = `processes/${encodeURIComponent(name)}`;
   await cluster.call({ method: 'DELETE', path, timeoutMs: RESPONSE_TIMEOUT_MS }).catch((error: Error) => {

@@ -1,6 +1,6 @@
 /**
- * In production, no command can start or stop a process. A new host is invited, and adds itself once the operator has started it.
- * A host that leaves is revoked, and the operator stops it.
+ * In production, commands cannot start or stop processes. To add a host, the command creates an invitation, and the host adds
+ * itself once the operator has started it. To remove a host, the command revokes its keys, and the operator stops it.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterDescription, CreatedInvitation, NamedProcess } from '@app/cluster-agent';
@@ -88,7 +88,10 @@ class HostNodes implements NodeLifecycle {
     this.output.print(`stop ${name} if it still runs`);
   }
 
-  /** Also replaces the CA. A store node knows its key, and a certificate would be valid again if its name were reused. */
+  /**
+   * Revokes the processes, and replaces the CA. The CA must be replaced because every store node knows the CA's private key, and
+   * because a revoked certificate would become valid again if the name of its process were reused.
+   */
   async #revoke(names: readonly string[]): Promise<void> {
     const { cluster, output } = this;
     const { tls, managesCertificates } = await describe(cluster);
@@ -102,7 +105,7 @@ class HostNodes implements NodeLifecycle {
     });
   }
 
-  /** Waits for a node that may still be starting, and adds it unless it was invited and so adds itself. */
+  /** Waits for a node that may still be starting, and adds it to the members. An invited node adds itself instead. */
   async #admitNamed(name: string, request: NewNode): Promise<string> {
     const { cluster, output } = this;
     const deadlineMs = performance.now() + START_TIMEOUT_MS;
@@ -125,7 +128,10 @@ class HostNodes implements NodeLifecycle {
     throw new CommandError(`there is no zone or running store node ${JSON.stringify(name)}`);
   }
 
-  /** Waits for any suitable host, so that the token of an interrupted command works too. */
+  /**
+   * Prints a join token, and waits for a suitable host to join. The host need not use this token, so a token that an interrupted
+   * command printed also works.
+   */
   async #invite({ target: zone, replaces, gone }: NewNode, isWanted: (store: NamedProcess) => boolean): Promise<NamedProcess> {
     const { cluster, output } = this;
     const body = { for: 'host', zone, replaces, gone };
@@ -145,7 +151,7 @@ class HostNodes implements NodeLifecycle {
     throw new CommandError('the join token has expired: run the command again');
   }
 
-  /** Waits until an invited node has started its change, and prints each reason why it has not. */
+  /** Waits until an invited node has started its membership change. Prints the reason for the delay whenever it changes. */
   async #untilBegun(name: string): Promise<void> {
     const { cluster, output } = this;
     for (let shown = ''; ; await delay(POLL_MS)) {

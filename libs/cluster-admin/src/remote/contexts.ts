@@ -87,7 +87,10 @@ export class Contexts {
     if (this.current() === name) rmSync(this.#in('current-context'));
   }
 
-  /** Returns what a command needs in order to connect. The stored nodes then follow the cluster's. */
+  /**
+   * Returns what a command needs in order to connect. The stored list of nodes is updated whenever the cluster reports a
+   * different list.
+   */
   open(name: string, file = 'credential.pem'): KnownCluster {
     let context = this.read(name);
     const pem = readFileSync(this.fileOf(name, file), 'utf8');
@@ -104,7 +107,7 @@ export class Contexts {
         try {
           this.write(name, context);
         } catch {
-          // The directory can be read-only, as a mounted secret is.
+          // Ignore the failure: the directory may be read-only, for example if it is a mounted secret.
         }
       },
     };

@@ -20,7 +20,7 @@ export async function addContext(contexts: Contexts, name: string, token: JoinTo
   if (token.for !== 'operator') throw new UsageError(`this token is for a ${token.for}: use it with ${commandTo('join')}`);
   if (contexts.has(name)) throw new CommandError(`the context ${name} exists: run ${commandTo('context', 'remove', name)} first`);
   const credential = newCredential(systemClock.wallMs());
-  // Writing first ensures that an unwritable directory does not use up the token.
+  // Write the credential before redeeming the token, so that an unwritable directory does not use up the token.
   contexts.writeCredential(name, credential);
   try {
     const applicant = { for: 'operator', invitation: token.id } as const;

@@ -39,11 +39,11 @@ export class EntryPoint {
   }
 
   /**
-   * Repeats the call once at another node if that is safe: if it only reads, or was not received.
+   * Sends a call, and retries it once on another node if that is safe: the call is a read, or the first node did not receive it.
    * @throws TriptychError with the node's problem; ClusterUnreachable; NoResponse
    */
   call<T>(call: AdminCall): Promise<T> {
-    // A forwarded call that times out says nothing about the node that forwards it.
+    // Do not retry a forwarded call after a timeout: the cause may be the target process rather than the forwarding node.
     const isForwarded = /^processes\/[^/]+\//.test(call.path);
     const isRepeatable = call.method === 'GET' && !isForwarded;
     return this.#through((target) => this.#client.call<T>(target, call), isRepeatable);
@@ -67,7 +67,10 @@ export class EntryPoint {
     }
   }
 
-  /** Uses a node that is cut off from the majority only if no other responds, because it reports the others as down. */
+  /**
+   * Selects a store node. A node that is cut off from the majority would report the other nodes as down, so it is selected only
+   * if no other node responds.
+   */
   async #choose(): Promise<AdminTarget> {
     const { addresses, keys } = this.known.nodes();
     const found = new AbortController();

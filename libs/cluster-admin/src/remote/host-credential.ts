@@ -5,8 +5,8 @@ import { systemClock } from '@app/time';
 import type { KnownCluster } from './entry-point.js';
 
 /**
- * Returns null unless the directory is an agent's, or has the agent directories `store` or `gateway`. The key of a store node has
- * every right, and that of a gateway is read-only.
+ * Looks for an agent's identity in the directory, and then in its subdirectories `store` and `gateway`. Returns null if there is
+ * none. A store node's key grants full access, and a gateway's key grants read-only access.
  */
 export function hostCredentialIn(parent: string): KnownCluster | null {
   for (const directory of [parent, path.join(parent, 'store'), path.join(parent, 'gateway')]) {

@@ -24,7 +24,7 @@ export function remoteConnection(origin: Origin, entry: EntryPoint, wire: WireAc
     call,
     admin: ({ name }, adminCall) =>
       entry.call<never>({ ...adminCall, path: `processes/${name}/${adminCall.path}` }).catch((error: unknown) => {
-        // Callers try another process after any error other than a CommandError.
+        // Only a rejection becomes a CommandError, because callers try another process after any other kind of error.
         throw isRejection(error) ? asCommandError(error) : new Error((error as Error).message, { cause: error });
       }),
   };

@@ -27,7 +27,7 @@ export async function tunneledWire(entry: EntryPoint, environment: Environment):
     throw new CommandError(`${caller.name} has the role ${caller.role}, and this command needs the role admin`);
   if (tls === 'required' && !managesCertificates && !environment['TRIPTYCH_TLS_DIR'])
     throw new CommandError(
-      'the cluster uses certificates from your own CA: set TRIPTYCH_TLS_DIR and TRIPTYCH_NODE_ID to one of them',
+      'the cluster uses certificates from your own CA: select a certificate with TRIPTYCH_TLS_DIR and TRIPTYCH_NODE_ID',
     );
   const certificate = tls === 'required' && managesCertificates ? new OwnCertificate(entry) : null;
   await certificate?.update(cluster);
@@ -86,10 +86,10 @@ class OwnCertificate {
   }
 }
 
-/** Returns a stream at once, as a socket would be. It buffers what is written until the tunnel is open. */
+/** Returns a stream synchronously, as `net.connect` does. The stream buffers writes until the tunnel is open. */
 function dialThrough(entry: EntryPoint, address: Address): Duplex {
   const [near, far] = duplexPair();
-  // A socket closes when its peer ends, but a half of a pair would remain open.
+  // Emulate a socket, which closes when its peer ends the connection. One side of a `duplexPair` would remain open.
   near.once('end', () => near.destroy());
   entry.tunnel(address).then(
     (socket) => {

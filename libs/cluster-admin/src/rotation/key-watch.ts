@@ -46,7 +46,7 @@ export class KeyWatch {
       const problem = slow === undefined ? problemOf(keys) : `${slow[0]} responds only intermittently`;
       if (problem === null) return keys;
       if (nowMs >= deadlineMs)
-        throw new CommandError(`${problem}. The cluster is unharmed: fix the cause, and run the rotation again`);
+        throw new CommandError(`${problem}. The cluster still works: fix the cause, and run the rotation again`);
     }
   }
 

@@ -34,13 +34,14 @@ export async function rotateTokenSecret(cluster: Cluster, output: Printer, time:
     output.print(`Retired the oldest token secret, ${id}, because at most ${added.length} are kept.`);
   const { length } = await advance('promote', added);
   output.print(
-    `All gateways sign with it. To retire ${counted(length - 1, 'old secret')}, run: triptych rotate token-secret --retire`,
+    `All gateways sign with the new secret. To retire ${counted(length - 1, 'old secret')}, run: ` +
+      'triptych rotate token-secret --retire',
   );
   reportUnreachable(watch, output);
 }
 
 /**
- * Removes all token secrets except the one that signs. Tokens and cursors that were signed with them are rejected from then on.
+ * Removes all token secrets except the one that signs. Tokens and cursors signed with a removed secret become invalid.
  * @throws CommandError as `rotateTokenSecret` does
  */
 export async function retireTokenSecrets(cluster: Cluster, output: Printer, time: WatchTime = REAL_TIME): Promise<void> {

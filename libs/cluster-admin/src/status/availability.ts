@@ -1,8 +1,9 @@
 /**
- * Decides whether a cluster would serve every list without some of its processes. The decision uses the replica sets of the real
- * ring rather than a count of nodes per zone, which is wrong for more zones than copies and during a membership change.
+ * Decides whether a cluster would serve every list without some of its processes. The decision uses the replica sets of the
+ * actual ring. Counting nodes per zone would give wrong results during a membership change, and in a cluster that has more zones
+ * than replicas.
  *
- * It errs on the safe side: a store node that cannot vote for some of its rows counts for none of them.
+ * The check is conservative: if a store node cannot vote for some of its rows, it does not count toward any quorum.
  */
 import { nodeId, type RingMember } from '@app/contracts';
 import { replicaSets, replicasRequired, ringOf } from '@app/store';
@@ -30,7 +31,7 @@ export function outageCheckOf(survey: Survey): OutageCheck {
   const areLinked = (a: string, b: string): boolean => a === b || !(isCutOff(survey, a, b) || isCutOff(survey, b, a));
 
   return (stopped) => {
-    // A request needs a replica that coordinates it, and that reaches a quorum of each set.
+    // A request needs a coordinator: a replica that can reach a quorum of each replica set of the range.
     const lostRange = (isReached: (node: string) => boolean): Range | undefined => {
       const counts = (node: string): boolean => voters.has(node) && !stopped.has(node) && isReached(node);
       const coordinates = (range: Range, node: string): boolean =>
@@ -68,7 +69,10 @@ export interface Ring {
   readonly replicationFactor: number;
 }
 
-/** A local cluster runs one Cassandra node per zone, so the built-in ring yields the same replica sets. Null without such nodes. */
+/**
+ * Returns the ring of the Cassandra nodes, or null if there are none. A local cluster runs one Cassandra node per zone, so the
+ * built-in ring algorithm yields the same replica sets as Cassandra does.
+ */
 export function cassandraRingOf({ processes, replicationFactor }: ClusterRecord): Ring | null {
   const members = processes.flatMap(({ name, role, zone, region, host, port }) =>
     role === 'cassandra' && zone !== null ? { node: nodeId(name), zone, region, host, port, weight: 1 } : [],

@@ -54,7 +54,7 @@ function remedyFor({ kind }: Fault, { name, host }: ProcessRecord, isMember: boo
     unresponsive: isMember ? `${start}. ${replacement(name)}` : start,
     storage: `free some space on its disk. If the disk has failed, run ${commandTo('members', 'replace', name)}`,
     syncing: `wait for it with ${commandTo('status', '--wait', '1h')}`,
-    damage: 'it repairs them from the other replicas. If the number does not fall, see docs/operate/recovery.md',
+    damage: 'the node repairs these rows from the other replicas. If the count does not fall, see docs/operate/recovery.md',
     'not-ready': null,
   };
   return remedies[kind];

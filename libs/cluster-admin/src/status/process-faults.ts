@@ -2,7 +2,7 @@
 import type { GatewayReport, StoreReport } from './survey.js';
 
 export interface Fault {
-  /** `syncing` ends without an operator's help. */
+  /** A `syncing` fault clears without operator action. */
   readonly kind: 'unresponsive' | 'storage' | 'syncing' | 'damage' | 'not-ready';
   /** A sentence that names the process. */
   readonly detail: string;

@@ -9,7 +9,7 @@ import { membershipOf, type StoreReport, type Survey } from './survey.js';
 export interface Verdict {
   readonly ok: boolean;
   readonly summary: string;
-  /** A positive verdict has findings too, if the cluster can do without the processes that they name. */
+  /** A positive verdict can also have findings, if the cluster does not depend on the affected processes. */
   readonly findings: readonly Finding[];
 }
 
@@ -24,7 +24,7 @@ const SURVIVES: Readonly<Record<Survival, string>> = {
   nothing: 'serves all lists, but was not created to survive any loss',
 };
 
-/** Decides whether the cluster would survive the loss that it was created to survive. */
+/** Decides whether the cluster would survive the loss that it was created for, such as the loss of a zone. */
 export function survivalVerdict(survey: Survey): SurvivalVerdict {
   const survive = survivalOf(survey);
   const verdict = (ok: boolean, summary: string): SurvivalVerdict => ({ ok, survive, summary, findings: findingsOf(survey) });
@@ -52,7 +52,7 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
 
 /**
  * Decides whether every list would keep its quorums, and a gateway would remain ready, without the given processes and zones.
- * A store node counts only after it has caught up, so that a rolling restart does not continue too early.
+ * A store node counts toward a quorum only after it has caught up, so that a rolling restart does not continue too early.
  * @throws UsageError if a target is not the name of a process or zone
  */
 export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict & { readonly processes: readonly string[] } {
@@ -89,7 +89,10 @@ function survivalOf(survey: Survey): Survival {
   return cassandra === null || checkLayout(cassandra.members, cassandra.replicationFactor, survive).ok ? survive : 'nothing';
 }
 
-/** Returns the gateways and nodes. A node that runs in another zone than its membership says is placed where it runs. */
+/**
+ * Returns the gateways and nodes with their zones. If a node's actual zone differs from the zone in the membership, the actual
+ * zone is used.
+ */
 function placesOf(survey: Survey): { readonly name: string; readonly zone: string; readonly isGateway: boolean }[] {
   const { members = [], next } = membershipOf(survey) ?? {};
   const places = [
@@ -102,8 +105,9 @@ function placesOf(survey: Survey): { readonly name: string; readonly zone: strin
 }
 
 /**
- * Only the view of healthy nodes counts, because a node that is cut off cannot reach any of its peers. The links of a node that is
- * about to stop do not matter either, but the hints that it can still deliver do.
+ * Returns the healthy nodes that a peer does not yet consider up to date. Only reports from healthy peers are used, because a
+ * peer that is cut off reports all other nodes as unreachable. If a peer is about to stop, its broken links are ignored, but the
+ * hints that it can still deliver are taken into account.
  */
 function nodesCatchingUp({ stores }: Survey, stopping: readonly string[]): Finding[] {
   const healthy = [...stores].filter(([name, report]) => storeFault(name, report) === null);

@@ -33,7 +33,7 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
     path: 'processes/:name/*',
     description: `Forwards \`${method} /admin/{path}\` to the named gateway or store node, with the role of the caller.`,
     handle(body, { name = '', '*': rest = '' }, caller) {
-      // The log of this node would otherwise not show what a nested call did.
+      // Only the first node audits a forwarded call, and its audit entry would not show what a nested call did.
       if (caller.isForwarded) throw new TriptychError('REQUEST_INVALID', 'a call can be forwarded only once');
       const path = rest.split('/').map(encodeURIComponent).join('/');
       const call = { method, path, timeoutMs: FORWARD_TIMEOUT_MS, ...(body !== undefined && { body: body as object }) };
@@ -68,7 +68,7 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
       method: 'DELETE',
       path: 'processes/:name',
       description:
-        "Revokes a process's key and certificate, and forgets the process. This does not change the membership, so remove a " +
+        "Revokes a process's key and certificate, and deletes its entry. This does not change the membership, so remove a " +
         'store node from the members first. Returns `{}`.',
       async handle(_, { name = '' }) {
         const process = state.get(`process/${name}`);

@@ -31,7 +31,8 @@ export function enrollRoute(agent: ClusterAgent): AdminRoute {
       const keys = { client: key, server: agent.key };
       if (applicant.for !== 'process') {
         checkedInvitation(agent, applicant, proof, keys);
-        // A host's name must be new in the whole cluster. An operator must be able to get in during an outage too.
+        // Read the latest state from a majority, because a host's name must be unique in the cluster. An operator may enroll
+        // without a majority, because operators need access during an outage.
         await agent.refresh().catch((error: unknown) => {
           if (applicant.for !== 'operator') throw error;
         });
@@ -40,8 +41,8 @@ export function enrollRoute(agent: ClusterAgent): AdminRoute {
         applicant.for === 'process'
           ? withAdminToken(agent, applicant, proof, keys)
           : withInvitation(agent, applicant, proof, keys);
-      // `write` applies the changes before it first waits, so two requests cannot redeem the same token. Without a majority,
-      // the enrollment still succeeds, because this node has stored it.
+      // `write` applies the changes locally before its first `await`, so two requests cannot redeem the same token. The
+      // enrollment succeeds even without a majority, because this node has stored it.
       await agent.write(changes).catch((error: unknown) => {
         if (!(error instanceof TriptychError)) throw error;
       });
@@ -55,7 +56,7 @@ export function enrollRoute(agent: ClusterAgent): AdminRoute {
   });
 }
 
-/** An operator learns only the processes. */
+/** Returns the entries that the owner of the key may receive. An operator receives only the processes and the revocations. */
 function entriesFor({ state }: ClusterAgent, key: string): StateEntries {
   const { role } = callerWith(state, key);
   if (role === 'store' || role === 'gateway') return state.entriesFor(role);
@@ -98,7 +99,7 @@ function checkedInvitation(
   if (clock.wallMs() > expiresAtMs) throw denied(`the join token expired at ${new Date(expiresAtMs).toISOString()}: ${remedy}`);
   if (byKey !== undefined && isRemoved(state, byKey))
     throw denied(`the join token was withdrawn, because the key of ${by} was revoked or replaced: ${remedy}`);
-  if (grant.for !== applicant.for) throw denied(`the join token is for: ${grant.for}`);
+  if (grant.for !== applicant.for) throw denied(`this join token is only valid for ${grant.for}s`);
   const presented = [keys.client, ...('gatewayKey' in applicant ? [applicant.gatewayKey] : [])];
   if (presented.some((key) => callerWith(state, key).role !== 'anonymous' || isRemoved(state, key)))
     throw denied('the cluster already knows this key');

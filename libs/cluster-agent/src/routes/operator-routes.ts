@@ -51,7 +51,8 @@ export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
         const { name, role, id, key: former } = operator;
         if (callerWith(state, key).role !== 'anonymous' || isRemoved(state, key))
           throw new TriptychError('REQUEST_CONFLICT', 'the cluster already knows this key');
-        // Revocations are kept forever. A read-only key needs none, because it has no certificates or tokens.
+        // Revocations are kept forever, so record one only for an admin. A read-only key cannot have obtained certificates or
+        // created join tokens.
         const revocation = role === 'admin' && change(`removed/${former}`, { name, role });
         await agent.write({ ...revocation, ...change(`operator/${name}`, { role, key, id }) });
         return {};

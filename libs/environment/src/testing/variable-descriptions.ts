@@ -70,7 +70,9 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
   },
   'Secrets and TLS': {
     TRIPTYCH_SECRET_FILE:
-      'The file with the keys that sign tokens, identical on all processes. With `TRIPTYCH_CLUSTER_DIR`, it defaults to `cluster.secret` in that directory, and is not read once the cluster has its own [token secrets](../operate/rotate.md). Without it, a backup omits the keys and prints a notice, and you must keep a copy elsewhere.',
+      'The file with the keys that sign tokens, identical on all processes. With `TRIPTYCH_CLUSTER_DIR`, it defaults to ' +
+      '`cluster.secret` in that directory, and is not read once the cluster has its own [token secrets](../operate/rotate.md). ' +
+      'If neither variable is set, a backup omits the keys and prints a notice, and you must keep a copy elsewhere.',
     TRIPTYCH_ADMIN_TOKEN_FILE: 'The file with the token for the admin API. It is read again for every admin call.',
     TRIPTYCH_BACKUP_KEY: 'The key file of an encrypted backup. If unset, backups are not encrypted.',
     TRIPTYCH_TLS:

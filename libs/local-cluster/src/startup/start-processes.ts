@@ -66,7 +66,7 @@ async function waitForGateways(
     signal.throwIfAborted();
     waiting = waiting.filter(({ name }) => reports.get(name) !== null);
     if (waiting[0] === undefined) return;
-    // An interrupted restore can be completed only while the cluster runs.
+    // Do not fail the start: an interrupted restore can be completed only while the cluster is running.
     if (waiting.every(({ name }) => reports.get(name) === RESTORE_PENDING)) return output.warn(`warning: ${RESTORE_PENDING}`);
     if (performance.now() >= nextSyncPollMs) {
       nextSyncPollMs = performance.now() + SYNC_POLL_MS;

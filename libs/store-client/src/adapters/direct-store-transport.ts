@@ -1,6 +1,7 @@
 /**
- * Calls the store node that runs in this process directly, which saves the socket, the framing and TLS. Every other call goes over
- * the wire. So do watches, which need flow control, and the calls that the local node does not take, for example while it drains.
+ * Calls the store node in this process directly, which avoids the cost of the socket, the framing and TLS. Calls to other nodes
+ * use the wire. Two kinds of local calls also use the wire: watches, which need flow control, and calls that the local node does
+ * not accept directly, for example while it drains.
  */
 import { type CallContext, PATTERNS } from '@app/contracts';
 import { encodeClientRequest } from '@app/store';

@@ -7,7 +7,9 @@ import { firstValueFrom } from 'rxjs';
 import { PARTS_MAX_COUNT, type RestoreRequest, type RestoreStanding, type RowPart } from '../core/backup/restore-messages.js';
 import { backgroundCall } from '../node/ask-peer.js';
 
-/** A batch is sent once it reaches this size. Its last part can add about as much again, which is still within a frame. */
+/**
+ * A batch is sent once it reaches this size. The last part can make the batch about twice as large, which still fits in a frame.
+ */
 const BATCH_BYTES = 1024 * 1024;
 const INSPECT_TIMEOUT_MS = 5_000;
 const MERGE_TIMEOUT_MS = 30_000;

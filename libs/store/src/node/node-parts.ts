@@ -114,7 +114,7 @@ export class NodeParts {
   readonly #release: RowRelease;
   readonly watches: RowWatches;
   readonly witness: Witness;
-  /** Returns whether a known table is active. If it is not, and is activated by use, starts to activate it. */
+  /** Returns whether a known table is active. If the table is inactive and activates on first use, starts its activation. */
   readonly requestTable: (table: string) => boolean;
   readonly #latencies: LatencyTracker;
   readonly detector: FailureDetector;

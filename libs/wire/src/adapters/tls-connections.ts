@@ -78,7 +78,10 @@ export class TlsConnections {
     }
   }
 
-  /** Repeats until the connection closes, because an attempt can fail. Backs off, since handshakes can be what overloads a process. */
+  /**
+   * Requests a replacement repeatedly until the connection closes, because an attempt can fail. The interval grows, because the
+   * handshakes themselves may be overloading a process.
+   */
   #replaceSoon(events: ChannelEvents, timers: Timers, withinMs: number = REPLACE_WITHIN_MS): void {
     timers.replace = this.clock.after(randomInt(withinMs / 10, withinMs), () => {
       this.#replaceSoon(events, timers, Math.min(2 * withinMs, RETRY_WITHIN_MAX_MS));
@@ -86,7 +89,9 @@ export class TlsConnections {
     });
   }
 
-  /** A process with stable connections would otherwise never look at its files. */
+  /**
+   * Reloads the certificate files periodically. Otherwise a process that opens no new connections would never notice a change.
+   */
   #lookLater(): void {
     this.#cancelLook = this.clock.after(LOOK_EVERY_MS, () => {
       this.#lookLater();

@@ -180,7 +180,8 @@ class TlsSockets implements TlsNetwork {
     const socket = connectTls(options, () => {
       peer = socket.isSessionReused() ? last?.certificate : socket.getPeerX509Certificate();
       if (!socket.authorized) this.#countUnprotected(socket);
-      // HELLO is sent first, so that a revoked server understands the rejection that follows.
+      // `opened` sends HELLO. Call it before `add`, which may reject a revoked server, so that the server can parse the
+      // rejection.
       events.opened();
       if (socket.authorized && peer !== undefined) this.#connections.add({ socket, events, credentials, peer });
     });

@@ -179,8 +179,9 @@ export class ClusterView {
   }
 
   /**
-   * Sets the addresses that the nodes currently advertise. They override both the recorded and the configured addresses. They need
-   * no epoch, because every connection verifies the peer's name: a wrong address only makes a node unreachable.
+   * Sets the addresses that the nodes currently advertise. These addresses override both the recorded and the configured
+   * addresses. Changing an address does not require a new epoch: every connection verifies the peer's name, so a wrong address
+   * can only make a node unreachable.
    */
   setAddresses(current: readonly MemberAddress[]): void {
     this.#currentAddresses = current;
