@@ -108,7 +108,7 @@ groups:
           severity: ticket
         annotations:
           summary: 'The last complete backup is {{ $value | humanizeDuration }} old'
-          description: Check that the timer, CronJob or process that takes backups is still running, and read its log.
+          description: Run "triptych backup schedule" to see why, or check the process that takes your backups.
           runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychNoBackup

@@ -57,7 +57,9 @@ const schedule = (context: Context) =>
       'With --to and --every, makes the store nodes back up the cluster. Every store node needs write access to the location. ' +
         'Without options, shows the schedule, and exits with code 1 if its last run failed or is overdue.',
     )
-    .addOption(new Option('--off', 'end the schedule, and keep the backup').conflicts(['to', 'every', 'keep', 'keyFile']))
+    .addOption(
+      new Option('--off', 'end the schedule, and keep the backup').conflicts(['to', 'every', 'keep', 'keyFile', 'mbPerSecond']),
+    )
     .addOption(jsonOption())
     .action(async (options, command) => {
       const { to, every: everyMs, keep: keepMs = null, keyFile, mbPerSecond, off, json } = options;

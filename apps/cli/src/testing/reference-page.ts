@@ -12,11 +12,8 @@ work; the [changelog](../../CHANGELOG.md) lists their current names.
 
 ## Choosing a cluster
 
-A command that operates a cluster uses the first of these that applies:
-
-1. The local cluster whose data directory is given with \`--data\`.
-2. The production deployment in \`TRIPTYCH_SEEDS\` and the other [variables of a gateway](configuration.md).
-3. The local cluster in \`TRIPTYCH_DATA\`, or in \`.triptych\`.
+Pass \`--context NAME\` for a cluster that you operate from this machine, or \`--data DIR\` for a local cluster or on a host. Without
+either option, a command [chooses its cluster](../operate/operators.md#how-a-command-chooses-its-cluster) from the environment.
 
 ## Output and exit codes
 
