@@ -157,7 +157,7 @@ tests:
           - exp_labels: { severity: ticket }
             exp_annotations:
               summary: The last complete backup is 3h 0m 0s old
-              description: Check that the timer, CronJob or process that takes backups is still running, and read its log.
+              description: Run "triptych backup schedule" to see why, or check the process that takes your backups.
               runbook: docs/operate/monitoring.md#tickets
 
   - name: no backup has ever completed
