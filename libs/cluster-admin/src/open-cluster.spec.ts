@@ -142,7 +142,7 @@ it('the audit log names who changed what, once, and without secrets', async () =
   const { cluster, b, addContext, run } = await operated();
   const ann = await addContext('ann');
   const gateway = await cluster.start(cluster.directoriesOf('c').gateway);
-  const body = { to: 'here', backupKey: 'hidden' };
+  const body = { to: 'here', backupKey: 'hidden', by: 'root' };
   await ann.admin((await ann.status()).processes[1]!, { method: 'POST', path: 'change', body, timeoutMs });
   const headers = { authorization: `Bearer ${ADMIN_TOKEN}` };
   await fetch(`http://127.0.0.1:${gateway.agent.options.address.adminPort}/admin/change`, { method: 'POST', headers });

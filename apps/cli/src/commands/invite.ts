@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Command, Option } from '@commander-js/extra-typings';
 import { type ClusterConnection, ClusterUnreachable } from '@app/cluster-admin';
 import type { CreatedInvitation, Grant } from '@app/cluster-agent';
-import { commandTo, readDuration, UsageError } from '@app/terminal';
+import { commandTo, type Output, readDuration, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { connect, withClusterOptions } from '../options.js';
 
@@ -29,19 +29,20 @@ export const invite = (context: Context) =>
       const cluster = await connect(options, context);
       if (cluster.origin.kind === 'local' && grant.for !== 'operator')
         throw new UsageError(`a local cluster has no other hosts: add a store node with ${commandTo('members', 'add', 'ZONE')}`);
-      const { token, expiresAt } = await createInvitation(cluster, { ...grant, expiresInMs: expires });
+      const { token, expiresAt } = await createInvitation(cluster, { ...grant, expiresInMs: expires }, context.output);
       const use = operator === undefined ? 'join TOKEN --zone ZONE --advertise HOST --data DIR' : 'context add NAME TOKEN';
       context.output.warn(`This token works once, until ${expiresAt}. On the other machine, run: triptych ${use}`);
       context.output.print(token);
     });
 
-async function createInvitation(cluster: ClusterConnection, body: object): Promise<CreatedInvitation> {
+async function createInvitation(cluster: ClusterConnection, body: object, { warn }: Output): Promise<CreatedInvitation> {
   const deadlineMs = performance.now() + (cluster.origin.kind === 'host' ? STARTUP_MS : 0);
-  for (; ; await delay(RETRY_MS)) {
+  for (let isFirst = true; ; isFirst = false, await delay(RETRY_MS)) {
     try {
       return await cluster.call<CreatedInvitation>({ method: 'POST', path: 'invitations', body, timeoutMs: 5_000 });
     } catch (error) {
       if (!(error instanceof ClusterUnreachable) || performance.now() >= deadlineMs) throw error;
+      if (isFirst) warn('waiting for triptych serve to start');
     }
   }
 }

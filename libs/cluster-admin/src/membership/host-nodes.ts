@@ -94,11 +94,12 @@ class HostNodes implements NodeLifecycle {
    */
   async #revoke(names: readonly string[]): Promise<void> {
     const { cluster, output } = this;
-    const { tls, managesCertificates } = await describe(cluster);
+    const { tls, managesCertificates, isWaitingForZones } = await describe(cluster);
     for (const name of names) await deleteProcess(cluster, name);
     output.print(`revoked ${names.join(' and ')}`);
     if (tls !== 'off' && !managesCertificates)
       output.warn('Certificates from your own CA remain valid until you list them in revoked.txt (docs/operate/tls.md).');
+    if (isWaitingForZones) return output.warn('Once the cluster is serving, replace its CA with: triptych rotate ca');
     await rotateAuthority(cluster, output).catch((error: unknown) => {
       if (!(error instanceof CommandError)) throw error;
       throw new CommandError(`the removal is complete, but the CA was not replaced: run triptych rotate ca. ${error.message}`);

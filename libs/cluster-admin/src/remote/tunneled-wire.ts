@@ -25,6 +25,8 @@ export async function tunneledWire(entry: EntryPoint, environment: Environment):
   const { clusterId, node, caller, replicationFactor, tls, managesCertificates, processes } = cluster;
   if (caller.role === 'read-only' || caller.role === 'gateway')
     throw new CommandError(`${caller.name} has the role ${caller.role}, and this command needs the role admin`);
+  if (cluster.isWaitingForZones)
+    throw new CommandError('the cluster is waiting for hosts in three zones: triptych status shows what is missing');
   if (tls === 'required' && !managesCertificates && !environment['TRIPTYCH_TLS_DIR'])
     throw new CommandError(
       'the cluster uses certificates from your own CA: select a certificate with TRIPTYCH_TLS_DIR and TRIPTYCH_NODE_ID',

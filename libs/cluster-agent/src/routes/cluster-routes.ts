@@ -12,6 +12,8 @@ export interface ClusterDescription {
   readonly node: string;
   /** Whether that node cannot reach a majority of the store nodes. */
   readonly isCutOff: boolean;
+  /** Whether a cluster from `triptych init` still lacks its initial members. */
+  readonly isWaitingForZones: boolean;
   readonly caller: Pick<Caller, 'name' | 'role'>;
   readonly replicationFactor: number;
   /** TLS on the wire, as configured on the responding node. */
@@ -54,6 +56,7 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
           clusterId,
           node: options.name,
           isCutOff: agent.isCutOff,
+          isWaitingForZones: state.get('variables') !== undefined && state.get('bootstrap') === undefined,
           authorities: (state.get('authorities') ?? []).map(authorityNameOf),
           caller: { name, role },
           replicationFactor,

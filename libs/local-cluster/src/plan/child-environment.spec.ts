@@ -26,10 +26,17 @@ const zoned = {
   replicationFactor: 3,
 };
 
+const agentOf = (name: string) => ({
+  directory: path.join(DATA, name, 'cluster'),
+  seeds: [7, 8, 9].map((offset) => ({ host: '127.0.0.1', port: 3000 + offset })),
+  managesCertificates: false,
+});
+
 it('a store node gets its location, ports, peers and data directory', () => {
   expect(storeConfiguration(told('b1'))).toEqual({
     ...zoned,
     nodeId: 'b1',
+    agent: agentOf('b1'),
     zone: 'zone-b',
     wirePort: 3005,
     adminPort: 3008,
@@ -46,6 +53,7 @@ it('a gateway gets its location, ports and the store nodes', () => {
   expect(gatewayConfiguration(told('gateway-c'))).toEqual({
     ...zoned,
     nodeId: 'gateway-c',
+    agent: agentOf('gateway-c'),
     hostedServices: {},
     drainNoticeMs: 0,
     keepAliveMs: 72_000,
