@@ -47,7 +47,7 @@ const servers = new Map<Host, RunningCommand>();
 
 const guide = new DeploymentGuide((host) => ({
   '/var/lib/triptych': path.join(host.directory, 'data'),
-  '/srv/backup/films': path.join(directory, 'backup'),
+  '/backup/films': path.join(directory, 'backup'),
   [KEYS]: path.join(directory, 'keys.json'),
 }));
 
@@ -207,7 +207,7 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     devices.gateways.push(urlOf('a.example'), urlOf('b.example'));
     devices.recorded.start();
     await expectWritesThrough('a', 'b', 'c');
-    const schedule = 'triptych backup schedule --to /srv/backup/films --every 15m';
+    const schedule = 'triptych backup schedule --to /backup/films --every 15m';
     await guide.task('Schedule backups', () => guide.run(laptop, schedule, { '15m': '15s' }));
   });
 
@@ -350,9 +350,7 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     expect(await rejectedJoin(foreign)).toMatch(/may be from another cluster/);
     devices.gateways.splice(0, Infinity, ...['e', 'b', 'c'].map((name) => urlOf(`${name}.example`)));
     await guide.task('Restore into a new cluster', () =>
-      guide.run(host('b'), `triptych restore --from /srv/backup/films --at TIME ${DATA}`, {
-        TIME: new Date(pointMs).toISOString(),
-      }),
+      guide.run(host('b'), `triptych restore --from /backup/films --at TIME ${DATA}`, { TIME: new Date(pointMs).toISOString() }),
     );
     await expectWritesThrough('e', 'b', 'c');
 
