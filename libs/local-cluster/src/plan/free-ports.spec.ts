@@ -32,3 +32,12 @@ it('rejects every port that fetch blocks', async () => {
     expect(await firstUnusablePort(HOST, [port])).toEqual({ port, reason: 'cannot be used: browsers and fetch block it' });
   }
 });
+
+it('never returns a port twice, although nothing listens on the earlier blocks', async () => {
+  const ports = [];
+  for (let block = 0; block < 50; block++) {
+    const base = await freePortBlock(HOST, 50);
+    ports.push(...Array.from({ length: 50 }, (_, index) => base + index));
+  }
+  expect(new Set(ports).size).toBe(ports.length);
+});

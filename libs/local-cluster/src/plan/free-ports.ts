@@ -1,14 +1,20 @@
 /**
  * Finds free ports by binding and releasing them. Port 0 is not suitable, because the system then picks from the ephemeral range
  * (from 32768 on Linux, 49152 on macOS). An outgoing connection could take such a port while a node restarts.
+ *
+ * A released port also looks free to other processes, both before its node starts and while its node is down. The range is therefore
+ * divided into sections, and a process reserves a section by binding the section's first port for UDP, which no server here uses.
+ * The system releases the reservation when the process exits.
  */
 import { randomInt } from 'node:crypto';
+import { createSocket, type Socket } from 'node:dgram';
 import { createServer, type Server } from 'node:net';
 import { once } from 'node:events';
 import { CommandError } from '@app/terminal';
 
 const LOWEST_PORT = 10_000;
 const HIGHEST_PORT = 32_000;
+const SECTION_PORTS = 32;
 const TRIES = 100;
 
 /**
@@ -45,12 +51,30 @@ export async function firstUnusablePort(
   }
 }
 
-/** Returns the first of `count` consecutive free ports. */
+/** Returns the socket that reserves the section starting at `port`, or null if the section is already reserved. */
+async function reserveSection(host: string, port: number): Promise<Socket | null> {
+  const socket = createSocket('udp4').unref();
+  try {
+    await once(socket.bind({ address: host, port, exclusive: true }), 'listening');
+    return socket;
+  } catch {
+    socket.close();
+    return null;
+  }
+}
+
+/**
+ * Returns the first of `count` consecutive free ports. No other call, in any process, returns these ports until this process exits.
+ * @param host an IPv4 address
+ */
 export async function freePortBlock(host: string, count: number): Promise<number> {
   for (let left = TRIES; left > 0; left--) {
-    const base = randomInt(LOWEST_PORT, HIGHEST_PORT - count);
+    const base = LOWEST_PORT + SECTION_PORTS * randomInt(Math.floor((HIGHEST_PORT - LOWEST_PORT - count) / SECTION_PORTS));
     const ports = Array.from({ length: count }, (_, index) => base + index);
-    if ((await firstUnusablePort(host, ports)) === null) return base;
+    const sections = ports.filter((_, index) => index % SECTION_PORTS === 0);
+    const reservations = await Promise.all(sections.map((port) => reserveSection(host, port)));
+    if (!reservations.includes(null) && (await firstUnusablePort(host, ports)) === null) return base;
+    for (const socket of reservations) socket?.close();
   }
   throw new CommandError(
     `found no ${count} consecutive free ports between ${LOWEST_PORT} and ${HIGHEST_PORT}: choose one with --port`,
