@@ -76,7 +76,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   environment: ['contracts', 'terminal'],
   'favorites-client': [],
   files: [],
-  films: ['contracts'],
+  films: ['contracts', 'list-store'],
   history: ['contracts'],
   host: [
     'admin-api',

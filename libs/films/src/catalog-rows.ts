@@ -1,6 +1,6 @@
 /** The catalog is stored as one row of all films, one row per genre and one top-rated row, so each page reads a single row. */
 import { type RowKey, TriptychError } from '@app/contracts';
-import type { Film } from './film-catalog.js';
+import type { Film } from './film.js';
 import { topRated } from './top-rated.js';
 
 const TABLE = 'catalog';

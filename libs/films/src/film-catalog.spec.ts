@@ -71,8 +71,8 @@ describe('the film catalog', () => {
 
   it('corrects two-digit years that were read as the wrong century', () => {
     expect(byId.get('gone-with-the-wind-1939')).toMatchObject({ title: 'Gone with the Wind', year: 1939 });
-    expect(Math.min(...films.map((film) => film.year))).toBe(1915);
-    expect(Math.max(...films.map((film) => film.year))).toBe(2011);
+    expect(Math.min(...films.map((film) => film.year!))).toBe(1915);
+    expect(Math.max(...films.map((film) => film.year!))).toBe(2011);
   });
 
   it('restores accented letters in titles, and removes accents from ids', () => {

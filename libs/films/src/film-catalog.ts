@@ -10,24 +10,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { assert, ID_PATTERN } from '@app/contracts';
-
-export interface Film {
-  /** Matches `ID_PATTERN`; never reused for another film. */
-  readonly id: string;
-  readonly title: string;
-  readonly year: number;
-  readonly genre: string | null;
-  readonly director: string | null;
-  readonly runtimeMinutes: number | null;
-  readonly mpaaRating: string | null;
-  readonly distributor: string | null;
-  /** 1 to 10, one decimal. */
-  readonly imdbRating: number | null;
-  /** Number of votes when the data was collected. */
-  readonly imdbVotes: number | null;
-  /** Percentage of favourable reviews, 0 to 100. */
-  readonly rottenTomatoes: number | null;
-}
+import type { Film } from './film.js';
 
 interface Published {
   readonly Title: string | number | null;

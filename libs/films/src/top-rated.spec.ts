@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Film, readFilms } from './film-catalog.js';
+import { readFilms } from './film-catalog.js';
+import type { Film } from './film.js';
 import { GENRES } from './genres.js';
 import { topRated, TOP_RATED_MAX, TOP_RATED_VOTES_MIN } from './top-rated.js';
 

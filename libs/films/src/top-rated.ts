@@ -2,7 +2,7 @@
  * Ranks films by IMDb rating, then votes, then id. Films with few votes are excluded because their ratings are unreliable. Using
  * IMDb's weighted mean instead would barely change the order.
  */
-import type { Film } from './film-catalog.js';
+import type { Film } from './film.js';
 
 /** Minimum number of votes. 1,782 of the 3,201 films qualify. */
 export const TOP_RATED_VOTES_MIN = 10_000;

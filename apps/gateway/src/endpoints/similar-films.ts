@@ -42,7 +42,8 @@ export const similarFilms = defineEndpoint({
 
 function mostSimilar(like: CatalogFilm, films: readonly CatalogFilm[], limit: number): CatalogFilm[] {
   const hasSameDirector = ({ director }: CatalogFilm): boolean => director !== null && director === like.director;
-  const yearsApart = ({ year }: CatalogFilm): number => Math.abs(year - like.year);
+  const yearsApart = ({ year }: CatalogFilm): number =>
+    year === null || like.year === null ? 1_000 : Math.abs(year - like.year);
   return films
     .filter(({ id }) => id !== like.id)
     .toSorted((a, b) => Number(hasSameDirector(b)) - Number(hasSameDirector(a)) || yearsApart(a) - yearsApart(b))

@@ -56,7 +56,7 @@ export const Film = z
   .object({
     id: Id,
     title: z.string(),
-    year: z.int().describe('Year of the first release.'),
+    year: z.int().nullable().describe('Year of the first release.'),
     genre: z.string().nullable(),
     director: z.string().nullable(),
     runtimeMinutes: z.number().nullable(),
@@ -65,6 +65,10 @@ export const Film = z
     imdbRating: z.number().nullable(),
     imdbVotes: z.number().nullable(),
     rottenTomatoes: z.number().nullable().describe('Percentage of positive reviews.'),
+    genres: z.array(z.string()).optional().describe('All genres, starting with `genre`. Present only if there are several.'),
+    posterUrl: z.string().optional().describe('An http or https URL.'),
+    externalIds: z.record(z.string(), z.string()).optional().describe('Ids in other systems, such as `imdb` and `tmdb`.'),
+    custom: z.record(z.string(), z.unknown()).optional().describe("Fields that the catalog's owner defines."),
   })
   .meta({ id: 'Film' });
 export type Film = z.output<typeof Film>;
