@@ -35,6 +35,13 @@ import {
   UncertainWrite,
   type WriteReply,
   type WriteRequest,
+  type ClearReply,
+  type ClearRequest,
+  clearOneByOne,
+  type WriteAllReply,
+  type WriteAllRequest,
+  writeOneByOne,
+  listWithTotal,
 } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import { catchError, concatMap, defer, map, type Observable, of, throwError } from 'rxjs';
@@ -128,6 +135,14 @@ export class CassandraListStore implements ListStore, TableScan {
     });
   }
 
+  writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
+    return writeOneByOne(this, request, context);
+  }
+
+  clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
+    return clearOneByOne(this, request, context);
+  }
+
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {
     return defer(() => {
       const table = this.#table(request);
@@ -155,6 +170,10 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
+    return listWithTotal((page) => this.#page(page, context), request);
+  }
+
+  #page(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     return defer(() => {
       requireValidPage(request, this.#table(request));
       const read$ = this.#readForSession(request, context, (call) => readPage(this.#options.cells, request, call));

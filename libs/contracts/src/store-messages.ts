@@ -152,6 +152,8 @@ export interface ListRequest extends RowRequest {
    * return the first page instead, so check `fromEnd` in the reply.
    */
   readonly fromEnd?: true;
+  /** Guarantees that a ListStore's reply has `total`, even if that takes further reads. */
+  readonly withTotal?: true;
 }
 
 export interface ListReply extends RowReply {
@@ -162,7 +164,12 @@ export interface ListReply extends RowReply {
   readonly lookedTo?: { readonly position: string; readonly item: string };
   /** Set if the items were read from the end. `more` then means that other items precede them. */
   readonly fromEnd?: true;
+  /** The number of items in the whole row, regardless of `after` and `where`. Nodes of older releases omit it. */
+  readonly total?: number;
 }
+
+/** Maximum number of adds and removals in one batch. */
+export const BATCH_ITEMS_MAX = 500;
 
 /** Maximum number of items in one GetRequest or AddAllRequest. */
 export const ITEMS_AT_ONCE_MAX = 200;

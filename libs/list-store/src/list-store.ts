@@ -25,6 +25,7 @@ import type {
   WatchRequest,
   ZoneId,
 } from '@app/contracts';
+import type { ClearReply, ClearRequest, WriteAllReply, WriteAllRequest } from './batch.js';
 
 /** A request for one row. A level that the engine does not support fails with LEVEL_NOT_ALLOWED. */
 export interface ListStoreRequest extends RowRequest {
@@ -139,6 +140,18 @@ export interface ListStore {
    * unknown, fails with STORE_WRITE_UNCERTAIN or DEADLINE_EXCEEDED, as a WriteFailure with `pending`.
    */
   write(request: WriteRequest, context: CallContext): Observable<WriteReply>;
+  /**
+   * Removes and adds up to BATCH_ITEMS_MAX items of one row, at the cost of a few writes. Each item has the guarantees of `write`,
+   * but the batch is not atomic. Fails with REQUEST_INVALID, RETRY_TOKEN_INVALID, STORE_QUORUM_UNAVAILABLE or STORE_READ_TIMEOUT
+   * if nothing was changed, and otherwise with an UncertainBatch. A retry with its `pending` resumes the same operations, so it
+   * neither brings back an item that was removed in the meantime nor removes one that was added again.
+   */
+  writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply>;
+  /**
+   * Removes every item that a quorum had when the call began. It is not atomic, and fails like `writeAll`. A retry with `pending`
+   * never removes an item that was added after the first attempt had read the row.
+   */
+  clear(request: ClearRequest, context: CallContext): Observable<ClearReply>;
   /**
    * Adds a batch of items to a row at the cost of a few writes, outside any session. Intended for imports. Fails like `write`,
    * but without `pending`: after an unknown outcome, some items may have been added or may still arrive. A retry is a new

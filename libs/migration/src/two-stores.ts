@@ -23,6 +23,14 @@ import type {
   WriteReply,
   WriteRequest,
 } from '@app/list-store';
+import {
+  type ClearReply,
+  type ClearRequest,
+  clearOneByOne,
+  type WriteAllReply,
+  type WriteAllRequest,
+  writeOneByOne,
+} from '@app/list-store';
 import type { Clock } from '@app/time';
 import { concatMap, defer, distinctUntilChanged, filter, finalize, map, merge, Observable, of, switchMap, take, tap } from 'rxjs';
 import { CallsByPlan } from './calls-by-plan.js';
@@ -64,6 +72,14 @@ export class TwoStores implements ListStore {
 
   write(request: WriteRequest, context: CallContext): Observable<WriteReply> {
     return this.#underPlan(context, (plan) => this.#writeUnder(plan, request, context));
+  }
+
+  writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
+    return writeOneByOne(this, request, context);
+  }
+
+  clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
+    return clearOneByOne(this, request, context);
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {

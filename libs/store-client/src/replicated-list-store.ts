@@ -65,6 +65,13 @@ import {
   type TableScanRequest,
   UncertainWrite,
   type WriteRequest,
+  type ClearReply,
+  type ClearRequest,
+  clearOneByOne,
+  type WriteAllReply,
+  type WriteAllRequest,
+  writeOneByOne,
+  listWithTotal,
 } from '@app/list-store';
 import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 
@@ -322,6 +329,14 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return defer(() => this.#ask(this.#prepare, request, context, asItIs<PrepareReply>));
   }
 
+  writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
+    return writeOneByOne(this, request, context);
+  }
+
+  clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
+    return clearOneByOne(this, request, context);
+  }
+
   addAll(request: AddAllRequest, context: CallContext): Observable<CommitAllReply> {
     const { table, row, level } = request;
     const prepare = () => this.#ask(this.#prepareMany, request, context, (value: PrepareAllReply, node) => ({ value, node }));
@@ -338,7 +353,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
-    return this.#readAtLevels(this.#list, request, context);
+    return listWithTotal((page) => this.#readAtLevels<ListReply>(this.#list, page, context), request);
   }
 
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply> {

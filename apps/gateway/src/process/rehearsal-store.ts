@@ -28,6 +28,8 @@ export function rehearsalStore(store: Pick<ListStore, 'list' | 'get'>, clock: Pi
     list: (request, context) =>
       store.list({ ...unwritten(request), limit: request.limit }, context).pipe(map((page) => ({ ...page, items }))),
     get: fail,
+    writeAll: fail,
+    clear: fail,
     addAll: fail,
     count: fail,
     watch: fail,

@@ -37,6 +37,8 @@ listStoreContract(
       write: bare((request, context) => store.write(request, context)),
       list: bare((request, context) => store.list(request, context)),
       get: bare((request, context) => store.get(request, context)),
+      writeAll: bare((request, context) => store.writeAll(request, context)),
+      clear: bare((request, context) => store.clear(request, context)),
       addAll: (request, context) => store.addAll(request, context),
       count: (request) => store.count(request),
       watch: () => throwError(() => new TriptychError('REQUEST_INVALID', 'no change feed')),

@@ -29,6 +29,8 @@ import type {
   WriteReply,
   WriteRequest,
 } from '../list-store.js';
+import type { ClearReply, ClearRequest, WriteAllReply, WriteAllRequest } from '../batch.js';
+import { clearOneByOne, writeOneByOne } from '../one-by-one.js';
 import type { TableScan, TableScanReply, TableScanRequest } from '../table-scan.js';
 import { sameOperation, UncertainWrite } from '../uncertain-write.js';
 import { countingSessionMemory } from './counting-session-memory.js';
@@ -90,6 +92,14 @@ export class MemoryListStore implements ListStore, TableScan {
     });
   }
 
+  writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
+    return writeOneByOne(this, request, context);
+  }
+
+  clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
+    return clearOneByOne(this, request, context);
+  }
+
   addAll({ items, ...row }: AddAllRequest, context: CallContext): Observable<AddAllReply> {
     return this.#answer(row, context, (level) => {
       for (const delta of this.#rows.prepareAll({ items, ...row })) this.#rows.apply(row, delta);
@@ -100,6 +110,7 @@ export class MemoryListStore implements ListStore, TableScan {
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     return this.#answer(request, context, (level) => ({
       ...this.#rows.list(request),
+      total: this.#rows.size(request),
       achieved: achieved(level),
       seen: this.#rows.seenAfter(request),
     }));

@@ -217,6 +217,10 @@ export class MemoryRows {
     return { items: found.slice(0, limit), more: true, lookedTo: { position: last.position, item: last.item } };
   }
 
+  size(key: RowKey): number {
+    return this.#row(key).items.size;
+  }
+
   get(request: GetRequest): (Item | null)[] {
     const { items } = request;
     if (items.length < 1 || items.length > ITEMS_AT_ONCE_MAX || new Set(items).size < items.length) {

@@ -36,6 +36,8 @@ export class Link {
         defer(() => (this.#isCut ? this.#failsAt(context.deadlineMs) : send(request, context)));
     const reached: ListStore & TableScan = {
       write: call((request, context) => store.write(request, context)),
+      writeAll: call((request, context) => store.writeAll(request, context)),
+      clear: call((request, context) => store.clear(request, context)),
       addAll: call((request, context) => store.addAll(request, context)),
       list: call((request, context) => store.list(request, context)),
       get: call((request, context) => store.get(request, context)),

@@ -24,6 +24,8 @@ export function slowStore(store: ListStore & TableScan, clock: SimClock, random:
       );
   return {
     write: slow((request, context) => store.write(request, context)),
+    writeAll: slow((request, context) => store.writeAll(request, context)),
+    clear: slow((request, context) => store.clear(request, context)),
     addAll: slow((request, context) => store.addAll(request, context)),
     list: slow((request, context) => store.list(request, context)),
     get: slow((request, context) => store.get(request, context)),

@@ -16,6 +16,8 @@ const recording = (method: string) => (request: object, context: CallContext) =>
 };
 const store = {
   write: recording('write'),
+  writeAll: recording('writeAll'),
+  clear: recording('clear'),
   addAll: recording('addAll'),
   list: recording('list'),
   get: recording('get'),

@@ -142,6 +142,8 @@ class OpenCalls {
         });
     return {
       write: counted((request: Parameters<ListStore['write']>[0], context) => store.write(request, context)),
+      writeAll: counted((request: Parameters<ListStore['writeAll']>[0], context) => store.writeAll(request, context)),
+      clear: counted((request: Parameters<ListStore['clear']>[0], context) => store.clear(request, context)),
       addAll: counted((request: Parameters<ListStore['addAll']>[0], context) => store.addAll(request, context)),
       list: counted((request: Parameters<ListStore['list']>[0], context) => store.list(request, context)),
       get: counted((request: Parameters<ListStore['get']>[0], context) => store.get(request, context)),

@@ -1,0 +1,30 @@
+/** Computes `total` for a list reply that lacks it, by reading the whole row. */
+import { concatMap, EMPTY, expand, map, type Observable, of, reduce } from 'rxjs';
+import type { ListRequest } from '@app/contracts';
+import type { ListReply, ListStoreRequest } from './list-store.js';
+
+const PAGE_ITEMS = 500;
+
+/** Reads a page with `list`. If the request asks for `total` and the page lacks it, counts the items with further reads. */
+export function listWithTotal<Reply extends ListReply>(
+  list: (request: ListRequest & ListStoreRequest) => Observable<Reply>,
+  { withTotal, ...request }: ListRequest & ListStoreRequest,
+): Observable<Reply> {
+  if (withTotal === undefined) return list(request);
+  const { table, row, level, fallback, after, where } = request;
+  return list(request).pipe(
+    concatMap((reply) => {
+      if (reply.total !== undefined) return of(reply);
+      if (after === undefined && where === undefined && !reply.more) return of({ ...reply, total: reply.items.length });
+      const terms = { table, row, level, fallback, seen: reply.seen, limit: PAGE_ITEMS };
+      return list(terms).pipe(
+        expand(({ items, more }) => {
+          const last = items.at(-1);
+          return more && last !== undefined ? list({ ...terms, after: { position: last.position, item: last.item } }) : EMPTY;
+        }),
+        reduce((total, { items }) => total + items.length, 0),
+        map((total) => ({ ...reply, total })),
+      );
+    }),
+  );
+}
