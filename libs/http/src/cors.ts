@@ -34,6 +34,10 @@ export class Cors {
     this.#allowed = origins.length === 0 ? null : new RegExp(`^(?:${origins.map(patternOf).join('|')})$`);
   }
 
+  allows(origin: string): boolean {
+    return this.#allowed?.test(origin) === true;
+  }
+
   /** Returns the headers for any response other than a preflight, including errors. */
   headersFor({ origin }: IncomingHttpHeaders): Headers {
     if (this.#allowed === null) return {};
@@ -44,7 +48,7 @@ export class Cors {
   /** Returns the headers of the 204 response to a preflight, or null if the request is not a preflight from an allowed origin. */
   preflightHeaders({ method, headers }: Pick<IncomingMessage, 'method' | 'headers'>): Headers | null {
     const { origin, 'access-control-request-method': asked, 'access-control-request-headers': names } = headers;
-    if (method !== 'OPTIONS' || origin === undefined || asked === undefined || this.#allowed?.test(origin) !== true) return null;
+    if (method !== 'OPTIONS' || origin === undefined || asked === undefined || !this.allows(origin)) return null;
     return {
       vary: 'Origin, Access-Control-Request-Headers',
       'access-control-allow-origin': origin,

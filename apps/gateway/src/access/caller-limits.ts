@@ -60,6 +60,19 @@ export class CallerLimits {
     return 0;
   }
 
+  /**
+   * Counts an admitted request as `extra` further requests, and returns 0. The caller may go into debt, so that a heavy request
+   * can pass under any limit. If other requests have exceeded the limit since the admission, returns the time to wait instead.
+   */
+  surcharge(caller: string, extra: number): number {
+    const nowMs = this.clock.monotonicMs();
+    const use = this.#useOf(caller, nowMs);
+    const requestMs = 1_000 / this.limit.requestsPerSecond;
+    if (waitMsOf(use, nowMs + requestMs) > 0) return waitMsOf(use, nowMs);
+    use.busyUntilMs = Math.max(use.busyUntilMs, nowMs) + extra * requestMs;
+    return 0;
+  }
+
   /** Returns the time until the caller's next request is allowed, in ms, without counting a request. */
   waitMsOf(caller: string): number {
     const use = this.#callers.get(caller);

@@ -5,10 +5,11 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isIPv6 } from 'node:net';
+import type { FastifyRequest, preValidationHookHandler, RouteOptions } from 'fastify';
 import { type Principal, TriptychError } from '@app/contracts';
 import type { Settings } from '@app/settings';
 import type { Clock } from '@app/time';
-import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, refusalOf } from '../http/refusal.js';
+import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, refusalOf, sendRefusal } from '../http/refusal.js';
 import { CallerLimits } from './caller-limits.js';
 
 export interface FairUsePorts {
@@ -62,6 +63,29 @@ export class FairUse {
   /** Returns null if the request is allowed. Services and administrators act for many users, so they are not limited. */
   refusalOfUser({ kind, name }: Principal, request: IncomingMessage, response: ServerResponse): Refusal | null {
     return this.#isLimited(kind) ? refusal(this.#users, name, this.#problems.user, request, response) : null;
+  }
+
+  /** Applies the `weight` of a route's requests once their body has arrived. Call it when Fastify registers the route. */
+  weigh(route: RouteOptions): void {
+    const weight = route.config?.operation?.weight;
+    if (weight === undefined) return;
+    const atBody: preValidationHookHandler = (request, reply, done) => {
+      const extra = weight(request.body) - 1;
+      const refusal = extra > 0 ? this.#refusalOfExtra(extra, request) : null;
+      if (refusal === null) done();
+      else sendRefusal(request, reply, refusal);
+    };
+    route.preValidation = [...[route.preValidation ?? []].flat(), atBody];
+  }
+
+  /** The user is checked first, so that one user's rejected requests do not use up the limit of a shared address. */
+  #refusalOfExtra(extra: number, { raw, caller: { principal } }: FastifyRequest): Refusal | null {
+    const { settings, addressHeader } = this.ports;
+    const userWaitMs = this.#isLimited(principal.kind) ? this.#users.surcharge(principal.name, extra) : 0;
+    if (userWaitMs > 0) return refusalAfter(userWaitMs, this.#problems.user, raw);
+    if (settings.current.addressLimit === Infinity) return null;
+    const waitMs = this.#addresses.surcharge(addressOf(raw, addressHeader), extra);
+    return waitMs > 0 ? refusalAfter(waitMs, this.#problems.address, raw) : null;
   }
 
   #isLimited(kind: Principal['kind']): boolean {

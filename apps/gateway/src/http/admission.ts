@@ -49,8 +49,9 @@ export const defaultAdmission: GatewayAdmissionPolicy = Object.freeze({
   retryAfterSeconds: Object.freeze([1, 3] as const),
 });
 
-/** The priority is chosen before the route is known. POST counts as a read, because it is used for long queries. */
+/** The priority is chosen before the route is known. Custom routes use POST for long queries, so it usually counts as a read. */
 const READS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'POST']);
+const WRITING_POST = /\/v1\/users\/[^/]+\/(?:favorites|erase)$/;
 
 type RefusalReason = AdmissionRefusal | 'late' | 'streams';
 
@@ -101,6 +102,7 @@ export class Admission {
   guard(route: RouteOptions): void {
     if (isPublic(route.url)) return;
     const isStream = route.url.endsWith('/events');
+    const weight = route.config?.operation?.weight;
     const { settings } = this.ports;
     const atBody = (request: FastifyRequest, reply: FastifyReply, done: () => void): void => {
       const priority = priorityOf(request.raw);
@@ -114,7 +116,10 @@ export class Admission {
         if (!request.raw.socket.destroyed) done();
       });
       const { raw } = reply;
-      raw.on('close', () => visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, patienceMs < timeMs) : 'left'));
+      const isHeavy = weight !== undefined && weight(request.body) > 1;
+      raw.on('close', () =>
+        visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, patienceMs < timeMs, isHeavy) : 'left'),
+      );
       if (isStream || acceptsEvents(request.headers)) this.#followStream(reply, visit);
     };
     route.preValidation = [...[route.preValidation ?? []].flat(), atBody];
@@ -196,17 +201,19 @@ function refusalError(priority: AdmissionPriority, why: RefusalReason): Triptych
 }
 
 export function priorityOf(request: IncomingMessage): AdmissionPriority {
-  if (!READS.has(request.method!)) return 'write';
+  const { method, url } = request;
+  if (!READS.has(method!) || (method === 'POST' && WRITING_POST.test(routedPath(url!)))) return 'write';
   return isPrefetch(request) ? 'prefetch' : 'read';
 }
 
 /**
  * Classifies a response for the concurrency limiter. Client errors and rejections do not reflect the store's capacity.
  * @param isImpatient whether the client shortened the deadline, in which case a timeout counts as a cancellation
+ * @param isHeavy whether the request does the work of several, so that its latency would be mistaken for congestion
  */
-function visitEndOf(status: number, isImpatient: boolean): VisitEnd {
+function visitEndOf(status: number, isImpatient: boolean, isHeavy: boolean): VisitEnd {
   if (status === 504) return isImpatient ? 'left' : 'dropped';
-  return status < 400 ? 'served' : 'declined';
+  return status < 400 && !isHeavy ? 'served' : 'declined';
 }
 
 const timeLimitOf = ({ config }: RouteOptions, { requestTimeoutMs, pageTime }: TimeSettings): number =>

@@ -22,6 +22,7 @@ import { CLOCK, ProcessName, RANDOM, TRACING } from '../tokens.js';
 import { Admission } from './admission.js';
 import { compressLongAnswers } from './compression.js';
 import { servedBy } from './consistency-header.js';
+import { guardDestructive } from './destructive-routes.js';
 import { Drain } from './drain.js';
 import { refuseEarly } from './early-refusal.js';
 import { KnownRoutes } from './known-routes.js';
@@ -97,8 +98,11 @@ export class HttpLayer implements OnModuleInit {
     server.addHook('onRoute', (route) => {
       this.#routes.add(route.url, route.method);
       labelRequests(route, counters);
+      route.bodyLimit = route.config?.operation?.bodyMaxBytes ?? route.bodyLimit;
+      fairUse.weigh(route);
       admission.guard(route);
       if (authenticator !== undefined) lock(route, authenticator, fairUse);
+      guardDestructive(route, this.#cors);
     });
     const [cors, servedBy] = [this.#cors, this.#servedBy];
     refuseEarly(server.server, { admission, fairUse, authenticator, counters, traceIdOf, servedBy, drain, cors });

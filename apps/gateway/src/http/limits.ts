@@ -1,4 +1,4 @@
-/** Request limits that apply to every route. */
+/** Request limits. A route can raise the body limit with `bodyMaxBytes`; the other limits apply to every route. */
 export const BODY_MAX_BYTES = 8 * 1024;
 /** Room for the longest retry token (16 KiB) and ordinary headers. */
 export const HEADERS_MAX_BYTES = 32 * 1024;

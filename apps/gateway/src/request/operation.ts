@@ -13,6 +13,18 @@ export interface OperationOptions extends RouteTerms {
   readonly output: z.ZodType | null;
   /** Error statuses besides the usual 400, 403, 503 and 504. */
   readonly refusals?: readonly number[];
+  /**
+   * Marks a route that can delete much data. It rejects a URL with a trailing slash, an escape, a query or a parameter that is not
+   * an id (400), and a request that a page of a foreign origin sends without a CORS preflight (403).
+   */
+  readonly destructive?: true;
+  /** The size limit of the request body, in bytes. A larger body results in 413. Default: 8 KiB. */
+  readonly bodyMaxBytes?: number;
+  /**
+   * Returns the number of requests, at least 1, that a request counts as in the rate limits. `body` is parsed, but not yet
+   * validated. Default: 1.
+   */
+  readonly weight?: (body: unknown) => number;
   /** Groups operations in the documentation. Default: the controller's name, such as `favorites`. */
   readonly tag?: string;
   /** The method name in generated clients. Default: the name of the controller method. */
