@@ -62,6 +62,10 @@ export class UncertainBatch extends TriptychError {
   }
 }
 
+/** Tests by shape, because a gateway with custom endpoints can load two copies of the class. */
+export const isUncertainBatch = (error: unknown): error is UncertainBatch =>
+  error instanceof TriptychError && (error as Partial<UncertainBatch>).pending?.requestHash !== undefined;
+
 export const REQUEST_HASH_BYTES = 12;
 
 /** Binds an engine's state to the request that it resumes. */

@@ -24,6 +24,7 @@ export {
   batchItems,
   type ClearReply,
   type ClearRequest,
+  isUncertainBatch,
   type ItemResult,
   type PendingBatch,
   pendingBatch,

@@ -1,6 +1,6 @@
 /** A user's favorites: a queue of films in the user's own order. */
-import type { Placement } from '@app/contracts';
-import type { ItemCount, PendingWrite } from '@app/list-store';
+import type { ErrorCode, Placement } from '@app/contracts';
+import type { ItemCount, PendingBatch, PendingWrite } from '@app/list-store';
 import type { ConsistencyOptions, LookupReply, PageReply, PageRequest, ReplyMetadata, ServiceCall } from './service.js';
 
 export interface Favorite {
@@ -38,6 +38,34 @@ export interface AddFavorite extends FavoriteWrite {
 
 export type FavoriteReply = ReplyMetadata & { readonly favorite: Favorite };
 
+export interface FavoritesClear extends ConsistencyOptions {
+  readonly user: string;
+  /** The `pending` from the error of an earlier attempt of this request. The attempts together take effect only once. */
+  readonly pending?: PendingBatch;
+}
+
+/** Names 1 to 500 distinct films, in `add` and `remove` together. */
+export interface FavoritesBatch extends FavoritesClear {
+  /** New films are appended in this order, and existing films keep their positions. */
+  readonly add?: readonly string[];
+  /** Applied before the adds. */
+  readonly remove?: readonly string[];
+  readonly device?: string;
+}
+
+export type FavoriteResult = { readonly film: string } &
+  /** `favorite` is the entry in the list, or for `removed`, the entry that was removed. */
+  (
+    | { readonly result: 'added' | 'present' | 'removed'; readonly favorite: Favorite }
+    | { readonly result: 'absent' }
+    | { readonly result: 'rejected'; readonly error: { readonly code: ErrorCode; readonly detail: string } }
+  );
+
+/** Has one result for each film of `add`, and then one for each film of `remove`. */
+export type FavoritesBatchReply = ReplyMetadata & { readonly results: readonly FavoriteResult[] };
+
+export type ClearedFavorites = ReplyMetadata & { readonly removed: number };
+
 export interface FavoritesWatch {
   readonly user: string;
   /** The `seen` of the last event received, from any gateway. If omitted, the stream starts with the whole list. */
@@ -68,6 +96,13 @@ export interface FavoritesService {
   readonly add: ServiceCall<AddFavorite, FavoriteReply>;
   readonly remove: ServiceCall<FavoriteWrite, ReplyMetadata>;
   readonly move: ServiceCall<FavoriteWrite & { readonly position: Placement }, FavoriteReply>;
+  /**
+   * Adds and removes many films. See `ListStore.writeAll`. An implementation may omit this method and `clear`. The client then
+   * makes single writes instead.
+   */
+  readonly writeAll?: ServiceCall<FavoritesBatch, FavoritesBatchReply>;
+  /** Removes every film. See `ListStore.clear`. */
+  readonly clear?: ServiceCall<FavoritesClear, ClearedFavorites>;
   /** The number of lists that contain the film. Eventually consistent. */
   readonly count: ServiceCall<{ readonly film: string }, ItemCount>;
   /** Streams the changes to the list, made through any gateway, until unsubscribed. See `ListStore.watch`. */

@@ -1,8 +1,13 @@
 export type {
   AddFavorite,
+  ClearedFavorites,
   Favorite,
   FavoriteChange,
   FavoriteReply,
+  FavoriteResult,
+  FavoritesBatch,
+  FavoritesBatchReply,
+  FavoritesClear,
   FavoritesEvent,
   FavoritesLookup,
   FavoritesPageRequest,
@@ -39,7 +44,7 @@ export {
   type ServiceCall,
 } from './service.js';
 export type { Services } from './services.js';
-export { type GenreLookup, type GenreOf, genreLookup } from './stored/genre-lookup.js';
+export { type GenreLookup, type GenreOf, genreLookup, knownGenresFirst } from './stored/genre-lookup.js';
 export { encodeAddedFrom } from './stored/favorite-value.js';
 export { favoritesRow, storedFavorites, type StoredFavoritesOptions } from './stored/stored-favorites.js';
 export { storedFilms } from './stored/stored-films.js';

@@ -8,7 +8,7 @@ import { Id, NextCursor, Page, positionOf } from '../http/schemas.js';
 export const DEVICE_MAX_LENGTH = 128;
 
 /** Lone surrogates are rejected, because they do not survive UTF-8 encoding. */
-const Device = z
+export const Device = z
   .string()
   .min(1)
   .max(DEVICE_MAX_LENGTH)

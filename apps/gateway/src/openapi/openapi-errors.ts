@@ -16,6 +16,10 @@ export const PROBLEM_SCHEMA: SchemaObject = {
     detail: { type: 'string' },
     instance: { type: 'string', description: 'The trace id.' },
     code: { type: 'string', enum: Object.keys(PROBLEMS) },
+    retryToken: {
+      type: 'string',
+      description: 'Sent if the outcome of a batch or a clear is unknown. Repeat the request with it.',
+    },
   },
   additionalProperties: { description: 'Details of the error, such as the number of replicas needed.' },
 };
@@ -55,9 +59,9 @@ function codesOf(status: number): string {
   return OF_HTTP[status] ?? codes.map(([code]) => code).join(', ');
 }
 
-function headersOf(status: number, { headers, direct }: DocumentedRoute): ResponseObject['headers'] {
+function headersOf(status: number, { method, headers, direct }: DocumentedRoute): ResponseObject['headers'] {
   const isWrite = headers.includes(RETRY_TOKEN_HEADER);
-  const isUncertain = isWrite && (status === 503 || status === 504);
+  const isUncertain = (isWrite || (direct && method !== 'GET')) && (status === 503 || status === 504);
   return {
     ...GATEWAY_HEADERS,
     // This 404 is the result of a successful read, so it has the same headers as a 200.

@@ -36,7 +36,7 @@ export function describe(routes: readonly DocumentedRoute[], hasAccessControl: b
 function operationOf(route: DocumentedRoute, schemas: Schemas): OperationObject {
   const { method, tag, operationId, summary, description, inputs, headers, status } = route;
   const { path, query, body } = inputs;
-  const isRead = (method === 'GET' || method === 'POST') && !isPublic(route.url);
+  const isRead = (method === 'GET' || (method === 'POST' && !route.destructive)) && !isPublic(route.url);
   return {
     operationId,
     summary,

@@ -1,6 +1,6 @@
 /** Tracks the session and the writes of one request. request-contexts.ts reports them to the client. */
 import { type RowKey, TriptychError } from '@app/contracts';
-import type { Achieved, PendingWrite, SessionToken, WriteFailure } from '@app/list-store';
+import { type Achieved, isUncertainBatch, type PendingWrite, type SessionToken, type WriteFailure } from '@app/list-store';
 import type { CallScope, ConsistencyOptions, ReplyMetadata } from '@app/services';
 import type { Settings } from '@app/settings';
 import type { RequestedLevels } from '../http/consistency-header.js';
@@ -76,7 +76,8 @@ export class RequestScope implements CallScope {
   recordFailure(row: RowKey, error: unknown): void {
     const { code, seen, pending } = (error ?? {}) as Partial<WriteFailure>;
     this.isRetryInvalid ||= code === 'RETRY_TOKEN_INVALID';
-    if (pending !== undefined) (this.retried ??= new RetriedWrites([])).recordUncertain(pending);
+    // The retry token of a batch travels in the body (batch-retries.ts).
+    if (pending !== undefined && !isUncertainBatch(error)) (this.retried ??= new RetriedWrites([])).recordUncertain(pending);
     if (seen === undefined) return;
     this.isSessionNeeded = true;
     this.#see(row, seen);

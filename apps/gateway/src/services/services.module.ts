@@ -18,6 +18,7 @@ import {
   genreLookup,
   type GenreOf,
   type Implementation,
+  knownGenresFirst,
   type ServiceDeclaration,
   ServiceRegistry,
   storedFilms,
@@ -60,11 +61,7 @@ export function implementationOf({ declaration }: { readonly declaration: Declar
 
 /** The index is checked first, so that most adds need no extra call to the store. */
 function indexedGenreOf(index: FilmIndex, store: StoreConnection['store'], clock: Clock): GenreOf {
-  const { genreOf } = genreLookup(storedFilms(store), clock);
-  return (film, context) => {
-    const indexed = index.genreOf(film);
-    return indexed === undefined ? genreOf(film, context) : indexed;
-  };
+  return knownGenresFirst((film) => index.genreOf(film), genreLookup(storedFilms(store), clock).genreOf);
 }
 
 const layerProvider: Provider = {

@@ -3,11 +3,12 @@
  * fallback, sharing within the request, batching, span, `ServiceProtection`, reply validation and session.
  * docs/extend/circuits.md explains the order.
  */
-import { defer, map, type Observable, take, throwIfEmpty } from 'rxjs';
+import { catchError, defer, map, type Observable, take, throwError, throwIfEmpty } from 'rxjs';
 import { type CollapseStatistics, observableOf, withDeadline } from '@app/circuit';
 import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
 import type { ConsistencyOptions } from '../service.js';
+import { isUnhandled } from '../transports/service-errors.js';
 import { BatchedMethod } from './batched-method.js';
 import { indirect, processContext, unscoped } from './call-contexts.js';
 import type { CallScope, ScopedContext } from './call-scope.js';
@@ -136,7 +137,16 @@ export class ClientMethod {
   }
 
   #invoke(request: unknown, context: CallContext): Observable<unknown> {
-    return observableOf(this.service.implementation[this.name]!(request, context));
+    const { implementation } = this.service;
+    const { substitute } = this.method;
+    if (substitute === undefined) return observableOf(implementation[this.name]!(request, context));
+    const others = new Proxy(implementation, {
+      get: (_, name: string) => (other: unknown, given: CallContext) => observableOf(implementation[name]!(other, given)),
+    });
+    if (implementation[this.name] === undefined) return substitute(others, request, context);
+    return observableOf(implementation[this.name]!(request, context)).pipe(
+      catchError((error: unknown) => (isUnhandled(error) ? substitute(others, request, context) : throwError(() => error))),
+    );
   }
 
   #allowedRow(request: unknown, context: CallContext): RowKey {

@@ -61,7 +61,8 @@ export class ServiceRegistry {
     const protection = new ServiceProtection(name, policy, this.#budget, this.environment);
     const service = { name, implementation, protection, transport: isTransport(source) ? source.transport : 'local' };
     const methods = methodsOf(declaration).map(([key, method]) => {
-      assert(typeof implementation[key] === 'function', `the implementation of the service ${name} lacks the method ${key}`);
+      const isImplemented = typeof implementation[key] === 'function' || method.substitute !== undefined;
+      assert(isImplemented, `the implementation of the service ${name} lacks the method ${key}`);
       return [key, new ClientMethod(service, key, method, this.environment)] as const;
     });
     const client = Object.fromEntries(

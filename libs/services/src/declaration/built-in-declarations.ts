@@ -15,6 +15,7 @@ import type { FilmsLookup, FilmsService } from '../films-service.js';
 import type { FilmRow, RowsService } from '../rows-service.js';
 import { LOOKUP_MAX, type LookupReply } from '../service.js';
 import type { Services } from '../services.js';
+import { clearSingly, writeAllSingly } from '../single-writes.js';
 import { favoritesRow } from '../stored/stored-favorites.js';
 import { BOOKMARKS, marksRow, RATINGS } from '../stored/stored-marks.js';
 import { read, stream, write } from './method-declaration.js';
@@ -37,6 +38,8 @@ export const favoritesDeclaration = defineService<FavoritesService>(
     add: write({ row: favoritesOf, item }),
     remove: write({ row: favoritesOf, item }),
     move: write({ row: favoritesOf, item }),
+    writeAll: write({ row: favoritesOf, substitute: writeAllSingly }),
+    clear: write({ row: favoritesOf, substitute: clearSingly }),
     count: read({ access: () => ALL_FILMS }),
     watch: stream({ access: favoritesOf }),
   },

@@ -1,6 +1,7 @@
 /** Declares the methods of a service. A method takes one request object and returns an Observable of its reply. */
+import type { Observable } from 'rxjs';
 import type { z } from 'zod';
-import type { RowKey } from '@app/contracts';
+import type { CallContext, RowKey } from '@app/contracts';
 import type { HttpMapping } from '../transports/http-mapping.js';
 
 /** Reads and writes have one reply, and reads may be retried. A stream runs until unsubscribed. */
@@ -60,6 +61,11 @@ export interface WriteOptions<Request, Reply, RequestInput = Request, ReplyInput
   readonly idempotent?: boolean;
   /** Returns the item that a request writes in `row`. Setting this option enables retry tokens. */
   readonly item?: (request: NoInfer<Request>) => string;
+  /**
+   * Makes the method optional. If the implementation or its host lacks the method, the client calls this function, which does the
+   * same work with the other methods of `service`.
+   */
+  readonly substitute?: (service: any, request: NoInfer<Request>, context: CallContext) => Observable<NoInfer<ReplyInput>>;
 }
 
 export interface MethodDeclaration<Request = any, Reply = any, RequestInput = Request, ReplyInput = Reply>

@@ -22,7 +22,9 @@ export interface ServiceDeclaration<S, C = unknown> {
 export type ClientCall<Request, Reply> = (request: Request, context?: CallContext) => Observable<Reply>;
 
 type ClientOfInterface<S> = {
-  readonly [M in keyof S]: S[M] extends ServiceCall<infer Request, infer Reply> ? ClientCall<Request, Reply> : never;
+  readonly [M in keyof S]-?: NonNullable<S[M]> extends ServiceCall<infer Request, infer Reply>
+    ? ClientCall<Request, Reply>
+    : never;
 };
 
 /** The protected client of a declared service: `Client<typeof declaration>`. */
@@ -32,7 +34,7 @@ export type Client<D> = D extends ServiceDeclaration<infer S, infer C> ? (unknow
 export type Implementation<D> =
   D extends ServiceDeclaration<infer S>
     ? {
-        readonly [M in keyof S]: S[M] extends ServiceCall<infer Request, infer Reply>
+        readonly [M in keyof S]: NonNullable<S[M]> extends ServiceCall<infer Request, infer Reply>
           ? (request: Request, context: CallContext) => Observable<Reply> | PromiseLike<Reply>
           : never;
       }
@@ -59,7 +61,7 @@ type ClientOfMethods<Methods> = {
 type MethodsOfInterface<S> = {
   readonly [M in keyof S]:
     | MethodKind
-    | (S[M] extends ServiceCall<infer Request, infer Reply>
+    | (NonNullable<S[M]> extends ServiceCall<infer Request, infer Reply>
         ? MethodDeclaration<Request, any, any, any> & { readonly reply?: z.ZodType<Reply>; readonly hasFallback?: never }
         : never);
 };

@@ -4,13 +4,13 @@
  * are sent as wire errors, with code, message and details (wire-error.ts). Causes and stack traces stay on the server.
  */
 import { ERRORS, type ErrorCode, type ErrorDetails, TriptychError } from '@app/contracts';
-import { type PendingWrite, UncertainWrite, type WriteFailure } from '@app/list-store';
+import { type PendingBatch, type PendingWrite, UncertainBatch, UncertainWrite, type WriteFailure } from '@app/list-store';
 
 interface WireFailure {
   readonly code: string;
   readonly message: string;
   readonly details: ErrorDetails;
-  readonly pending: PendingWrite;
+  readonly pending: PendingWrite | PendingBatch;
   /** Null if the write was not part of a session. */
   readonly seen: Uint8Array | null;
 }
@@ -46,9 +46,12 @@ export function openEnvelope(received: unknown): unknown {
 }
 
 /** A code that only a newer peer knows becomes STORE_WRITE_UNCERTAIN. */
-function failureOf({ code, message, details, pending, seen }: WireFailure): UncertainWrite {
+function failureOf({ code, message, details, pending, seen }: WireFailure): UncertainWrite | UncertainBatch {
   const isKnown = Object.hasOwn(ERRORS, code) && ERRORS[code as ErrorCode].applied === 'unknown';
   const known = (isKnown ? code : 'STORE_WRITE_UNCERTAIN') as UncertainWrite['code'] &
     ('STORE_WRITE_UNCERTAIN' | 'DEADLINE_EXCEEDED');
-  return new UncertainWrite(known, message, isKnown ? details : { ...details, peerCode: code }, pending, seen ?? undefined);
+  const shown = isKnown ? details : { ...details, peerCode: code };
+  return 'requestHash' in pending
+    ? new UncertainBatch(known, message, shown, pending, seen ?? undefined)
+    : new UncertainWrite(known, message, shown, pending, seen ?? undefined);
 }

@@ -5,16 +5,66 @@
  * Genres are cached, so most adds need no call. For an unknown film, one replica is queried with a short timeout. If that fails,
  * the favorite is permanently stored without a genre, because a catalog outage must not fail or delay an add.
  */
-import { catchError, concatMap, defer, expand, filter, ignoreElements, map, type Observable, of } from 'rxjs';
+import {
+  catchError,
+  concatMap,
+  defer,
+  expand,
+  filter,
+  forkJoin,
+  ignoreElements,
+  isObservable,
+  map,
+  type Observable,
+  of,
+} from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, serviceContext } from '@app/contracts';
 import { type Film, genreIdOf } from '@app/films';
 import type { Clock } from '@app/time';
 import type { FilmsService } from '../films-service.js';
 import { readInPages } from '../read-in-pages.js';
+import { LOOKUP_MAX } from '../service.js';
 
 /** Returns a slug such as `romantic-comedy`, or null if there is no known genre. Cached results are synchronous. */
-export type GenreOf = (film: string, context: CallContext) => string | null | Observable<string | null>;
+export interface GenreOf {
+  (film: string, context: CallContext): string | null | Observable<string | null>;
+  /** Looks up many films together, and emits their genres in the same order. */
+  readonly all?: (films: readonly string[], context: CallContext) => Observable<readonly (string | null)[]>;
+}
+
+/** Emits the genres of the films, in the same order. */
+export function genresOf(
+  genreOf: GenreOf,
+  films: readonly string[],
+  context: CallContext,
+): Observable<readonly (string | null)[]> {
+  return defer(() => {
+    if (films.length === 0) return of([]);
+    if (genreOf.all !== undefined) return genreOf.all(films, context);
+    const genres = films.map((film) => genreOf(film, context));
+    return forkJoin(genres.map((genre) => (isObservable(genre) ? genre : of(genre))));
+  });
+}
+
+/** Returns a GenreOf that asks `others` only for the films for which `known` returns undefined. */
+export function knownGenresFirst(known: (film: string) => string | null | undefined, others: GenreOf): GenreOf {
+  const one: GenreOf = (film, context) => {
+    const genre = known(film);
+    return genre === undefined ? others(film, context) : genre;
+  };
+  const all: GenreOf['all'] = (films, context) => {
+    const genres = films.map((film) => known(film));
+    const unknown = films.filter((_, at) => genres[at] === undefined);
+    return genresOf(others, unknown, context).pipe(
+      map((found) => {
+        const rest = found.values();
+        return genres.map((genre) => (genre === undefined ? (rest.next().value as string | null) : genre));
+      }),
+    );
+  };
+  return Object.assign(one, { all });
+}
 
 export interface GenreLookup {
   readonly genreOf: GenreOf;
@@ -41,16 +91,24 @@ export function genreLookup(films: Pick<FilmsService, 'lookup' | 'page'>, clock:
     if (known.size > FILMS_MAX) known.delete(known.keys().next().value!);
     return genre;
   };
-  const genreOf: GenreOf = (film, context) => {
+  const lookUp = (asked: readonly string[], context: CallContext): Observable<(string | null)[]> => {
     const nowMs = clock.monotonicMs();
-    const found = known.get(film);
-    if (found !== undefined && nowMs < found.untilMs) return found.genre;
     const brief = { ...context, deadlineMs: nowMs + Math.min((context.deadlineMs - nowMs) / 2, LOOKUP_TIMEOUT_MS) };
-    return films.lookup({ films: [film], level: 'ONE' }, brief).pipe(
-      map(({ found: [inCatalog = null] }) => remember(film, inCatalog)),
-      catchError(() => of(null)),
-    );
+    const lookups = Array.from({ length: Math.ceil(asked.length / LOOKUP_MAX) }, (_, number) => {
+      const some = asked.slice(number * LOOKUP_MAX, (number + 1) * LOOKUP_MAX);
+      return films.lookup({ films: some, level: 'ONE' }, brief).pipe(
+        map(({ found }) => some.map((film, at) => remember(film, found[at] ?? null))),
+        catchError(() => of(some.map(() => null))),
+      );
+    });
+    return forkJoin(lookups).pipe(map((genres) => genres.flat()));
   };
+  const cached = (film: string): string | null | undefined => {
+    const found = known.get(film);
+    return found !== undefined && clock.monotonicMs() < found.untilMs ? found.genre : undefined;
+  };
+  const lookUpOne: GenreOf = (film, context) => lookUp([film], context).pipe(map(([genre = null]) => genre));
+  const genreOf = knownGenresFirst(cached, Object.assign(lookUpOne, { all: lookUp }));
   /** Emits the number of films found. */
   const read$ = defer(() =>
     readInPages(FILMS_MAX, (page) =>

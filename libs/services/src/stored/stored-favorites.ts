@@ -13,12 +13,13 @@ import {
   type RowKey,
   TriptychError,
 } from '@app/contracts';
-import type { ListStore, RowEvent, WriteReply } from '@app/list-store';
+import type { ItemResult, ListStore, RowEvent, WriteReply } from '@app/list-store';
 import { genreSlug } from '@app/films';
 import { concatMap, defer, isObservable, map, type Observable } from 'rxjs';
 import type {
   FavoriteChange,
   FavoriteReply,
+  FavoriteResult,
   FavoritesEvent,
   FavoritesPageRequest,
   FavoritesService,
@@ -26,7 +27,7 @@ import type {
   PlacedFavorite,
 } from '../favorites-service.js';
 import { decodeAddedFrom, encodeAddedFrom, favoriteOf } from './favorite-value.js';
-import type { GenreOf } from './genre-lookup.js';
+import { type GenreOf, genresOf } from './genre-lookup.js';
 import { metadataOf, storedLookup, storedPage } from './stored-page.js';
 
 export interface StoredFavoritesOptions {
@@ -41,9 +42,9 @@ export const favoritesRow = (user: string): RowKey => ({ table: TABLE, row: user
 
 /** Adds REQUEST_INVALID to the store's errors, if a film is placed next to itself or a genre name is malformed. */
 export function storedFavorites(
-  listStore: Pick<ListStore, 'write' | 'list' | 'get' | 'count' | 'watch'>,
+  listStore: Pick<ListStore, 'write' | 'writeAll' | 'clear' | 'list' | 'get' | 'count' | 'watch'>,
   { zone, genreOf }: StoredFavoritesOptions,
-): FavoritesService {
+): Required<FavoritesService> {
   const write = (request: FavoriteWrite, asked: Operation, context: CallContext): Observable<WriteReply> => {
     const { user, film, pending, level, fallback, seen } = request;
     const first = { table: TABLE, row: user, level, fallback, seen, item: film, operation: asked };
@@ -77,6 +78,22 @@ export function storedFavorites(
         rejectOwnNeighbour(request.film, request.position);
         return write(request, { kind: 'move', placement: request.position }, context);
       }).pipe(map(favoriteReply)),
+    writeAll: ({ user, add = [], remove = [], device = null, level, fallback, seen, pending }, context) =>
+      genresOf(genreOf, add, context).pipe(
+        concatMap((genres) => {
+          const values = new Map([...new Set(genres)].map((genre) => [genre, encodeAddedFrom({ zone, device }, genre)]));
+          const items = add.map((item, at) => ({ item, value: values.get(genres[at]!)! }));
+          return listStore.writeAll({ ...favoritesRow(user), level, fallback, seen, pending, add: items, remove }, context);
+        }),
+        map((reply) => {
+          const films = [...add, ...remove];
+          return { ...metadataOf(reply), results: reply.results.map((result, at) => resultOf(films[at]!, result)) };
+        }),
+      ),
+    clear: ({ user, level, fallback, seen, pending }, context) =>
+      defer(() => listStore.clear({ ...favoritesRow(user), level, fallback, seen, pending }, context)).pipe(
+        map((reply) => ({ ...metadataOf(reply), removed: reply.removed })),
+      ),
     count: ({ film }, context) => defer(() => listStore.count({ table: TABLE, item: film }, context)),
     watch: ({ user, seen, atLeast }, context) =>
       defer(() => listStore.watch({ ...favoritesRow(user), seen, atLeast }, context).pipe(map(eventOf))),
@@ -91,6 +108,12 @@ function whereOf({ device, genre }: FavoritesPageRequest): ListRequest['where'] 
 function favoriteReply(reply: WriteReply): FavoriteReply {
   assert(reply.item !== null, 'the store replies to an add or a move with the item');
   return { achieved: reply.achieved, seen: reply.seen, favorite: favoriteOf(reply.item) };
+}
+
+function resultOf(film: string, one: ItemResult): FavoriteResult {
+  if (one.result === 'absent') return { film, result: one.result };
+  if (one.result === 'rejected') return { film, result: one.result, error: { code: one.error.code, detail: one.error.message } };
+  return { film, result: one.result, favorite: favoriteOf(one.item) };
 }
 
 function eventOf(event: RowEvent): FavoritesEvent {

@@ -42,7 +42,7 @@ export type Target = { [S in ServiceName]: S | `${S}.${keyof Services[S] & strin
 
 /** The methods that a test needs. A Promise does not run in virtual time, so return the reply itself or an Observable. */
 export type FakeImplementation<S> = {
-  readonly [M in keyof S]?: S[M] extends ServiceCall<infer Request, infer Reply>
+  readonly [M in keyof S]?: NonNullable<S[M]> extends ServiceCall<infer Request, infer Reply>
     ? (request: Request, context: CallContext) => Reply | Observable<Reply> | Promise<Reply>
     : never;
 };
@@ -268,6 +268,9 @@ export class FakeServices<C extends Clock = SimClock> {
     const method = `${name}.${key}`;
     const call$ = defer(() => {
       const implementation = this.#implementations.get(name)!;
+      const substitute = this.#declarations.get(name)!.details?.[key]?.substitute;
+      if (implementation[key] === undefined && substitute !== undefined)
+        return substitute(this.implementation(this.#declarations.get(name)!), request, context);
       assert(implementation[key] !== undefined, `the fake of ${name} lacks the method ${key}`);
       const reply = implementation[key](request, context);
       return isObservable(reply) || reply instanceof Promise ? reply : of(reply);

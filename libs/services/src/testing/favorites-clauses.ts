@@ -1,5 +1,6 @@
 /** The part of the services contract specific to favorites. */
 import { assert } from '@app/contracts';
+import { isUncertainBatch, type UncertainBatch } from '@app/list-store';
 import { describe, expect, it } from 'vitest';
 import type { FavoritesEvent } from '../favorites-service.js';
 import type { RunClause } from './services-driver.js';
@@ -51,6 +52,43 @@ export function favoritesClauses(run: RunClause): void {
         const { favorite } = driver.answer(favorites.move({ user: USER, film: 'ran-1985', position: 'first' }, driver.context()));
         expect(favorite.film).toBe('ran-1985');
         expect(driver.favoritesOf(USER)).toEqual(['ran-1985', 'heat-1995', 'jaws-1975']);
+      }),
+    );
+
+    it(
+      'are added and removed in a batch, with a result for each film, and cleared',
+      run((driver) => {
+        const { favorites } = driver.services;
+        driver.addFavorites(USER, 'heat-1995', 'ran-1985');
+        const batch = { user: USER, add: ['up-2009', 'heat-1995', 'jaws-1975'], remove: ['ran-1985', 'big-1988'], device: 'tv' };
+        expect(driver.answer(favorites.writeAll!(batch, driver.context())).results).toMatchObject([
+          { film: 'up-2009', result: 'added', favorite: { film: 'up-2009', addedFrom: { zone: 'zone-a', device: 'tv' } } },
+          { film: 'heat-1995', result: 'present', favorite: { addedFrom: { device: null } } },
+          { film: 'jaws-1975', result: 'added' },
+          { film: 'ran-1985', result: 'removed', favorite: { film: 'ran-1985' } },
+          { film: 'big-1988', result: 'absent' },
+        ]);
+        expect(driver.favoritesOf(USER)).toEqual(['heat-1995', 'up-2009', 'jaws-1975']);
+        expect(driver.answer(favorites.clear!({ user: USER }, driver.context())).removed).toBe(3);
+        expect(driver.answer(favorites.clear!({ user: USER }, driver.context())).removed).toBe(0);
+        expect(driver.favoritesOf(USER)).toEqual([]);
+      }),
+    );
+
+    it(
+      'a batch whose reply is lost is resumed, and does not bring back a film that was removed since',
+      run((driver) => {
+        const { favorites } = driver.services;
+        const batch = { user: USER, add: ['heat-1995', 'ran-1985'] };
+        driver.harness.loseNextReply(true);
+        const failure = driver.failure(favorites.writeAll!(batch, driver.context()));
+        assert(isUncertainBatch(failure), `the outcome should be unknown, but: ${failure.message}`);
+        const { pending, seen }: UncertainBatch = failure;
+        driver.clock.advance(5_000);
+        driver.answer(favorites.remove({ user: USER, film: 'heat-1995' }, driver.context()));
+        const { results } = driver.answer(favorites.writeAll!({ ...batch, pending, seen }, driver.context()));
+        expect(results.map(({ result }) => result)).toEqual(['added', 'added']);
+        expect(driver.favoritesOf(USER)).toEqual(['ran-1985']);
       }),
     );
 

@@ -9,6 +9,7 @@ import { methodsOf, type ServiceDeclaration } from '../declaration/service-decla
 import type { ServiceCall } from '../service.js';
 import { AddressChoice, type AttemptEnd } from './address-choice.js';
 import type { Located } from './addresses.js';
+import { isUnhandled } from './service-errors.js';
 import type { TransportEnvironment } from './transport.js';
 
 /** One process of a service. */
@@ -29,7 +30,7 @@ export function withFailover<S>(
 ): S {
   const choice = new AddressChoice(instances, zone, clock);
 
-  function callOf(name: string, { kind, idempotent }: MethodDeclaration): ServiceCall<unknown, unknown> {
+  function callOf(name: string, { kind, idempotent, substitute }: MethodDeclaration): ServiceCall<unknown, unknown> {
     const unanswered = new UnansweredRequests();
     return (request, context) =>
       defer(() => {
@@ -59,7 +60,8 @@ export function withFailover<S>(
               unanswered.forget(request);
             }),
             catchError((error: unknown) => {
-              const how = endOf(error);
+              // A healthy instance may lack an optional method.
+              const how = substitute !== undefined && isUnhandled(error) ? 'responded' : endOf(error);
               end(how);
               if (!(error instanceof TriptychError)) throw error;
               failed.add(instance);

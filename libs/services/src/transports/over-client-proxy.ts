@@ -1,7 +1,7 @@
 /** Calls a Nest microservice through any ClientProxy. The pattern is `service.method`, and the payload is the request itself. */
 import { catchError, defaultIfEmpty, defer, mergeMap, type Observable, take } from 'rxjs';
 import { withDeadline } from '@app/circuit';
-import type { CallContext } from '@app/contracts';
+import { type CallContext, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { methodsOf, type ServiceDeclaration } from '../declaration/service-declaration.js';
 import type { ServiceCall } from '../service.js';
@@ -56,7 +56,12 @@ function send(proxy: ClientProxyLike, service: string, method: string, request: 
         catchError((sent: unknown) => {
           const hasNoHandler = typeof sent === 'string' && sent.startsWith('There is no matching message handler');
           throw hasNoHandler
-            ? serviceError('SERVICE_UNREACHABLE', service, `has no handler for ${method}`)
+            ? serviceError(
+                'SERVICE_UNREACHABLE',
+                service,
+                `has no handler for ${method}`,
+                new TriptychError('ROUTE_UNKNOWN', sent),
+              )
             : microserviceError(service, sent);
         }),
       ),

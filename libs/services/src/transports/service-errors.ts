@@ -9,6 +9,10 @@ export function serviceError(code: ErrorCode, service: string, happened: string,
   return new TriptychError(code, `the service ${service} ${happened}${suffix}`, { service }, { cause });
 }
 
+/** Returns whether a call failed because its host has no handler for the method. The transports keep ROUTE_UNKNOWN as the cause. */
+export const isUnhandled = (error: unknown): boolean =>
+  error instanceof TriptychError && error.cause instanceof TriptychError && error.cause.code === 'ROUTE_UNKNOWN';
+
 type CodesByStatus = Readonly<Record<number, ErrorCode>>;
 
 const MISTAKES: CodesByStatus = {
