@@ -40,7 +40,11 @@ export const BatchBody = z
       context.addIssue(`"add" and "remove" may have ${BATCH_ITEMS_MAX} films together, but have ${count}`);
     else if (inBoth !== undefined) context.addIssue(`${inBoth} is in both "add" and "remove"`);
   })
-  .meta({ id: 'ChangeFavorites' });
+  .meta({
+    id: 'ChangeFavorites',
+    description: 'Needs `add`, `remove` or `"clear": true`. The arrays may have 500 films together, and no film in common.',
+    not: { properties: { add: { enum: [null] }, remove: { enum: [null] }, clear: { enum: [null, false] } } },
+  });
 export type BatchBody = z.output<typeof BatchBody>;
 
 const FilmResult = z

@@ -33,6 +33,11 @@ const SUCCESSES: Readonly<Record<string, readonly Request[]>> = {
     ['GET', `${USER}/favorites?limit=500&device=TV`],
     ['GET', `${USER}/favorites?include=film`],
   ],
+  changeFavorites: [
+    ['POST', '/v1/users/bob/favorites', { body: { add: [FILM, FILM, 'other'], remove: ['absent'], device: 'TV' } }],
+    ['POST', '/v1/users/bob/favorites', { body: { remove: [FILM] } }],
+    ['POST', '/v1/users/bob/favorites', { body: { clear: true } }],
+  ],
   setBookmark: [
     ['PUT', `${USER}/bookmarks/${FILM}`, { body: { secondsWatched: 100 } }],
     ['PUT', `${USER}/bookmarks/in-no-catalog`, { body: { secondsWatched: 100 } }],

@@ -53,7 +53,7 @@ describe('a request', () => {
 
   it('with the wrong method says which are allowed, also with a slash at the end', async () => {
     const { status, headers } = await gateway.ask('DELETE', `${LIST}/`);
-    expect([status, headers['allow']]).toEqual([405, 'GET, HEAD']);
+    expect([status, headers['allow']]).toEqual([405, 'GET, HEAD, POST']);
   });
 });
 

@@ -200,8 +200,8 @@ describe('routes and methods', () => {
 
   it('with the wrong method get 405 and the allowed methods', async () => {
     const cases: [string, string, string][] = [
-      ['POST', '/v1/users/ada/favorites', 'GET, HEAD'],
-      ['DELETE', '/v1/users/ada/favorites', 'GET, HEAD'],
+      ['PUT', '/v1/users/ada/favorites', 'GET, HEAD, POST'],
+      ['DELETE', '/v1/users/ada/favorites', 'GET, HEAD, POST'],
       ['GET', URL_OF, 'DELETE, PATCH, PUT'],
       ['POST', URL_OF, 'DELETE, PATCH, PUT'],
       ['OPTIONS', URL_OF, 'DELETE, PATCH, PUT'],

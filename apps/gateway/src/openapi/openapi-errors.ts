@@ -66,6 +66,7 @@ function headersOf(status: number, { method, headers, direct }: DocumentedRoute)
     ...GATEWAY_HEADERS,
     // This 404 is the result of a successful read, so it has the same headers as a 200.
     ...(status === 404 && !isWrite && direct && ANSWER_HEADERS),
+    ...(method !== 'GET' && { 'Retry-Token': text('Repeats the header of the request, which this route ignores.') }),
     ...(isWrite && { 'Retry-Token': text('Sent if the outcome of this write, or of the attempt that it retries, is unknown.') }),
     ...(isUncertain && { 'Session-Token': text('Sent if the outcome of the write is unknown.') }),
     ...(status === 401 && { 'WWW-Authenticate': text('`Bearer`, with the reason if a token was rejected.') }),
