@@ -21,7 +21,7 @@ let dev: ChildProcess | undefined;
 let printed = '';
 let standInPid: number;
 
-const npm = (...words: string[]): Promise<string> => installed.run('npm', '--prefix', project, ...words);
+const npm = (...words: string[]): Promise<string> => installed.inside('my-gateway').run('npm', ...words);
 const triptych = (...words: string[]): Promise<string> =>
   installed.run('npx', 'triptych', ...words, '--data', `${project}/.triptych`);
 const processes = () => readClusterFile(path.join(project, '.triptych'))!.processes;
@@ -80,7 +80,7 @@ it('the new project passes its tests, and runs with its stand-in', async () => {
   expect(await npm('test')).toMatch(/Tests +3 passed/);
   const environment = { RECOMMENDATIONS_URL: `http://127.0.0.1:${await freePortBlock('127.0.0.1', 1)}` };
   const start = (): void => {
-    dev = installed.start(environment, 'npm', '--prefix', project, 'run', 'dev', '--', '--port', '0');
+    dev = installed.inside('my-gateway').start(environment, 'npm', 'run', 'dev', '--', '--port', '0');
     dev.stdout!.on('data', (chunk: Buffer) => (printed += String(chunk)));
   };
   standInPid = Number((await shows(/Its pid is (\d+)[^]*^ready$/m, start, START_MS))[1]);

@@ -26,6 +26,8 @@ export interface InstalledPackage {
    * the compiler's errors.
    */
   compile(file: string): Promise<void>;
+  /** Returns the project in a subdirectory. Use it instead of `npm --prefix`, which hides the machine's npm configuration. */
+  inside(subdirectory: string): InstalledPackage;
   remove(): void;
 }
 
@@ -64,18 +66,22 @@ export async function installProject(
 ): Promise<InstalledPackage> {
   const env = userEnvironment(directory);
   const project = mkdtempSync(path.join(directory, 'project-'));
-  const write = (name: string, text: string) => writeFileSync(path.join(project, name), text);
-  write('package.json', JSON.stringify({ type }));
+  writeFileSync(path.join(project, 'package.json'), JSON.stringify({ type }));
   const beganMs = performance.now();
   await runIn(project, env, 'npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', ...packages]);
+  return projectAt(directory, project, performance.now() - beganMs);
+}
+
+function projectAt(directory: string, project: string, installMs: number): InstalledPackage {
+  const env = userEnvironment(directory);
   return {
     project,
-    installMs: performance.now() - beganMs,
+    installMs,
     environment: env,
     run: (command, ...words) => runIn(project, env, command, words),
     start: (more, command, ...words) =>
       spawn(command, words, { cwd: project, env: { ...env, ...more }, detached: true, stdio: ['ignore', 'pipe', 'inherit'] }),
-    write,
+    write: (name, text) => writeFileSync(path.join(project, name), text),
     async compile(name) {
       const compiler = path.join(ROOT, 'node_modules/typescript-7/bin/tsc');
       const types = ['--types', 'node', '--typeRoots', path.join(ROOT, 'node_modules/@types')];
@@ -95,6 +101,7 @@ export async function installProject(
         },
       );
     },
+    inside: (subdirectory) => projectAt(directory, path.join(project, subdirectory), installMs),
     remove: () => rmSync(directory, { recursive: true, force: true }),
   };
 }
@@ -130,7 +137,7 @@ async function runIn(cwd: string, env: NodeJS.ProcessEnv, command: string, words
 function userEnvironment(directory: string): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = {};
   for (const [name, value] of Object.entries(process.env))
-    if (!/^(npm_(?!config_registry)|NODE_|VITEST|TRIPTYCH_)/.test(name)) env[name] = value;
+    if (!/^(npm_(?!config_registry)|NODE_(?!EXTRA_CA_CERTS)|VITEST|TRIPTYCH_)/.test(name)) env[name] = value;
   const isOurs = (folder: string) =>
     folder.startsWith(ROOT) || folder.endsWith('/node_modules/.bin') || folder.endsWith('node-gyp-bin');
   return {
