@@ -35,6 +35,8 @@ export interface TokenRequest {
   readonly user: string;
   /** Without a role, the token gives access only to the user's own lists. */
   readonly role?: (typeof TOKEN_ROLES)[number] | undefined;
+  /** Further user ids that the token may act for. */
+  readonly profiles?: readonly string[] | undefined;
 }
 
 /**

@@ -18,6 +18,8 @@ export interface Principal {
   readonly kind: 'device' | 'service' | 'admin';
   /** The authenticated name, or 'anonymous' if authentication is off. */
   readonly name: string;
+  /** Further user ids that a device may act for. Only the gateway that verified the token knows them: they are not sent on. */
+  readonly profiles?: readonly string[];
 }
 
 /** Decides whether a principal may access a row. The only implementation allows everything and reports this at startup. */

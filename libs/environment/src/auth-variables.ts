@@ -28,6 +28,7 @@ export const authVariables = {
   TRIPTYCH_AUTH_AUDIENCE_CLAIM: someText.default('aud'),
   TRIPTYCH_AUTH_USER_CLAIM: someText.optional(),
   TRIPTYCH_AUTH_ROLES_CLAIM: someText.optional(),
+  TRIPTYCH_AUTH_PROFILES_CLAIM: someText.optional(),
   TRIPTYCH_AUTH_MAP_USERS: oneOf('on', 'off').default('off'),
   TRIPTYCH_AUTH_CLOCK_TOLERANCE_SECONDS: wholeNumber(0, 300).default(15),
 };
@@ -47,6 +48,7 @@ export function authOf(read: z.infer<z.ZodObject<typeof authVariables>>, context
       audienceClaim: read.TRIPTYCH_AUTH_AUDIENCE_CLAIM,
       userClaim: read.TRIPTYCH_AUTH_USER_CLAIM,
       rolesClaim: read.TRIPTYCH_AUTH_ROLES_CLAIM,
+      profilesClaim: read.TRIPTYCH_AUTH_PROFILES_CLAIM,
       mapsUsers,
       toleranceS: read.TRIPTYCH_AUTH_CLOCK_TOLERANCE_SECONDS,
     };

@@ -25,11 +25,11 @@ export async function startAccessControl(
     warnOfOpenDoor(host, log);
     return { authenticator: undefined, obstacle: () => null };
   }
-  const { keys, userClaim, rolesClaim, ...rules } = auth;
+  const { keys, userClaim, rolesClaim, profilesClaim, ...rules } = auth;
   const keyRing = new KeyRing(keySource(keys, 'TRIPTYCH_AUTH_KEYS'), clock, log);
   await keyRing.start();
   return {
-    authenticator: new TokenAuthenticator(keyRing, { ...rules, user: userClaim, roles: rolesClaim }, clock),
+    authenticator: new TokenAuthenticator(keyRing, { ...rules, user: userClaim, roles: rolesClaim, profiles: profilesClaim }, clock),
     obstacle: () => (keyRing.current === null ? noKeys() : null),
     onApplicationShutdown: () => keyRing.stop(),
   };

@@ -62,7 +62,8 @@ export class AccessFailureLog {
   #recordDenial({ message }: Error, { id, params, caller: { principal, roles } }: FastifyRequest): void {
     const { userId } = params as { readonly userId?: string };
     const users = userId !== undefined && { expected: truncated(userId), actual: principal.name };
-    const fields = { traceId: id, reason: message, ...users, ...(roles && { rolesClaim: roles.claim, roles: roles.values }) };
+    const profiles = principal.profiles && { profiles: truncated(principal.profiles) };
+    const fields = { traceId: id, reason: message, ...users, ...profiles, ...(roles && { rolesClaim: roles.claim, roles: roles.values }) };
     this.#log.record(`denied ${principal.kind}`, { level: 'warn', message: 'access denied', fields });
   }
 }

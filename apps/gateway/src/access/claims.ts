@@ -3,7 +3,8 @@ import type { Principal } from '@app/contracts';
 import { ANONYMOUS } from './caller.js';
 import { claimAt, type Claims } from './claim-path.js';
 import { tokenRejected } from './access-failures.js';
-import { isUserId, mappedUserId } from './user-ids.js';
+import { profilesIn } from './profiles.js';
+import { integerIn, isUserId, userIdOf } from './user-ids.js';
 
 export type { Claims };
 
@@ -16,6 +17,8 @@ export interface ClaimRules {
    * not be an object.
    */
   readonly roles?: string | undefined;
+  /** The claim that names further users that a user may act for (profiles.ts). By default, no claim does. */
+  readonly profiles?: string | undefined;
   /** Whether to derive a valid user id from a user claim that is not one. By default, a token with such a claim is rejected. */
   readonly mapsUsers?: boolean;
 }
@@ -36,8 +39,8 @@ export const ROLES = { service: 'triptych-service', admin: 'triptych-admin' } as
 const SUBJECT = /^\P{Cc}{1,255}$/u;
 
 /**
- * @param exactClaims returns the claims with each number as its source text; called only if the user claim is a number
- * @throws AUTHENTICATION_REQUIRED if the token does not identify its holder
+ * @param exactClaims returns the claims with each number as its source text; called only if a user id is a number
+ * @throws AUTHENTICATION_REQUIRED if the token does not identify its holder, or its profiles are malformed
  */
 export function holderOf(claims: Claims, rules: ClaimRules, exactClaims: () => Claims): Holder {
   const { user: claim = 'sub', mapsUsers = false } = rules;
@@ -45,10 +48,14 @@ export function holderOf(claims: Claims, rules: ClaimRules, exactClaims: () => C
   const value = claimAt(claims, claim);
   const isNumeric = typeof value === 'number' && (rules.user !== undefined || mapsUsers);
   const subject = isNumeric ? integerIn(claimAt(exactClaims(), claim)) : value;
-  const userId = mapsUsers ? mappedUserId(subject) : isUserId(subject) ? subject : null;
+  const userId = userIdOf(subject, mapsUsers);
   // Many identity providers set the user claim only for users. A service or an administrator without it is named after `sub`.
   const name = kind === 'device' ? userId : isUserId(subject) ? subject : (nameOfSubject(claims) ?? userId);
-  if (name !== null) return { principal: { kind, name }, userId };
+  if (name !== null) {
+    const profiles =
+      kind === 'device' && rules.profiles !== undefined ? profilesIn(claims, rules.profiles, mapsUsers, exactClaims) : [];
+    return { principal: profiles.length === 0 ? { kind, name } : { kind, name, profiles }, userId };
+  }
   const message = `the token's claim ${JSON.stringify(claim)} is not a valid user id`;
   throw tokenRejected(message, { claim, expected: expectedUser(rules, value), actual: value }, { claim });
 }
@@ -60,8 +67,6 @@ function expectedUser({ user, mapsUsers = false }: ClaimRules, value: unknown): 
   if (mapsUsers) return 'a non-empty string of well-formed Unicode';
   return '1 to 128 characters of A-Z a-z 0-9 . _ ~ -; set TRIPTYCH_AUTH_MAP_USERS=on to accept other strings';
 }
-
-const integerIn = (text: unknown): unknown => (/^-?\d+$/.test(String(text)) ? text : undefined);
 
 /** Limits the work that a forged token can cause. No real token has this many claims that look like a user id. */
 const NAMES_MAX = 20;

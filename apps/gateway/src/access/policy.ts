@@ -1,10 +1,10 @@
 /**
- * The access policy. Users can access their own lists, and services and administrators can access all lists. Any authenticated
- * caller can read the catalog, but only administrators can change it.
+ * The access policy. Users can access their own lists and those of their profiles, and services and administrators can access all
+ * lists. Any authenticated caller can read the catalog, but only administrators can change it.
  */
 import { type AccessPolicy, type CallContext, ownerOfRow, type Principal, type RowKey, TriptychError } from '@app/contracts';
 
-export const mayActFor = ({ kind, name }: Principal, user: string): boolean => kind !== 'device' || name === user;
+export const mayActFor = ({ kind, name, profiles }: Principal, user: string): boolean => kind !== 'device' || name === user || profiles?.includes(user) === true;
 
 export const ownLists: AccessPolicy = {
   mayAccess(principal, action, table, row) {

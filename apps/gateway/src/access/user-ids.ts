@@ -26,3 +26,10 @@ export function mappedUserId(subject: unknown): string | null {
   const isKept = subject !== ME && !subject.startsWith(PREFIX) && isUserId(subject);
   return isKept ? subject : PREFIX + hash('sha256', subject, 'hex');
 }
+
+/** Returns the user id that a value in a token stands for, or null if there is none. */
+export const userIdOf = (subject: unknown, mapsUsers: boolean): string | null =>
+  mapsUsers ? mappedUserId(subject) : isUserId(subject) ? subject : null;
+
+/** Returns the source text of a number if it is an integer, and otherwise undefined. */
+export const integerIn = (text: unknown): unknown => (/^-?\d+$/.test(String(text)) ? text : undefined);

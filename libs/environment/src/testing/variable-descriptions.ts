@@ -89,6 +89,8 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_AUTH_USER_CLAIM:
       'The claim that contains the user id. If unset, `sub` is used, and must be a string unless `TRIPTYCH_AUTH_MAP_USERS` is on.',
     TRIPTYCH_AUTH_ROLES_CLAIM: 'The claim that contains the roles. If unset, `roles` is used, and must be an array or a string.',
+    TRIPTYCH_AUTH_PROFILES_CLAIM:
+      'The claim that names the [profiles](../operate/access-control.md#profiles) that a user may act for. If unset, no claim does.',
     TRIPTYCH_AUTH_MAP_USERS:
       "`on` hashes subjects that are not valid user ids, and resolves the user id `me` to the token's user. It requires access control.",
     TRIPTYCH_AUTH_CLOCK_TOLERANCE_SECONDS: 'The clock skew to tolerate when checking `nbf` and `exp`.',

@@ -36,7 +36,9 @@ function replacer(_key: string, value: unknown): unknown {
   return value instanceof Map || value instanceof Set ? [...value] : value;
 }
 
-export const callerOf = ({ principal }: CallContext): string => `${principal.kind}/${principal.name}`;
+/** Two tokens of one user can name different profiles, and must then not share replies. */
+export const callerOf = ({ principal: { kind, name, profiles } }: CallContext): string =>
+  profiles === undefined ? `${kind}/${name}` : `${kind}/${name}/${profiles.join()}`;
 
 /** Returns the parsed value. The error names the first invalid field. */
 export function parsed(
