@@ -54,6 +54,14 @@ it('serves users their own lists, and services all, through every gateway and th
   }
 });
 
+it('serves the lists of the profiles that a token names', async () => {
+  const headers = await headersFor('cy', '--profiles', 'kid,ann');
+  const statuses = ['cy', 'kid', 'ann', 'bob'].map((user) =>
+    statusOf(`${cluster.roundRobin}/v1/users/${user}/favorites`, headers),
+  );
+  expect(await Promise.all(statuses)).toEqual([200, 200, 200, 403]);
+});
+
 it('accepts existing tokens after a gateway restarts', async () => {
   const ann = await headersFor('ann');
   await cluster.kill('gateway-a');

@@ -29,9 +29,9 @@ export function requireDistinct(items: readonly string[]): void {
 }
 
 /** Returns the candidates for a page, in page order. */
-export function placesFor<P extends Place>(places: readonly P[], { after, fromEnd }: ListRequest): P[] {
+export function placesFor<P extends Place>(places: readonly P[], { after, fromEnd, before }: ListRequest): P[] {
   const sorted = places.filter((place) => after === undefined || comparePlaces(place, after) > 0).sort(comparePlaces);
-  return fromEnd === true ? sorted.reverse() : sorted;
+  return fromEnd === true ? sorted.filter((place) => before === undefined || comparePlaces(place, before) < 0).reverse() : sorted;
 }
 
 /** Returns whether the value has all the attributes in `where`. */

@@ -10,6 +10,8 @@ import { matches, type Page, placesFor } from './page.js';
 
 /** Lists up to this length are read in full. */
 const WHOLE_MAX_ITEMS = 200;
+/** Exceeds the length of any list. Reading a list page by page would read all its positions for every page. */
+const ANY_LIST_MAX_ITEMS = 100_000;
 /** A filtered page examines at most this many items, in batches of the size below. */
 const EXAMINED_MAX = 2_000;
 const EXAMINED_AT_ONCE = 500;
@@ -20,8 +22,9 @@ export interface PageRead extends Coordinated {
 }
 
 export function readPage(cells: Cells, request: ListRequest, call: CellCall): Observable<PageRead> {
-  return cells.readRow(request, WHOLE_MAX_ITEMS, call).pipe(
+  return cells.readRow(request, request.whole ? ANY_LIST_MAX_ITEMS : WHOLE_MAX_ITEMS, call).pipe(
     concatMap((row) => {
+      if (row.isWhole && request.whole) return of({ ...row, page: allRemaining(request, row.items) });
       if (row.isWhole) return fillPage(request, row.items, () => of(row.items)).pipe(map((page) => ({ ...row, page })));
       return cells.readPlaces(request, call).pipe(
         concatMap(({ places, ...read }) => {
@@ -31,6 +34,16 @@ export function readPage(cells: Cells, request: ListRequest, call: CellCall): Ob
       );
     }),
   );
+}
+
+function allRemaining(request: ListRequest, stored: readonly StoredItem[]): Page {
+  const { where, fromEnd } = request;
+  const items = placesFor([...itemsByName(stored).values()], request);
+  return {
+    items: where === undefined ? items : items.filter(({ value }) => matches(value, where)),
+    more: false,
+    ...(fromEnd === true && { fromEnd }),
+  };
 }
 
 /**

@@ -152,6 +152,15 @@ export interface ListRequest extends RowRequest {
    * return the first page instead, so check `fromEnd` in the reply.
    */
   readonly fromEnd?: true;
+  /** With `fromEnd`, return only items that precede this place. Nodes of older releases ignore it, so check the first item. */
+  readonly before?: { readonly position: string; readonly item: string };
+  /**
+   * The caller is going to read all remaining pages. A ListStore for which that is cheaper may ignore `limit` and return all the
+   * remaining items.
+   */
+  readonly whole?: true;
+  /** A place that the caller will compare with the items' positions. It does not affect which items are returned. */
+  readonly anchor?: { readonly position: string; readonly item: string };
   /** Guarantees that a ListStore's reply has `total`, even if that takes further reads. */
   readonly withTotal?: true;
 }
@@ -164,6 +173,11 @@ export interface ListReply extends RowReply {
   readonly lookedTo?: { readonly position: string; readonly item: string };
   /** Set if the items were read from the end. `more` then means that other items precede them. */
   readonly fromEnd?: true;
+  /**
+   * Set during a migration if the request's `before` or `anchor` came from the other engine. It is the place of the same item in
+   * the engine that replied, or null if the item is gone, in which case `before` was ignored.
+   */
+  readonly translated?: { readonly position: string; readonly item: string } | null;
   /** The number of items in the whole row, regardless of `after` and `where`. Nodes of older releases omit it. */
   readonly total?: number;
 }

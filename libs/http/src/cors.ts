@@ -16,6 +16,7 @@ export const EXPOSED_HEADERS = [
   'Trace-Id',
   'Served-By',
   'Consistency-Achieved',
+  'ETag',
   'Allow',
   'WWW-Authenticate',
 ] as const;

@@ -11,12 +11,21 @@ export function listWithTotal<Reply extends ListReply>(
   { withTotal, ...request }: ListRequest & ListStoreRequest,
 ): Observable<Reply> {
   if (withTotal === undefined) return list(request);
-  const { table, row, level, fallback, after, where } = request;
+  const { table, row, after, before, where } = request;
+  // Only a first page can be linearizable.
+  const [level, fallback] = [request.level, request.fallback].map((asked) => (asked === 'LINEARIZABLE' ? 'QUORUM' : asked));
   return list(request).pipe(
     concatMap((reply) => {
       if (reply.total !== undefined) return of(reply);
-      if (after === undefined && where === undefined && !reply.more) return of({ ...reply, total: reply.items.length });
-      const terms = { table, row, level, fallback, seen: reply.seen, limit: PAGE_ITEMS };
+      if ((after ?? before ?? where) === undefined && !reply.more) return of({ ...reply, total: reply.items.length });
+      const terms = {
+        table,
+        row,
+        level,
+        fallback: fallback === level ? undefined : fallback,
+        seen: reply.seen,
+        limit: PAGE_ITEMS,
+      };
       return list(terms).pipe(
         expand(({ items, more }) => {
           const last = items.at(-1);

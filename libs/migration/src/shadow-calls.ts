@@ -66,9 +66,9 @@ export class ShadowCalls {
   }
 
   /** Repeats a read of a list's first page, and compares the results. */
-  read({ table, row, limit, after, where, fromEnd }: ListRequest & ListStoreRequest, served: ListReply): void {
+  read({ table, row, limit, after, where, fromEnd, whole }: ListRequest & ListStoreRequest, served: ListReply): void {
     const plan = this.ports.plan.value;
-    if (!this.ports.isIn(plan.shadowReads, row) || after !== undefined || where !== undefined || fromEnd) return;
+    if (!this.ports.isIn(plan.shadowReads, row) || after !== undefined || where !== undefined || fromEnd || whole) return;
     const { old, new: next } = this.ports.sides;
     const page = (store: ListStore): Observable<ListReply> => store.list({ table, row, limit, level: 'QUORUM' }, this.#context());
     this.#run(this.reads, page(this.#other(plan)), (found) => {

@@ -95,13 +95,7 @@ export class TwoStores implements ListStore {
     return defer(() => {
       const side = this.#serving;
       const asked = withoutForeignSession(side, request);
-      const { after } = asked;
-      const from$ =
-        after === undefined || side.madePosition(after.position) ? of(asked) : this.#translated(side, asked, after.item, context);
-      return from$.pipe(
-        concatMap((own) => side.store.list(own, context)),
-        tap((reply) => this.shadow.read(request, reply)),
-      );
+      return listAcrossCutover(side, asked, context).pipe(tap((reply) => this.shadow.read(request, reply)));
     });
   }
 
@@ -162,24 +156,5 @@ export class TwoStores implements ListStore {
       ),
     );
     return merge(plan.pipe(filter(({ holdsWrites }) => !holdsWrites)), late$).pipe(take(1));
-  }
-
-  /**
-   * Translates a page cursor to the same item's position in this store. If the item is gone, paging restarts, because repeating
-   * items is better than skipping any.
-   */
-  #translated<R extends ListRequest & ListStoreRequest>(
-    side: MigrationSide,
-    request: R,
-    item: string,
-    context: CallContext,
-  ): Observable<R> {
-    const { table, row } = request;
-    return side.store.get({ table, row, items: [item], level: 'QUORUM' }, context).pipe(
-      map(({ items: [found] }) => {
-        const { after: _, ...rest } = request;
-        return (found ? { ...rest, after: { position: found.position, item } } : rest) as R;
-      }),
-    );
   }
 }

@@ -40,6 +40,20 @@ export interface PageRequest extends ConsistencyOptions {
    * returns the first page, as some store nodes do during a rolling upgrade. See `PageReply.hasEarlier`.
    */
   readonly fromEnd?: true;
+  /**
+   * Pages through the list in reverse order, so `after` is the previous page's `next` here too. It cannot be combined with a filter.
+   * A service may ignore it, or fail to honor it during a rolling upgrade. See `PageReply.descending`.
+   */
+  readonly descending?: true;
+  /** Requests `PageReply.total`. A service may ignore it. */
+  readonly withTotal?: true;
+  /**
+   * The caller is going to read all remaining pages, and would like each item to have its `position`. The reply may have more than
+   * `limit` items. A service may ignore it.
+   */
+  readonly whole?: true;
+  /** With `whole`, a place that the caller will compare with the items' positions. See `PageReply.translated`. */
+  readonly anchor?: PageEnd;
 }
 
 export interface PageReply<T> extends ReplyMetadata {
@@ -48,6 +62,12 @@ export interface PageReply<T> extends ReplyMetadata {
   readonly next: PageEnd | null;
   /** Whether earlier items exist. Present only if `fromEnd` was honored, in which case `next` is null. */
   readonly hasEarlier?: boolean;
+  /** Present only if `descending` was honored. Otherwise, the caller must discard the reply. */
+  readonly descending?: true;
+  /** The number of items that match the request, across all pages. Absent if the service does not know it. */
+  readonly total?: number;
+  /** Replaces the request's `anchor` after a migration's cutover. Null if the anchor's item is gone. */
+  readonly translated?: PageEnd | null;
 }
 
 /** The items in the order requested, with null for each missing one. A lookup takes at most `LOOKUP_MAX` distinct ids. */

@@ -13,7 +13,11 @@ export const token = (context: Context) =>
         TOKEN_ROLES,
       ),
     )
-    .option('--profiles <users>', 'further user ids that the token may act for, separated by commas', (ids, earlier: string[] = []) => [...earlier, ...ids.split(',').map((id) => id.trim())])
+    .option(
+      '--profiles <users>',
+      'further user ids that the token may act for, separated by commas',
+      (ids, earlier?: string[]) => [...(earlier ?? []), ...ids.split(',').map((id) => id.trim())],
+    )
     .addOption(dataOption())
     .action(async (user, { role, profiles, data }) => {
       context.output.print(await supervisorOf(connectCluster(data, context.environment)).tokenFor({ user, role, profiles }));

@@ -29,7 +29,11 @@ export async function startAccessControl(
   const keyRing = new KeyRing(keySource(keys, 'TRIPTYCH_AUTH_KEYS'), clock, log);
   await keyRing.start();
   return {
-    authenticator: new TokenAuthenticator(keyRing, { ...rules, user: userClaim, roles: rolesClaim, profiles: profilesClaim }, clock),
+    authenticator: new TokenAuthenticator(
+      keyRing,
+      { ...rules, user: userClaim, roles: rolesClaim, profiles: profilesClaim },
+      clock,
+    ),
     obstacle: () => (keyRing.current === null ? noKeys() : null),
     onApplicationShutdown: () => keyRing.stop(),
   };

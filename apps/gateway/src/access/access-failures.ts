@@ -63,7 +63,13 @@ export class AccessFailureLog {
     const { userId } = params as { readonly userId?: string };
     const users = userId !== undefined && { expected: truncated(userId), actual: principal.name };
     const profiles = principal.profiles && { profiles: truncated(principal.profiles) };
-    const fields = { traceId: id, reason: message, ...users, ...profiles, ...(roles && { rolesClaim: roles.claim, roles: roles.values }) };
+    const fields = {
+      traceId: id,
+      reason: message,
+      ...users,
+      ...profiles,
+      ...(roles && { rolesClaim: roles.claim, roles: roles.values }),
+    };
     this.#log.record(`denied ${principal.kind}`, { level: 'warn', message: 'access denied', fields });
   }
 }

@@ -4,7 +4,8 @@
  */
 import { type AccessPolicy, type CallContext, ownerOfRow, type Principal, type RowKey, TriptychError } from '@app/contracts';
 
-export const mayActFor = ({ kind, name, profiles }: Principal, user: string): boolean => kind !== 'device' || name === user || profiles?.includes(user) === true;
+export const mayActFor = ({ kind, name, profiles }: Principal, user: string): boolean =>
+  kind !== 'device' || name === user || profiles?.includes(user) === true;
 
 export const ownLists: AccessPolicy = {
   mayAccess(principal, action, table, row) {

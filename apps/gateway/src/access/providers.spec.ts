@@ -8,12 +8,17 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pino } from 'pino';
 import { gatewayConfiguration } from '@app/environment';
+import { defineList } from '@app/services';
+import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { SimClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { defineEndpoint } from '../endpoints/endpoint.js';
+import { ListsModule } from '../lists/lists.module.js';
 import { ownLists } from './policy.js';
 import { EventListener } from '../testing/event-listener.js';
 import { AUDIENCE, IdentityProvider, ISSUER } from '../testing/identity-provider.js';
-import { type Reply, testGateway, type TestGateway } from '../testing/test-gateway.js';
+import { type Reply, testGateway, type TestGateway, type TestGatewayOptions } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
 import { startAccessControl } from './access-control.js';
 
@@ -53,7 +58,7 @@ afterEach(async () => {
 });
 
 /** @param settings environment variables, named without the prefix TRIPTYCH_AUTH_ */
-async function start(settings: Settings = {}): Promise<void> {
+async function start(settings: Settings = {}, options: TestGatewayOptions = {}): Promise<void> {
   const all = Object.entries({ KEYS: path.join(directory, 'keys.json'), ISSUER, AUDIENCE, ...settings });
   const configuration = gatewayConfiguration({
     ...GATEWAY,
@@ -61,7 +66,7 @@ async function start(settings: Settings = {}): Promise<void> {
   });
   const access = await startAccessControl(configuration, clock, pino({ level: 'silent' }));
   access.onApplicationShutdown!();
-  gateway = await testGateway({ clock, authenticator: access.authenticator, accessPolicy: ownLists });
+  gateway = await testGateway({ clock, authenticator: access.authenticator, accessPolicy: ownLists, ...options });
 }
 
 const ask = (token: string, url: string, method = 'GET', headers = {}): Promise<Reply> =>
@@ -218,5 +223,127 @@ describe('the log', () => {
       { claim: 'alg', count: 199 },
     ]);
     expect(JSON.stringify(gateway.logged).length).toBeLessThan(2_000);
+  });
+});
+
+describe('profiles', () => {
+  const PROFILES = { PROFILES_CLAIM: 'https://tv.example/account.profiles' };
+  const naming = (profiles: unknown, sub = 'ann'): Claims => ({ sub, 'https://tv.example/account': { profiles } });
+  const statusesOf = (claims: Claims, ...users: string[]): Promise<number[]> =>
+    Promise.all(users.map((user) => statusOf(claims, user)));
+
+  it('grant nothing until the claim is configured', async () => {
+    await start();
+    expect(await statusesOf({ ...naming(['kid']), profiles: ['kid'] }, 'ann', 'kid')).toEqual([200, 403]);
+  });
+
+  it('give access to exactly the users that the claim names', async () => {
+    await start(PROFILES);
+    for (const profiles of [['kid', 7, 'kid'], 'kid 7', ' kid, 7,'])
+      expect(await statusesOf(naming(profiles), 'ann', 'kid', '7', 'Kid', 'ki', 'bob')).toEqual([200, 200, 200, 403, 403, 403]);
+    for (const none of [undefined, null, '', []]) expect(await statusesOf(naming(none), 'ann', 'kid')).toEqual([200, 403]);
+    const long = await provider.sign(
+      JSON.stringify({ ...naming(['N']), iss: ISSUER, aud: AUDIENCE, exp: NOW_S + 60 }).replace('"N"', '9007199254740993'),
+    );
+    expect((await ask(long, '9007199254740993/favorites')).status).toBe(200);
+    expect((await ask(long, '9007199254740992/favorites')).status).toBe(403);
+  });
+
+  it('are mapped like subjects, and `me` remains the user of the token', async () => {
+    await start({ ...PROFILES, ...MAPPED });
+    const claims = naming(['auth0|1#kid', 'me', hashed('auth0|2')], 'auth0|1');
+    expect(await statusesOf(claims, hashed('auth0|1#kid'), hashed('me'), hashed('auth0|2'))).toEqual([200, 200, 403]);
+    await ask(await tokenWith(claims), 'me/favorites/heat-1995', 'PUT');
+    expect((await ask(await tokenWith(claims), `${hashed('auth0|1')}/favorites`)).body.items).toHaveLength(1);
+    expect(await statusesOf(naming('bob smith'), hashed('bob smith'), 'bob')).toEqual([200, 403]);
+  });
+
+  it('invalidate the token if they are malformed or too many, and the log says why', async () => {
+    await start(PROFILES);
+    const many = (count: number): string[] => Array.from({ length: count }, (_, at) => `kid-${at}`);
+    for (const profiles of [
+      { kid: true },
+      true,
+      [['kid']],
+      [null],
+      ['*'],
+      ['..'],
+      [''],
+      ['anonymous'],
+      [1.5],
+      many(101),
+      many(2_000),
+    ])
+      expect([profiles, await statusOf(naming(profiles))]).toEqual([profiles, 401]);
+    expect(await statusOf(naming(many(100)), 'kid-99')).toBe(200);
+    expect(await statusOf({ ...naming(true), roles: [SERVICE] })).toBe(200);
+    expect(await statusOf(naming(['kid']), 'bob')).toBe(403);
+    const claim = PROFILES.PROFILES_CLAIM;
+    expect(gateway.logged.filter(({ level }) => level === 40)).toMatchObject([
+      { msg: 'token rejected', claim, reason: expect.stringContaining('not a list of valid user ids'), actual: { kid: true } },
+      {
+        msg: 'token rejected',
+        claim,
+        reason: expect.stringContaining('more than 100'),
+        actual: expect.stringMatching(/^.{303}$/),
+      },
+      { msg: 'access denied', expected: 'bob', actual: 'ann', profiles: ['kid'] },
+    ]);
+  });
+
+  it('work on declared lists, custom endpoints and event streams, until the token expires', async () => {
+    const theirs = defineEndpoint({
+      ...{ method: 'GET', path: 'v1/users/:userId/theirs/:other', tag: 'test', summary: 'Reads a list', deadlineMs: 300 },
+      inputs: { path: z.strictObject({ userId: z.string(), other: z.string() }) },
+      output: z.any(),
+      respond: (services, { path: { other } }) => services.user(other).favorites(10),
+    });
+    await start(PROFILES, { endpoints: [theirs], imports: [ListsModule.forFeature(defineList('seen', { kind: 'set' }))] });
+    const token = await provider.tokenFor('ann', { claims: naming(['kid']), expiresInS: 60 });
+    const statuses = async (user: string): Promise<number[]> => [
+      (await ask(token, `${user}/seen/a`, 'PUT')).status,
+      (await ask(token, `ann/theirs/${user}`)).status,
+      (await ask(token, `${user}/favorites/events`, 'HEAD')).status,
+    ];
+    expect([await statuses('kid'), await statuses('bob')]).toEqual([
+      [200, 200, 200],
+      [403, 403, 403],
+    ]);
+    const stream = new EventListener(`${await gateway.listen()}/v1/users/kid/favorites/events`, {
+      authorization: `Bearer ${token}`,
+    });
+    await until(() => stream.events.length === 1);
+    await ask(token, 'kid/favorites/heat-1995', 'PUT');
+    await until(() => stream.films.length === 1);
+    clock.advance(90_000);
+    await until(() => stream.ending !== null);
+  });
+
+  it("use the caller's session, retry tokens and cursors, which the profile's own token cannot use", async () => {
+    await start(PROFILES);
+    const [ann, kid] = [await tokenWith(naming(['kid'])), await provider.tokenFor('kid')];
+    const { headers: own } = await ask(ann, 'ann/favorites/a', 'PUT');
+    await ask(ann, 'kid/favorites/a', 'PUT');
+    await ask(ann, 'kid/favorites/b', 'PUT');
+    gateway.store.loseNextReply(true);
+    const { headers: failed } = await ask(ann, 'kid/favorites/c', 'PUT');
+    const { nextCursor } = (await ask(ann, 'kid/favorites?limit=1')).body;
+    const outcomes = async (token: string): Promise<unknown[]> =>
+      [
+        await ask(token, 'kid/favorites', 'GET', { 'session-token': own['session-token'] }),
+        await ask(token, 'kid/favorites/c', 'PUT', { 'retry-token': failed['retry-token'] }),
+        await ask(token, `kid/favorites?cursor=${nextCursor}`),
+      ].map(({ status, body }) => body.code ?? status);
+    expect(await outcomes(ann)).toEqual([200, 200, 200]);
+    expect(await outcomes(kid)).toEqual(['SESSION_TOKEN_INVALID', 'RETRY_TOKEN_INVALID', 'CURSOR_INVALID']);
+    expect(await outcomes(await tokenWith(naming([])))).toEqual(['ACCESS_DENIED', 'ACCESS_DENIED', 'ACCESS_DENIED']);
+  });
+
+  it("share the rate limit of the token's user", async () => {
+    await start(PROFILES, { settings: new LiveSettings({ ...DEFAULT_SETTINGS, userLimit: 1 }) });
+    const token = await tokenWith(naming(['kid']));
+    for (let sent = 0; sent < 10; sent++) await ask(token, 'kid/favorites');
+    expect((await ask(token, 'ann/favorites')).status).toBe(429);
+    expect((await ask(await provider.tokenFor('kid'), 'kid/favorites')).status).toBe(200);
   });
 });

@@ -2,7 +2,8 @@
 import { z } from 'zod';
 import { type Bookmark as StoredBookmark, BOOKMARKS } from '@app/services';
 import { FilmsDegraded, IncludedFilm } from '../films/film-details.js';
-import { Id, NextCursor } from '../http/schemas.js';
+import { Id } from '../http/schemas.js';
+import { PAGE_FIELDS } from '../paging/list-query.js';
 
 const SecondsWatched = z.int().min(BOOKMARKS.min).max(BOOKMARKS.max).describe('Seconds of the film watched.');
 
@@ -16,7 +17,7 @@ export const Bookmark = z
 export type Bookmark = z.output<typeof Bookmark>;
 
 export const BookmarksPage = z
-  .strictObject({ items: z.array(Bookmark), nextCursor: NextCursor, degraded: FilmsDegraded })
+  .strictObject({ items: z.array(Bookmark), ...PAGE_FIELDS, degraded: FilmsDegraded })
   .meta({ id: 'BookmarksPage' });
 export type BookmarksPage = z.output<typeof BookmarksPage>;
 

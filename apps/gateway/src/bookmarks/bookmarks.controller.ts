@@ -3,10 +3,10 @@ import { map, type Observable } from 'rxjs';
 import { BOOKMARKS, marksRow } from '@app/services';
 import { FilmDetails, FilmListQuery } from '../films/film-details.js';
 import { UserFilmPath, UserPath } from '../http/schemas.js';
+import { ListPages } from '../paging/list-pages.js';
 import { Context } from '../request/context.decorator.js';
 import { foundItem } from '../request/found-item.js';
 import { Operation } from '../request/operation.js';
-import { Pages } from '../request/pages.js';
 import type { RequestContext } from '../request/request-context.js';
 import { BookmarksService } from '../services/built-in-services.js';
 import { Bookmark, BookmarksPage, SetBookmark, viewOf } from './bookmark-view.js';
@@ -16,13 +16,14 @@ export class BookmarksController {
   constructor(
     private readonly bookmarks: BookmarksService,
     private readonly details: FilmDetails,
-    private readonly pages: Pages,
+    private readonly pages: ListPages,
   ) {}
 
   @Get()
   @Operation({
-    summary: "Returns a page of the user's bookmarks, ordered by when each was last set",
+    summary: "Returns a page of the user's bookmarks, by default ordered by when each was last set",
     output: BookmarksPage,
+    cache: 'private',
     direct: true,
   })
   listBookmarks(
@@ -32,17 +33,22 @@ export class BookmarksController {
   ): Observable<BookmarksPage> {
     return this.pages
       .read(
-        marksRow(BOOKMARKS, user),
+        {
+          row: marksRow(BOOKMARKS, user),
+          page: (request) => this.bookmarks.page({ user, ...request }, context),
+          lookup: (films) => this.bookmarks.lookup({ user, films }, context),
+          idOf: ({ film }) => film,
+          dateOf: ({ at }) => at,
+          viewOf,
+        },
         query,
         context,
-        (limit, after) => this.bookmarks.page({ user, limit, after }, context),
-        viewOf,
       )
       .pipe(this.details.ofPage(query.include, context));
   }
 
   @Get(':filmId')
-  @Operation({ summary: 'Returns the bookmark of a film', output: Bookmark, refusals: [404], direct: true })
+  @Operation({ summary: 'Returns the bookmark of a film', output: Bookmark, refusals: [404], cache: 'private', direct: true })
   getBookmark(
     @Param({ schema: UserFilmPath }) { userId: user, filmId }: UserFilmPath,
     @Context() context: RequestContext,

@@ -43,6 +43,11 @@ export class FilmIndex {
     return known && genreIdOf(known);
   }
 
+  /** Returns undefined if the film is not indexed. */
+  titleOf(film: string): string | undefined {
+    return this.#films.get(film)?.title;
+  }
+
   beginReading(): void {
     this.#reading++;
   }

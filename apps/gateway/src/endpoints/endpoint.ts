@@ -30,6 +30,12 @@ export interface Endpoint<I extends EndpointInputs = EndpointInputs, O = unknown
   readonly output: z.ZodType<O> | null;
   /** Timeout in ms, counted from the request's arrival, after which the response is 504. A client can request a shorter one. */
   readonly deadlineMs: number;
+  /**
+   * For GET: adds an `ETag`, and responds to a matching `If-None-Match` with 304. Use `private` for a user's data, and `shared` for
+   * data that is the same for all callers and may be five seconds old. A body whose `degraded` is true or a non-empty array is never
+   * cached.
+   */
+  readonly cache?: 'private' | 'shared';
   /** Error statuses besides the usual 400, 403, 503 and 504. */
   readonly refusals?: readonly number[];
   /**
@@ -53,6 +59,7 @@ export function defineEndpoint<const I extends EndpointInputs, O>(endpoint: Endp
     `${path} has the parameters ${named.join()}, but its schema has ${taken.join()}`,
   );
   assert(method !== 'GET' || inputs.body === undefined, `${method} ${path} cannot have a body`);
+  assert(method === 'GET' || endpoint.cache === undefined, `${method} ${path} cannot be cached`);
   assert(deadlineMs > 0 && deadlineMs <= 60_000, `the deadline of ${path} must be in (0, 60,000] ms, got ${deadlineMs}`);
   return endpoint;
 }

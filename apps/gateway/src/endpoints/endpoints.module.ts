@@ -31,7 +31,7 @@ export class EndpointsModule {
 }
 
 function controllerOf(endpoint: Endpoint): Type {
-  const { method, inputs, tag, summary, description, output, deadlineMs, refusals } = endpoint;
+  const { method, inputs, tag, summary, description, output, deadlineMs, refusals, cache } = endpoint;
   const operationId = operationIdOf(endpoint);
 
   @Controller(endpoint.path)
@@ -39,7 +39,7 @@ function controllerOf(endpoint: Endpoint): Type {
     constructor(private readonly layer: ServiceLayer) {}
 
     @(METHODS[method]())
-    @Operation({ operationId, tag, summary, description, output, deadlineMs, refusals })
+    @Operation({ operationId, tag, summary, description, output, deadlineMs, refusals, cache })
     respond(
       @Context() context: RequestContext,
       @(inputs.path ? Param({ schema: inputs.path }) : unused) path: unknown,

@@ -21,6 +21,7 @@ export const similarFilms = defineEndpoint({
     .meta({ id: 'SimilarFilms' }),
   deadlineMs: 300,
   refusals: [404],
+  cache: 'shared',
   respond: (services, { path: { filmId }, query: { limit } }) =>
     services
       .by(0.45)

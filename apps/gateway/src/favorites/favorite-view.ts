@@ -2,8 +2,9 @@
 import { z } from 'zod';
 import type { Favorite as StoredFavorite } from '@app/services';
 import { GenreFilter } from '../films/film-view.js';
-import { FilmsDegraded, Include, IncludedFilm } from '../films/film-details.js';
-import { Id, NextCursor, Page, positionOf } from '../http/schemas.js';
+import { FilmListQuery, FilmsDegraded, Include, IncludedFilm } from '../films/film-details.js';
+import { Id, positionOf } from '../http/schemas.js';
+import { PAGE_FIELDS } from '../paging/list-query.js';
 
 export const DEVICE_MAX_LENGTH = 128;
 
@@ -17,8 +18,7 @@ export const Device = z
 
 export const Position = positionOf('film');
 
-export const ListQuery = Page.extend({
-  include: Include,
+export const ListQuery = FilmListQuery.extend({
   device: Device.optional().describe('Return only films added with this device.'),
   genre: GenreFilter,
 });
@@ -45,8 +45,14 @@ export const Favorite = z
   .meta({ id: 'Favorite' });
 export type Favorite = z.output<typeof Favorite>;
 
+export const FavoriteQuery = z.strictObject({ include: Include });
+export type FavoriteQuery = z.output<typeof FavoriteQuery>;
+
+export const FoundFavorite = Favorite.extend({ degraded: FilmsDegraded }).meta({ id: 'FoundFavorite' });
+export type FoundFavorite = z.output<typeof FoundFavorite>;
+
 export const FavoritesPage = z
-  .strictObject({ items: z.array(Favorite), nextCursor: NextCursor, degraded: FilmsDegraded })
+  .strictObject({ items: z.array(Favorite), ...PAGE_FIELDS, degraded: FilmsDegraded })
   .meta({ id: 'FavoritesPage' });
 export type FavoritesPage = z.output<typeof FavoritesPage>;
 

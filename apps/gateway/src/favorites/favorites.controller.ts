@@ -4,12 +4,13 @@ import { favoritesRow } from '@app/services';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { FilmDetails } from '../films/film-details.js';
 import { UserFilmPath, UserPath } from '../http/schemas.js';
+import { ListPages } from '../paging/list-pages.js';
 import { Context } from '../request/context.decorator.js';
+import { foundItem } from '../request/found-item.js';
 import { Operation } from '../request/operation.js';
-import { Pages } from '../request/pages.js';
 import type { RequestContext } from '../request/request-context.js';
 import { FavoritesService } from '../services/built-in-services.js';
-import { AddBody, Favorite, FavoritesPage, ListQuery, MoveBody, viewOf } from './favorite-view.js';
+import { AddBody, Favorite, FavoriteQuery, FavoritesPage, FoundFavorite, ListQuery, MoveBody, viewOf } from './favorite-view.js';
 
 @Controller('v1/users/:userId/favorites')
 export class FavoritesController {
@@ -17,16 +18,17 @@ export class FavoritesController {
     private readonly favorites: FavoritesService,
     private readonly catalog: CatalogReader,
     private readonly details: FilmDetails,
-    private readonly pages: Pages,
+    private readonly pages: ListPages,
   ) {}
 
   @Get()
   @Operation({
-    summary: 'Returns a page of the list, optionally filtered by device or genre',
+    summary: 'Returns a page of the list, optionally sorted, or filtered by ids, device or genre',
     description:
-      'With a filter, each page searches at most 2,000 films of the list. It may therefore hold fewer films than `limit`, or ' +
-      'none, and still have a `nextCursor`. The filter uses the genre that a film had when it was added.',
+      'A filter, `sort=added` and `sort=title` read the whole list for each page. The `genre` filter uses the genre that a film ' +
+      'had when it was added. A filtered `linearizable` page may be short, or empty, and still have a `nextCursor`.',
     output: FavoritesPage,
+    cache: 'private',
     direct: true,
   })
   listFavorites(
@@ -38,13 +40,38 @@ export class FavoritesController {
     const genre = query.genre === undefined ? undefined : this.catalog.genreIdOf(query.genre);
     return this.pages
       .read(
-        favoritesRow(user),
+        {
+          row: favoritesRow(user),
+          isFiltered: (device ?? genre) !== undefined,
+          page: (request) => this.favorites.page({ user, device, genre, ...request }, context),
+          lookup: (films) => this.favorites.lookup({ user, films }, context),
+          idOf: ({ film }) => film,
+          dateOf: ({ addedAt }) => addedAt,
+          viewOf,
+        },
         query,
         context,
-        (limit, after) => this.favorites.page({ user, limit, after, device, genre }, context),
-        viewOf,
       )
       .pipe(this.details.ofPage(include, context));
+  }
+
+  @Get(':filmId')
+  @Operation({
+    summary: 'Returns the entry of a film, or 404 if the film is not in the list',
+    description: 'The path of a film with the id `events` is the event stream. Look that film up with `?ids=events`.',
+    output: FoundFavorite,
+    refusals: [404],
+    cache: 'private',
+    direct: true,
+  })
+  getFavorite(
+    @Param({ schema: UserFilmPath }) { userId: user, filmId }: UserFilmPath,
+    @Query({ schema: FavoriteQuery }) { include }: FavoriteQuery,
+    @Context() context: RequestContext,
+  ): Observable<FoundFavorite> {
+    return this.favorites
+      .lookup({ user, films: [filmId] }, context)
+      .pipe(foundItem('this film is not in the list', { filmId }), map(viewOf), this.details.ofItem(include, context));
   }
 
   @Put(':filmId')

@@ -35,7 +35,7 @@ class Device {
 }
 
 describe('Session-Token', () => {
-  it('is at most 1 KiB, comes with every answer, which is not cacheable, and works at another gateway', async () => {
+  it('is at most 1 KiB, comes with every answer, which no shared cache may store, and works at another gateway', async () => {
     const here = new Device(await gatewayOf());
     for (const [method, url] of [
       ['PUT', FILM],
@@ -53,7 +53,7 @@ describe('Session-Token', () => {
         true,
         expect.stringMatching(/^[\w-]{30,1024}$/),
       ]);
-      expect(reply.headers['cache-control']).toBe('no-store');
+      expect(reply.headers['cache-control']).toBe(method === 'GET' ? 'private, no-cache' : 'no-store');
       here.token = reply.headers['session-token'];
     }
     const there = new Device(await gatewayOf({ store: here.gateway.store, environment: { TRIPTYCH_NODE_ID: 'gateway-b' } }));

@@ -55,6 +55,7 @@ export class CatalogService {
         map((found) => {
           for (const film of found) if (film.degraded && film.value === null) throw film.cause;
           context.scope.isSessionNeeded = true;
+          context.scope.isDegraded = found.some(({ degraded }) => degraded);
           return { items: found.flatMap(({ value }) => value ?? []), nextCursor: null };
         }),
       );

@@ -5,7 +5,7 @@
 import { Injectable, Module } from '@nestjs/common';
 import { identity, map, type MonoTypeOperatorFunction, type Observable, switchMap } from 'rxjs';
 import { z } from 'zod';
-import { Page } from '../http/schemas.js';
+import { FilmSort, ItemListQuery } from '../paging/list-query.js';
 import type { RowPage } from '../request/pages.js';
 import type { RequestContext } from '../request/request-context.js';
 import { servicesFor } from '../services/bound-services.js';
@@ -15,7 +15,7 @@ import { Film } from './film-view.js';
 
 export const Include = z.literal('film', 'must be "film"').optional().describe('`film` adds the data of each film.');
 
-export const FilmListQuery = Page.extend({ include: Include });
+export const FilmListQuery = ItemListQuery.extend({ sort: FilmSort, include: Include });
 export type FilmListQuery = z.output<typeof FilmListQuery>;
 
 export const IncludedFilm = Film.nullable()
@@ -53,9 +53,15 @@ export class FilmDetails {
   }
 
   /** Adds the films to a page if the client asked for them. */
-  ofPage<T extends WithFilm>(include: 'film' | undefined, context: RequestContext): MonoTypeOperatorFunction<RowPage<T>> {
+  ofPage<P extends RowPage<WithFilm>>(include: 'film' | undefined, context: RequestContext): MonoTypeOperatorFunction<P> {
     if (include === undefined) return identity;
-    return switchMap(({ items, nextCursor }) => this.of(items, context).pipe(map((included) => ({ ...included, nextCursor }))));
+    return switchMap((page) => this.of(page.items, context).pipe(map((included) => ({ ...page, ...included }))));
+  }
+
+  /** Adds the film and `degraded` to a single item if the client asked for them. */
+  ofItem<T extends WithFilm>(include: 'film' | undefined, context: RequestContext): MonoTypeOperatorFunction<T> {
+    if (include === undefined) return identity;
+    return switchMap((item) => this.of([item], context).pipe(map(({ items, degraded }) => ({ ...items[0]!, degraded }))));
   }
 }
 

@@ -1,6 +1,6 @@
 /** Schemas of the catalog in the REST API. Films are returned as the catalog's loader stored them. */
 import { z } from 'zod';
-import { Id, NextCursor, Page, PAGE_LIMIT_MAX } from '../http/schemas.js';
+import { Id, idList, NextCursor, Page, PAGE_LIMIT_MAX } from '../http/schemas.js';
 
 export const FilmPath = z.strictObject({ filmId: Id });
 export type FilmPath = z.output<typeof FilmPath>;
@@ -14,22 +14,11 @@ export const GenreFilter = z
     'Returns only films of this genre. Accepts an id from /v1/genres or a common name, such as "Romantic Comedy" or "romcom".',
   );
 
-/** Accepts both `ids=a,b` and `ids=a&ids=b`, because some generated clients can send only the latter. */
-const splitIds = (ids: unknown): string[] =>
-  String(ids)
-    .split(',')
-    .map((id) => id.trim())
-    .filter((id) => id !== '');
-
-const FilmIds = z
-  .preprocess(splitIds, z.array(Id).min(1).max(PAGE_LIMIT_MAX, `must be at most ${PAGE_LIMIT_MAX} ids`))
-  .optional()
-  .meta({
-    description:
-      'Returns these films in the given order, omitting any that are not in the catalog. ' +
-      'Cannot be combined with `genre`, `search` or `cursor`.',
-    'x-comma-separated': true,
-  });
+const FilmIds = idList(
+  PAGE_LIMIT_MAX,
+  'Returns these films in the given order, omitting any that are not in the catalog. ' +
+    'Cannot be combined with `genre`, `search` or `cursor`.',
+);
 
 export const SEARCH_MAX_LENGTH = 200;
 const Search = z

@@ -22,6 +22,7 @@ export class FilmsController {
     summary: 'Returns a page of the catalog, optionally filtered by genre, ids or title',
     description: 'With `ids` or `search`, film data may be up to a minute old, regardless of `Consistency`.',
     output: FilmsPage,
+    cache: 'shared',
     direct: true,
   })
   listFilms(@Query({ schema: FilmsQuery }) query: FilmsQuery, @Context() context: RequestContext): Observable<FilmsPage> {
@@ -29,7 +30,7 @@ export class FilmsController {
   }
 
   @Get(':filmId')
-  @Operation({ summary: 'Returns a film', output: Film, refusals: [404], direct: true })
+  @Operation({ summary: 'Returns a film', output: Film, refusals: [404], cache: 'shared', direct: true })
   getFilm(@Param({ schema: FilmPath }) { filmId }: FilmPath, @Context() context: RequestContext): Observable<Film> {
     return this.films.lookup({ films: [filmId] }, context).pipe(foundItem('the catalog has no such film', { filmId }));
   }
@@ -38,6 +39,7 @@ export class FilmsController {
   @Operation({
     summary: 'Returns how many lists contain a film; eventually consistent',
     output: FavoritesCount,
+    cache: 'private',
     headers: [SESSION_TOKEN_HEADER, CONSISTENCY_HEADER].map((header) => ({
       ...header,
       description: 'Validated, but has no effect on a count.',

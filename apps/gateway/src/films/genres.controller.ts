@@ -16,6 +16,7 @@ export class GenresController {
     tag: 'films',
     summary: 'Returns the genres of the catalog, largest first',
     output: Genres,
+    cache: 'shared',
     headers: [SESSION_TOKEN_HEADER],
   })
   listGenres(@Context() context: RequestContext): Observable<Genres> {

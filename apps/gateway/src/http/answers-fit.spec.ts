@@ -32,6 +32,12 @@ const SUCCESSES: Readonly<Record<string, readonly Request[]>> = {
     ['GET', `${USER}/favorites?limit=1`],
     ['GET', `${USER}/favorites?limit=500&device=TV`],
     ['GET', `${USER}/favorites?include=film`],
+    ['GET', `${USER}/favorites?sort=added&order=desc&limit=1`],
+    ['GET', `${USER}/favorites?ids=${FILM},none`],
+  ],
+  getFavorite: [
+    ['GET', `${USER}/favorites/${FILM}`],
+    ['GET', `${USER}/favorites/${FILM}?include=film`],
   ],
   changeFavorites: [
     ['POST', '/v1/users/bob/favorites', { body: { add: [FILM, FILM, 'other'], remove: ['absent'], device: 'TV' } }],
@@ -151,6 +157,9 @@ describe('the description at /docs/json', () => {
       for (const request of requests) {
         const reply = await ask(gateway, request);
         expect([request, reply.status < 300, misfits(id, reply)]).toEqual([request, true, []]);
+        if (reply.headers['etag'] === undefined) continue;
+        const unchanged = await ask(gateway, ['GET', request[1], { headers: { 'if-none-match': reply.headers['etag'] } }]);
+        expect([request, unchanged.status, misfits(id, unchanged)]).toEqual([request, 304, []]);
       }
     }
   });

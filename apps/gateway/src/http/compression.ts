@@ -4,7 +4,7 @@
  * this hook.
  */
 import { constants, gzip, zstdCompress } from 'node:zlib';
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyReply } from 'fastify';
 
 export const COMPRESSED_FROM_BYTES = 8 * 1024;
 
@@ -17,16 +17,22 @@ const ENCODINGS: Readonly<Record<string, Compress>> = {
 
 export function compressLongAnswers(server: FastifyInstance): void {
   server.addHook('onSend', ({ headers }, reply, payload, done) => {
-    const isLong = (typeof payload === 'string' || Buffer.isBuffer(payload)) && payload.length >= COMPRESSED_FROM_BYTES;
-    if (!isLong) return done(null, payload);
-    const varied = reply.getHeader('vary');
-    void reply.header('vary', varied === undefined ? 'Accept-Encoding' : `${String(varied)}, Accept-Encoding`);
+    if (!isCompressible(payload)) return done(null, payload);
+    addVary(reply, 'Accept-Encoding');
     const accepted = acceptedEncodings(String(headers['accept-encoding'] ?? ''));
     const encoding = Object.keys(ENCODINGS).find((each) => accepted.includes(each));
     if (encoding === undefined) return done(null, payload);
     void reply.header('content-encoding', encoding).removeHeader('content-length');
     ENCODINGS[encoding]!(payload, done);
   });
+}
+
+export const isCompressible = (payload: unknown): payload is string | Buffer =>
+  (typeof payload === 'string' || Buffer.isBuffer(payload)) && payload.length >= COMPRESSED_FROM_BYTES;
+
+export function addVary(reply: FastifyReply, names: string): void {
+  const varied = reply.getHeader('vary');
+  void reply.header('vary', varied === undefined ? names : `${String(varied)}, ${names}`);
 }
 
 /** Returns the accepted encodings. A quality of zero, as in `gzip;q=0`, excludes an encoding. */

@@ -12,6 +12,7 @@ import { RequestCounters } from '../admin/request-counters.js';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
 import { RowEvents } from '../events/row-events.js';
 import { Readiness } from '../health/readiness.js';
+import { ListPages } from '../paging/list-pages.js';
 import { Pages } from '../request/pages.js';
 import { RequestContexts } from '../request/request-contexts.js';
 import { SchemaPipe } from '../request/schema.pipe.js';
@@ -45,13 +46,14 @@ import { ProblemFilter } from './problem.filter.js';
     AchievedLevels,
     HttpLayer,
     Listener,
+    ListPages,
     Pages,
     ProblemFilter,
     Readiness,
     RequestContexts,
     RowEvents,
   ],
-  exports: [OWN_ERROR_RESPONSES, AchievedLevels, Admission, Drain, Pages, Readiness, RequestCounters, RowEvents],
+  exports: [OWN_ERROR_RESPONSES, AchievedLevels, Admission, Drain, ListPages, Pages, Readiness, RequestCounters, RowEvents],
 })
 export class HttpLayerModule implements NestModule {
   constructor(private readonly application: ApplicationConfig) {}

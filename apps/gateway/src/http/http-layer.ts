@@ -20,6 +20,7 @@ import { Readiness } from '../health/readiness.js';
 import { RequestContexts } from '../request/request-contexts.js';
 import { CLOCK, ProcessName, RANDOM, TRACING } from '../tokens.js';
 import { Admission } from './admission.js';
+import { allowCaching } from './caching.js';
 import { compressLongAnswers } from './compression.js';
 import { servedBy } from './consistency-header.js';
 import { guardDestructive } from './destructive-routes.js';
@@ -101,6 +102,7 @@ export class HttpLayer implements OnModuleInit {
       route.bodyLimit = route.config?.operation?.bodyMaxBytes ?? route.bodyLimit;
       fairUse.weigh(route);
       admission.guard(route);
+      allowCaching(route);
       if (authenticator !== undefined) lock(route, authenticator, fairUse);
       guardDestructive(route, this.#cors);
     });
@@ -116,7 +118,7 @@ export class HttpLayer implements OnModuleInit {
     request.counted = this.counters.follow(reply.raw);
     logRequest(request, reply, this.clock, this.log);
     if (this.tracing !== null) traceRequest(request, reply, this.tracing, this.traceIdOf);
-    // Responses contain the client's session token, so caches must not store them.
+    // Responses contain the client's session token, so caches must not store them unless caching.ts allows it.
     void reply.header('trace-id', request.id).header('served-by', this.#servedBy).header('cache-control', 'no-store');
     void reply.headers(this.#cors.headersFor(request.headers));
     if (this.drain.begun) void reply.header('connection', 'close');

@@ -40,3 +40,17 @@ export type UserPath = z.output<typeof UserPath>;
 
 export const UserFilmPath = z.strictObject({ userId: Id, filmId: Id });
 export type UserFilmPath = z.output<typeof UserFilmPath>;
+
+/** Accepts both `ids=a,b` and `ids=a&ids=b`, because some generated clients can send only the latter. */
+const splitIds = (ids: unknown): string[] =>
+  String(ids)
+    .split(',')
+    .map((id) => id.trim())
+    .filter((id) => id !== '');
+
+/** Returns the schema of an optional query parameter with 1 to `max` ids. */
+export const idList = (max: number, description: string) =>
+  z
+    .preprocess(splitIds, z.array(Id).min(1).max(max, `must be at most ${max} ids`))
+    .optional()
+    .meta({ description, 'x-comma-separated': true });

@@ -2,7 +2,8 @@
 import { z } from 'zod';
 import type { ListDeclaration, ListEntry, ListEvent, PlacedEntry } from '@app/services';
 import type { Step } from '../events/event-stream.js';
-import { Id, NextCursor, positionOf } from '../http/schemas.js';
+import { Id, positionOf } from '../http/schemas.js';
+import { PAGE_FIELDS } from '../paging/list-query.js';
 
 export const UserItemPath = z.strictObject({ userId: Id, itemId: Id });
 export type UserItemPath = z.output<typeof UserItemPath>;
@@ -44,7 +45,7 @@ export class ListViews {
       writtenAt: z.iso.datetime({ precision: 3 }),
     });
     this.entry = entry.meta({ id: `${title}Entry` });
-    this.page = z.strictObject({ items: z.array(this.entry), nextCursor: NextCursor }).meta({ id: `${title}EntryPage` });
+    this.page = z.strictObject({ items: z.array(this.entry), ...PAGE_FIELDS }).meta({ id: `${title}EntryPage` });
     const body = z.strictObject({ ...(value && { value }), ...(kind === 'set' && { position: Position.nullish() }) });
     this.putBody = (value === undefined ? body.default({}) : body).meta({ id: `${title}EntryBody` });
     const placed = entry

@@ -5,11 +5,12 @@ import { map, type Observable, of } from 'rxjs';
 import { z } from 'zod';
 import { type ListDeclaration, type ListEvent, listRow, type MapService, type SetService } from '@app/services';
 import { EVENTS_OPERATION, LastEventId, RowEvents, type RowFeed } from '../events/row-events.js';
-import { Page, UserPath } from '../http/schemas.js';
+import { UserPath } from '../http/schemas.js';
+import { type CountedPage, ListPages } from '../paging/list-pages.js';
+import { ItemListQuery, type ListQuery } from '../paging/list-query.js';
 import { Context } from '../request/context.decorator.js';
 import { foundItem } from '../request/found-item.js';
 import { Operation } from '../request/operation.js';
-import { Pages, type RowPage } from '../request/pages.js';
 import type { RequestContext } from '../request/request-context.js';
 import { type EntryView, ListViews, MoveBody, type PutBody, UserItemPath } from './list-views.js';
 
@@ -29,24 +30,28 @@ export function listController(service: Type & { readonly declaration: ListDecla
   class ListController {
     constructor(
       @Inject(service) private readonly list: SetService<unknown> & MapService<unknown>,
-      private readonly pages: Pages,
+      private readonly pages: ListPages,
       private readonly events: RowEvents,
     ) {}
 
     @Get()
-    @Operation({ ...named('list', 'Entries'), summary: 'Returns a page of the list', output: views.page })
+    @Operation({ ...named('list', 'Entries'), summary: 'Returns a page of the list', output: views.page, cache: 'private' })
     page(
       @Param({ schema: UserPath }) { userId: user }: UserPath,
-      @Query({ schema: Page }) query: Page,
+      @Query({ schema: ItemListQuery }) query: ListQuery,
       @Context() context: RequestContext,
-    ): Observable<RowPage<EntryView>> {
-      const row = listRow(declaration, user);
+    ): Observable<CountedPage<EntryView>> {
       return this.pages.read(
-        row,
+        {
+          row: listRow(declaration, user),
+          page: (request) => this.list.page({ user, ...request }, context),
+          lookup: (items) => this.list.lookup({ user, items }, context),
+          idOf: ({ item }) => item,
+          dateOf: ({ writtenAt }) => writtenAt,
+          viewOf: views.viewOf,
+        },
         query,
         context,
-        (limit, after) => this.list.page({ user, limit, after }, context),
-        views.viewOf,
       );
     }
 
@@ -77,7 +82,13 @@ export function listController(service: Type & { readonly declaration: ListDecla
     }
 
     @Get(':itemId')
-    @Operation({ ...named('get', 'Entry'), summary: 'Returns the entry of an item', output: views.entry, refusals: [404] })
+    @Operation({
+      ...named('get', 'Entry'),
+      summary: 'Returns the entry of an item',
+      output: views.entry,
+      refusals: [404],
+      cache: 'private',
+    })
     get(
       @Param({ schema: UserItemPath }) { userId: user, itemId }: UserItemPath,
       @Context() context: RequestContext,

@@ -78,3 +78,18 @@ export const PRIORITY_HEADER: ParameterObject = {
     'Other values have no effect.',
   schema: { type: 'string' },
 };
+
+export const IF_NONE_MATCH_HEADER: ParameterObject = {
+  name: 'If-None-Match',
+  in: 'header',
+  required: false,
+  description:
+    'One or more `ETag` values, or `*`. The status is 304 if the response, read at the requested consistency level, has one of them.',
+  schema: { type: 'string' },
+};
+
+/** Headers of the routes that support conditional requests. */
+export const CACHE_HEADERS = {
+  ETag: text('A weak validator of the body, the same on every gateway. A degraded response has none.'),
+  'Cache-Control': text('How the response may be cached. `no-store` if it is degraded.'),
+};

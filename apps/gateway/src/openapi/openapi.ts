@@ -3,7 +3,7 @@ import type { OpenAPIObject, OperationObject, ParameterObject, ResponseObject, S
 import type { ZodType } from 'zod';
 import { EVENT_STREAM } from '@app/http';
 import { isPublic } from '../http/routed-path.js';
-import { GATEWAY_HEADERS, PRIORITY_HEADER, TRACE_HEADERS } from './documented-headers.js';
+import { CACHE_HEADERS, GATEWAY_HEADERS, IF_NONE_MATCH_HEADER, PRIORITY_HEADER, TRACE_HEADERS } from './documented-headers.js';
 import type { DocumentedRoute } from './documented-route.js';
 import { errorResponsesOf, PROBLEM_REFERENCE, PROBLEM_SCHEMA } from './openapi-errors.js';
 
@@ -37,6 +37,10 @@ function operationOf(route: DocumentedRoute, schemas: Schemas): OperationObject 
   const { method, tag, operationId, summary, description, inputs, headers, status } = route;
   const { path, query, body } = inputs;
   const isRead = (method === 'GET' || (method === 'POST' && !route.destructive)) && !isPublic(route.url);
+  const isCached = method === 'GET' && route.cache !== undefined;
+  const success = successOf(route, schemas);
+  const validated = { ...success, headers: { ...success.headers, ...CACHE_HEADERS } };
+  const unchanged = { description: 'The body still matches `If-None-Match`.', headers: validated.headers };
   return {
     operationId,
     summary,
@@ -46,6 +50,7 @@ function operationOf(route: DocumentedRoute, schemas: Schemas): OperationObject 
       ...headers,
       ...(path ? parametersOf(path, 'path', schemas) : []),
       ...(query ? parametersOf(query, 'query', schemas) : []),
+      ...(isCached ? [IF_NONE_MATCH_HEADER] : []),
       ...(isRead ? [PRIORITY_HEADER] : []),
       ...TRACE_HEADERS,
     ],
@@ -55,7 +60,7 @@ function operationOf(route: DocumentedRoute, schemas: Schemas): OperationObject 
         content: { 'application/json': { schema: schemaOf(body, 'input', schemas) } },
       },
     }),
-    responses: { [status]: successOf(route, schemas), ...errorResponsesOf(route) },
+    responses: { ...(isCached ? { [status]: validated, 304: unchanged } : { [status]: success }), ...errorResponsesOf(route) },
   };
 }
 

@@ -2,7 +2,8 @@
 import { z } from 'zod';
 import { type Rating as StoredRating, RATINGS } from '@app/services';
 import { FilmsDegraded, IncludedFilm } from '../films/film-details.js';
-import { Id, NextCursor } from '../http/schemas.js';
+import { Id } from '../http/schemas.js';
+import { PAGE_FIELDS } from '../paging/list-query.js';
 
 const Stars = z.int().min(RATINGS.min).max(RATINGS.max).describe('Number of stars; higher is better.');
 
@@ -14,7 +15,7 @@ export const Rating = z.strictObject({ filmId: Id, stars: Stars, at: At, film: I
 export type Rating = z.output<typeof Rating>;
 
 export const RatingsPage = z
-  .strictObject({ items: z.array(Rating), nextCursor: NextCursor, degraded: FilmsDegraded })
+  .strictObject({ items: z.array(Rating), ...PAGE_FIELDS, degraded: FilmsDegraded })
   .meta({ id: 'RatingsPage' });
 export type RatingsPage = z.output<typeof RatingsPage>;
 

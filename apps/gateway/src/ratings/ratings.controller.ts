@@ -3,10 +3,10 @@ import { map, type Observable } from 'rxjs';
 import { RATINGS, marksRow } from '@app/services';
 import { FilmDetails, FilmListQuery } from '../films/film-details.js';
 import { UserFilmPath, UserPath } from '../http/schemas.js';
+import { ListPages } from '../paging/list-pages.js';
 import { Context } from '../request/context.decorator.js';
 import { foundItem } from '../request/found-item.js';
 import { Operation } from '../request/operation.js';
-import { Pages } from '../request/pages.js';
 import type { RequestContext } from '../request/request-context.js';
 import { RatingsService } from '../services/built-in-services.js';
 import { Rating, RatingsPage, SetRating, viewOf } from './rating-view.js';
@@ -16,13 +16,14 @@ export class RatingsController {
   constructor(
     private readonly ratings: RatingsService,
     private readonly details: FilmDetails,
-    private readonly pages: Pages,
+    private readonly pages: ListPages,
   ) {}
 
   @Get()
   @Operation({
-    summary: "Returns a page of the user's ratings, ordered by when each film was first marked",
+    summary: "Returns a page of the user's ratings, by default ordered by when each film was first marked",
     output: RatingsPage,
+    cache: 'private',
     direct: true,
   })
   listRatings(
@@ -31,12 +32,23 @@ export class RatingsController {
     @Context() context: RequestContext,
   ): Observable<RatingsPage> {
     return this.pages
-      .read(marksRow(RATINGS, user), query, context, (limit, after) => this.ratings.page({ user, limit, after }, context), viewOf)
+      .read(
+        {
+          row: marksRow(RATINGS, user),
+          page: (request) => this.ratings.page({ user, ...request }, context),
+          lookup: (films) => this.ratings.lookup({ user, films }, context),
+          idOf: ({ film }) => film,
+          dateOf: ({ at }) => at,
+          viewOf,
+        },
+        query,
+        context,
+      )
       .pipe(this.details.ofPage(query.include, context));
   }
 
   @Get(':filmId')
-  @Operation({ summary: 'Returns the rating of a film', output: Rating, refusals: [404], direct: true })
+  @Operation({ summary: 'Returns the rating of a film', output: Rating, refusals: [404], cache: 'private', direct: true })
   getRating(
     @Param({ schema: UserFilmPath }) { userId: user, filmId }: UserFilmPath,
     @Context() context: RequestContext,

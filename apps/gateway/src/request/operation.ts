@@ -3,6 +3,7 @@ import { HttpCode, SetMetadata, UseInterceptors } from '@nestjs/common';
 import type { ParameterObject, ResponseObject } from '@nestjs/swagger';
 import type { z } from 'zod';
 import { assert } from '@app/contracts';
+import type { CachePolicy } from '../http/caching.js';
 import { DeadlineInterceptor } from './deadline.interceptor.js';
 import type { RouteTerms } from './request-contexts.js';
 
@@ -11,6 +12,12 @@ export interface OperationOptions extends RouteTerms {
   readonly description?: string;
   /** The schema of the 200 response, or null for an empty 204 response. It documents the response, but does not validate it. */
   readonly output: z.ZodType | null;
+  /**
+   * For a GET route with a JSON body: adds an `ETag`, and responds to a matching `If-None-Match` with 304. Use `private` for a
+   * user's data, and `shared` for data that is the same for all callers and may be five seconds old. A body whose `degraded` is
+   * true or a non-empty array is never cached. Default: `no-store`, without an `ETag`.
+   */
+  readonly cache?: CachePolicy;
   /** Error statuses besides the usual 400, 403, 503 and 504. */
   readonly refusals?: readonly number[];
   /**

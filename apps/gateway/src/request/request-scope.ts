@@ -33,6 +33,8 @@ export class RequestScope implements CallScope {
   achieved: Achieved | null = null;
   /** Whether the client needs the session even if the request fails. */
   isSessionNeeded = false;
+  /** Whether the response has missing or stale parts, and must therefore not be cached. */
+  isDegraded = false;
   /** Whether a write rejected the client's retry token. */
   isRetryInvalid = false;
   /** Undefined unless the client sent a retry token for a write, or the outcome of a write is unknown. */

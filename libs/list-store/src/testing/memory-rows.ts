@@ -199,14 +199,14 @@ export class MemoryRows {
   }
 
   list(request: ListRequest): Pick<ListReply, 'items' | 'more' | 'lookedTo' | 'fromEnd'> {
-    const { limit, after, where, fromEnd } = request;
+    const { limit, after, where, fromEnd, before } = request;
     if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_MAX_ITEMS) {
       throw new TriptychError('REQUEST_INVALID', `limit must be 1 to ${PAGE_MAX_ITEMS}, not ${limit}`);
     }
     if (fromEnd) {
       if (after !== undefined || where !== undefined)
         throw new TriptychError('REQUEST_INVALID', 'fromEnd cannot be combined with after or where');
-      const items = ordered(this.#row(request));
+      const items = ordered(this.#row(request)).filter((item) => before === undefined || compare(item, before) < 0);
       return { items: items.slice(-limit).reverse(), more: items.length > limit, fromEnd };
     }
     const rest = ordered(this.#row(request)).filter((item) => after === undefined || compare(item, after) > 0);

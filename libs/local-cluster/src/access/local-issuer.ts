@@ -34,10 +34,22 @@ export async function openIssuer(directory: string, clusterId: string) {
   replaceFile(keysFile, `${JSON.stringify({ keys: [publicKey] })}\n`);
   const issuer = { TRIPTYCH_AUTH_KEYS: keysFile, TRIPTYCH_AUTH_ISSUER: ISSUER, TRIPTYCH_AUTH_AUDIENCE: clusterId };
   // These override any claim names that the environment sets for another issuer.
-  const claims = { TRIPTYCH_AUTH_AUDIENCE_CLAIM: 'aud', TRIPTYCH_AUTH_USER_CLAIM: 'sub', TRIPTYCH_AUTH_ROLES_CLAIM: 'roles', TRIPTYCH_AUTH_PROFILES_CLAIM: 'profiles' };
+  const claims = {
+    TRIPTYCH_AUTH_AUDIENCE_CLAIM: 'aud',
+    TRIPTYCH_AUTH_USER_CLAIM: 'sub',
+    TRIPTYCH_AUTH_ROLES_CLAIM: 'roles',
+    TRIPTYCH_AUTH_PROFILES_CLAIM: 'profiles',
+  };
   const tokenFor = async ({ user, role, profiles = [] }: TokenRequest): Promise<string> => {
-    if (![user, ...profiles].every((id) => ID_PATTERN.test(id))) throw new CommandError('a user id has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
-    return new SignJWT({ ...(role && { roles: [`triptych-${role}`] }), ...(profiles.length > 0 && { profiles }), sub: user, iss: ISSUER, aud: clusterId })
+    if (![user, ...profiles].every((id) => ID_PATTERN.test(id)))
+      throw new CommandError('a user id has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
+    return new SignJWT({
+      ...(role && { roles: [`triptych-${role}`] }),
+      ...(profiles.length > 0 && { profiles }),
+      sub: user,
+      iss: ISSUER,
+      aud: clusterId,
+    })
       .setProtectedHeader({ alg: ALGORITHM, kid: key.kid! })
       .setIssuedAt()
       .setExpirationTime(VALID_FOR)

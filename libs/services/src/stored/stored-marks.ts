@@ -89,7 +89,13 @@ export function storedMarks<Mark>(listStore: MarkStore, kind: MarkKind<Mark>): F
     remove: (request, context) => defer(() => write(request, { kind: 'remove' }, context)).pipe(map(metadataOf)),
     lookup: (request, context) => storedLookup(listStore, rowOf(request.user), request, shown, context),
     page: (request, context) =>
-      storedPage(kind.latestLast ? { list: listInOrder } : listStore, rowOf(request.user), request, shown, context),
+      storedPage(
+        kind.latestLast && request.fromEnd ? { list: listInOrder } : listStore,
+        rowOf(request.user),
+        request,
+        shown,
+        context,
+      ),
   };
 }
 

@@ -1,8 +1,8 @@
 /** Turns store replies into the pages and lookups of a service. */
 import type { CallContext, Item, ListRequest, RowKey } from '@app/contracts';
-import type { ListStore, RowReply } from '@app/list-store';
+import type { ListReply, ListStore, ListStoreRequest, RowReply } from '@app/list-store';
 import { defer, map, type Observable } from 'rxjs';
-import type { ConsistencyOptions, LookupReply, PageReply, PageRequest, ReplyMetadata } from '../service.js';
+import type { ConsistencyOptions, LookupReply, PageEnd, PageReply, PageRequest, ReplyMetadata } from '../service.js';
 
 export const consistencyOf = ({ level, fallback, seen }: ConsistencyOptions): ConsistencyOptions => ({ level, fallback, seen });
 
@@ -20,18 +20,56 @@ export function storedPage<T>(
   context: CallContext,
   where?: () => ListRequest['where'],
 ): Observable<PageReply<T>> {
-  const { level, fallback, seen, limit, after, fromEnd } = request;
+  const { level, fallback, seen, limit, after, fromEnd, descending, withTotal, whole, anchor } = request;
+  let isCounted = false;
   return defer(() => {
-    const asked = { table: row.table, row: row.row, level, fallback, seen, limit, after, where: where?.() };
-    return listStore.list(fromEnd ? { ...asked, fromEnd } : asked, context);
+    const asked: Mutable<ListRequest & ListStoreRequest> = {
+      table: row.table,
+      row: row.row,
+      level,
+      fallback,
+      seen,
+      limit,
+      after,
+      where: where?.(),
+    };
+    // The store's total ignores the filter.
+    isCounted = withTotal === true && asked.where === undefined;
+    if (isCounted) asked.withTotal = true;
+    if (whole) Object.assign(asked, { whole, anchor });
+    if (descending) Object.assign(asked, { after: undefined, before: after });
+    if (fromEnd || descending) asked.fromEnd = true;
+    return listStore.list(asked, context);
   }).pipe(
     map((reply) => {
-      if (reply.fromEnd) return { ...metadataOf(reply), items: allShown(reply.items, shown), next: null, hasEarlier: reply.more };
+      const items = allShown(reply.items, whole ? withPosition(shown) : shown);
+      const page: Mutable<PageReply<T>> = { achieved: reply.achieved, seen: reply.seen, items, next: null };
       const last = reply.lookedTo ?? reply.items.at(-1);
-      const next = reply.more && last !== undefined ? { position: last.position, item: last.item } : null;
-      return { achieved: reply.achieved, seen: reply.seen, items: allShown(reply.items, shown), next };
+      if (reply.fromEnd && !descending) page.hasEarlier = reply.more;
+      else if (reply.more && last !== undefined) page.next = { position: last.position, item: last.item };
+      if (descending && isDescendingAfter(after, reply)) page.descending = true;
+      if (isCounted && reply.total !== undefined) page.total = reply.total;
+      if (whole && reply.translated !== undefined) page.translated = reply.translated;
+      return page;
     }),
   );
+}
+
+type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
+
+const withPosition =
+  <T>(shown: (item: Item) => T | null) =>
+  (item: Item): T | null => {
+    const entry = shown(item);
+    return entry && { ...entry, position: item.position };
+  };
+
+/** A node of an older release ignores `before`, and returns the end of the list again. */
+function isDescendingAfter(after: PageEnd | undefined, { fromEnd, translated, items: [first] }: ListReply): boolean {
+  const bound = translated === undefined ? after : translated;
+  if (fromEnd !== true) return false;
+  if (!bound || first === undefined) return true;
+  return first.position === bound.position ? first.item < bound.item : first.position < bound.position;
 }
 
 function allShown<T>(items: readonly Item[], shown: (item: Item) => T | null): T[] {

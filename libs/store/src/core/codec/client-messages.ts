@@ -41,7 +41,9 @@ export const LATER_FIELDS = {
   prepareReply: new OptionalFields<PrepareReply>(),
   commitRequest: new OptionalFields<CommitRequest>(),
   commitReply: new OptionalFields<CommitReply>(),
-  listRequest: new OptionalFields<ListRequest>().add(1, 'fromEnd', writeTrue, readTrue),
+  listRequest: new OptionalFields<ListRequest>()
+    .add(1, 'fromEnd', writeTrue, readTrue)
+    .add(2, 'before', writePlace, (reader) => readPlace(reader)!),
   listReply: new OptionalFields<ListReply>().add(1, 'fromEnd', writeTrue, readTrue),
 };
 
@@ -158,6 +160,9 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         limit: reader.varint(),
         after: readPlace(reader),
         where: readWhere(reader),
+        before: undefined,
+        whole: undefined,
+        anchor: undefined,
         fromEnd: undefined,
       }),
     ),
@@ -179,6 +184,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         more: isNext(reader),
         lookedTo: readPlace(reader),
         items: unpackItems(reader.bytes()),
+        translated: undefined,
         fromEnd: undefined,
       }),
     ),

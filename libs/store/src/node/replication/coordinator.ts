@@ -115,7 +115,7 @@ export class Coordinator {
     );
     const isNextPage = request.after !== undefined;
     refuseLevel(
-      terms.level === 'LINEARIZABLE' && isNextPage,
+      terms.level === 'LINEARIZABLE' && (isNextPage || request.before !== undefined),
       'only the first page of a list can be LINEARIZABLE, because pages are read at different times',
     );
     const wanted = filterOf(request, terms.schema);
@@ -126,7 +126,7 @@ export class Coordinator {
     const { rows } = this.ports;
     const key = namesOf(request);
     const readValue = (): Page =>
-      request.fromEnd ? rows.lastPage(key, request.limit) : rows.page(key, request.limit, request.after, wanted);
+      request.fromEnd ? rows.lastPage(key, request.limit, request.before) : rows.page(key, request.limit, request.after, wanted);
     this.#read(call, key, terms, this.#readLevel(key, terms), context, readValue, (answer) => {
       const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
       const { items, more, lookedTo, fromEnd } = answer.value;

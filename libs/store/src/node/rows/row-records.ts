@@ -95,12 +95,15 @@ export class RowRecords {
     return { items: rest.slice(0, limit), more: rest.length > limit };
   }
 
-  /** Returns the row's last items, in reverse order. */
-  lastPage(key: RowKey, limit: number): Page {
+  /** Returns the row's last items, or the last ones that precede `before`, in reverse order. */
+  lastPage(key: RowKey, limit: number, before?: Place): Page {
     const inline = this.#shownInlineItems(key);
-    if (inline === null)
-      return { ...this.#scannedPage(key, limit, { ...keysOf(key).orderAfter(), reverse: true }), fromEnd: true };
-    return { items: inline.slice(-limit).reverse(), more: inline.length > limit, fromEnd: true };
+    if (inline === null) {
+      const range = before === undefined ? keysOf(key).orderAfter() : keysOf(key).orderBefore(before);
+      return { ...this.#scannedPage(key, limit, { ...range, reverse: true }), fromEnd: true };
+    }
+    const rest = before === undefined ? inline : inline.filter((item) => comparePlaces(item, before) < 0);
+    return { items: rest.slice(-limit).reverse(), more: rest.length > limit, fromEnd: true };
   }
 
   #scannedPage(key: RowKey, limit: number, range: KeyRange): Page {

@@ -170,11 +170,11 @@ export class RowStore {
   }
 
   /**
-   * Returns the row's last items, in reverse order.
+   * Returns the row's last items, or the last ones that precede `before`, in reverse order.
    * @throws STORE_ROW_DAMAGED
    */
-  lastPage(key: RowKey, limit: number): Page {
-    return this.#readIntact(key, () => this.#records.lastPage(key, limit));
+  lastPage(key: RowKey, limit: number, before?: Place): Page {
+    return this.#readIntact(key, () => this.#records.lastPage(key, limit, before));
   }
 
   /**

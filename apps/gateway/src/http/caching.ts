@@ -1,0 +1,67 @@
+/**
+ * Adds `ETag`, `Cache-Control` and conditional requests to the routes that ask for them. Other routes get no hook, and remain
+ * `no-store`. A route always runs in full, and only then is its body compared with the client's. A 304 therefore obeys the same
+ * access control, consistency level and session as a 200, and carries the same headers.
+ *
+ * Source: RFC 9110, 15.4.5 (304); RFC 9111, 3.5 (authenticated requests) and 4.1 (Vary).
+ */
+import type { FastifyReply, FastifyRequest, onSendHookHandler, preSerializationHookHandler, RouteOptions } from 'fastify';
+import { addVary, isCompressible } from './compression.js';
+import { entityTagOf, isTagListed } from './entity-tags.js';
+
+/**
+ * `private` is for data that only the caller's own cache may store, and must revalidate before each use. `shared` is for data that
+ * is the same for all callers and may be five seconds old.
+ */
+export type CachePolicy = 'private' | 'shared';
+
+const MAX_AGE_S = 5;
+const REVALIDATE = 'private, no-cache';
+
+/**
+ * A stored response includes its session token. Varying by `Session-Token` keeps a cache from replaying that token into a session
+ * that has moved on, or into another one.
+ */
+const VARY = { private: 'Authorization', shared: 'Authorization, Session-Token, Consistency' };
+
+/** Adds the hooks to a GET or HEAD route whose `@Operation` has `cache`. Call it when Fastify registers the route. */
+export function allowCaching(route: RouteOptions): void {
+  const policy = route.config?.operation?.cache;
+  if (policy === undefined || (route.method !== 'GET' && route.method !== 'HEAD')) return;
+  const tag: preSerializationHookHandler = (request, reply, body, done) => {
+    if (reply.statusCode === 200 && !isDegraded(body, request)) validate(policy, body, request, reply);
+    done(null, body);
+  };
+  route.preSerialization = [...[route.preSerialization ?? []].flat(), tag];
+  route.onSend = [...[route.onSend ?? []].flat(), withoutContent];
+}
+
+function validate(policy: CachePolicy, body: unknown, request: FastifyRequest, reply: FastifyReply): void {
+  const text = reply.serialize(body) as string;
+  const tag = entityTagOf(text);
+  void reply.header('etag', tag).header('cache-control', cacheControlOf(policy, request));
+  addVary(reply, VARY[policy]);
+  if (!isTagListed(request.headers['if-none-match'], tag)) return void reply.serializer(() => text);
+  if (isCompressible(text)) addVary(reply, 'Accept-Encoding');
+  void reply.code(304).serializer(() => '');
+}
+
+function cacheControlOf(policy: CachePolicy, { headers }: FastifyRequest): string {
+  // A client that names a consistency level wants the store to be read.
+  if (policy === 'private' || headers['consistency']) return REVALIDATE;
+  const isPersonal = headers.authorization || headers.cookie || headers['session-token'];
+  return `${isPersonal ? 'private' : 'public'}, max-age=${MAX_AGE_S}`;
+}
+
+/** A body reports missing or stale parts in `degraded`, as `true` or as a list of the parts. */
+function isDegraded(body: unknown, { requestContext }: FastifyRequest): boolean {
+  const { degraded } = (body ?? {}) as { readonly degraded?: unknown };
+  return requestContext?.scope.isDegraded === true || degraded === true || (Array.isArray(degraded) && degraded.length > 0);
+}
+
+/** A cache copies the headers of a 304 to its stored response, so they must not describe an empty body. */
+const withoutContent: onSendHookHandler = (_, reply, payload, done) => {
+  if (reply.statusCode !== 304) return done(null, payload);
+  void reply.removeHeader('content-type').removeHeader('content-length');
+  done(null, null);
+};

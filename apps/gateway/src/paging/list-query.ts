@@ -1,0 +1,40 @@
+/** The query parameters and the page fields that all lists of a user share. */
+import { z } from 'zod';
+import { LOOKUP_MAX } from '@app/services';
+import { idList, NextCursor, Page } from '../http/schemas.js';
+
+/** The schemas have no defaults, because generated clients would send them together with `ids`. */
+export const ItemListQuery = Page.extend({
+  sort: z
+    .enum(['position', 'added'])
+    .optional()
+    .describe('`position` (the default) is the order of the list, and `added` is the date of the entry.'),
+  order: z.enum(['asc', 'desc']).optional().describe('Default: `asc`. A cursor is valid only with its own `sort` and `order`.'),
+  ids: idList(
+    LOOKUP_MAX,
+    'Returns these entries in the given order, omitting any that are not in the list. `limit` is ignored. ' +
+      'Cannot be combined with `cursor`, `sort`, `order` or a filter.',
+  ),
+});
+
+export const FilmSort = z
+  .enum(['position', 'added', 'title'])
+  .optional()
+  .describe(
+    '`position` (the default) is the order of the list, and `added` is the date of the entry. `title` ignores case and accents, ' +
+      'compares numbers by value, and puts films that are not in the catalog after all others.',
+  );
+
+export type ListQuery = Omit<z.output<typeof ItemListQuery>, 'sort'> & { readonly sort?: z.output<typeof FilmSort> };
+
+const Total = z
+  .int()
+  .min(0)
+  .nullable()
+  .describe(
+    'The number of entries that match the request, across all pages. Null if a custom service does not count them, or if a ' +
+      'filtered `linearizable` page is not the whole result.',
+  );
+
+/** The fields of a page besides its `items`. */
+export const PAGE_FIELDS = { nextCursor: NextCursor, total: Total };
