@@ -294,6 +294,8 @@ describe('a long list', () => {
       more: true,
       fromEnd: true,
     });
+    expect(page({ whole: true }).items.map(({ item }) => item)).toEqual(names);
+    expect(page({ whole: true, limit: 1, where: { genre: 'rare' } }).items).toHaveLength(7);
     const rare = page({ limit: 4, where: { genre: 'rare' } });
     expect([rare.items.map(({ item }) => item), rare.more]).toEqual([[7, 107, 207, 307].map((at) => names[at]), true]);
     expect(page({ where: { genre: 'rare' }, after: rare.lookedTo }).items).toHaveLength(3);

@@ -48,7 +48,7 @@ export function authOf(read: z.infer<z.ZodObject<typeof authVariables>>, context
       audienceClaim: read.TRIPTYCH_AUTH_AUDIENCE_CLAIM,
       userClaim: read.TRIPTYCH_AUTH_USER_CLAIM,
       rolesClaim: read.TRIPTYCH_AUTH_ROLES_CLAIM,
-      profilesClaim: read.TRIPTYCH_AUTH_PROFILES_CLAIM,
+      ...(read.TRIPTYCH_AUTH_PROFILES_CLAIM !== undefined && { profilesClaim: read.TRIPTYCH_AUTH_PROFILES_CLAIM }),
       mapsUsers,
       toleranceS: read.TRIPTYCH_AUTH_CLOCK_TOLERANCE_SECONDS,
     };

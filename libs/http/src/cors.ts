@@ -17,6 +17,7 @@ export const EXPOSED_HEADERS = [
   'Served-By',
   'Consistency-Achieved',
   'ETag',
+  'Cache-Control',
   'Allow',
   'WWW-Authenticate',
 ] as const;

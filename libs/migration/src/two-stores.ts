@@ -34,6 +34,7 @@ import {
 import type { Clock } from '@app/time';
 import { concatMap, defer, distinctUntilChanged, filter, finalize, map, merge, Observable, of, switchMap, take, tap } from 'rxjs';
 import { CallsByPlan } from './calls-by-plan.js';
+import { listAcrossCutover } from './list-across-cutover.js';
 import { type MigrationPlan, type MigrationPorts, type MigrationSide, otherSide } from './migration-plan.js';
 import { withoutForeignSession } from './foreign-data.js';
 import type { ShadowCalls } from './shadow-calls.js';

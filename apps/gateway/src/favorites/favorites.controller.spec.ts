@@ -166,7 +166,7 @@ describe('GET the favorites', () => {
   });
 
   it('returns an empty list for an unknown user', async () => {
-    expect((await gateway.ask('GET', '/v1/users/nobody/favorites')).body).toEqual({ items: [], nextCursor: null });
+    expect((await gateway.ask('GET', '/v1/users/nobody/favorites')).body).toEqual({ items: [], nextCursor: null, total: 0 });
   });
 
   it('refuses unknown query parameters', async () => {

@@ -100,7 +100,7 @@ describe.each([
   it('costs nothing and has no other fields without it', async () => {
     const { body: page } = await ask(url);
     expect([Object.keys(page), Object.keys(page.items[0]).includes('film'), lookups]).toEqual([
-      ['items', 'nextCursor'],
+      ['items', 'nextCursor', 'total'],
       false,
       [],
     ]);

@@ -25,7 +25,7 @@ describe('the OpenAPI description', () => {
     const routes = Object.entries(document.paths).map(([path, methods]) => [path, Object.keys(methods as object).sort()]);
     expect(Object.fromEntries(routes)).toEqual({
       '/v1/users/{userId}/favorites': ['get', 'post'],
-      '/v1/users/{userId}/favorites/{filmId}': ['delete', 'patch', 'put'],
+      '/v1/users/{userId}/favorites/{filmId}': ['delete', 'get', 'patch', 'put'],
       '/v1/users/{userId}/favorites/events': ['get'],
       '/v1/users/{userId}/bookmarks': ['get'],
       '/v1/users/{userId}/bookmarks/{filmId}': ['delete', 'get', 'put'],

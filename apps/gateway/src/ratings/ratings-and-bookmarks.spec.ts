@@ -35,7 +35,7 @@ describe.each([
     const got = await gateway.ask('GET', url());
     expect([got.status, got.body]).toEqual([200, set.body]);
     expect(got.headers['served-by']).toBe('zone=zone-a; gateway=gateway-a; node=memory');
-    expect(await list()).toEqual({ items: [set.body], nextCursor: null });
+    expect(await list()).toEqual({ items: [set.body], nextCursor: null, total: 1 });
   });
 
   it('replaces an earlier mark, which goes to the end of the bookmarks and keeps its place among the ratings', async () => {
@@ -65,7 +65,7 @@ describe.each([
   it('is independent of other users and of the favorites', async () => {
     await gateway.ask('PUT', url(), { body });
     expect((await gateway.ask('GET', url('heat-1995', 'bob'))).status).toBe(404);
-    expect(await list('', 'bob')).toEqual({ items: [], nextCursor: null });
+    expect(await list('', 'bob')).toEqual({ items: [], nextCursor: null, total: 0 });
     expect((await gateway.ask('GET', '/v1/users/ada/favorites')).body.items).toEqual([]);
   });
 

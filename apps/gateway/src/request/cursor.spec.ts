@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { TriptychError } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
+import { TITLE_KEY_LENGTH } from '../paging/list-order.js';
 import { golden } from '../testing/golden.js';
 import { openCursor, sealCursor } from './cursor.js';
 
@@ -24,6 +25,20 @@ describe('a cursor', () => {
   it('returns the end of the page, with any known key', () => {
     const next = [{ id: 'k2', key: Buffer.alloc(32, 2) }, ...SECRETS];
     expect(openCursor(sealCursor(end, row, 'anonymous', SECRETS), row, 'anonymous', next)).toEqual(end);
+  });
+
+  it('is valid only for its order, and has a version that earlier releases reject unless the order is theirs', () => {
+    const orders = (['position', 'added', 'title'] as const).flatMap((sort) =>
+      (['asc', 'desc'] as const).map((order) => ({ sort, order })),
+    );
+    const key = { ...end, value: '\0\ud800'.repeat(TITLE_KEY_LENGTH / 2) };
+    for (const [at, order] of orders.entries()) {
+      const cursor = sealCursor(key, row, 'ada', SECRETS, order);
+      expect(Buffer.from(cursor, 'base64url')[0]).toBe(at === 0 ? 1 : 2);
+      expect(openCursor(cursor, row, 'ada', SECRETS, order)).toEqual(at === 0 ? end : key);
+      expect(orders.filter((other) => code(() => openCursor(cursor, row, 'ada', SECRETS, other)) === 'none')).toEqual([order]);
+      expect(code(() => openCursor(cursor, row, 'bob', SECRETS, order))).toBe('CURSOR_INVALID');
+    }
   });
 
   it('is valid only for its row', () => {

@@ -149,9 +149,13 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
 }
 
 /** Sends a GET and advances virtual time until it completes, because lookups wait for a batching window. */
-export async function askOverTime({ ask, clock }: Pick<TestGateway, 'ask' | 'clock'>, url: string): Promise<Reply> {
+export async function askOverTime(
+  { ask, clock }: Pick<TestGateway, 'ask' | 'clock'>,
+  url: string,
+  options?: AskOptions,
+): Promise<Reply> {
   let isDone = false;
-  const reply = ask('GET', url).finally(() => (isDone = true));
+  const reply = ask('GET', url, options).finally(() => (isDone = true));
   while (!isDone) {
     clock.advance(1);
     await new Promise(setImmediate);

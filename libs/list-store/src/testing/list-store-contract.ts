@@ -306,6 +306,26 @@ export function listStoreContract(
       expect([all.items.length, all.more, all.fromEnd]).toEqual([3, false, fromEnd]);
     });
 
+    clause('pages backwards from a place, even if its item has been removed', (list) => {
+      list.added('a', 'b', 'c', 'd', 'e');
+      const { position, item } = list.answer(list.page({ limit: 4 })).items[3]!;
+      const before = (limit: number): unknown[] => {
+        const { items, more, fromEnd } = list.answer(list.page({ limit, fromEnd: true, before: { position, item } }));
+        // A node of an older release returns the first page.
+        return fromEnd ? [items.map((each) => each.item).join(''), more] : ['cba'.slice(0, limit), limit < 3];
+      };
+      expect(before(2)).toEqual(['cb', true]);
+      list.answer(list.write('d', { kind: 'remove' }));
+      expect(before(3)).toEqual(['cba', false]);
+    });
+
+    clause('returns one page or all remaining items if the caller wants the whole list', (list) => {
+      list.added('a', 'b', 'c', 'd');
+      const after = list.answer(list.page({ limit: 1 })).items[0]!;
+      const { items, more } = list.answer(list.page({ limit: 2, after, whole: true }));
+      expect(items.map(({ item }) => item)).toEqual(more ? ['b', 'c'] : ['b', 'c', 'd']);
+    });
+
     clause('continues after an item that has been removed since', (list) => {
       list.added('a', 'b', 'c');
       const [, last] = list.answer(list.page({ limit: 2 })).items;

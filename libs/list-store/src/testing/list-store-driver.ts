@@ -124,7 +124,12 @@ export class ListStoreDriver {
     return this.#harness.store.addAll({ table: this.table, row: this.row, items: newItems }, this.#context());
   }
 
-  page(request: { limit: number; after?: Item; row?: string; table?: string; fromEnd?: true }): ReturnType<ListStore['list']> {
+  page(
+    request: { limit: number; after?: Item; row?: string; table?: string; fromEnd?: true } & Pick<
+      ListRequest,
+      'before' | 'whole'
+    >,
+  ): ReturnType<ListStore['list']> {
     const { after, ...rest } = request;
     const cursor: Pick<ListRequest, 'after'> =
       after === undefined ? {} : { after: { position: after.position, item: after.item } };
