@@ -76,7 +76,7 @@ describe("a team's enhancers apply to built-in routes and endpoints", () => {
     for (const route of ROUTES) expect(Object.keys((await http.get(route).expect(200)).body)).toEqual(['data']);
     await http
       .get(LIST)
-      .expect({ data: { items: [], nextCursor: null } })
+      .expect({ data: { items: [], nextCursor: null, total: 0 } })
       .expect('Session-Token', /./);
   });
 

@@ -77,7 +77,8 @@ it('compares lists of tags weakly', async () => {
 
 it('has one tag for all gateways, encodings and methods, which changes with the list', async () => {
   const other = await testGateway({
-    store: gateway.store, clock: gateway.clock,
+    store: gateway.store,
+    clock: gateway.clock,
     environment: { TRIPTYCH_NODE_ID: 'gateway-b', TRIPTYCH_ZONE: 'zone-b' },
   });
   onTestFinished(() => other.close());
@@ -121,7 +122,12 @@ it("keeps a catalog response out of shared caches if it depends on the caller's 
 
 it('checks access before it compares tags', async () => {
   const provider = await IdentityProvider.withKey(gateway.clock);
-  const locked = await testGateway({ store: gateway.store, clock: gateway.clock, ...(await provider.lock()), accessPolicy: ownLists });
+  const locked = await testGateway({
+    store: gateway.store,
+    clock: gateway.clock,
+    ...(await provider.lock()),
+    accessPolicy: ownLists,
+  });
   onTestFinished(() => locked.close());
   const bob = { authorization: `Bearer ${await provider.tokenFor('bob')}` };
   const statusOf = async (url: string, headers = {}): Promise<number> =>

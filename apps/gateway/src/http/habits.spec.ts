@@ -60,7 +60,7 @@ describe('a request', () => {
 it.each([
   ['PATCH', FILM, { position: 'top' }, 'position: must be "first", "last", {"before": film} or {"after": film}'],
   ['PUT', FILM, { postion: 'first' }, 'unknown: postion; known: position, device'],
-  ['GET', `${LIST}?sort=title`, undefined, 'unknown: sort; known: limit, cursor'],
+  ['GET', `${LIST}?orderBy=title`, undefined, 'unknown: orderBy; known: limit, cursor'],
   ['GET', `${LIST}?limit=1000`, undefined, 'limit: Too big: expected number to be <=500'],
   ['GET', '/v1/films?page=2', undefined, 'unknown: page; known: limit, cursor'],
 ])('a refusal says what is allowed: %s %s %j', async (method, url, body, detail) => {

@@ -202,9 +202,8 @@ describe('routes and methods', () => {
     const cases: [string, string, string][] = [
       ['PUT', '/v1/users/ada/favorites', 'GET, HEAD, POST'],
       ['DELETE', '/v1/users/ada/favorites', 'GET, HEAD, POST'],
-      ['GET', URL_OF, 'DELETE, PATCH, PUT'],
-      ['POST', URL_OF, 'DELETE, PATCH, PUT'],
-      ['OPTIONS', URL_OF, 'DELETE, PATCH, PUT'],
+      ['POST', URL_OF, 'DELETE, GET, HEAD, PATCH, PUT'],
+      ['OPTIONS', URL_OF, 'DELETE, GET, HEAD, PATCH, PUT'],
       ['PUT', '/v1/films/x', 'GET, HEAD'],
       ['POST', '/health/live', 'GET, HEAD'],
     ];

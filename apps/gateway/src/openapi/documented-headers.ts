@@ -15,8 +15,8 @@ export const CONSISTENCY_HEADER: ParameterObject = {
   description:
     'The number of replicas that must respond, or `session` (at least what this session has seen, from one replica if possible), or ' +
     '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. Without this header, ' +
-    'the configured default applies, usually `quorum`. `linearizable` is rejected if the request has a cursor ' +
-    'or the store is Cassandra.',
+    'the configured default applies, usually `quorum`. `linearizable` is rejected if the request has a cursor, ' +
+    'if sorting takes several reads, or if the store is Cassandra.',
   // The schema has no default, because generated clients would send it and override the level that the operators configured.
   schema: { type: 'string', pattern: `^(${LEVEL_NAMES})( *, *(${LEVEL_NAMES}))?$` },
 };
