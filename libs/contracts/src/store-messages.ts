@@ -108,7 +108,18 @@ export interface CommitRequest extends RowRequest {
 
 export type CommitReply = RowReply;
 
-/** PREPARE for a batch of adds to one row, outside a session. */
+/** PREPARE for 1 to BATCH_ITEMS_MAX distinct items of one row, after one read. Older releases reject it with ROUTE_UNKNOWN. */
+export interface PrepareBatchRequest extends RowRequest {
+  readonly add: readonly NewItem[];
+  readonly remove: readonly string[];
+}
+
+export interface PrepareBatchReply extends RowReply {
+  /** The results and the deltas (prepared-batch.ts in libs/store). `seen` does not record the deltas. */
+  readonly batch: Uint8Array;
+}
+
+/** PREPARE for a batch of adds to one row, outside a session. If one add is rejected, all are. */
 export interface AddAllRequest extends RowKey {
   readonly level?: ConsistencyLevel;
   /** 1 to ITEMS_AT_ONCE_MAX distinct items. New items are appended in this order. */
@@ -128,6 +139,7 @@ export interface PrepareAllReply {
   readonly deltas: readonly Uint8Array[];
 }
 
+/** COMMIT for 1 to ITEMS_AT_ONCE_MAX deltas, which each replica applies and logs as one unit. */
 export interface CommitAllRequest extends RowKey {
   readonly level?: ConsistencyLevel;
   readonly deltas: readonly Uint8Array[];
@@ -289,6 +301,7 @@ export const PATTERNS = {
   prepare: 'store.prepare',
   commit: 'store.commit',
   prepareAll: 'store.prepare-all',
+  prepareBatch: 'store.prepare-batch',
   commitAll: 'store.commit-all',
   list: 'store.list',
   get: 'store.get',

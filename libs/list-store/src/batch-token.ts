@@ -7,7 +7,8 @@
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { TriptychError } from '@app/contracts';
-import { type PendingBatch, REQUEST_HASH_BYTES } from './batch.js';
+import { REQUEST_HASH_BYTES } from './batch.js';
+import type { PendingBatch } from './list-store.js';
 import { seal, sealedMaxBytes, type SealSecret, unseal } from './seal.js';
 
 /** Maximum token length, in characters. A batch that does not fit fails without a token, and its outcome remains unknown. */

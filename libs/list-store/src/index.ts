@@ -2,14 +2,20 @@
 export type {
   Achieved,
   AddAllReply,
+  ClearReply,
+  ClearRequest,
   GetReply,
   ItemCount,
+  ItemResult,
   ListReply,
   ListStore,
   ListStoreRequest,
+  PendingBatch,
   PendingWrite,
   RowEvent,
   RowReply,
+  WriteAllReply,
+  WriteAllRequest,
   WriteFailure,
   WriteReply,
   WriteRequest,
@@ -20,19 +26,7 @@ export { seal, type SealSecret, unseal } from './seal.js';
 export type { SeenRow, SeenRows, SessionMemory } from './session-memory.js';
 export { SESSION_TOKEN_MAX_LENGTH, SessionToken } from './session-token.js';
 export { sameOperation, UncertainWrite } from './uncertain-write.js';
-export {
-  batchItems,
-  type ClearReply,
-  type ClearRequest,
-  isUncertainBatch,
-  type ItemResult,
-  type PendingBatch,
-  pendingBatch,
-  resumedState,
-  UncertainBatch,
-  type WriteAllReply,
-  type WriteAllRequest,
-} from './batch.js';
+export { batchItems, isUncertainBatch, pendingBatch, resumedState, UncertainBatch } from './batch.js';
 export { BATCH_TOKEN_MAX_LENGTH, openBatchToken, sealBatchToken } from './batch-token.js';
 export { listWithTotal } from './count-items.js';
 export { clearOneByOne, writeOneByOne } from './one-by-one.js';

@@ -17,6 +17,7 @@ import type {
   ItemChange,
   ListReply as StoredPage,
   ListRequest,
+  NewItem,
   NodeId,
   Operation,
   RowKey,
@@ -25,7 +26,6 @@ import type {
   WatchRequest,
   ZoneId,
 } from '@app/contracts';
-import type { ClearReply, ClearRequest, WriteAllReply, WriteAllRequest } from './batch.js';
 
 /** A request for one row. A level that the engine does not support fails with LEVEL_NOT_ALLOWED. */
 export interface ListStoreRequest extends RowRequest {
@@ -97,6 +97,50 @@ export interface Achieved {
 export interface WriteReply extends RowReply {
   /** The item after the write, or null for a remove. */
   readonly item: Item | null;
+}
+
+export interface ClearRequest extends ListStoreRequest {
+  /** From the UncertainBatch of an earlier attempt of this request. The attempts together take effect only once. */
+  readonly pending?: PendingBatch;
+}
+
+/** Names 1 to BATCH_ITEMS_MAX distinct items, in `add` and `remove` together. */
+export interface WriteAllRequest extends ClearRequest {
+  /**
+   * New items are appended in this order, and existing items stay in place. A retry must name the same items in the same order,
+   * but its values may differ. An add that an earlier attempt prepared keeps the value from that attempt.
+   */
+  readonly add?: readonly NewItem[];
+  /** Applied before the adds, so that a removal makes room in a full list. */
+  readonly remove?: readonly string[];
+}
+
+export type ItemResult =
+  /**
+   * `item` is the item now in the row, or for `removed`, the item that was removed. `present` means that the row already had the
+   * item. In a table with `siblings: 'latest'`, its value is replaced nevertheless.
+   */
+  | { readonly result: 'added' | 'present' | 'removed'; readonly item: Item }
+  | { readonly result: 'absent' }
+  /** This add had no effect: LIST_FULL or STORE_VALUE_TOO_LARGE. The rest of the batch is not affected. */
+  | { readonly result: 'rejected'; readonly error: TriptychError };
+
+export interface WriteAllReply extends RowReply {
+  /** One result for each entry of `add`, and then one for each entry of `remove`. A retry reports the original results. */
+  readonly results: readonly ItemResult[];
+}
+
+export interface ClearReply extends RowReply {
+  /** The number of items that the row had when the first attempt began. */
+  readonly removed: number;
+}
+
+/** Everything needed to resume a batch or a clear, through any gateway and at any time, given the same request. */
+export interface PendingBatch {
+  /** Identifies the request: its row, and the names of its items. */
+  readonly requestHash: Uint8Array;
+  /** Opaque data from which the engine resumes the operations. */
+  readonly state: Uint8Array;
 }
 
 export interface AddAllReply {

@@ -2,18 +2,17 @@
 import { deserialize, serialize } from 'node:v8';
 import { catchError, concat, concatMap, defer, EMPTY, expand, last, map, type Observable, of, tap, throwError } from 'rxjs';
 import { type CallContext, type ErrorCode, type Item, type Operation, TriptychError } from '@app/contracts';
-import {
-  batchItems,
-  type ClearReply,
-  type ClearRequest,
-  type ItemResult,
-  pendingBatch,
-  resumedState,
-  UncertainBatch,
-  type WriteAllReply,
-  type WriteAllRequest,
-} from './batch.js';
-import type { ListStore, PendingWrite, RowReply } from './list-store.js';
+import { batchItems, pendingBatch, resumedState, UncertainBatch } from './batch.js';
+import type {
+  ClearReply,
+  ClearRequest,
+  ItemResult,
+  ListStore,
+  PendingWrite,
+  RowReply,
+  WriteAllReply,
+  WriteAllRequest,
+} from './list-store.js';
 import { UncertainWrite } from './uncertain-write.js';
 
 type Store = Pick<ListStore, 'write' | 'get' | 'list'>;

@@ -1,24 +1,26 @@
 /** Tests the client against the production node code, in virtual time. */
 import { TABLES } from '@app/store';
 import { describe, expect, it } from 'vitest';
-import { assert, type CallContext, type CommitRequest, type Operation } from '@app/contracts';
+import { assert, type CallContext, type CommitAllRequest, type CommitRequest, type Operation } from '@app/contracts';
 import { SeededRandom } from '@app/time';
 import { favorites, TestCluster } from '@app/store/testing';
 import type { PendingWrite, WriteRequest } from '@app/list-store';
 import type { ReplicatedListStore } from './replicated-list-store.js';
 import { clientOf } from './testing/client-of-cluster.js';
 import type { ClusterTransport } from './testing/cluster-transport.js';
-import { listStoreContract } from '@app/list-store/testing';
+import { listStoreContract, type ListStoreHarness, type ListStoreHarnessOptions } from '@app/list-store/testing';
 
-listStoreContract('ReplicatedListStore over a simulated cluster', ({ maxItems }) => {
+function harnessOf({ maxItems }: ListStoreHarnessOptions, isOlderRelease: boolean): ListStoreHarness {
   const tables = TABLES.map((table) => ({ ...table, maxItemsPerRow: maxItems }));
   const cluster = new TestCluster({ seed: 5, settings: { tables } });
   const { store, transport, clock } = clientOf(cluster);
+  transport.isOlderRelease = () => isOlderRelease;
   const lost: boolean[] = [];
   const losing = new Map<string, number>();
   transport.lose = (pattern, payload) => {
-    if (pattern !== 'store.commit') return null;
-    const delta = Buffer.from((payload as CommitRequest).delta).toString('hex');
+    if (!pattern.startsWith('store.commit')) return null;
+    const commit = payload as CommitRequest | CommitAllRequest;
+    const delta = Buffer.from('delta' in commit ? commit.delta : commit.deltas[0]!).toString('hex');
     const times = losing.get(delta);
     if (times === undefined && lost.length === 0) return null;
     losing.set(delta, (times ?? 0) + 1);
@@ -34,6 +36,12 @@ listStoreContract('ReplicatedListStore over a simulated cluster', ({ maxItems })
     }
   };
   return { store, clock, loseNextReply: (applied) => lost.push(applied), forgetSteps };
+}
+
+listStoreContract('ReplicatedListStore over a simulated cluster', (options) => harnessOf(options, false));
+listStoreContract('ReplicatedListStore over nodes of an older release', (options) => harnessOf(options, true), {
+  only: 'batches',
+  notKept: { 'limits lists': 'the removals of a batch make no room for its adds; see batches.spec.ts' },
 });
 
 const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };

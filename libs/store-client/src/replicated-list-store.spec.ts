@@ -15,29 +15,33 @@ const deltasOf = (calls: readonly SentCall[]): string[] =>
   calls.map(({ payload }) => Buffer.from((payload as CommitRequest).delta).toString('hex'));
 
 for (const afterMs of [0, 15]) {
-  listStoreContract(`ReplicatedListStore over replicas that agree, answering after ${afterMs} ms,`, ({ maxItems }) => {
-    const scene = new ClientScene({ maxItems });
-    const lost: boolean[] = [];
-    const losing = new Set<string>();
-    scene.transport.script = ({ pattern, payload }) => {
-      if (pattern !== 'store.commit') return { afterMs };
-      const key = JSON.stringify(payload);
-      if (!losing.has(key) && lost.length === 0) return { afterMs };
-      // Every attempt of this write is lost. The first attempt determines whether the write takes effect.
-      const first = !losing.has(key);
-      const applied = first && lost.shift()!;
-      losing.add(key);
-      if (scene.transport.sent('store.commit').filter((call) => JSON.stringify(call.payload) === key).length > 12)
-        return { afterMs };
-      return { ...failing('WIRE_CONNECTION_LOST', afterMs), takesEffectAfterMs: applied ? 0 : 'never' };
-    };
-    return {
-      store: scene.store,
-      clock: scene.clock,
-      loseNextReply: (applied) => lost.push(applied),
-      forgetSteps: () => scene.transport.rows.forgetSteps(),
-    };
-  });
+  listStoreContract(
+    `ReplicatedListStore over replicas that agree, answering after ${afterMs} ms,`,
+    ({ maxItems }) => {
+      const scene = new ClientScene({ maxItems });
+      const lost: boolean[] = [];
+      const losing = new Set<string>();
+      scene.transport.script = ({ pattern, payload }) => {
+        if (pattern !== 'store.commit') return { afterMs };
+        const key = JSON.stringify(payload);
+        if (!losing.has(key) && lost.length === 0) return { afterMs };
+        // Every attempt of this write is lost. The first attempt determines whether the write takes effect.
+        const first = !losing.has(key);
+        const applied = first && lost.shift()!;
+        losing.add(key);
+        if (scene.transport.sent('store.commit').filter((call) => JSON.stringify(call.payload) === key).length > 12)
+          return { afterMs };
+        return { ...failing('WIRE_CONNECTION_LOST', afterMs), takesEffectAfterMs: applied ? 0 : 'never' };
+      };
+      return {
+        store: scene.store,
+        clock: scene.clock,
+        loseNextReply: (applied) => lost.push(applied),
+        forgetSteps: () => scene.transport.rows.forgetSteps(),
+      };
+    },
+    { notKept: { 'writes batches': 'the client must decode real deltas; see list-store-over-cluster.spec.ts' } },
+  );
 }
 
 describe('reads', () => {

@@ -23,6 +23,7 @@
  * been applied.
  */
 import {
+  type Achieved,
   type AddAllRequest,
   type CallContext,
   type CommitAllReply,
@@ -40,6 +41,7 @@ import {
   type NodeId,
   PATTERNS,
   type PrepareAllReply,
+  type PrepareBatchReply,
   type PrepareReply,
   type PrepareRequest,
   type RingMember,
@@ -67,15 +69,13 @@ import {
   type WriteRequest,
   type ClearReply,
   type ClearRequest,
-  clearOneByOne,
   type WriteAllReply,
   type WriteAllRequest,
-  writeOneByOne,
   listWithTotal,
 } from '@app/list-store';
 import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 
-import { catchError, defer, map, type Observable, of, throwError } from 'rxjs';
+import { catchError, defer, map, type Observable, of, tap, throwError } from 'rxjs';
 import { plainFailure, uncertainFailure } from './attempt-failure.js';
 import type { AttemptPolicy } from './attempt-plan.js';
 import {
@@ -85,6 +85,8 @@ import {
   type AttemptSurroundings,
   runAttempts,
 } from './attempt-run.js';
+import type { BatchCalls } from './batch-run.js';
+import { clearRow } from './clear-row.js';
 import { coordinatorOrder, nearestFirst } from './coordinator-order.js';
 import { gatherCount } from './count-gather.js';
 import { gatherScan } from './scan-gather.js';
@@ -93,6 +95,7 @@ import type { PlacedRing } from './placed-ring.js';
 import { type RingPolicy, RingView, type RingViewOptions } from './ring-view.js';
 
 import { runWatch, type WatchPolicy } from './watch-run.js';
+import { writeBatch } from './write-batch.js';
 
 export interface ListStorePolicy {
   readonly read: AttemptPolicy;
@@ -180,6 +183,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   readonly #commit: Phase;
   readonly #prepareMany: Phase;
   readonly #commitMany: Phase;
+  readonly #batchCalls: BatchCalls;
   #stats: { -readonly [Count in keyof AttemptStats]: number } = {
     requests: 0,
     attempts: 0,
@@ -221,6 +225,23 @@ export class ReplicatedListStore implements ListStore, TableScan {
     };
     this.#prepareMany = { ...this.#prepare, ...ofMany, pattern: PATTERNS.prepareAll };
     this.#commitMany = { ...this.#commit, ...ofMany, pattern: PATTERNS.commitAll };
+    // A batch's PREPARE does as much work as its COMMIT, so both are hedged equally late.
+    const prepareBatch = {
+      ...this.#prepare,
+      pattern: PATTERNS.prepareBatch,
+      policy: policy.commit,
+      firstLooks: this.#commit.firstLooks,
+    };
+    const commitBatch = { ...this.#commit, pattern: PATTERNS.commitAll };
+    this.#batchCalls = {
+      list: (request, context) => this.list(request, context),
+      get: (request, context) => this.get(request, context),
+      prepare: (request, context) => this.prepare(request, context),
+      prepareBatch: (request, context) => this.#ask(prepareBatch, request, context, asItIs<PrepareBatchReply>),
+      commitAll: (...call) => this.#commitAll(commitBatch, ...call),
+      atLevels: (...call) => this.#atLevels(...call),
+      count: (what) => void this.#stats[what]++,
+    };
     const listener: AttemptListener = {
       begun: () => void this.#stats.requests++,
       started: (node, why, nowMs) => {
@@ -330,11 +351,11 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 
   writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
-    return writeOneByOne(this, request, context);
+    return writeBatch(this.#batchCalls, request, context);
   }
 
   clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
-    return clearOneByOne(this, request, context);
+    return clearRow(this.#batchCalls, request, context);
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<CommitAllReply> {
@@ -343,13 +364,27 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return deferThen(prepare, ({ value: { deltas, achieved }, node }) => {
       if (deltas.length === 0) return of({ achieved });
       const payload: CommitAllRequest = { table, row, ...(level !== undefined && { level }), deltas };
-      const failure = (failed: AttemptsFailed): TriptychError => {
-        if (!failed.uncertain) return this.#plain(failed, payload);
-        this.#stats.uncertainWrites++;
-        return uncertainFailure(failed);
-      };
-      return this.#run(this.#commitMany, payload, context, { effect: 'write', answer: asItIs<CommitAllReply>, failure }, node);
+      const counted = (error: TriptychError): void => void (this.#stats.uncertainWrites += Number(error.applied === 'unknown'));
+      return this.#commitAll(this.#commitMany, payload, context, false, node).pipe(tap({ error: counted }));
     });
+  }
+
+  #commitAll(
+    phase: Phase,
+    payload: CommitAllRequest,
+    context: CallContext,
+    isSent: boolean,
+    first?: NodeId,
+  ): Observable<CommitAllReply> {
+    const failure = (failed: AttemptsFailed): TriptychError =>
+      failed.uncertain ? uncertainFailure(failed) : this.#plain(failed, payload);
+    return this.#run(
+      phase,
+      payload,
+      context,
+      { effect: isSent ? 'sent-write' : 'write', answer: asItIs<CommitAllReply>, failure },
+      first,
+    );
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
@@ -412,7 +447,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     );
   }
 
-  #atLevels<T extends RowReply>(
+  #atLevels<T extends { readonly achieved: Achieved }>(
     level: ConsistencyLevel | undefined,
     fallback: ConsistencyLevel | undefined,
     context: CallContext,
@@ -512,7 +547,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 }
 
-/** Batches are hedged later than single writes, because they take longer and no user is waiting for them. */
+/** `addAll` is hedged later than other writes, because it takes longer and no user is waiting for it. */
 const MANY_HEDGE_AFTER_MS = 1_000;
 
 const ringUnknown = (): TriptychError =>

@@ -1,6 +1,17 @@
 export { CausalContext } from './core/causality/causal-context.js';
 export { actorIdFrom, type Dot } from './core/causality/dot.js';
 export { decodeSeen, encodeSeen, NOTHING_SEEN, type PendingDot, mergeSeen, type SeenRow } from './core/causality/seen-row.js';
+export {
+  listedWrites,
+  seenAfterAllAcknowledged,
+  seenAfterLostBatch,
+  seenAfterLostClear,
+  seenAfterWrites,
+} from './core/causality/seen-batch.js';
+export { ByteReader } from './core/codec/byte-reader.js';
+export { ByteWriter } from './core/codec/byte-writer.js';
+export { decodeDelta, type Delta, encodeDelta } from './core/row/delta.js';
+export { decodeBatch, deltasOf, encodeBatch, type PreparedItem } from './core/row/prepared-batch.js';
 export { parseLevel, replicasRequired } from './core/quorum/consistency-level.js';
 export { Silence } from './core/snitch/silence.js';
 export { checkLayout } from './core/ring/check-layout.js';

@@ -10,6 +10,12 @@ export type OptionalPromise =
   | 'continues writes'
   /** A session can override its own write with an unknown outcome using only `seen`. */
   | 'overrides by session'
+  /** The harness can run `writeAll` and `clear`. */
+  | 'writes batches'
+  /** A batch or a clear whose reply was lost can be resumed with the `pending` from its error. */
+  | 'continues batches'
+  /** As 'overrides by session', if one of the two writes is a batch or a clear. */
+  | 'overrides batches by session'
   /** A watcher receives changes as they happen. */
   | 'watches'
   /** A watcher that reconnects receives only the changes it missed. */

@@ -9,6 +9,7 @@ import { describe, expect, it } from 'vitest';
 import type { ConsistencyLevel, Item, Operation, Placement } from '@app/contracts';
 import { SeededRandom } from '@app/time';
 import { addAllContract } from './add-all-contract.js';
+import { batchContract } from './batch-contract.js';
 import type { Clause, OptionalPromise } from './contract-clause.js';
 import { declaredListsContract } from './declared-lists-contract.js';
 import { getContract } from './get-contract.js';
@@ -26,6 +27,8 @@ export interface ContractLimits {
   readonly notKept?: Readonly<Partial<Record<OptionalPromise, string>>>;
   /** Consistency levels that the engine rejects. */
   readonly levelsRefused?: Readonly<Partial<Record<ConsistencyLevel, string>>>;
+  /** Runs only part of the suite, for a second harness that differs only in that part. */
+  readonly only?: 'batches';
 }
 
 const LEVELS: readonly ConsistencyLevel[] = ['ONE', 'SESSION', 'QUORUM', 'ALL', 'LINEARIZABLE'];
@@ -35,7 +38,7 @@ const encoder = new TextEncoder();
 export function listStoreContract(
   name: string,
   open: (options: ListStoreHarnessOptions) => ListStoreHarness,
-  { notKept = {}, levelsRefused = {} }: ContractLimits = {},
+  { notKept = {}, levelsRefused = {}, only }: ContractLimits = {},
 ): void {
   const levels = LEVELS.filter((level) => levelsRefused[level] === undefined);
   const expectKept = (test: (list: ListStoreDriver) => void): void => {
@@ -52,6 +55,12 @@ export function listStoreContract(
   };
 
   describe(`${name} satisfies the ListStore contract`, () => {
+    batchContract(
+      (title, test, promise) => clause(title, test, notKept['writes batches'] ? 'writes batches' : promise),
+      MAX_ITEMS,
+    );
+    if (only === 'batches') return;
+
     clause('does nothing until subscribed', (list) => {
       void list.write('film-1', { kind: 'add', value: encoder.encode('x') });
       list.rest();

@@ -11,12 +11,24 @@ import {
   type TriptychError,
 } from '@app/contracts';
 import type { SimClock } from '@app/time';
-import type { ListStore, ListStoreRequest, PendingWrite, RowEvent, WriteFailure, WriteReply } from '../list-store.js';
+import { UncertainBatch } from '../batch.js';
+import type {
+  ClearReply,
+  ItemResult,
+  ListStore,
+  ListStoreRequest,
+  PendingBatch,
+  PendingWrite,
+  RowEvent,
+  WriteAllReply,
+  WriteFailure,
+  WriteReply,
+} from '../list-store.js';
 
 export interface ListStoreHarness {
   readonly store: ListStore;
   readonly clock: SimClock;
-  /** Makes the next write fail with an unknown outcome, whether `applied` or not. Required only for 'continues writes'. */
+  /** Makes the next write, batch or clear fail with an unknown outcome, whether `applied` or not. Required only for retries. */
   loseNextReply?(applied: boolean): void;
   /** Makes the store discard its change history but keep the rows. */
   forgetSteps(): void;
@@ -32,8 +44,13 @@ const encoder = new TextEncoder();
 const plainItem = (item: Item): Item => ({ ...item, value: Uint8Array.from(item.value) });
 
 function withPlainBytes<T>(reply: T): T {
-  const { item, items } = reply as { item?: Item | null; items?: readonly (Item | null)[] };
-  return { ...reply, ...(item && { item: plainItem(item) }), ...(items && { items: items.map((one) => one && plainItem(one)) }) };
+  const { item, items, results } = reply as { item?: Item | null; items?: readonly (Item | null)[]; results?: ItemResult[] };
+  return {
+    ...reply,
+    ...(results && { results: results.map(withPlainBytes) }),
+    ...(item && { item: plainItem(item) }),
+    ...(items && { items: items.map((one) => one && plainItem(one)) }),
+  };
 }
 
 /** Observes a watch and maintains a copy of the list from its events. */
@@ -124,10 +141,24 @@ export class ListStoreDriver {
     return this.#harness.store.addAll({ table: this.table, row: this.row, items: newItems }, this.#context());
   }
 
+  /** An add that is given by name gets a unique value, which differs between a batch and its retry. */
+  writeAll(
+    { add = [], remove = [] }: { readonly add?: readonly (string | NewItem)[]; readonly remove?: readonly string[] },
+    pending?: PendingBatch,
+  ): Observable<WriteAllReply> {
+    const items = add.map((item) => (typeof item === 'string' ? { item, value: this.add().value } : item));
+    const request = { table: this.table, row: this.row, ...this.terms, add: items, remove, pending };
+    return this.#harness.store.writeAll(request, this.#context());
+  }
+
+  clear(pending?: PendingBatch): Observable<ClearReply> {
+    return this.#harness.store.clear({ table: this.table, row: this.row, ...this.terms, pending }, this.#context());
+  }
+
   page(
     request: { limit: number; after?: Item; row?: string; table?: string; fromEnd?: true } & Pick<
       ListRequest,
-      'before' | 'whole'
+      'before' | 'whole' | 'withTotal'
     >,
   ): ReturnType<ListStore['list']> {
     const { after, ...rest } = request;
@@ -183,6 +214,15 @@ export class ListStoreDriver {
     assert(this.#harness.loseNextReply !== undefined, "a harness without loseNextReply must list 'continues writes' in notKept");
     this.#harness.loseNextReply(applied);
     return this.failure(this.write(item, operation)) as WriteFailure;
+  }
+
+  /** Runs a batch or a clear whose reply is lost, and returns its error. */
+  lostBatch(call$: Observable<unknown>, applied: boolean): UncertainBatch {
+    assert(this.#harness.loseNextReply !== undefined, "a harness without loseNextReply must list 'continues batches' in notKept");
+    this.#harness.loseNextReply(applied);
+    const error = this.failure(call$);
+    assert(error instanceof UncertainBatch, `${error.code} must carry the pending batch`);
+    return error;
   }
 
   answer<T>(call$: Observable<T>): T {

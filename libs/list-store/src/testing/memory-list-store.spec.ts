@@ -50,6 +50,7 @@ listStoreContract(
     notKept: {
       'names replicas': 'its driver does not tell',
       'overrides by session': 'it keeps no sessions',
+      'overrides batches by session': 'it keeps no sessions',
       watches: 'it has no change feed',
       'resumes watches': 'it has no change feed',
     },

@@ -2,6 +2,7 @@
  * An in-memory ListStore for tests, with configurable latency and failures. It passes the whole contract suite. With a delay of
  * 0, it responds synchronously.
  */
+import { deserialize, serialize } from 'node:v8';
 import {
   type AddAllRequest,
   type CallContext,
@@ -19,6 +20,8 @@ import { defer, Observable, of, throwError } from 'rxjs';
 import type {
   Achieved,
   AddAllReply,
+  ClearReply,
+  ClearRequest,
   GetReply,
   ItemCount,
   ListReply,
@@ -26,15 +29,16 @@ import type {
   ListStoreRequest,
   RowEvent,
   RowReply,
+  WriteAllReply,
+  WriteAllRequest,
   WriteReply,
   WriteRequest,
 } from '../list-store.js';
-import type { ClearReply, ClearRequest, WriteAllReply, WriteAllRequest } from '../batch.js';
-import { clearOneByOne, writeOneByOne } from '../one-by-one.js';
+import { batchItems, pendingBatch, resumedState, UncertainBatch } from '../batch.js';
 import type { TableScan, TableScanReply, TableScanRequest } from '../table-scan.js';
 import { sameOperation, UncertainWrite } from '../uncertain-write.js';
 import { countingSessionMemory } from './counting-session-memory.js';
-import { MemoryRows } from './memory-rows.js';
+import { errorOf, MemoryRows, type PreparedBatch } from './memory-rows.js';
 
 export class MemoryListStore implements ListStore, TableScan {
   /** Latency of every call, in ms. */
@@ -56,7 +60,7 @@ export class MemoryListStore implements ListStore, TableScan {
     this.#failures.push(...errors);
   }
 
-  /** Makes the next write fail with STORE_WRITE_UNCERTAIN and `pending`. If `applied` is true, the write still takes effect. */
+  /** Makes the next write, batch or clear fail with STORE_WRITE_UNCERTAIN and `pending`. If `applied`, it still takes effect. */
   loseNextReply(applied: boolean): void {
     this.#lostReplies.push(applied);
   }
@@ -93,11 +97,17 @@ export class MemoryListStore implements ListStore, TableScan {
   }
 
   writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
-    return writeOneByOne(this, request, context);
+    return this.#answer(request, context, (level) => {
+      batchItems(request);
+      return this.#commitBatch(request, level, () => this.#rows.prepareBatch(request));
+    });
   }
 
   clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
-    return clearOneByOne(this, request, context);
+    return this.#answer(request, context, (level) => {
+      const { results, ...reply } = this.#commitBatch(request, level, () => this.#rows.prepareClear(request));
+      return { ...reply, removed: results.filter(({ result }) => result === 'removed').length };
+    });
   }
 
   addAll({ items, ...row }: AddAllRequest, context: CallContext): Observable<AddAllReply> {
@@ -105,6 +115,22 @@ export class MemoryListStore implements ListStore, TableScan {
       for (const delta of this.#rows.prepareAll({ items, ...row })) this.#rows.apply(row, delta);
       return { achieved: achieved(level), seen: this.#rows.seenAfter(row) };
     });
+  }
+
+  /** Applies the batch that the request resumes, or else the one from `prepare`. */
+  #commitBatch(request: ClearRequest, level: ConsistencyLevel, prepare: () => PreparedBatch): WriteAllReply {
+    const state = resumedState(request);
+    const batch = state === undefined ? prepare() : (deserialize(state) as PreparedBatch);
+    const seen = state === undefined ? batch.seen : request.seen;
+    const applied = batch.deltas.length === 0 ? undefined : this.#lostReplies.shift();
+    if (applied !== false) for (const delta of batch.deltas) this.#rows.apply(request, delta);
+    if (applied !== undefined)
+      throw new UncertainBatch('STORE_WRITE_UNCERTAIN', 'the reply was lost', {}, pendingBatch(request, serialize(batch)), seen);
+    return {
+      results: batch.results.map((each) => (each.result === 'rejected' ? { ...each, error: errorOf(each.error) } : each)),
+      achieved: achieved(level),
+      seen: this.#rows.seenAfter({ ...request, seen }),
+    };
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {

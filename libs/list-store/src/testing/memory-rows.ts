@@ -22,11 +22,13 @@ import {
   TriptychError,
 } from '@app/contracts';
 import type { Cancel } from '@app/time';
-import type { RowEvent } from '../list-store.js';
+import type { ItemResult, RowEvent, WriteAllRequest } from '../list-store.js';
 import { decodeSeen, encodeSeen } from './counting-session-memory.js';
 
 interface Row {
   readonly items: Map<string, Item>;
+  /** For each item, the number of steps when its value was written. */
+  readonly writtenAtStep: Map<string, number>;
   /** Ids of deltas that were applied, or superseded before they arrived. */
   readonly known: Set<number>;
   /** The change history: one step per known delta, in arrival order. */
@@ -53,6 +55,8 @@ interface Delta {
   readonly writtenAtMs: number;
   /** True for a move, which applies only if the item is still in the list. */
   readonly moves: boolean;
+  /** Set for a removal in a batch, which spares a value that was written after this many steps. */
+  readonly upToStep?: number;
 }
 
 interface PrepareRequest extends RowRequest {
@@ -67,6 +71,18 @@ interface PrepareRequest extends RowRequest {
 interface Prepared {
   readonly delta: Uint8Array | null;
   readonly item: Item | null;
+}
+
+/** An ItemResult as plain data. */
+type PreparedResult =
+  | Exclude<ItemResult, { result: 'rejected' }>
+  | { readonly result: 'rejected'; readonly error: Pick<TriptychError, 'code' | 'message' | 'details'> };
+
+export interface PreparedBatch {
+  readonly results: readonly PreparedResult[];
+  readonly deltas: readonly Uint8Array[];
+  /** Records the deltas as having an unknown outcome. */
+  readonly seen: Uint8Array;
 }
 
 /** Tables in which adding an existing item replaces its value. */
@@ -138,16 +154,48 @@ export class MemoryRows {
     return { delta: encode(delta), item: { item, position, value, writtenAtMs: delta.writtenAtMs } };
   }
 
-  /** Prepares each add as if the preceding ones had been applied. */
-  prepareAll({ items, ...key }: AddAllRequest): Uint8Array[] {
-    const newCount = this.get({ ...key, items: items.map(({ item }) => item) }).filter((item) => item === null).length;
-    const row = { ...this.#row(key), items: new Map(this.#row(key).items) };
-    if (newCount > 0) this.#checkRoom(row.items.size + newCount);
-    return items.flatMap(({ item, value, writtenAtMs }) => {
-      const prepared = this.#prepare({ ...key, item, writtenAtMs, operation: { kind: 'add', value } }, row);
-      row.items.set(item, prepared.item!);
-      return prepared.delta ?? [];
+  /** Has no effect. Prepares the removals and then the adds, each as if the preceding ones had been applied. */
+  prepareBatch({ add = [], remove = [], ...request }: WriteAllRequest): PreparedBatch {
+    const terms = { table: request.table, row: request.row, seen: request.seen };
+    const row = { ...this.#row(terms), items: new Map(this.#row(terms).items) };
+    const deltas: Delta[] = [];
+    const removals = remove.map((item): PreparedResult => {
+      const before = row.items.get(item);
+      const { delta } = this.#prepare({ ...terms, item, operation: { kind: 'remove' } }, row);
+      if (delta !== null) deltas.push({ ...decode(delta), upToStep: row.steps.length });
+      row.items.delete(item);
+      return before === undefined ? { result: 'absent' } : { result: 'removed', item: before };
     });
+    const adds = add.map(({ item, value, writtenAtMs }): PreparedResult => {
+      try {
+        const result = row.items.has(item) ? 'present' : 'added';
+        const prepared = this.#prepare({ ...terms, item, writtenAtMs, operation: { kind: 'add', value } }, row);
+        if (prepared.delta !== null) deltas.push(decode(prepared.delta));
+        row.items.set(item, prepared.item!);
+        return { result, item: prepared.item! };
+      } catch (error) {
+        const { code, message, details } = error as TriptychError;
+        return { result: 'rejected', error: { code, message, details } };
+      }
+    });
+    const { count, pending } = decodeSeen(terms.seen);
+    const seen = encodeSeen({ count, pending: [...pending, ...deltas.map(({ item, id }) => ({ item, id }))] });
+    return { results: [...adds, ...removals], deltas: deltas.map(encode), seen };
+  }
+
+  /** Like `prepareBatch`, for adds that are all accepted or all rejected. */
+  prepareAll({ items, ...key }: AddAllRequest): readonly Uint8Array[] {
+    this.get({ ...key, items: items.map(({ item }) => item) }); // validates the names
+    const { results, deltas } = this.prepareBatch({ ...key, add: items });
+    for (const each of results) if (each.result === 'rejected') throw errorOf(each.error);
+    return deltas;
+  }
+
+  /** Prepares the removal of every item, including those that the session may have added. */
+  prepareClear(request: RowRequest): PreparedBatch {
+    const pending = decodeSeen(request.seen).pending.map(({ item }) => item);
+    const { table, row, seen } = request;
+    return this.prepareBatch({ table, row, seen, remove: [...new Set([...this.#row(request).items.keys(), ...pending])] });
   }
 
   /** Applies a delta idempotently. */
@@ -161,8 +209,10 @@ export class MemoryRows {
     for (const superseded of delta.supersedes) learn(superseded);
     if (row.known.has(delta.id)) return;
     learn(delta.id);
-    if (delta.position === null) row.items.delete(delta.item);
-    else if (!delta.moves || row.items.has(delta.item)) {
+    if (delta.position === null) {
+      if ((row.writtenAtStep.get(delta.item) ?? 0) <= (delta.upToStep ?? Infinity)) row.items.delete(delta.item);
+    } else if (!delta.moves || row.items.has(delta.item)) {
+      if (!delta.moves) row.writtenAtStep.set(delta.item, row.steps.length);
       const { item, position, writtenAtMs, valueHex } = delta;
       row.items.set(item, { item, position, writtenAtMs, value: Uint8Array.from(Buffer.from(valueHex, 'hex')) });
     }
@@ -257,10 +307,23 @@ export class MemoryRows {
     const key = JSON.stringify([table, row]);
     let found = this.#rows.get(key);
     if (found === undefined)
-      this.#rows.set(key, (found = { items: new Map(), known: new Set(), steps: [], forgottenCount: 0, listeners: new Set() }));
+      this.#rows.set(
+        key,
+        (found = {
+          items: new Map(),
+          writtenAtStep: new Map(),
+          known: new Set(),
+          steps: [],
+          forgottenCount: 0,
+          listeners: new Set(),
+        }),
+      );
     return found;
   }
 }
+
+export const errorOf = ({ code, message, details }: Pick<TriptychError, 'code' | 'message' | 'details'>): TriptychError =>
+  new TriptychError(code, message, details);
 
 function changeOf(item: string, before: Item | null, now: Item | null): ItemChange[] {
   if (now === null) return before === null ? [] : [{ kind: 'removed', item }];

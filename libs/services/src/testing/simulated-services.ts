@@ -1,7 +1,7 @@
 /** Every implementation of the services, in virtual time, for the contract suite. */
 import { finalize, Observable } from 'rxjs';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
-import { assert, type CallContext, type CommitRequest, serviceContext, zoneId } from '@app/contracts';
+import { assert, type CallContext, type CommitAllRequest, type CommitRequest, serviceContext, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { defaultListStorePolicy, ReplicatedListStore, type StoreTransport } from '@app/store-client';
 import { MemoryListStore } from '@app/list-store/testing';
@@ -81,8 +81,9 @@ function losing(transport: ClusterTransport): (applied: boolean) => void {
   const lost: boolean[] = [];
   const timesLost = new Map<string, number>();
   transport.lose = (pattern, payload) => {
-    if (pattern !== 'store.commit') return null;
-    const delta = Buffer.from((payload as CommitRequest).delta).toString('hex');
+    if (!pattern.startsWith('store.commit')) return null;
+    const commit = payload as CommitRequest | CommitAllRequest;
+    const delta = Buffer.from('delta' in commit ? commit.delta : commit.deltas[0]!).toString('hex');
     const times = timesLost.get(delta);
     if (times === undefined && lost.length === 0) return null;
     timesLost.set(delta, (times ?? 0) + 1);

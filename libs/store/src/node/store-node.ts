@@ -20,6 +20,8 @@ import type {
   ListRequest,
   NodeId,
   PrepareAllReply,
+  PrepareBatchReply,
+  PrepareBatchRequest,
   PrepareReply,
   PrepareRequest,
   RingReply,
@@ -74,6 +76,8 @@ export class StoreNode {
     this.#coordinate(request, (call) => this.#parts.coordinator.get(request, context, call));
   prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> =>
     this.#coordinate(request, (call) => this.#parts.coordinator.prepare(request, context, call));
+  prepareBatch = (request: PrepareBatchRequest, context: CallContext): Observable<PrepareBatchReply> =>
+    this.#coordinate(request, (call) => this.#parts.coordinator.prepareBatch(request, context, call));
   prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> =>
     this.#coordinate(request, (call) => this.#parts.coordinator.prepareAll(request, context, call));
   commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> =>

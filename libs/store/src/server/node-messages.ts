@@ -12,6 +12,7 @@ import {
   type CommitAllRequest,
   type CountRequest,
   type GetRequest,
+  type PrepareBatchRequest,
   type ScanRequest,
   type WatchRequest,
 } from '@app/contracts';
@@ -25,10 +26,10 @@ import { checkRole } from './check-role.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
 import { ofKnownTable } from './requested-table.js';
 
-/** Registers the messages of ordinary reads and writes. All except `get` have their own binary codecs. */
+/** Registers the messages of ordinary reads and writes. All except `get` and `prepareBatch` have their own binary codecs. */
 export function handleHotMessages(
   server: Pick<WireServer, 'handle'>,
-  node: Pick<StoreNode, 'list' | 'get' | 'prepare' | 'commit' | 'peer' | 'hasTable'>,
+  node: Pick<StoreNode, 'list' | 'get' | 'prepare' | 'prepareBatch' | 'commit' | 'peer' | 'hasTable'>,
   counts: PeerMessageCounts,
 ): void {
   server.handle(
@@ -41,6 +42,9 @@ export function handleHotMessages(
     PATTERNS.prepare,
     (payload, context) => node.prepare(ofKnownTable(node, PREPARE.decodeRequest(payload)), context),
     PREPARE.encodeReply,
+  );
+  server.handle(PATTERNS.prepareBatch, (request, context) =>
+    node.prepareBatch(ofKnownTable(node, request as PrepareBatchRequest), context),
   );
   server.handle(
     PATTERNS.commit,

@@ -1,5 +1,5 @@
 /** Support for operations on a simulated cluster: tracking a call, dispatching it to a node, and building common requests. */
-import { defer, of, type Observable, type Subscription } from 'rxjs';
+import { defer, map, of, throwError, type Observable, type Subscription } from 'rxjs';
 import {
   assert,
   InvariantViolation,
@@ -13,10 +13,11 @@ import {
   type Operation,
   type Placement,
   type AddAllRequest,
+  type PrepareBatchRequest,
   type PrepareRequest,
   type RowKey,
   type ScanRequest,
-  type TriptychError,
+  TriptychError,
   type WatchRequest,
 } from '@app/contracts';
 import type { StoreNode } from '../node/store-node.js';
@@ -72,6 +73,8 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
       return node.prepare(payload as PrepareRequest, context);
     case PATTERNS.commit:
       return node.commit(payload as CommitRequest, context);
+    case PATTERNS.prepareBatch:
+      return node.prepareBatch(payload as PrepareBatchRequest, context);
     case PATTERNS.prepareAll:
       return node.prepareAll(payload as AddAllRequest, context);
     case PATTERNS.commitAll:
@@ -87,6 +90,15 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
     default:
       throw new InvariantViolation(`no handler for ${pattern}`);
   }
+}
+
+/** Like `answerOf`, for a node of a release that has neither PREPARE for batches nor `total`. */
+export function olderAnswerOf(node: StoreNode, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
+  if (pattern === PATTERNS.prepareBatch)
+    return throwError(() => new TriptychError('ROUTE_UNKNOWN', 'This process has no handler for the pattern.', { pattern }));
+  if (pattern === PATTERNS.list)
+    return node.list(payload as ListRequest, context).pipe(map((page) => ({ ...page, total: undefined })));
+  return answerOf(node, pattern, payload, context);
 }
 
 export const favorites = (user: string): RowKey => ({ table: 'favorites', row: user });

@@ -99,6 +99,7 @@ const list: Case<ListRequest, ListReply> = {
     before: fc.constant(undefined),
     whole: fc.constant(undefined),
     anchor: fc.constant(undefined),
+    withTotal: fc.constant(undefined),
     fromEnd: fc.constant(undefined),
   }),
   reply: messageOf<ListReply>({
@@ -107,6 +108,7 @@ const list: Case<ListRequest, ListReply> = {
     more: fc.boolean(),
     translated: fc.constant(undefined),
     lookedTo: absent(place),
+    total: fc.constant(undefined),
     fromEnd: fc.constant(undefined),
   }),
 };

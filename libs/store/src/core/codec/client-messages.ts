@@ -44,7 +44,12 @@ export const LATER_FIELDS = {
   listRequest: new OptionalFields<ListRequest>()
     .add(1, 'fromEnd', writeTrue, readTrue)
     .add(2, 'before', writePlace, (reader) => readPlace(reader)!),
-  listReply: new OptionalFields<ListReply>().add(1, 'fromEnd', writeTrue, readTrue),
+  listReply: new OptionalFields<ListReply>().add(1, 'fromEnd', writeTrue, readTrue).add(
+    2,
+    'total',
+    (writer, count) => writer.varint(count),
+    (reader) => reader.varint(),
+  ),
 };
 
 /**
@@ -163,6 +168,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         before: undefined,
         whole: undefined,
         anchor: undefined,
+        withTotal: undefined,
         fromEnd: undefined,
       }),
     ),
@@ -186,6 +192,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         items: unpackItems(reader.bytes()),
         translated: undefined,
         fromEnd: undefined,
+        total: undefined,
       }),
     ),
 };

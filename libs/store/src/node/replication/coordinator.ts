@@ -30,6 +30,8 @@ import {
   type Placement,
   type PrepareAllReply,
   type AddAllRequest,
+  type PrepareBatchReply,
+  type PrepareBatchRequest,
   type PrepareReply,
   type PrepareRequest,
   type RowKey,
@@ -41,12 +43,13 @@ import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clo
 import { encodeSeen, seenAfterPrepare, seenAfterRead, seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired, votesToRead } from '../../core/quorum/consistency-level.js';
 import { encodeDelta, isCell, type Delta, type LiveDelta } from '../../core/row/delta.js';
+import { deltasOf, encodeBatch } from '../../core/row/prepared-batch.js';
 import { namesOf } from '../../core/row/row-names.js';
-import { NOTHING_PENDING } from '../../core/row/superseded-dots.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
 import type { DotMinter } from '../rows/dot-minter.js';
+import { BatchPreparation, type BatchRead } from './batch-preparation.js';
 import type { ClientCall } from './client-call.js';
 import { DeltaPreparation, readsItemFirst, type FoundItem } from './delta-preparation.js';
 import type { HintedHandoff } from './hinted-handoff.js';
@@ -54,6 +57,7 @@ import { QuorumRead, type QuorumAnswer, type QuorumReadPorts } from './quorum-re
 import { QuorumWrite, type QuorumWritePorts } from './quorum-write.js';
 import {
   check,
+  checkBatch,
   checkItem,
   checkItems,
   checkNewItem,
@@ -98,9 +102,11 @@ export class Coordinator {
   readonly #writes = new InFlightMap<string, QuorumWrite[]>();
   readonly #unacknowledged = new UnacknowledgedWrites();
   readonly #preparation: DeltaPreparation;
+  readonly #batches: BatchPreparation;
 
   constructor(private readonly ports: CoordinatorPorts) {
     this.#preparation = new DeltaPreparation(ports);
+    this.#batches = new BatchPreparation(ports.rows, this.#preparation);
   }
 
   /**
@@ -130,8 +136,11 @@ export class Coordinator {
     this.#read(call, key, terms, this.#readLevel(key, terms), context, readValue, (answer) => {
       const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
       const { items, more, lookedTo, fromEnd } = answer.value;
+      const total = answer.row.itemCount;
       call.answer(
-        lookedTo === undefined && fromEnd === undefined ? { items, more, achieved, seen } : { ...answer.value, achieved, seen },
+        lookedTo === undefined && fromEnd === undefined
+          ? { items, more, total, achieved, seen }
+          : { ...answer.value, total, achieved, seen },
       );
     });
   }
@@ -196,38 +205,43 @@ export class Coordinator {
   }
 
   /**
-   * Prepares up to 200 adds to one row after a single read. Each item gets its own delta and dot. Minting and writing in one call
-   * would be cheaper, but a retry would then be a second operation (row model, "One operation, many attempts").
+   * Prepares the adds and removals of a batch after a single read. Each item gets its own delta and dot. Minting and writing in one
+   * call would be cheaper, but a retry would then be a second operation (row model, "One operation, many attempts").
    */
+  prepareBatch(request: PrepareBatchRequest, context: CallContext, call: ClientCall<PrepareBatchReply>): void {
+    const terms = writeTermsOf(request, this.ports);
+    this.#readBatch(call, request, checkBatch(request), terms, context, (read) => {
+      const batch = encodeBatch(this.#batches.prepare(request, terms, read, false));
+      call.answer({ batch, ...replyOf(this.#basisOf(terms, read)) });
+    });
+  }
+
+  /** Like `prepareBatch`, for adds that are all accepted or all rejected. */
   prepareAll(request: AddAllRequest, context: CallContext, call: ClientCall<PrepareAllReply>): void {
     const terms = writeTermsOf(request, this.ports);
     refuseLevel(terms.level === 'ANY', 'ANY is not supported for batch adds');
-    checkNewItems(request.items);
-    this.#checkCanMint(request);
-    const { rows } = this.ports;
-    const readValue = (): (Item | null)[] => request.items.map(({ item }) => rows.item(request, item));
-    this.#read(call, request, terms, terms.level === 'SESSION' ? 'QUORUM' : terms.level, context, readValue, (answer) => {
-      const isNew = request.items.map(({ item }) => rows.latestItem(request, item) === null);
-      this.#preparation.requireRoom(
-        request,
-        terms.schema,
-        request.items.flatMap(({ item }, at) => (isNew[at] ? [item] : [])),
-      );
-      const prepared = request.items.map(({ item, value, writtenAtMs }, at) => {
-        // If a removal of the item is being written here, add the item again, even if the other replicas still show it.
-        const found = { item: isNew[at] ? null : answer.value[at]!, dots: [], row: answer.row };
-        return this.#preparation.prepare(
-          { ...request, item, writtenAtMs, operation: { kind: 'add', value } },
-          terms,
-          NOTHING_PENDING,
-          found,
-        );
-      });
-      call.answer({
-        achieved: this.#basisOf(terms, answer).achieved,
-        deltas: prepared.flatMap(({ delta }) => (delta === null ? [] : [encodeDelta(delta)])),
-      });
+    const { table, row, items } = request;
+    checkNewItems(items);
+    const names = items.map(({ item }) => item);
+    this.#readBatch(call, request, names, terms, context, (read) => {
+      const batch = this.#batches.prepare({ table, row, add: items, remove: [] }, terms, read, true);
+      call.answer({ achieved: this.#basisOf(terms, read).achieved, deltas: deltasOf(batch).map((delta) => encodeDelta(delta)) });
     });
+  }
+
+  /** The repairing read that precedes a batch (F4). */
+  #readBatch(
+    call: ClientCall<unknown>,
+    request: RowKey,
+    items: readonly string[],
+    terms: Terms,
+    context: CallContext,
+    use: (read: QuorumAnswer<BatchRead['value']>) => void,
+  ): void {
+    const key = namesOf(request);
+    this.#checkCanMint(key);
+    const readVersions = (): BatchRead['value'] => this.ports.rows.versionsOfAll(key, items);
+    this.#read(call, key, terms, terms.level === 'SESSION' ? 'QUORUM' : terms.level, context, readVersions, use);
   }
 
   /** Sends a prepared delta to all replicas. Cancelling the call only stops the wait; the write continues. */

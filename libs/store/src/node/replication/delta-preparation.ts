@@ -6,6 +6,7 @@ import { TriptychError, type Item, type Placement, type PrepareRequest, type Row
 import type { Clock } from '@app/time';
 import type { Dot } from '../../core/causality/dot.js';
 import { physicalMs, readingAt, type HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
+import { hasUnlistedRemovals } from '../../core/causality/seen-batch.js';
 import { asItem, NOTHING_KNOWN, showItem, type RowKnowledge, type ShownItem } from '../../core/row/causal-map.js';
 import type { Delta, LiveDelta, Version } from '../../core/row/delta.js';
 import { firstPosition, lastPosition, positionBetween } from '../../core/row/position.js';
@@ -51,20 +52,18 @@ export class DeltaPreparation {
   }
 
   /**
-   * Checks that the row has room for the items.
-   * @param items the items that are not in the row yet
-   * @throws LIST_FULL
+   * Returns how many more items fit in the row. It is negative if concurrent adds have exceeded the limit.
+   * @param items the items that need the room, and whose earlier PREPAREs therefore do not count
    */
-  requireRoom(key: RowKey, { maxItemsPerRow: max }: TableSchema, items: readonly string[]): void {
-    if (items.length === 0) return;
-    const count = this.ports.rows.latestHeader(key).itemCount + this.#promised.count(key, items) + items.length;
-    if (count > max) throw new TriptychError('LIST_FULL', `a list holds at most ${max} items`, { max });
+  roomFor(key: RowKey, { maxItemsPerRow }: TableSchema, items: readonly string[]): number {
+    return maxItemsPerRow - this.ports.rows.latestHeader(key).itemCount - this.#promised.count(key, items);
   }
 
   /**
    * @param atQuorum the item as read at a quorum, or null if there was no read. An add relies only on this result, because state
    *   that only this replica holds may still be lost.
    * @param latest the item's latest local versions, if the caller has just read them
+   * @param hasRoom whether the caller has already found room for a new item
    */
   prepare(
     request: PrepareRequest,
@@ -72,6 +71,7 @@ export class DeltaPreparation {
     pending: PendingWrites,
     atQuorum: FoundItem | null,
     latest?: readonly LiveDelta[],
+    hasRoom = false,
   ): PreparedWrite {
     const { rows, minter, hlc, clock } = this.ports;
     const { schema } = terms;
@@ -79,7 +79,9 @@ export class DeltaPreparation {
     // An add leaves an existing item unchanged, except in tables where an add overwrites the value.
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     const removed = atQuorum?.dots ?? [];
-    const isPending = pending.dots.length > 0;
+    // If a removal that the session does not list may still delete the item, an add writes it again as it is (seen-batch.ts).
+    const kept = operation.kind === 'add' && pending.dots.length === 0 && hasUnlistedRemovals(terms.seen) ? found : null;
+    const isPending = pending.dots.length > 0 || kept !== null;
     const key = namesOf(request);
     const versions = latest ?? rows.latestVersions(key, item);
     const header = rows.latestHeader(key);
@@ -91,7 +93,7 @@ export class DeltaPreparation {
       throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`, { item });
     if (operation.kind === 'add') {
       if (found !== null && operation.placement === undefined && !isPending) return { delta: null, item: found };
-      if (shown === null) this.requireRoom(key, schema, [item]);
+      if (shown === null && !hasRoom && this.roomFor(key, schema, [item]) < 1) throw listFull(schema);
     }
     const dot = minter.mint(key, header.context);
     if (operation.kind === 'add' && shown === null) this.#promised.add(key, item, dot, schema.maxItemsPerRow - header.itemCount);
@@ -109,12 +111,17 @@ export class DeltaPreparation {
         version = { facet: 'place', position, bases: basesOfPlace(known) };
         dots = supersededByPlace(known);
       } else {
-        version = { facet: 'cell', position, value: operation.kind === 'add' ? operation.value : shown!.cell.version.value };
+        version = {
+          facet: 'cell',
+          position,
+          value: operation.kind === 'add' ? (kept ?? operation).value : shown!.cell.version.value,
+        };
         dots = supersededByCell(known);
       }
     }
     // A write that follows another in real time must get a later timestamp, regardless of clock skew (F16, F20).
-    const named = operation.kind === 'add' && request.writtenAtMs !== undefined ? readingAt(request.writtenAtMs) : reading;
+    const { writtenAtMs } = kept ?? request;
+    const named = operation.kind === 'add' && writtenAtMs !== undefined ? readingAt(writtenAtMs) : reading;
     // A supplied timestamp may come from a machine whose clock is ahead.
     const asked = hlc.observe(named, clock.wallMs()) ? named : reading;
     // A write's timestamp must also be later than those of the pending writes that it supersedes. Otherwise, a value that had
@@ -156,6 +163,9 @@ export class DeltaPreparation {
  * acknowledged write could lose to an earlier write from a node whose clock is ahead (F20).
  */
 export const readsItemFirst = ({ level, schema }: Terms): boolean => level === 'LINEARIZABLE' || schema.siblings === 'latest';
+
+export const listFull = ({ maxItemsPerRow: max }: TableSchema): TriptychError =>
+  new TriptychError('LIST_FULL', `a list holds at most ${max} items`, { max });
 
 function resultOf(delta: Delta, before: ShownItem | null): Item | null {
   const { version } = delta;

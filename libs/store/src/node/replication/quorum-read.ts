@@ -25,7 +25,6 @@ import type { CausalContext } from '../../core/causality/causal-context.js';
 import { escalatedVotes } from '../../core/quorum/consistency-level.js';
 import { ReadQuorum } from '../../core/quorum/read-quorum.js';
 import { NOBODY } from '../../core/quorum/vote-count.js';
-import type { RowKnowledge } from '../../core/row/causal-map.js';
 import { sameBytes, type RowHeader } from '../../core/row/row-header.js';
 import type { RowPlacement } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
@@ -54,7 +53,7 @@ export interface ReadDemand {
 
 export interface QuorumAnswer<T> {
   readonly value: T;
-  readonly row: RowKnowledge;
+  readonly row: RowHeader;
   readonly votes: number;
   /** The largest number of distinct states found among the voters in any one comparison. */
   readonly versions: number;

@@ -3,12 +3,14 @@
  * LEVEL_NOT_ALLOWED or STORE_VALUE_TOO_LARGE.
  */
 import {
+  BATCH_ITEMS_MAX,
   ITEMS_AT_ONCE_MAX,
   ID_PATTERN,
   TriptychError,
   type ConsistencyLevel,
   type ListRequest,
   type NewItem,
+  type PrepareBatchRequest,
   type PrepareRequest,
   type RowRequest,
 } from '@app/contracts';
@@ -69,31 +71,30 @@ export function refuseLevel(isRefused: boolean, message: string): void {
   if (isRefused) throw new TriptychError('LEVEL_NOT_ALLOWED', message);
 }
 
-export function check(
-  condition: unknown,
-  message: string,
-  code: 'REQUEST_INVALID' | 'STORE_VALUE_TOO_LARGE' = 'REQUEST_INVALID',
-): void {
-  if (!condition) throw new TriptychError(code, message);
+export function check(condition: unknown, message: string): void {
+  if (!condition) throw new TriptychError('REQUEST_INVALID', message);
 }
 
 export const checkItem = (item: string): void =>
   check(typeof item === 'string' && ID_PATTERN.test(item), 'an item name must be 1 to 128 characters from A-Z a-z 0-9 . _ ~ -');
 
-function checkValue(value: Uint8Array): void {
-  check(value instanceof Uint8Array, 'a value must be a Uint8Array');
-  check(value.length <= VALUE_MAX_BYTES, `a value must be at most ${VALUE_MAX_BYTES} bytes`, 'STORE_VALUE_TOO_LARGE');
-}
+/** Returns the error for a value that is too large, or null. */
+export const valueRejection = (value: Uint8Array): TriptychError | null =>
+  value.length > VALUE_MAX_BYTES
+    ? new TriptychError('STORE_VALUE_TOO_LARGE', `a value must be at most ${VALUE_MAX_BYTES} bytes`)
+    : null;
+
+type NewValue = Omit<NewItem, 'item'>;
 
 /** @throws REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
-export function checkNewItem({
-  value,
-  writtenAtMs,
-}: {
-  readonly value: Uint8Array;
-  readonly writtenAtMs: number | undefined;
-}): void {
-  checkValue(value);
+export function checkNewItem(item: NewValue): void {
+  checkTypes(item);
+  const rejection = valueRejection(item.value);
+  if (rejection !== null) throw rejection;
+}
+
+function checkTypes({ value, writtenAtMs }: NewValue): void {
+  check(value instanceof Uint8Array, 'a value must be a Uint8Array');
   const isDate =
     writtenAtMs === undefined || (Number.isInteger(writtenAtMs) && writtenAtMs >= 0 && writtenAtMs <= MAX_PHYSICAL_MS);
   check(isDate, 'writtenAtMs must be a whole number of milliseconds since 1970');
@@ -101,18 +102,33 @@ export function checkNewItem({
 
 /** @throws REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
 export function checkNewItems(items: readonly NewItem[]): void {
+  checkItems(namesIn(items));
+  items.forEach(checkNewItem);
+}
+
+/**
+ * Returns the names of a batch's adds and then of its removals. A value that is too large rejects only its own add.
+ * @throws REQUEST_INVALID
+ */
+export function checkBatch({ add, remove }: PrepareBatchRequest): string[] {
+  check(Array.isArray(remove), 'remove must be a list of item names');
+  const names = [...namesIn(add), ...remove];
+  checkItems(names, BATCH_ITEMS_MAX);
+  add.forEach(checkTypes);
+  return names;
+}
+
+function namesIn(items: readonly NewItem[]): string[] {
   check(
     Array.isArray(items) && items.every((each) => typeof each === 'object' && each !== null),
     'items must be a list of items with their values',
   );
-  checkItems(items.map(({ item }) => item));
-  for (const { value, writtenAtMs } of items) checkNewItem({ value, writtenAtMs });
+  return items.map(({ item }) => item);
 }
 
-export function checkItems(items: readonly string[]): void {
-  const isSound =
-    Array.isArray(items) && items.length >= 1 && items.length <= ITEMS_AT_ONCE_MAX && new Set(items).size === items.length;
-  check(isSound, `a request must name 1 to ${ITEMS_AT_ONCE_MAX} distinct items`);
+export function checkItems(items: readonly string[], maxCount = ITEMS_AT_ONCE_MAX): void {
+  const isSound = Array.isArray(items) && items.length >= 1 && items.length <= maxCount && new Set(items).size === items.length;
+  check(isSound, `a request must name 1 to ${maxCount} distinct items`);
   items.forEach(checkItem);
 }
 

@@ -138,6 +138,14 @@ export class RowStore {
     return this.#readIntact(key, () => this.#records.versions(key, item));
   }
 
+  /** Like `versions` for each item, but reads a single-record row only once. */
+  versionsOfAll(key: RowKey, items: readonly string[]): (readonly LiveDelta[])[] {
+    return this.#readIntact(key, () => {
+      const inline = isEmpty(this.header(key)) ? InlineItems.NONE : this.#records.inlineItems(key);
+      return items.map((item) => inline?.versions(item) ?? this.#records.versions(key, item));
+    });
+  }
+
   /**
    * Returns about `count` rows, in whole Merkle leaves starting at `from`, and the index of the next leaf.
    * @throws STORE_RECORD_CORRUPT

@@ -1,0 +1,118 @@
+/**
+ * `clear` for the built-in engine. The first read fixes the basis: the set of dots that the clear may remove (row model, F5). The
+ * row is then removed in pages, each as a batch of ordinary removals that are narrowed to the basis. Any attempt, however late,
+ * can thus remove only what the first one saw, and a retry token needs only the basis instead of 10,000 deltas.
+ *
+ * A version in the basis stays there after a restore, so a clear needs no basis check.
+ */
+import { catchError, concatMap, defer, EMPTY, expand, from, last, map, type Observable, of, toArray } from 'rxjs';
+import {
+  type CallContext,
+  type ConsistencyLevel,
+  ITEMS_AT_ONCE_MAX,
+  type ListReply,
+  type ListRequest,
+  TriptychError,
+} from '@app/contracts';
+import { type ClearReply, type ClearRequest, resumedState } from '@app/list-store';
+import {
+  CausalContext,
+  type Delta,
+  deltasOf,
+  listedWrites,
+  seenAfterAllAcknowledged,
+  seenAfterLostClear,
+  type SeenRow,
+} from '@app/store';
+import { type BatchCalls, BatchRun, decoded, inParts } from './batch-run.js';
+import { type BatchState, decodeBatchState, encodeBatchState } from './batch-state.js';
+import { prepareBatch } from './prepare-batch.js';
+
+/** A page whose items have been removed. */
+interface ClearedPage {
+  readonly page: ListReply;
+  /** The row's context after the page, if only this clear has changed the row since its pass over the pages began. */
+  readonly undisturbed: CausalContext | null;
+}
+
+export function clearRow(calls: BatchCalls, request: ClearRequest, context: CallContext): Observable<ClearReply> {
+  return defer(() => {
+    const run = new BatchRun(calls, request, context);
+    const bytes = resumedState(request);
+    let state = bytes && decoded('RETRY_TOKEN_INVALID', 'the retry token', () => decodeBatchState(bytes));
+    run.fellBackTo = state?.readAtFallback;
+    return readPage(run, state === undefined ? { withTotal: true } : {}).pipe(
+      concatMap((first) => {
+        state ??= { basis: run.seen, readAtFallback: run.fellBackTo, itemCount: first.total!, batch: new Uint8Array(0) };
+        return removeAll(run, first, state);
+      }),
+      catchError((error: unknown) => {
+        if (!run.isSent || state === undefined || !(error instanceof TriptychError)) throw error;
+        throw run.uncertain(error, encodeBatchState(state), seenAfterLostClear(run.seen, state.basis));
+      }),
+    );
+  });
+}
+
+function removeAll(run: BatchRun, first: ListReply, { basis, itemCount }: BatchState): Observable<ClearReply> {
+  const clearPage = (page: ListReply, isUndisturbed: boolean): Observable<ClearedPage> => {
+    const { context } = run.seen;
+    const items = page.items.map(({ item }) => item);
+    return remove(run, items, basis).pipe(
+      map((deltas) => ({
+        page,
+        undisturbed: isUndisturbed ? context.union(CausalContext.of(deltas.map(({ dot }) => dot))) : null,
+      })),
+    );
+  };
+  const next = ({ page, undisturbed }: ClearedPage): Observable<ClearedPage> => {
+    const end = page.items.at(-1);
+    if (page.more && end !== undefined)
+      return readPage(run, { after: { position: end.position, item: end.item } }).pipe(
+        concatMap((later) => clearPage(later, undisturbed?.equals(run.seen.context) === true)),
+      );
+    // A concurrent move may have taken an item to a page that was already read, so a disturbed pass is repeated.
+    return undisturbed === null ? readPage(run, {}).pipe(concatMap((again) => clearPage(again, true))) : EMPTY;
+  };
+  // The session's adds of unknown outcome may be in no page, and must not arrive after the clear (F14).
+  const unlisted = [...new Set(listedWrites(basis).map(({ item }) => item))];
+  return clearPage(first, true).pipe(
+    expand(next),
+    last(),
+    concatMap(() => from(inParts(unlisted))),
+    concatMap((items) => remove(run, items, basis)),
+    toArray(),
+    map(() => {
+      run.seen = seenAfterAllAcknowledged(run.seen, basis);
+
+      return { removed: itemCount, ...run.reply() };
+    }),
+  );
+}
+
+/** Removes those versions of the items that are in the basis. Emits the committed deltas. */
+function remove(run: BatchRun, items: readonly string[], basis: SeenRow): Observable<Delta[]> {
+  if (items.length === 0) return of([]);
+  const pending = listedWrites(basis);
+  const removable = basis.context.union(CausalContext.of(pending.map(({ dot }) => dot)));
+  return prepareBatch(run, { add: [], remove: items }, pending).pipe(
+    concatMap((prepared) => {
+      const deltas = deltasOf(prepared)
+        .map((delta) => ({ ...delta, supersedes: delta.supersedes.filter((dot) => removable.has(dot)) }))
+        .filter(({ supersedes }) => supersedes.length > 0);
+      return run.commit(deltas).pipe(map(() => deltas));
+    }),
+  );
+}
+
+function readPage(run: BatchRun, page: Pick<ListRequest, 'after' | 'withTotal'>): Observable<ListReply> {
+  return run.read((terms, until) =>
+    run.calls.list({ ...terms, ...page, level: readLevel(terms.level, page), limit: ITEMS_AT_ONCE_MAX }, until),
+  );
+}
+
+/** SESSION, which may be the table's default, can read a single replica. Only a first page can be LINEARIZABLE. */
+function readLevel(level: ConsistencyLevel | undefined, { after }: Pick<ListRequest, 'after'>): ConsistencyLevel {
+  if (level === undefined || level === 'SESSION' || (level === 'LINEARIZABLE' && after !== undefined)) return 'QUORUM';
+  return level === 'ANY' ? 'ONE' : level;
+}

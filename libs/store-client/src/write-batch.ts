@@ -1,0 +1,89 @@
+/**
+ * `writeAll` for the built-in engine. Every item is prepared before the first COMMIT is sent, and from then on the deltas never
+ * change. A retry commits the same deltas, so each item remains one operation (row model, "One operation, many attempts").
+ *
+ * As with a single write, a retry starts over if a restore has lost the state from which the deltas were prepared.
+ */
+import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
+import { type CallContext, TriptychError } from '@app/contracts';
+import { batchItems, resumedState, type WriteAllReply, type WriteAllRequest } from '@app/list-store';
+import {
+  decodeBatch,
+  deltasOf,
+  encodeBatch,
+  encodeSeen,
+  type PreparedItem,
+  seenAfterAllAcknowledged,
+  seenAfterLostBatch,
+} from '@app/store';
+import { type BatchCalls, BatchRun, decoded } from './batch-run.js';
+import { type BatchState, decodeBatchState, encodeBatchState } from './batch-state.js';
+import { prepareBatch } from './prepare-batch.js';
+
+interface KnownBatch extends Pick<BatchState, 'basis' | 'readAtFallback'> {
+  readonly items: readonly PreparedItem[];
+}
+
+export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
+  return defer(() => {
+    const { add = [], remove = [] } = request;
+    const names = batchItems(request);
+    const run = new BatchRun(calls, request, context);
+    const earlier = resumedBatch(request, names);
+    let known = earlier;
+    const begin = (): Observable<KnownBatch> => {
+      const overridden = deltasOf(earlier?.items ?? []).map(({ item, dot }) => ({ item, dot }));
+      return prepareBatch(run, { add, remove }, overridden).pipe(
+        map((items) => (known = { items, basis: { ...run.seen, pending: [] }, readAtFallback: run.fellBackTo })),
+      );
+    };
+    const resume = (batch: KnownBatch): Observable<KnownBatch> =>
+      isBasisLost(run, batch, names[0]!).pipe(
+        concatMap((isLost) => {
+          if (isLost) calls.count('begunAnew');
+          else run.fellBackTo = batch.readAtFallback;
+          return isLost ? begin() : of(batch);
+        }),
+      );
+    return (earlier === undefined ? begin() : resume(earlier)).pipe(
+      concatMap(({ items, basis }) =>
+        run.commit(deltasOf(items)).pipe(
+          map(() => {
+            run.seen = seenAfterAllAcknowledged(run.seen, basis);
+            return { results: items.map(({ outcome }) => outcome), ...run.reply() };
+          }),
+        ),
+      ),
+      catchError((error: unknown) => {
+        if (!run.isSent || known === undefined || !(error instanceof TriptychError)) throw error;
+        const state = encodeBatchState({ ...known, itemCount: 0, batch: encodeBatch(known.items) });
+        // The session recorded a resumed batch when it first failed, and may have overridden some of its items since.
+        throw run.uncertain(
+          error,
+          state,
+          known === earlier ? run.seen : seenAfterLostBatch(run.seen, run.unacknowledged, known.basis),
+        );
+      }),
+    );
+  });
+}
+
+function resumedBatch(request: WriteAllRequest, names: readonly string[]): KnownBatch | undefined {
+  const bytes = resumedState(request);
+  if (bytes === undefined) return undefined;
+  return decoded('RETRY_TOKEN_INVALID', 'the retry token', () => {
+    const { basis, readAtFallback, batch } = decodeBatchState(bytes);
+    return { basis, readAtFallback, items: decodeBatch(batch, names) };
+  });
+}
+
+/** Queries one replica, and the others only if that replica lacks the basis. */
+function isBasisLost(
+  { calls, request: { table, row }, context }: BatchRun,
+  { basis }: KnownBatch,
+  item: string,
+): Observable<boolean> {
+  return calls
+    .get({ table, row, items: [item], level: 'ONE', seen: encodeSeen(basis) }, context)
+    .pipe(map(({ achieved }) => achieved.tokenAhead));
+}

@@ -1,0 +1,73 @@
+/**
+ * What a session remembers of a batch or a clear (row model, F14).
+ *
+ * To override a write of unknown outcome, the session must know its dot. A session token has room for the dots of about 20 items,
+ * so it lists a batch's adds first: a late add can be stopped only by its dot. A late removal can be made harmless without its
+ * dot, by writing the item again under a new one. The removals that are left out therefore share one marker, which makes every add
+ * of the session write a cell. Only an acknowledged retry removes the marker, because no read can show that all of them arrived.
+ *
+ * The marker is a pending dot with an invalid item name, which older releases carry along and ignore.
+ */
+import { isCell, type Delta } from '../row/delta.js';
+import { CausalContext } from './causal-context.js';
+import { sameDot, type ActorId } from './dot.js';
+import { seenAfterPrepare, type PendingDot, type SeenRow } from './seen-row.js';
+
+/** Leaves room in the session token for the marker and a context of about eight actors. */
+const PENDING_MAX_BYTES = 600;
+/** Encoded size of a pending dot without the characters of its item's name. */
+const DOT_BYTES = 11;
+const ANY_ITEM = '*';
+
+/** @param basis the session after the read with which the batch or the clear began; it identifies the marker */
+const markerOf = (basis: SeenRow): PendingDot => ({
+  item: ANY_ITEM,
+  dot: { actor: '0'.repeat(16) as ActorId, counter: basis.hlc },
+});
+
+const isMarker = ({ item }: PendingDot): boolean => item === ANY_ITEM;
+
+/** Whether a removal of unknown outcome that the session does not list may still delete any item of the row. */
+export const hasUnlistedRemovals = ({ pending }: SeenRow): boolean => pending.some(isMarker);
+
+/** Returns the session's writes of unknown outcome that belong to an item. */
+export const listedWrites = ({ pending }: SeenRow): PendingDot[] => pending.filter((each) => !isMarker(each));
+
+/** Records that the outcome of `deltas` is unknown. */
+export function seenAfterLostBatch(seen: SeenRow, deltas: readonly Delta[], basis: SeenRow): SeenRow {
+  let after = { ...seen, hlc: latestOf(seen, deltas) };
+  const ordered = [...deltas.filter(isCell), ...deltas.filter((delta) => !isCell(delta))];
+  for (const delta of ordered) {
+    const next = seenAfterPrepare(after, delta);
+    if (next.pending.reduce((sum, { item }) => sum + DOT_BYTES + item.length, 0) > PENDING_MAX_BYTES)
+      return deltas.every(isCell) ? after : seenAfterLostClear(after, basis);
+    after = next;
+  }
+  return after;
+}
+
+/** Records that any item may still be removed. */
+export function seenAfterLostClear(seen: SeenRow, basis: SeenRow): SeenRow {
+  return { ...seen, pending: [...seenAfterAllAcknowledged(seen, basis).pending, markerOf(basis)] };
+}
+
+/** Updates the session after a COMMIT of several deltas, like `seenAfterWrite`. */
+export function seenAfterWrites(seen: SeenRow, deltas: readonly Delta[], isOnQuorum: boolean): SeenRow {
+  const written = CausalContext.of(deltas.map(({ dot }) => dot));
+  const superseded = CausalContext.of(deltas.flatMap(({ supersedes }) => supersedes));
+  return {
+    context: seen.context.union(written),
+    isOnQuorum: seen.isOnQuorum && isOnQuorum,
+    hlc: latestOf(seen, deltas),
+    pending: seen.pending.filter(({ dot }) => !written.has(dot) && !superseded.has(dot)),
+    forgotten: seen.forgotten,
+  };
+}
+
+/** Removes the marker of a batch or a clear that is now complete. */
+export function seenAfterAllAcknowledged(seen: SeenRow, basis: SeenRow): SeenRow {
+  const marker = markerOf(basis);
+  return { ...seen, pending: seen.pending.filter(({ dot }) => !sameDot(dot, marker.dot)) };
+}
+
+const latestOf = (seen: SeenRow, deltas: readonly Delta[]): number => Math.max(seen.hlc, ...deltas.map(({ hlc }) => hlc));

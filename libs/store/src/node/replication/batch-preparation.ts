@@ -1,0 +1,68 @@
+/**
+ * The part of a batch's PREPARE that follows its one read. Each item gets the delta that a single write would get
+ * (delta-preparation.ts), so a batch needs no rules of its own in the row model, and replicas of any release can apply it.
+ */
+import type { PrepareBatchRequest, PrepareRequest } from '@app/contracts';
+import { asItem, showItem, type RowKnowledge } from '../../core/row/causal-map.js';
+import { isCell, type LiveDelta } from '../../core/row/delta.js';
+import type { PreparedItem } from '../../core/row/prepared-batch.js';
+import { namesOf } from '../../core/row/row-names.js';
+import type { RowStore } from '../rows/row-store.js';
+import { listFull, type DeltaPreparation, type FoundItem } from './delta-preparation.js';
+import { pendingOf, valueRejection, type Terms } from './request-terms.js';
+
+export interface BatchRead {
+  /** The live versions of each item, in the order of the batch's results. */
+  readonly value: readonly (readonly LiveDelta[])[];
+  readonly row: RowKnowledge;
+}
+
+export class BatchPreparation {
+  constructor(
+    private readonly rows: RowStore,
+    private readonly single: DeltaPreparation,
+  ) {}
+
+  /**
+   * Returns the adds and then the removals, each in request order. The removals count as applied when the adds need room.
+   * @param isAllOrNothing whether to throw LIST_FULL if any add does not fit, instead of rejecting that add
+   */
+  prepare(request: PrepareBatchRequest, terms: Terms, read: BatchRead, isAllOrNothing: boolean): PreparedItem[] {
+    const { rows, single } = this;
+    const { table, row, add, remove } = request;
+    const { schema, seen } = terms;
+    const key = namesOf(request);
+    const names = [...add.map(({ item }) => item), ...remove];
+    // The versions need to be read again only if the row has changed since the quorum read, or has a write in flight.
+    const latest = rows.latestHeader(key) === read.row ? read.value : names.map((item) => rows.latestVersions(key, item));
+    const isHeld = latest.map((versions) => versions.some(isCell));
+    const foundAt = (at: number): FoundItem => {
+      const versions = read.value[at]!;
+      const shown = showItem(versions, schema.siblings);
+      return { item: shown && asItem(shown), dots: versions.map(({ dot }) => dot), row: read.row };
+    };
+    const newItems = names.filter((_, at) => at < add.length && !isHeld[at]);
+    let room = single.roomFor(key, schema, newItems) + isHeld.slice(add.length).filter(Boolean).length;
+    if (isAllOrNothing && newItems.length > Math.max(0, room)) throw listFull(schema);
+
+    const removals = remove.map((item, index): PreparedItem => {
+      const at = add.length + index;
+      const write: PrepareRequest = { table, row, item, operation: REMOVE };
+      const found = foundAt(at);
+      const { delta } = single.prepare(write, terms, pendingOf(write, seen), found, latest[at]);
+      return { outcome: found.item === null ? { result: 'absent' } : { result: 'removed', item: found.item }, delta };
+    });
+    const adds = add.map(({ item, value, writtenAtMs }, at): PreparedItem => {
+      const error = valueRejection(value) ?? (isHeld[at] || room-- > 0 ? null : listFull(schema));
+      if (error !== null) return { outcome: { result: 'rejected', error }, delta: null };
+      const write: PrepareRequest = { table, row, item, writtenAtMs, operation: { kind: 'add', value } };
+      // If a removal of the item is being written here, add the item again, even if the other replicas still show it.
+      const found = isHeld[at] ? foundAt(at) : { item: null, dots: [], row: read.row };
+      const prepared = single.prepare(write, terms, pendingOf(write, seen), found, latest[at], true);
+      return { outcome: { result: found.item === null ? 'added' : 'present', item: prepared.item! }, delta: prepared.delta };
+    });
+    return [...adds, ...removals];
+  }
+}
+
+const REMOVE = { kind: 'remove' } as const;
