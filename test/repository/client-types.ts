@@ -13,6 +13,7 @@ interface Schema {
   readonly description?: string;
   readonly items?: Schema;
   readonly properties?: Readonly<Record<string, Schema>>;
+  readonly additionalProperties?: Schema | boolean;
   readonly required?: readonly string[];
 }
 
@@ -43,7 +44,8 @@ function typeOf(schema: Schema, indent: string): string {
   return schema.nullable === true && type !== 'null' ? `${type} | null` : type;
 }
 
-function notNull({ $ref, allOf, anyOf, enum: values, type, items, properties, required = [] }: Schema, indent: string): string {
+function notNull(schema: Schema, indent: string): string {
+  const { $ref, allOf, anyOf, enum: values, type, items, properties, additionalProperties, required = [] } = schema;
   if ($ref !== undefined) return $ref.split('/').at(-1)!;
   if (allOf?.length === 1) return typeOf(allOf[0]!, indent);
   if (anyOf !== undefined) return anyOf.map((each) => typeOf(each, indent)).join(' | ');
@@ -62,6 +64,9 @@ function notNull({ $ref, allOf, anyOf, enum: values, type, items, properties, re
     const lines = fields.map(({ text, description = '' }) => `${comment(description, inner)}${inner}${text};\n`);
     return `{\n${lines.join('')}${indent}}`;
   }
+  if (type === 'object')
+    return `Readonly<Record<string, ${typeof additionalProperties === 'object' ? typeOf(additionalProperties, indent) : 'unknown'}>>`;
+  if (type === undefined) return 'unknown';
   if (type === 'integer' || type === 'number') return 'number';
   if (type === 'string' || type === 'boolean') return type;
   throw new Error(`no type for ${JSON.stringify({ type, properties })}`);

@@ -35,6 +35,19 @@ export interface BookmarksPage {
   readonly degraded?: boolean;
 }
 
+export interface ChangeFavorites {
+  /** Films to append, in this order. A film that is already in the list stays in place. */
+  readonly add?: readonly string[] | null;
+  /** Films to remove. They are removed before the others are added. */
+  readonly remove?: readonly string[] | null;
+  /** Removes every film. It cannot be combined with films in `add` or `remove`. */
+  readonly clear?: boolean | null;
+  /** Free-form name of the device that added the film. */
+  readonly device?: string | null;
+  /** The `retryToken` from the error of an earlier attempt. The rest of the body must be unchanged. */
+  readonly retryToken?: string | null;
+}
+
 export interface ContinueWatching {
   readonly items: readonly BegunFilm[];
   /**
@@ -54,6 +67,25 @@ export interface Favorite {
   };
   /** Only with `include=film`. Null if the film is not in the catalog, or the catalog is not available. */
   readonly film?: Film | null;
+}
+
+export interface FavoriteResult {
+  readonly filmId: string;
+  readonly result: 'added' | 'present' | 'removed' | 'absent' | 'rejected';
+  /** The entry in the list, or for `removed`, the entry that was removed. */
+  readonly favorite?: Favorite;
+  /** Why the film was rejected. */
+  readonly error?: {
+    readonly code: string;
+    readonly detail: string;
+  };
+}
+
+export interface FavoritesChanged {
+  /** One result for each entry of `add`, and then of `remove`. Absent for a clear. */
+  readonly results?: readonly FavoriteResult[];
+  /** The number of films that a clear removed. */
+  readonly removed?: number;
 }
 
 export interface FavoritesCount {
@@ -83,7 +115,7 @@ export interface Film {
   readonly id: string;
   readonly title: string;
   /** Year of the first release. */
-  readonly year: number;
+  readonly year: number | null;
   readonly genre: string | null;
   readonly director: string | null;
   readonly runtimeMinutes: number | null;
@@ -93,6 +125,14 @@ export interface Film {
   readonly imdbVotes: number | null;
   /** Percentage of positive reviews. */
   readonly rottenTomatoes: number | null;
+  /** All genres, starting with `genre`. Present only if there are several. */
+  readonly genres?: readonly string[];
+  /** An http or https URL. */
+  readonly posterUrl?: string;
+  /** Ids in other systems, such as `imdb` and `tmdb`. */
+  readonly externalIds?: Readonly<Record<string, string>>;
+  /** Fields that the catalog's owner defines. */
+  readonly custom?: Readonly<Record<string, unknown>>;
 }
 
 export interface FilmsPage {

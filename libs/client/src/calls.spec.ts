@@ -227,12 +227,9 @@ describe('a write', () => {
   });
 
   it('waits for earlier writes to the same film, so that the last one wins', async () => {
-    const gateways = new ScriptedGateways(({ method }, gateway) =>
-      method === 'PUT' && gateway === 0 ? 'never' : answer(method === 'DELETE' ? 204 : 200, method === 'DELETE' ? '' : FAVORITE),
-    );
-    const { favorites } = gateways.client;
-    const all = Promise.all([favorites.add('heat-1995'), favorites.remove('heat-1995'), favorites.add('alien-1979')]);
-    await gateways.settle(all);
+    const gateways = new ScriptedGateways(({ method }, gateway) => (method === 'PUT' && gateway === 0 ? 'never' : answer(200)));
+    const { ratings } = gateways.client;
+    await gateways.settle(Promise.all([ratings.set('heat-1995', 1), ratings.remove('heat-1995'), ratings.set('alien-1979', 1)]));
     const order = gateways.sent.map(({ atMs, request }) => `${atMs} ${request.method} ${request.path.split('/').at(-1)}`);
     expect(order).toEqual([
       '0 PUT heat-1995',

@@ -3,16 +3,13 @@ import type { AddFavorite } from './api-types.js';
 import { mistake } from './client-error.js';
 import { platform } from './platform.js';
 
-/** Must match the API's pattern; a test compares the two. */
-export const ID_PATTERN: RegExp =
-  /^(?:[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,127}|\.[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,126}|\.\.[A-Za-z0-9._~-]{1,126})$/;
+/** Must accept the same ids as the API; a test compares the two. */
+export const ID_PATTERN: RegExp = /^(?!\.\.?$)[\w.~-]{1,128}$/;
 
 /** Returns `id` if it is valid. `what` is its kind, such as `film`, for the error message. */
 export function checkId(id: unknown, what: string): string {
   if (typeof id === 'string' && ID_PATTERN.test(id)) return id;
-  throw mistake(
-    `${shown(id)} is not a valid ${what} id: expected 1 to 128 characters from A-Z a-z 0-9 . _ ~ -, such as "heat-1995"`,
-  );
+  throw mistake(`${shown(id)} is not a valid ${what} id: expected 1 to 128 characters from A-Z a-z 0-9 . _ ~ -`);
 }
 
 export function checkNumber(value: unknown, what: string, min: number, max: number): void {
@@ -30,6 +27,20 @@ export function checkPosition(position: AddFavorite['position']): void {
   checkId(before === undefined ? after : before, 'film');
 }
 
+/**
+ * Returns `path` if no URL parser or proxy can turn it into another path or another origin. Parsers drop white space, and treat
+ * `%2e` as a dot and a backslash as a slash. Some proxies also decode `%2f`, merge slashes, and ignore what follows a semicolon.
+ */
+export function checkPath(path: unknown): string {
+  if (
+    typeof path === 'string' &&
+    /^\/[!"$-[\]-~]*$/.test(path) &&
+    !/(\/|%2f|%5c)(\.|%2e){0,2}(\/|%2f|%5c|;|$)/i.test(path.split('?')[0]!)
+  )
+    return path;
+  throw mistake(`${shown(path)} is not a valid path: expected /, then URL-encoded segments that are not empty, . or ..`);
+}
+
 /** Requires a function rather than the token itself, because tokens expire. */
 export function checkToken(token: unknown): void {
   if (token && typeof token !== 'function') throw mistake('`token` must be a function that returns the bearer token');
@@ -38,7 +49,7 @@ export function checkToken(token: unknown): void {
 /** @returns the distinct URLs, without trailing slashes */
 export function checkGateways(gateways: unknown): string[] {
   if (!Array.isArray(gateways) || gateways.length === 0) {
-    throw mistake("`gateways` must be a list of URLs, such as ['https://a.example.com', 'https://b.example.com']");
+    throw mistake('`gateways` must be a list of URLs');
   }
   const urls = gateways.map((gateway: unknown) => {
     try {
@@ -51,11 +62,9 @@ export function checkGateways(gateways: unknown): string[] {
     } catch {
       // Reported below.
     }
-    throw mistake(
-      `${shown(gateway)} is not a valid gateway URL: expected http:// or https://, without credentials, a query or a fragment`,
-    );
+    throw mistake(`${shown(gateway)} is not a valid gateway URL: expected http:// or https://, without credentials or a query`);
   });
-  return urls.filter((url, index) => urls.indexOf(url) === index);
+  return [...new Set(urls)];
 }
 
 const shown = (value: unknown): string => String(JSON.stringify(value)).slice(0, 100);

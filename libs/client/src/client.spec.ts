@@ -6,7 +6,22 @@ import { type Activity, ClientError, createClient, type FetchLike } from './inde
 import { answer, problem, refused, ScriptedGateways } from './testing/scripted-gateways.js';
 
 describe('the client agrees with the API about', () => {
-  it('ids', () => expect(ID_PATTERN).toEqual(API_ID_PATTERN));
+  it('ids', () => {
+    const characters = Array.from({ length: 256 }, (_, code) => String.fromCharCode(code));
+    const starts = ['', '.', '..', 'a', '.'.repeat(127), 'a'.repeat(127), 'a'.repeat(128)];
+    const ids = starts.flatMap((start) => ['', ...characters].map((last) => start + last));
+    expect(ids.filter((id) => ID_PATTERN.test(id) !== API_ID_PATTERN.test(id))).toEqual([]);
+  });
+
+  it('the errors that need more than a retry or a correction', () => {
+    const codesWith = (advice: string) =>
+      Object.keys(ERRORS).filter((code) => new ClientError(code as never, '').advice === advice);
+    expect(['sign-in', 'reload', 'retry'].map((advice) => codesWith(advice).sort().join(' '))).toEqual([
+      'ACCESS_DENIED AUTHENTICATION_REQUIRED',
+      'CURSOR_INVALID ITEM_NOT_FOUND NEIGHBOUR_NOT_FOUND RETRY_TOKEN_INVALID WIRE_ANSWER_TOO_LARGE',
+      'TOO_MANY_REQUESTS',
+    ]);
+  });
 
   it('the errors after which a write may have taken effect', () => {
     for (const [code, { applied }] of Object.entries(ERRORS)) {
@@ -18,7 +33,7 @@ describe('the client agrees with the API about', () => {
 
 describe('each call', () => {
   it('has its route', async () => {
-    const gateways = new ScriptedGateways(() => answer(200));
+    const gateways = new ScriptedGateways(() => answer(200, { items: [] }));
     const { favorites, bookmarks, ratings, films, ...client } = gateways.client;
     const calls: [() => Promise<unknown>, string, object?][] = [
       [() => favorites.add('f', { position: { before: 'g' } }), 'PUT /v1/users/ann/favorites/f', { position: { before: 'g' } }],
@@ -28,6 +43,16 @@ describe('each call', () => {
         () => favorites.list({ limit: 5, cursor: 'c/+', genre: 'Film Noir', device: 'TV' }),
         'GET /v1/users/ann/favorites?limit=5&cursor=c%2F%2B&genre=Film%20Noir&device=TV',
       ],
+      [() => favorites.list({ sort: 'title', order: 'desc' }), 'GET /v1/users/ann/favorites?sort=title&order=desc'],
+      [() => favorites.has('f'), 'GET /v1/users/ann/favorites?ids=f'],
+      [() => favorites.get('events', { include: 'film' }), 'GET /v1/users/ann/favorites?ids=events&include=film'],
+      [() => favorites.getMany(['f', 'g']), 'GET /v1/users/ann/favorites?ids=f%2Cg'],
+      [() => favorites.batch({ add: ['f'] }), 'POST /v1/users/ann/favorites', { add: ['f'], remove: [] }],
+      [() => favorites.clear(), 'POST /v1/users/ann/favorites', { clear: true }],
+      [() => client.exportUser(), 'GET /v1/users/ann/export'],
+      [() => client.eraseUser(), 'POST /v1/users/ann/erase'],
+      [() => ratings.getMany(['f', 'g']), 'GET /v1/users/ann/ratings?ids=f%2Cg'],
+      [() => ratings.list({ sort: 'added' }), 'GET /v1/users/ann/ratings?sort=added'],
       [() => bookmarks.set('f', 90), 'PUT /v1/users/ann/bookmarks/f', { secondsWatched: 90 }],
       [() => bookmarks.list({ cursor: null }), 'GET /v1/users/ann/bookmarks'],
       [() => ratings.list({ include: 'film' }), 'GET /v1/users/ann/ratings?include=film'],

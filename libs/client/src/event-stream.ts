@@ -46,7 +46,7 @@ export function openEventStream(
   };
   const expectText = (withinMs: number): void => {
     cancelSilence();
-    cancelSilence = clock.after(withinMs, () => end({ kind: 'lost', reason: `no data received for ${withinMs} ms` }));
+    cancelSilence = clock.after(withinMs, () => end({ kind: 'lost', reason: 'timed out' }));
   };
   const close = http.open(gateway, request, {
     opened(headers) {
@@ -56,19 +56,18 @@ export function openEventStream(
       if (isOver) return;
       expectText(SILENT_MS);
       const parsed = parse(piece);
-      if (parsed.retryMs !== null) ({ retryMs } = parsed);
+      retryMs = parsed.retryMs || retryMs;
       handlers.received(parsed.isPartial);
-      const isRefusal = ({ event }: StreamedEvent): boolean => event === 'unavailable';
-      const [refusal] = parsed.events.filter(isRefusal);
-      const events = parsed.events.filter((event) => !isRefusal(event));
-      if (head !== null && refusal === undefined) {
+      const refusal = parsed.events.find(({ event }) => event === 'unavailable');
+      const events = parsed.events.filter((event) => event !== refusal);
+      if (head && !refusal) {
         handlers.opened(head);
         head = null;
       }
       // `opened` may have cancelled the stream.
       if (events.length > 0 && !isOver) handlers.events(events);
       // The server reports a temporary error as an event with status 200, for the sake of EventSource.
-      if (refusal !== undefined) end({ kind: 'answer', status: 503, headers: {}, body: refusal.data });
+      if (refusal) end({ kind: 'answer', status: 503, headers: {}, body: refusal.data });
     },
     ended: (result) => end(result || { kind: 'lost', reason: 'the stream ended' }),
   });

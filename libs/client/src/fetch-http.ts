@@ -37,15 +37,15 @@ export function fetchHttp(
   };
 
   const ask = async (gateway: number, request: HttpRequest, signal: unknown, isRepeated: boolean): Promise<FetchResponse> => {
-    const { method, path, body } = request;
+    const { path, ...init } = request;
     const used = token || (token = askToken());
     const bearer = await used.catch((error) => {
       throw { cause: { code: NOT_SENT }, message: `the token function failed: ${error && error.message}` };
     });
     const headers = { ...request.headers };
     if (bearer) headers['authorization'] = `Bearer ${bearer}`;
-    if (body !== undefined) headers['content-type'] = 'application/json';
-    const response = await fetch(urls[gateway] + path, { method, headers, body, signal });
+    if (init.body !== undefined) headers['content-type'] = 'application/json';
+    const response = await fetch(urls[gateway] + path, { ...init, headers, signal });
     if (response.status !== 401 || isRepeated) return response;
     if (token === used) token = null;
     return ask(gateway, request, signal, true);
@@ -57,18 +57,15 @@ export function fetchHttp(
     read: (response: FetchResponse) => Promise<StreamResult>,
     done: Ended,
   ): Cancel => {
-    const controller = platform.AbortController && new platform.AbortController();
-    let isOver = false;
+    const controller = new platform.AbortController();
+    const { signal } = controller;
     const end: Ended = (result) => {
-      if (!isOver) done(result);
+      if (!signal.aborted) done(result);
     };
-    ask(gateway, request, controller && controller.signal, false)
+    ask(gateway, request, signal, false)
       .then(read)
       .then(end, (error) => end({ kind: isNotSent(error) ? 'not-sent' : 'lost', reason: String(error && error.message) }));
-    return () => {
-      isOver = true;
-      if (controller) controller.abort();
-    };
+    return () => controller.abort();
   };
 
   return {

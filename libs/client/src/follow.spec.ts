@@ -370,7 +370,7 @@ describe('a followed list', () => {
     client.close();
     expect(gateways.streams).toMatchObject([{}, { isCancelled: true, request: { headers: { accept: 'text/event-stream' } } }]);
     expect(gateways.clock.pending).toBe(0);
-    expect(() => client.favorites.follow(undefined as never)).toThrow('follow() takes a function');
+    expect(() => client.favorites.follow(undefined as never)).toThrow('the listener must be a function');
   });
 
   it('does not stop because a listener throws', async () => {

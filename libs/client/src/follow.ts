@@ -7,16 +7,15 @@
  * only six connections per server, so all listeners share one stream, and a hidden page has none.
  */
 import type { Favorite } from './api-types.js';
-import { type CallOptions, POLICY } from './calls.js';
+import type { CallOptions } from './calls.js';
 import { type ClientError, mistake } from './client-error.js';
 import { type Cancel, verdictOn } from './core/index.js';
 import { FollowedList, isSameList, type ListUpdate } from './core/followed-list.js';
 import { noteFailure, noteSuccess } from './core/gateways.js';
 import { openEventStream } from './event-stream.js';
-import type { AbortSignalLike } from './platform.js';
-import type { ClientPorts } from './ports.js';
-import type { Session } from './session.js';
-import { callSafely, type StatusBoard } from './status-board.js';
+import { type CallEnvironment, POLICY } from './flight.js';
+import { type AbortSignalLike, platform } from './platform.js';
+import { callSafely } from './status-board.js';
 
 /** How long to wait for the rest of a step, which arrives with its first event or in the next packet. */
 const STEP_MS = 100;
@@ -38,27 +37,26 @@ export interface FollowOptions {
   readonly onError?: (error: ClientError) => void;
 }
 
-interface Follower extends Pick<FollowOptions, 'onError'> {
+/** An option that only the offline queue sets. */
+export interface StepOptions extends FollowOptions {
+  /** Called before the listeners after every step of the stream, even if the list looks unchanged. */
+  readonly onStep?: (list: FollowedList) => void;
+}
+
+interface Follower extends StepOptions {
   readonly listener: ListListener;
 }
 
 export interface Following {
-  readonly follow: (listener: ListListener, options?: FollowOptions) => Cancel;
+  readonly follow: (listener: ListListener, options?: StepOptions) => Cancel;
   /** Reports an acknowledged write. `isThere` is whether the film is in the list after the write. */
   readonly written: (film: string, isThere: boolean) => void;
 }
 
-/**
- * @param readList reads the whole list at `path`
- * @param running cancellation functions, for `close()`
- */
+/** @param readList reads the whole list */
 export function makeFollow(
-  path: string,
-  ports: ClientPorts,
-  board: StatusBoard,
-  session: Session,
+  { listPath, ports, board, session, running }: CallEnvironment,
   readList: (options: CallOptions & Pick<FollowOptions, 'include'>) => Promise<readonly Favorite[]>,
-  running: Set<Cancel>,
 ): Following {
   const { clock } = ports;
   const followers = new Set<Follower>();
@@ -84,10 +82,10 @@ export function makeFollow(
 
   /** Notifies the current followers, skipping any that unsubscribe in the meantime. */
   const tellAll = (tell: (follower: Follower) => void): void =>
-    Array.from(followers).forEach((follower) => followers.has(follower) && callSafely(clock, () => tell(follower)));
+    [...followers].forEach((follower) => followers.has(follower) && callSafely(clock, () => tell(follower)));
 
   const show = ({ items, changes }: ListUpdate): void => {
-    if (changes === null ? shown !== null && isSameList(shown, items) : changes.length === 0) return;
+    if (changes ? changes.length === 0 : shown && isSameList(shown, items)) return;
     shown = items;
     tellAll(({ listener }) => listener({ items, changes }));
   };
@@ -108,10 +106,10 @@ export function makeFollow(
     const before = cancel;
     if (board.status().following === 'off') board.following('connecting');
     if (cancel !== before) return;
-    const gateway = board.order().filter((each) => failed.indexOf(each) < 0)[0];
+    const gateway = board.order().find((each) => !failed.includes(each));
     // While streaming is unavailable, make only one connection attempt between polls.
     if (gateway === undefined || !canStream || (failedRounds > 0 && failed.length > 0)) return poll();
-    const eventsPath = `${path}/events${included ? `?include=${included}` : ''}`;
+    const eventsPath = `${listPath}/events${included ? `?include=${included}` : ''}`;
     const tell = board.begin(`GET ${eventsPath}`);
     const attempt = { gateway, sentMs: clock.monotonicMs() };
     const headers: Record<string, string> = { accept: 'text/event-stream' };
@@ -123,6 +121,7 @@ export function makeFollow(
     const showStep = (): void => {
       const update = list.update();
       (update.changes || []).forEach(({ filmId }) => endWait(filmId));
+      followers.forEach(({ onStep }) => onStep && onStep(list));
       show(update);
     };
 
@@ -180,17 +179,9 @@ export function makeFollow(
   };
 
   const poll = (): void => {
-    let abort: Cancel = () => {};
-    // A minimal substitute for AbortSignal, which old browsers lack.
-    const signal = {
-      aborted: false,
-      addEventListener: (_: 'abort', listener: Cancel) => void (abort = listener),
-      removeEventListener() {},
-    };
-    cancel = () => {
-      signal.aborted = true;
-      abort();
-    };
+    const controller = new platform.AbortController();
+    const { signal } = controller;
+    cancel = () => controller.abort();
     const writesBefore = writes;
     const then = (use: () => void): void => {
       if (signal.aborted) return;
@@ -199,7 +190,7 @@ export function makeFollow(
       failed = [];
       cancel = clock.after(ROUND_MS[Math.min(failedRounds++, ROUND_MS.length - 1)]!, connect);
     };
-    readList({ signal, ...(included && { include: included }) }).then(
+    readList({ signal, include: included }).then(
       (items) =>
         then(() => {
           // The result may lack the user's latest write, so discard it and poll again soon.
@@ -240,9 +231,9 @@ export function makeFollow(
     watch(film, isThere);
   };
 
-  const follow: Following['follow'] = (listener, { signal, onError, include } = {}) => {
-    if (typeof listener !== 'function') throw mistake('follow() takes a function, which is called with the list');
-    const follower: Follower = { listener, onError };
+  const follow: Following['follow'] = (listener, { signal, onError, onStep, include } = {}) => {
+    if (typeof listener !== 'function') throw mistake('the listener must be a function');
+    const follower: Follower = { listener, onError, onStep };
     const leave = (): void => {
       running.delete(leave);
       if (signal) signal.removeEventListener('abort', leave);
@@ -250,14 +241,18 @@ export function makeFollow(
       cancel();
       cancel = () => {};
       stopListening();
-      [list, shown, failed, failedRounds, included] = [new FollowedList(), null, [], 0, undefined];
+      list = new FollowedList();
+      shown = null;
+      failed = [];
+      failedRounds = 0;
+      included = undefined;
       board.following('off');
     };
     if (signal && signal.aborted) return leave;
     if (signal) signal.addEventListener('abort', leave);
     running.add(leave);
     followers.add(follower);
-    const isMore = include !== undefined && included === undefined;
+    const isMore = include && !included;
     if (isMore) [list, shown, included] = [new FollowedList(), null, include];
     if (followers.size === 1) {
       const forgetWake = ports.onWake(restart);
@@ -270,7 +265,7 @@ export function makeFollow(
       };
       connect();
     } else if (isMore) restart();
-    else if (shown !== null) {
+    else if (shown) {
       const items = shown;
       clock.after(0, () => {
         if (followers.has(follower) && shown === items) callSafely(clock, () => listener({ items, changes: null }));

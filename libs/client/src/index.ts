@@ -1,16 +1,18 @@
 /** The device client. See docs/use/client.md. */
-import { type Client, clientOver, type ClientOptions } from './client.js';
+import { clientOver } from './client.js';
+import type { Client, ClientOptions } from './interfaces.js';
 import { platformPorts } from './platform-ports.js';
 
 /** @throws ClientError if an option is invalid */
 export function createClient(options: ClientOptions): Client {
-  return clientOver(options, (urls) => platformPorts(urls, options));
+  return clientOver(options, (urls) => platformPorts(urls, options)).client;
 }
 
 export { type Advice, ClientError, type ClientErrorCode } from './client-error.js';
 export type { CallOptions, ConsistencyLevel } from './calls.js';
 export type {
   AddOptions,
+  BatchChanges,
   Client,
   ClientOptions,
   Favorites,
@@ -19,13 +21,16 @@ export type {
   ListOptions,
   Marks,
   PageOptions,
-} from './client.js';
+  RequestOptions,
+  SortOptions,
+} from './interfaces.js';
 export type { Change, ListUpdate } from './core/followed-list.js';
 export type { TokenSource } from './fetch-http.js';
 export type { FollowOptions, ListListener } from './follow.js';
 export type { AbortSignalLike, ClientStorage, FetchLike } from './platform.js';
 export type { Activity, ClientStatus, GatewayStatus, StatusListener } from './status.js';
 export type {
+  FavoriteResult,
   Bookmark,
   BookmarksPage,
   ContinueWatching,

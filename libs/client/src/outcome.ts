@@ -1,4 +1,5 @@
 /** Converts a finished call to its value or its error. */
+import type { Favorite } from './api-types.js';
 import type { ClientErrorCode } from './client-error.js';
 import type { Call } from './core/index.js';
 
@@ -18,34 +19,41 @@ export type Outcome =
  */
 export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>, request: string, hint: string): Outcome {
   const result = answer || (failure && failure.result);
-  if (result === null || result.kind !== 'answer') {
+  if (!result || result.kind !== 'answer') {
     const reason = (result && result.reason) || 'timed out';
     return { code: 'UNREACHABLE', message: `no gateway responded to ${request}: ${reason}${hint}` };
   }
-  const { status, body } = result;
+  const { status, headers, body } = result;
   const value = parsed(body);
-  if (answer !== null && (value !== null || status === 204)) return { code: null, value: value || undefined };
-  if (value !== null && value.code)
-    return { code: value.code, message: `${value.code}: ${value.detail}`, status, details: value };
-  if (status >= 500)
-    return {
-      code: 'UNREACHABLE',
-      message: `no gateway responded to ${request}: an intermediate server returned ${status}`,
-      status,
-    };
-  const advice = 'check the URLs, and whether the network requires a login';
-  return {
-    code: 'NOT_A_GATEWAY',
-    message: `${request} returned ${status}, but the response is not from a gateway: ${advice}`,
-    status,
-  };
+  if (answer) {
+    // A team's own route may respond with text.
+    if (/^text\//.test(headers['content-type']!) && headers['served-by']) return { code: null, value: body };
+    if (value !== undefined || body === '') return { code: null, value };
+  }
+  if (value && value.code) return problemOf(value, status);
+  const message = `no gateway responded to ${request}: another server returned ${status}`;
+  if (status >= 500) return { code: 'UNREACHABLE', message, status };
+  return { code: 'NOT_A_GATEWAY', message: `${message}; check the URLs, and whether the network requires a login`, status };
 }
 
-/** Returns null if the body is not valid JSON. */
-function parsed(body: string): any {
+/** Returns the outcome of one add or removal, given the response to its batch. */
+export function outcomeOfFilm(batch: unknown, film: string): Outcome {
+  const { favorite, error } = Object((Object(batch).results || []).find(({ filmId }: Favorite) => filmId === film));
+  return error ? problemOf(error, 409) : { code: null, value: favorite };
+}
+
+const problemOf = (details: { readonly code: ClientErrorCode; readonly detail: string }, status: number): Outcome => ({
+  code: details.code,
+  message: `${details.code}: ${details.detail}`,
+  status,
+  details,
+});
+
+/** Returns undefined if the body is not valid JSON. */
+export function parsed(body: string): any {
   try {
     return JSON.parse(body);
   } catch {
-    return null;
+    return undefined;
   }
 }

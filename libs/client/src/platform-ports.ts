@@ -1,7 +1,7 @@
 /** Implements the client's ports for browsers and TVs (Chromium 68 or later) and for Node 20 or later. */
-import type { ClientOptions } from './client.js';
 import { mistake } from './client-error.js';
 import { fetchHttp } from './fetch-http.js';
+import type { ClientOptions } from './interfaces.js';
 import { type ClientStorage, platform } from './platform.js';
 import type { ClientPorts } from './ports.js';
 
@@ -10,7 +10,7 @@ const LONGEST_DELAY_MS = 2 ** 31 - 1;
 
 export function platformPorts(urls: readonly string[], { fetch, token, storage }: ClientOptions): ClientPorts {
   const { document } = platform;
-  if (!fetch && !platform.fetch) throw mistake('this platform has no `fetch`: pass one in the options');
+  if (!fetch && !platform.fetch) throw mistake('this platform has no `fetch`: pass one');
   const clock: ClientPorts['clock'] = {
     monotonicMs: () => platform.performance.now(),
     after(delayMs, task) {

@@ -4,8 +4,7 @@
  */
 export interface Platform {
   readonly fetch?: FetchLike;
-  /** Added in Chromium 66. Without it, requests cannot be cancelled and their responses are ignored instead. */
-  readonly AbortController?: new () => { readonly signal: AbortSignalLike; abort(): void };
+  readonly AbortController: new () => { readonly signal: AbortSignalLike; abort(): void };
   readonly TextDecoder: new () => { decode(bytes?: Uint8Array, options?: { readonly stream: boolean }): string };
   readonly URL: new (url: string, base?: string) => ParsedUrl;
   readonly performance: { now(): number };
@@ -56,6 +55,8 @@ export interface FetchInit {
   readonly method: string;
   readonly headers: Record<string, string>;
   readonly body?: string | undefined;
+  readonly cache?: 'no-cache';
+  readonly redirect?: 'manual';
   // This is `any` because the browser and Node types of fetch each require their own AbortSignal class.
   readonly signal?: any;
 }

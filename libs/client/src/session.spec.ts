@@ -60,7 +60,7 @@ function tokensThatNameWrites(options: { readonly stored?: string } = {}) {
   const acknowledged: string[] = [];
   const namesIn = (token = ''): string[] => token.split('.').filter(Boolean);
   const gateways: ScriptedGateways = new ScriptedGateways(
-    ({ method, path, headers }, _gateway, attempt) => {
+    ({ method, path, headers, body }, _gateway, attempt) => {
       const known = new Set(namesIn(headers['session-token']));
       const [, , , , list, film] = path.split(/[/?]/);
       const afterMs = 5 + ((attempt * 7) % 11);
@@ -75,11 +75,11 @@ function tokensThatNameWrites(options: { readonly stored?: string } = {}) {
           afterMs,
         );
       }
-      const name = `${list}~${film}`;
-      known.add(name);
+      const names = (method === 'POST' ? (JSON.parse(body!).add as string[]) : [film]).map((each) => `${list}~${each}`);
+      names.forEach((name) => known.add(name));
       const token = { 'session-token': [...known].join('.') };
       if (film === 'unsure' && method === 'PUT') return problem(504, 'STORE_WRITE_TIMEOUT', token);
-      gateways.clock.after(afterMs - 1, () => void acknowledged.push(name));
+      gateways.clock.after(afterMs - 1, () => void acknowledged.push(...names));
       return answer(200, { filmId: film }, token, afterMs);
     },
     {},
@@ -92,8 +92,8 @@ describe('writes at the same moment', () => {
   it('are all seen by the next read at `session`, and then it needs one replica again', async () => {
     const { gateways, client } = tokensThatNameWrites();
     const films = async () =>
-      (await gateways.settle(client.favorites.list({ consistency: 'session' }))).items.map(({ filmId }) => filmId).sort();
-    await gateways.settle(Promise.all([client.favorites.add('x'), client.bookmarks.set('y', 5), client.favorites.add('z')]));
+      (await gateways.settle(client.ratings.list({ consistency: 'session' }))).items.map(({ filmId }) => filmId).sort();
+    await gateways.settle(Promise.all([client.ratings.set('x', 5), client.favorites.add('y'), client.ratings.set('z', 5)]));
     expect([await films(), await films()]).toEqual([
       ['x', 'z'],
       ['x', 'z'],

@@ -11,7 +11,7 @@ import type { HttpRequest } from './core/index.js';
 import type { ClientStorage } from './platform.js';
 
 /** A token is at most 1 KiB of base64url. */
-const TOKEN = /^[\w.~+/=-]{1,1024}$/;
+const TOKEN = /^[!-~]{1,1024}$/;
 const LISTS = ['favorites', 'bookmarks', 'ratings'];
 /** Levels that may read fewer replicas than a quorum if the token allows it. */
 const WEAK = /^(one|two|session)\b/;
@@ -52,7 +52,7 @@ export function openSession(storage: ClientStorage | null, key: string): Session
   let token: string | null = null;
   let writes = 0;
   /** For each list, the sequence number of its last write, or of the read that closed its gap. */
-  const written: Record<string, number> = {};
+  const written = new Map<string, number>();
   /** Lists with writes that the token may not cover. */
   const gaps = new Set<string>();
   /**
@@ -84,26 +84,26 @@ export function openSession(storage: ClientStorage | null, key: string): Session
     },
     levelsOf({ path }, wanted) {
       const list = listIn(path);
-      const hasGap = LISTS.indexOf(list) < 0 ? list !== '' && gaps.size > 0 : gaps.has(list);
+      const hasGap = LISTS.includes(list) ? gaps.has(list) : list && gaps.size > 0;
       return wanted && hasGap && WEAK.test(wanted) ? `quorum, ${wanted.split(', ').pop()}` : wanted;
     },
     keep({ method, path }, sent, { token: given, achieved, isUnsure }) {
-      if (given === undefined) return;
+      if (!given) return;
       const list = listIn(path);
       if (method === 'GET') {
         // Ignore the token of a read that was sent before a write finished, because it does not cover that write.
         if (sent.writes !== writes) return;
         // Count this read as a write, because requests that were sent earlier do not cover what it returned.
-        if (achieved && STRONG.test(achieved) && gaps.delete(list)) written[list] = ++writes;
+        if (achieved && STRONG.test(achieved) && gaps.delete(list)) written.set(list, ++writes);
       } else {
-        LISTS.filter((each) => (written[each] || 0) > sent.writes).forEach((each) => gaps.add(each));
+        written.forEach((at, each) => at > sent.writes && gaps.add(each));
         unsure.forEach((known, at) => {
-          if (known.token === null && known.writes > sent.writes) unsure.set(at, { token, writes: known.writes });
+          if (!known.token && known.writes > sent.writes) unsure.set(at, { token, writes: known.writes });
         });
-        written[list] = ++writes;
+        written.set(list, ++writes);
         unsure.delete(path);
         if (isUnsure) unsure.set(path, { token: null, writes });
-        if (unsure.size > UNSURE_MAX) unsure.delete(unsure.keys().next().value!);
+        if (unsure.size > UNSURE_MAX) unsure.delete([...unsure.keys()][0]!);
       }
       token = given;
       attempt((to) => to.setItem(key, given));
@@ -118,4 +118,4 @@ export function openSession(storage: ClientStorage | null, key: string): Session
 }
 
 /** Returns `favorites`, `bookmarks`, `ratings`, or a page that combines them, such as `home`. Returns '' for the catalog. */
-const listIn = (path: string): string => (/^\/v1\/users\/[^/]+\/([\w-]+)/.exec(path) || [])[1] || '';
+export const listIn = (path: string): string => (/^\/v1\/users\/[^/]+\/([\w-]+)/.exec(path) || [])[1] || '';

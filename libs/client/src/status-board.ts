@@ -47,7 +47,8 @@ export function openStatusBoard(urls: readonly string[], clock: ClientClock, dra
   const home = Math.floor(draw * urls.length);
   const listeners = new Set<StatusListener>();
   const failureListeners = new Set<(gateway: number) => void>();
-  let [state, followingState]: [ClientStatus['state'], ClientStatus['following']] = ['starting', 'off'];
+  let state: ClientStatus['state'] = 'starting';
+  let followingState: ClientStatus['following'] = 'off';
   let calls = 0;
 
   const order = (): number[] => gatewayOrder(gateways, home, clock.monotonicMs());
@@ -65,7 +66,7 @@ export function openStatusBoard(urls: readonly string[], clock: ClientClock, dra
     };
   };
   const tell = (activity: Activity | null): void => {
-    if (listeners.size === 0) return;
+    if (!listeners.size) return;
     const now = status();
     listeners.forEach((listener) => callSafely(clock, () => listener(now, activity)));
   };
@@ -79,11 +80,11 @@ export function openStatusBoard(urls: readonly string[], clock: ClientClock, dra
       const failed = new Set<number>();
       return (type, number, { gateway, sentMs }, result, verdict) => {
         const answer = result && result.kind === 'answer' ? result : null;
-        const headers = answer === null ? {} : answer.headers;
+        const headers = answer ? answer.headers : {};
         const [, zone = null, node = null] = /zone=([^;]+)(?:.*node=([^;]+))?/.exec(headers['served-by'] || '') || [];
         const tookMs = Math.round(clock.monotonicMs() - sentMs);
         if (/^(answered|refused|following)$/.test(type)) state = 'online';
-        if (zone !== null) seen[gateway] = { zone, tookMs };
+        if (zone) seen[gateway] = { zone, tookMs };
         tell({
           type,
           request,
@@ -94,7 +95,7 @@ export function openStatusBoard(urls: readonly string[], clock: ClientClock, dra
           node,
           tookMs,
           status: answer && answer.status,
-          code: verdict === undefined ? null : verdict.code,
+          code: verdict ? verdict.code : null,
           consistency: headers['consistency-achieved'] || null,
         });
         if (type === 'failed' || type === 'late') failed.add(gateway);

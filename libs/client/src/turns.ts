@@ -1,22 +1,22 @@
-/** Runs writes to the same path one at a time, in call order, so that the last call wins. */
+/** Queues in which only the first entries run, one queue per key. */
 import type { Cancel } from './core/index.js';
 
-/** Queues `begin`, which may run immediately. Call the returned function when the write finishes or is abandoned. */
-export type TakeTurn = (path: string, begin: () => void) => Cancel;
+/** Queues `begin`, which may run immediately. Call the returned function when the work finishes or is abandoned. */
+export type TakeTurn = (key: string, begin: () => void) => Cancel;
 
-export function turnsByPath(): TakeTurn {
+/** @param width how many entries with the same key may run at once */
+export function turns(width: number): TakeTurn {
   const queues = new Map<string, (() => void)[]>();
-  return (path, begin) => {
-    const queue = queues.get(path) || [];
-    queues.set(path, queue);
-    queue.push(begin);
-    if (queue.length === 1) begin();
+  return (key, begin) => {
+    const queue = queues.get(key) || [];
+    queues.set(key, queue);
+    if (queue.push(begin) <= width) begin();
     return () => {
       const at = queue.indexOf(begin);
       if (at < 0) return;
       queue.splice(at, 1);
-      if (queue.length === 0) queues.delete(path);
-      else if (at === 0) queue[0]!();
+      if (queue.length === 0) queues.delete(key);
+      else if (at < width && queue.length >= width) queue[width - 1]!();
     };
   };
 }

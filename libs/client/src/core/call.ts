@@ -77,12 +77,12 @@ export class Call {
   /** Returns the step to take now. Call this again after each step except `end`, after each result, and when a wait ends. */
   next(nowMs: number): Step {
     const { deadlineMs, isWrite } = this.plan;
-    const open = this.attempts.filter(({ state }) => state === 'open')[0];
+    const open = this.attempts.find(({ state }) => state === 'open');
     if (this.isOver || nowMs >= deadlineMs) {
-      if (open !== undefined && isWrite) this.mayHaveApplied = true;
+      if (open && isWrite) this.mayHaveApplied = true;
       return this.end();
     }
-    if (open === undefined) return this.nextAttempt(nowMs);
+    if (!open) return this.nextAttempt(nowMs);
     const lateMs = open.sentMs + open.patienceMs;
     if (nowMs < lateMs) return this.wait(lateMs);
     noteFailure(this.gateways[open.gateway]!, this.policy, nowMs);
@@ -108,8 +108,10 @@ export class Call {
       this.failure = { result, verdict };
       this.failedMs = nowMs;
       if (plan.isWrite && verdict.mayHaveApplied) this.mayHaveApplied = true;
+      // During an upgrade, a gateway may lack the route of a write that another gateway has begun.
+      const isTooOld = (result as HttpAnswer).status === 405 && this.retryToken;
       if (next === 'new-session' && plan.canRenewSession && !this.hasRenewed) this.refuser = attempt.gateway;
-      else if (next === 'stop' || next === 'new-session') this.isOver = true;
+      else if ((next === 'stop' && !isTooOld) || next === 'new-session') this.isOver = true;
       else {
         noteFailure(gateway, policy, nowMs);
         this.closedUntilMs.set(attempt.gateway, nowMs + verdict.retryAfterMs);
@@ -123,6 +125,12 @@ export class Call {
   /** Records that the caller has stopped waiting. */
   abandon(): void {
     if (this.plan.isWrite && this.attempts.length > 0) this.mayHaveApplied = true;
+  }
+
+  /** Ends the call without further attempts, after an attempt that may have been delivered. */
+  stop(): void {
+    this.abandon();
+    this.isOver = true;
   }
 
   private nextAttempt(nowMs: number): Step {

@@ -19,6 +19,7 @@ export interface ListUpdate {
 
 interface PlacedFavorite extends Favorite {
   readonly position: string;
+  readonly degraded?: boolean;
 }
 
 const NOT_RESUMABLE = '0';
@@ -27,7 +28,8 @@ const KNOWN = /^(list|added|moved|removed)$/;
 export class FollowedList {
   /** The event id to resume from, or null to start with the whole list. */
   lastEventId: string | null = null;
-  private films = new Map<string, PlacedFavorite>();
+  /** The entries by film id, with their positions. */
+  placed = new Map<string, PlacedFavorite>();
   private changes: Change[] | null = null;
 
   /**
@@ -40,12 +42,12 @@ export class FollowedList {
       if (!KNOWN.test(event)) continue;
       const value = JSON.parse(data) as PlacedFavorite & { readonly items: readonly PlacedFavorite[] };
       if (event === 'list') {
-        this.films = new Map(value.items.map((favorite): [string, PlacedFavorite] => [favorite.filmId, favorite]));
+        this.placed = new Map(value.items.map((favorite): [string, PlacedFavorite] => [favorite.filmId, favorite]));
         this.changes = null;
       } else {
         const { filmId } = value;
-        if (event === 'removed') this.films.delete(filmId);
-        else this.films.set(filmId, value);
+        if (event === 'removed') this.placed.delete(filmId);
+        else this.placed.set(filmId, value);
         if (this.changes) this.changes.push({ type: event as Change['type'], filmId });
       }
       if (id !== undefined) this.lastEventId = id === NOT_RESUMABLE ? null : id;
@@ -55,23 +57,15 @@ export class FollowedList {
   }
 
   has(film: string): boolean {
-    return this.films.has(film);
+    return this.placed.has(film);
   }
 
   /** Returns the list, and the changes since the last call. */
   update(): ListUpdate {
     const { changes } = this;
     this.changes = [];
-    const items = Array.from(this.films.values()).sort((a, b) => compare(a.position, b.position) || compare(a.filmId, b.filmId));
-    return {
-      items: items.map(({ filmId, addedAt, addedFrom, film }) => ({
-        filmId,
-        addedAt,
-        addedFrom,
-        ...(film !== undefined && { film }),
-      })),
-      changes,
-    };
+    const items = [...this.placed.values()].sort((a, b) => compare(a.position, b.position) || compare(a.filmId, b.filmId));
+    return { items: items.map(({ position: _position, degraded: _degraded, ...favorite }) => favorite), changes };
   }
 }
 

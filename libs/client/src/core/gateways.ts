@@ -19,7 +19,7 @@ export const newGateway = (): GatewayRecord => ({ failures: 0, avoidedUntilMs: -
 export function gatewayOrder(gateways: readonly GatewayRecord[], first: number, nowMs: number): number[] {
   const turns = gateways.map((_, index) => (first + index) % gateways.length);
   const isAvoided = (index: number): boolean => gateways[index]!.avoidedUntilMs > nowMs;
-  return turns.filter((index) => !isAvoided(index)).concat(turns.filter(isAvoided));
+  return [...turns.filter((index) => !isAvoided(index)), ...turns.filter(isAvoided)];
 }
 
 export function noteFailure(gateway: GatewayRecord, { avoidMs, avoidMaxMs }: AvoidPolicy, nowMs: number): void {

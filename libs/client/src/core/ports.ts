@@ -3,13 +3,16 @@
 export type Cancel = () => void;
 
 export interface HttpRequest {
-  readonly method: 'GET' | 'PUT' | 'DELETE' | 'PATCH';
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE' | 'PATCH';
   /** Includes the query, as in `/v1/users/ann/favorites?limit=50`. */
   readonly path: string;
   /** Header names are lowercase. */
   readonly headers: Readonly<Record<string, string>>;
   /** JSON. */
   readonly body?: string;
+  /** Options of `fetch`. */
+  readonly cache?: 'no-cache';
+  readonly redirect?: 'manual' | undefined;
 }
 
 export interface HttpAnswer {

@@ -25,10 +25,10 @@ export function runCall(call: Call, http: HttpPort, clock: ClientClock, hooks: C
   const stop = (): void => {
     isOver = true;
     cancelTimer();
-    const open = Array.from(waiting);
+    const open = new Map(waiting);
     // Clear before calling the hooks, which may call `stop` again.
     waiting.clear();
-    open.forEach(([attempt, cancel]) => {
+    open.forEach((cancel, attempt) => {
       cancel();
       if (hooks.abandoned) hooks.abandoned(attempt);
     });

@@ -20,18 +20,16 @@ export interface Verdict {
   readonly retryAfterMs: number;
 }
 
-/** The codes after which a write may have taken effect. A test compares them with the error table. */
-const UNCERTAIN = new RegExp(
-  '^(STORE_(WRITE_TIMEOUT|WRITE_UNCERTAIN|FAILED)|WIRE_(CONNECTION_LOST|DEADLINE|ANSWER_TOO_LARGE|PROTOCOL)|' +
-    'SERVICE_(FAILED|REPLY_INVALID)|CIRCUIT_TIMEOUT|DEADLINE_EXCEEDED|INTERNAL)$',
-);
+/** Matches the codes after which a write may have taken effect. A test compares them with the error table. */
+const UNCERTAIN = /WRITE|FAILED|LOST|DEADLINE|ANSWER|PROTOCOL|REPLY|CIRCUIT_T|INTERNAL/;
 
 export function verdictOn(result: HttpResult): Verdict {
   if (result.kind !== 'answer') return { next: 'elsewhere', mayHaveApplied: result.kind === 'lost', code: null, retryAfterMs: 0 };
   const { status, headers, body } = result;
   const isJson = /^\s*{/.test(body);
-  // A captive portal also responds with status 200, so check the body too.
-  if (status < 300 && (isJson || status === 204)) return { next: 'done', mayHaveApplied: true, code: null, retryAfterMs: 0 };
+  // A captive portal also responds with status 200, so check the body or the sender too.
+  if (status < 300 && (isJson || status === 204 || headers['served-by']))
+    return { next: 'done', mayHaveApplied: true, code: null, retryAfterMs: 0 };
   const code = (isJson && codeIn(body)) || null;
   const isTemporary = status >= 500 || status === 408 || status === 425 || status === 429;
   return {

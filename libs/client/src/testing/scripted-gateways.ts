@@ -1,7 +1,8 @@
 /** A client with scripted gateways, running in virtual time. */
 import { SimClock } from '@app/time';
-import { type Client, clientOver, type ClientOptions } from '../client.js';
+import { clientOver } from '../client.js';
 import type { Cancel, HttpRequest, HttpResult } from '../core/index.js';
+import type { Client, ClientOptions } from '../interfaces.js';
 import type { ClientPorts, StreamHandlers } from '../ports.js';
 
 export type Reply = { readonly afterMs: number; readonly result: HttpResult } | 'never';
@@ -49,7 +50,7 @@ export class ScriptedGateways {
         return () => this.#woken.delete(listener);
       },
       ...ports,
-    }));
+    })).client;
   }
 
   /** Runs virtual time until the promise settles. */

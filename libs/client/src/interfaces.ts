@@ -1,0 +1,180 @@
+/** The client's public interface: its options and methods. */
+import type {
+  AddFavorite,
+  FavoriteResult,
+  Bookmark,
+  BookmarksPage,
+  ContinueWatching,
+  Favorite,
+  FavoritesCount,
+  FavoritesPage,
+  Film,
+  FilmsPage,
+  Genre,
+  HomePage,
+  Rating,
+  RatingsPage,
+  SimilarFilms,
+} from './api-types.js';
+import type { CallOptions } from './calls.js';
+import type { TokenSource } from './fetch-http.js';
+import type { FollowOptions, ListListener } from './follow.js';
+import type { ClientStorage, FetchLike } from './platform.js';
+import type { ClientStatus, StatusListener } from './status.js';
+
+export interface ClientOptions {
+  /** URLs of the gateways, or of a load balancer. Each client picks one, and fails over to the others. */
+  readonly gateways: readonly string[];
+  /** Id of the user who owns the lists. */
+  readonly user: string;
+  /** Name of this device, such as `Living room TV`. It is stored with each film that the device adds. */
+  readonly device?: string;
+  /** Returns the bearer token, or a promise of it. Called again when a gateway rejects the token. */
+  readonly token?: TokenSource;
+  /** Timeout of a whole call, including retries, in ms. Default: 10,000. */
+  readonly deadlineMs?: number;
+  /** Persists the session across restarts; null disables this. Default: `localStorage` in browsers, and null elsewhere. */
+  readonly storage?: ClientStorage | null;
+  /** Replaces the platform's `fetch`. */
+  readonly fetch?: FetchLike;
+}
+
+export interface PageOptions extends CallOptions {
+  /** Maximum number of items per page, 1 to 500. Default: 50. */
+  readonly limit?: number;
+  /** The `nextCursor` of the previous page. */
+  readonly cursor?: string | null;
+}
+
+export interface ItemsOptions extends PageOptions {
+  /** Adds the film's details to each item, as `film`. */
+  readonly include?: 'film';
+}
+
+export interface SortOptions extends ItemsOptions {
+  /** Default: `position`, the order of the list. */
+  readonly sort?: 'position' | 'added' | 'title';
+  /** Default: `asc`. */
+  readonly order?: 'asc' | 'desc';
+}
+
+export interface ListOptions extends SortOptions {
+  readonly genre?: string;
+  /** Returns only the films that were added from this device. */
+  readonly device?: string;
+}
+
+export interface AddOptions extends CallOptions {
+  /** By default, a new film is added at the end, and a film that is already in the list keeps its position. */
+  readonly position?: AddFavorite['position'];
+}
+
+export type AllOptions = CallOptions & Pick<ItemsOptions, 'include'>;
+
+/** Up to 500 films in total. No film may be in both arrays. */
+export interface BatchChanges {
+  /** Appended in this order, after the removals. */
+  readonly add?: readonly string[];
+  readonly remove?: readonly string[];
+}
+
+export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>;
+
+export interface RequestOptions extends CallOptions {
+  /** Query parameters. Null and undefined values are omitted. */
+  readonly query?: Query;
+  /** Sent as JSON. */
+  readonly body?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Whether the client may repeat a request that may have been delivered. Default: true for GET, PUT and DELETE. */
+  readonly idempotent?: boolean;
+}
+
+export interface Favorites {
+  add(film: string, options?: AddOptions): Promise<Favorite>;
+  /** Removes a film. Succeeds even if the film is not in the list. */
+  remove(film: string, options?: CallOptions): Promise<void>;
+  move(film: string, position: NonNullable<AddFavorite['position']>, options?: CallOptions): Promise<Favorite>;
+  /** Adds and removes films in one request. Returns a result for each film, adds first. */
+  batch(changes: BatchChanges, options?: CallOptions): Promise<readonly FavoriteResult[]>;
+  /** Removes every film, and returns their number. */
+  clear(options?: CallOptions): Promise<number>;
+  /** Returns whether the film is in the list. */
+  has(film: string, options?: CallOptions): Promise<boolean>;
+  /** Returns null if the film is not in the list. */
+  get(film: string, options?: AllOptions): Promise<Favorite | null>;
+  /** Returns the entries in the given order, omitting films that are not in the list. */
+  getMany(films: readonly string[], options?: AllOptions): Promise<readonly Favorite[]>;
+  /** Returns one page of the list. */
+  list(options?: ListOptions): Promise<FavoritesPage>;
+  /** Returns the whole list. A list of more than 500 films is read up to four times, until two consecutive reads agree. */
+  all(options?: AllOptions): Promise<readonly Favorite[]>;
+  /**
+   * Calls `listener` with the whole list, initially and after every change from any device.
+   * @returns a function that unsubscribes
+   */
+  follow(listener: ListListener, options?: FollowOptions): () => void;
+}
+
+/** Bookmarks or ratings, with one value per film. The last write wins. */
+export interface Marks<Mark, Page> {
+  /** @param value for a bookmark, the seconds watched (0 to 86,400); for a rating, the stars (1 to 5) */
+  set(film: string, value: number, options?: CallOptions): Promise<Mark>;
+  /** Returns null if the film has no value. */
+  get(film: string, options?: CallOptions): Promise<Mark | null>;
+  /** Returns the values in the given order, omitting films that have none. */
+  getMany(films: readonly string[], options?: AllOptions): Promise<readonly Mark[]>;
+  remove(film: string, options?: CallOptions): Promise<void>;
+  list(options?: SortOptions): Promise<Page>;
+}
+
+export interface Films {
+  /** Returns null if the film is not in the catalog. */
+  get(film: string, options?: CallOptions): Promise<Film | null>;
+  /** Returns the films in the given order, omitting any that are not in the catalog. */
+  getMany(films: readonly string[], options?: CallOptions): Promise<readonly Film[]>;
+  list(options?: PageOptions & { readonly genre?: string }): Promise<FilmsPage>;
+  /** Searches by title, tolerating typos. Returns the best match first. */
+  search(title: string, options?: CallOptions & { readonly limit?: number; readonly genre?: string }): Promise<readonly Film[]>;
+  /** Returns the genres, largest first. */
+  genres(options?: CallOptions): Promise<readonly Genre[]>;
+  similar(film: string, options?: CallOptions & { readonly limit?: number }): Promise<SimilarFilms>;
+  /** Counts the lists that contain the film. */
+  favoritesCount(film: string, options?: CallOptions): Promise<FavoritesCount>;
+}
+
+export interface Client {
+  readonly favorites: Favorites;
+  /** How far the user has watched, in seconds. */
+  readonly bookmarks: Marks<Bookmark, BookmarksPage>;
+  /** 1 to 5 stars. */
+  readonly ratings: Marks<Rating, RatingsPage>;
+  readonly films: Films;
+  /** Returns rows of films, each with its bookmark, rating and favorite status. Parts that failed are listed in `degraded`. */
+  home(options?: CallOptions & { readonly rows?: number; readonly columns?: number }): Promise<HomePage>;
+  /** Returns the films that the user has started, most recent first. */
+  continueWatching(options?: CallOptions & { readonly limit?: number }): Promise<ContinueWatching>;
+  /** Returns everything that is stored about the user. */
+  exportUser(options?: CallOptions): Promise<Readonly<Record<string, unknown>>>;
+  /** Permanently removes everything that is stored about the user. */
+  eraseUser(options?: CallOptions): Promise<{ readonly userId: string; readonly erasedAt: string }>;
+  /**
+   * Calls any route of the gateways, with failover, the session, retry tokens and the bearer token. Redirects are not followed.
+   * @param path starts with `/`, is URL-encoded, and has no empty, `.` or `..` segment
+   * @returns the parsed JSON or the text of the response, or undefined if it has no body
+   */
+  request<Result = unknown>(
+    method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE',
+    path: string,
+    options?: RequestOptions,
+  ): Promise<Result>;
+  /** The current connection status. */
+  readonly status: ClientStatus;
+  /**
+   * Calls `listener` with the status immediately, and again after every attempt and status change.
+   * @returns a function that unsubscribes
+   */
+  onStatus(listener: StatusListener): () => void;
+  /** Aborts all calls and closes all streams. */
+  close(): void;
+}

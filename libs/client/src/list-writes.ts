@@ -1,0 +1,99 @@
+/**
+ * Sends the writes to the list one request at a time, so that they take effect in call order. A lone call is sent immediately.
+ * Adds and removals that queue up behind it are combined into a batch.
+ *
+ * A batch with an unknown outcome could take effect after a later write, and undo it. The batch is therefore resumed with its
+ * retry token, and completed, before anything else is sent.
+ */
+import type { Ticket } from './calls.js';
+import type { Cancel } from './core/index.js';
+import { type Asked, type CallEnvironment, type Flight, fly, SLOW_MS } from './flight.js';
+import type { Outcome } from './outcome.js';
+
+/** Maximum number of calls in one batch. The API allows 500, but a smaller batch is sure to finish within its timeout. */
+export const BATCH_MAX = 100;
+
+export const batchOf = (path: string, body: object): Asked => ({
+  method: 'POST',
+  path,
+  body,
+  isBatch: true,
+  patienceMs: SLOW_MS,
+});
+
+/** @returns a function that queues a call. Call its result when the call has ended. */
+export function listWrites(environment: CallEnvironment): (ticket: Ticket) => Cancel {
+  const queue: Ticket[] = [];
+  /** The calls that the current request serves. */
+  const served = new Set<Ticket>();
+  /** Calls whose batch was rejected by a gateway without batches. */
+  const singles = new WeakSet<Ticket>();
+  /** The last request, if it is a batch that has not completed. */
+  let open: Flight | null = null;
+  /** The current request, if it resumes that batch on behalf of a later call. */
+  let resuming: Flight | null = null;
+
+  const canCombine = (ticket: Ticket): boolean => !!ticket.asked.filmId && !ticket.retryToken && !singles.has(ticket);
+
+  /** Returns the calls at the front of the queue that can share a request. A batch cannot name a film twice. */
+  const front = (first: Ticket): Ticket[] => {
+    const films = new Set<unknown>();
+    const fits = (ticket: Ticket): boolean =>
+      first.retryToken
+        ? ticket.retryToken === first.retryToken
+        : canCombine(ticket) &&
+          ticket.options.consistency === first.options.consistency &&
+          films.size < BATCH_MAX &&
+          films.size < films.add(ticket.asked.filmId).size;
+    const end = queue.findIndex((ticket) => !fits(ticket));
+    return queue.slice(0, end < 0 ? queue.length : end || 1);
+  };
+
+  const { listPath, device } = environment;
+  const combined = (tickets: readonly Ticket[]): Asked => {
+    const add: unknown[] = [];
+    const remove: unknown[] = [];
+    tickets.forEach(({ asked }) => (asked.body ? add : remove).push(asked.filmId));
+    return batchOf(listPath, { add, remove, device });
+  };
+
+  const sendNext = (): void => {
+    const [first] = queue;
+    if (!first || served.size > 0) return;
+    const token = open && open.machine.retryToken;
+    const isResuming = !!token && token !== first.retryToken;
+    const tickets = isResuming ? [first] : front(first);
+    const isCombined = tickets.length > 1 && !first.retryToken;
+    const asked = isResuming ? open!.asked : isCombined ? combined(tickets) : first.asked;
+    tickets.forEach((ticket) => served.add(ticket));
+
+    const ended = (outcome: Outcome): void => {
+      const status = outcome.code && outcome.status;
+      const { retryToken, mayHaveApplied } = flight.machine;
+      // After 400 or 405, the gateways no longer accept the retry token.
+      if (!outcome.code || status === 400 || status === 405) open = null;
+      const isUnsupported = isCombined && status === 405 && !retryToken;
+      if (isResuming ? open : !isUnsupported) return tickets.forEach((ticket) => ticket.finish(outcome));
+      if (isUnsupported) {
+        tickets.forEach((ticket) => singles.add(Object.assign(ticket, { flight: null, mayHaveApplied })));
+      }
+      served.clear();
+      sendNext();
+    };
+    // While the earlier batch is resumed, a copy stands in for the call, because the call itself has not been sent.
+    const waiting = isResuming ? [{ ...first, options: { ...first.options, onToken: undefined } }] : tickets;
+    const flight = fly(environment, { asked, retryToken: token || first.retryToken }, waiting, ended);
+    open = asked.isBatch ? flight : null;
+    resuming = isResuming ? flight : null;
+  };
+
+  return (ticket) => {
+    queue.push(ticket);
+    sendNext();
+    return () => {
+      queue.splice(queue.indexOf(ticket), 1);
+      if (served.delete(ticket) && resuming) resuming.leave();
+      sendNext();
+    };
+  };
+}

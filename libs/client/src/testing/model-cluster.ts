@@ -1,0 +1,157 @@
+/** A model of one user's data behind the REST API, with batches, retry tokens and the event stream. */
+import type { AddFavorite, Favorite } from '../api-types.js';
+import type { Cancel, HttpAnswer, HttpRequest } from '../core/index.js';
+import type { StreamHandlers } from '../ports.js';
+
+type Placed = Favorite & { readonly position: string };
+type Result = readonly [status: number, body?: object];
+
+/** A write that changed something. */
+export interface Effect {
+  readonly by: string;
+  readonly list: string;
+  readonly filmId: string;
+  readonly type: 'add' | 'remove' | 'move' | 'set';
+}
+
+const problem = (status: number, code: string): Result => [status, { code, detail: 'because' }];
+
+export class ModelCluster {
+  readonly effects: Effect[] = [];
+  readonly marks: Record<string, Map<string, object>> = { bookmarks: new Map(), ratings: new Map() };
+  /** False models a gateway of an earlier release. */
+  hasBatches = true;
+  capacity = Infinity;
+  #entries: { readonly favorite: Favorite; readonly place: number }[] = [];
+  #ticks = 0;
+  #version = 1;
+  readonly #resumable = new Map<string, Result>();
+  readonly #streams = new Set<() => void>();
+
+  get films(): string[] {
+    return this.#entries.map(({ favorite }) => favorite.filmId);
+  }
+
+  /** @param isUncertain whether a write takes effect but fails with a retry token */
+  respond(request: HttpRequest, by = '', isUncertain = false): HttpAnswer {
+    const body = JSON.parse(request.body ?? '{}');
+    const given: string | undefined = body.retryToken ?? request.headers['retry-token'];
+    const version = this.#version;
+    const result = given === undefined ? this.#handle(request, body, by) : this.#resumable.get(given)!;
+    if (this.#version !== version) for (const notify of this.#streams) notify();
+    const headers: Record<string, string> = { 'served-by': 'zone=zone-a' };
+    let [status, value] = result;
+    if (isUncertain && request.method !== 'GET' && status < 300) {
+      const retryToken = given ?? `retry-${this.#resumable.size}`;
+      this.#resumable.set(retryToken, result);
+      if (request.method !== 'POST') headers['retry-token'] = retryToken;
+      [status, value] = [503, { code: 'STORE_WRITE_UNCERTAIN', ...(request.method === 'POST' && { retryToken }) }];
+    }
+    return { kind: 'answer', status, headers, body: JSON.stringify(value) ?? '' };
+  }
+
+  /** Streams the whole list, and then the changes. The event id changes with every write, like a row's causal context. */
+  stream(text: StreamHandlers['text']): Cancel {
+    const placed = (): Placed[] =>
+      this.#entries.map(({ favorite, place }) => ({ ...favorite, position: (5e6 + place).toFixed(9) }));
+    const event = (name: string, data: object, id = `v${this.#version}`): string =>
+      `id: ${id}\nevent: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
+    let shown = placed();
+    text(event('list', { items: shown }));
+    const notify = (): void => {
+      const [before, now] = [shown, (shown = placed())];
+      const events: [string, object][] = before
+        .filter(({ filmId }) => !this.#find(filmId))
+        .map(({ filmId }) => ['removed', { filmId }]);
+      for (const item of now) {
+        const was = before.find(({ filmId }) => filmId === item.filmId);
+        if (was?.position !== item.position) events.push([was?.addedAt === item.addedAt ? 'moved' : 'added', item]);
+      }
+      text(events.map(([name, data], at) => event(name, data, at < events.length - 1 ? '0' : undefined)).join(''));
+    };
+    this.#streams.add(notify);
+    return () => void this.#streams.delete(notify);
+  }
+
+  #handle({ method, path }: HttpRequest, body: any, by: string): Result {
+    const url = new URL(path, 'http://gateway');
+    const [, , , , list = '', filmId] = url.pathname.split('/');
+    const ids = url.searchParams.get('ids')?.split(',');
+    const marks = this.marks[list];
+    const pageOf = (all: readonly any[]): Result => {
+      const items = ids ? ids.flatMap((id) => all.filter((item) => item.filmId === id)) : all;
+      return [200, { items, nextCursor: null, total: items.length }];
+    };
+    if (list === 'erase') {
+      for (const film of this.films) this.#remove(film, by);
+      for (const [name, each] of Object.entries(this.marks)) for (const film of each.keys()) this.#mark(name, film, null, by);
+      return [200, { userId: 'ann', erasedAt: this.#now() }];
+    }
+    if (marks) {
+      if (filmId === undefined) return pageOf([...marks.values()]);
+      if (method !== 'GET') this.#mark(list, filmId, method === 'PUT' ? body : null, by);
+      return method === 'DELETE' ? [204] : marks.has(filmId) ? [200, marks.get(filmId)] : problem(404, 'ITEM_NOT_FOUND');
+    }
+    if (method === 'GET') return pageOf(this.#entries.map(({ favorite }) => favorite));
+    if (method === 'POST') return this.hasBatches ? this.#batch(body, by) : problem(405, 'METHOD_NOT_ALLOWED');
+    if (method === 'DELETE') return (this.#remove(filmId!, by), [204]);
+    return method === 'PATCH' && !this.#find(filmId!) ? problem(404, 'ITEM_NOT_FOUND') : this.#put(filmId!, body, by);
+  }
+
+  #batch({ add = [], remove = [], clear, device }: any, by: string): Result {
+    if (clear) return [200, { removed: this.films.map((film) => this.#remove(film, by)).length }];
+    const removed = (remove as string[]).map((filmId) => {
+      const favorite = this.#remove(filmId, by);
+      return { filmId, result: favorite ? 'removed' : 'absent', favorite };
+    });
+    const added = (add as string[]).map((filmId) => {
+      const result = this.#find(filmId) ? 'present' : 'added';
+      const [status, value] = this.#put(filmId, { device }, by);
+      return status === 200 ? { filmId, result, favorite: value } : { filmId, result: 'rejected', error: value };
+    });
+    return [200, { results: [...added, ...removed] }];
+  }
+
+  #put(filmId: string, { position, device = null }: AddFavorite, by: string): Result {
+    const present = this.#find(filmId);
+    if (present && !position) return [200, present];
+    if (!present && this.#entries.length >= this.capacity) return problem(409, 'LIST_FULL');
+    const others = this.#entries.filter(({ favorite }) => favorite !== present);
+    let at = position === 'first' ? 0 : others.length;
+    if (position && typeof position === 'object') {
+      at = others.findIndex(({ favorite }) => favorite.filmId === Object.values(position)[0]);
+      if (at < 0) return problem(409, 'NEIGHBOUR_NOT_FOUND');
+      if ('after' in position) at++;
+    }
+    const low = others[at - 1]?.place ?? (others[0]?.place ?? 0) - 2_000;
+    const high = others[at]?.place ?? low + 2_000;
+    const favorite = present ?? { filmId, addedAt: this.#now(), addedFrom: { zone: 'zone-a', device } };
+    // Like a real position, the place differs after every move.
+    this.#entries = others.toSpliced(at, 0, { favorite, place: low + (high - low) * (0.5 + this.#version++ / 1e5) });
+    this.effects.push({ by, list: 'favorites', filmId, type: present ? 'move' : 'add' });
+    return [200, favorite];
+  }
+
+  #remove(filmId: string, by: string): Favorite | undefined {
+    const present = this.#find(filmId);
+    if (!present) return undefined;
+    this.#entries = this.#entries.filter(({ favorite }) => favorite !== present);
+    this.#version++;
+    this.effects.push({ by, list: 'favorites', filmId, type: 'remove' });
+    return present;
+  }
+
+  #mark(list: string, filmId: string, value: object | null, by: string): void {
+    if (value) this.marks[list]!.set(filmId, { filmId, ...value, at: this.#now() });
+    else if (!this.marks[list]!.delete(filmId)) return;
+    this.effects.push({ by, list, filmId, type: value ? 'set' : 'remove' });
+  }
+
+  #find(film: string): Favorite | undefined {
+    return this.#entries.find(({ favorite }) => favorite.filmId === film)?.favorite;
+  }
+
+  #now(): string {
+    return new Date(++this.#ticks).toISOString();
+  }
+}
