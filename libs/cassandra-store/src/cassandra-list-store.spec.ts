@@ -1,8 +1,8 @@
 import { type CallContext, type Item, type Operation, TriptychError } from '@app/contracts';
-import type { ListStoreRequest, PendingWrite, WriteFailure } from '@app/list-store';
+import type { ClearRequest, ListStoreRequest, PendingWrite, UncertainBatch, WriteFailure } from '@app/list-store';
 import { SeededRandom, SimClock } from '@app/time';
 import { catchError, concatMap, EMPTY, forkJoin, mergeMap, NEVER, type Observable, range, tap, throwError } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { CassandraListStore } from './cassandra-list-store.js';
 import type { CellCall, Cells } from './cells.js';
 import { stampedSessionMemory } from './seen.js';
@@ -56,10 +56,75 @@ class Gateway {
     return this.hear((context) => this.store.write({ ...ROW, ...more, item, operation }, context));
   }
 
+  addAll(items: readonly string[], more: Partial<ClearRequest> = {}) {
+    const add = items.map((item) => ({ item, value: Uint8Array.of(1) }));
+    return this.hear((context) => this.store.writeAll({ ...ROW, ...more, add }, context));
+  }
+
+  clear(more: Partial<ClearRequest> = {}) {
+    return this.hear((context) => this.store.clear({ ...ROW, ...more }, context));
+  }
+
   list(more: Partial<ListStoreRequest & { limit: number }> = {}): string[] {
     return this.hear((context) => this.store.list({ ...ROW, limit: 100, ...more }, context)).value!.items.map(({ item }) => item);
   }
 }
+
+describe('batches and clears', () => {
+  const resumeOf = ({ error }: { error?: unknown }): Partial<ClearRequest> => {
+    const { pending, seen } = error as UncertainBatch;
+    return { pending, seen };
+  };
+
+  it('are one mutation each, and a clear is one tombstone', () => {
+    const cells = new MemoryCells();
+    const write = vi.spyOn(cells, 'write');
+    const gateway = new Gateway(cells, new SimClock());
+    const films = Array.from({ length: 500 }, (_, at) => `film-${999 - at}`);
+    gateway.addAll(films);
+    expect(gateway.list({ limit: 500 })).toEqual(films);
+    expect(gateway.clear().value).toMatchObject({ removed: 500 });
+    expect(write.mock.calls.map(([, { changes }]) => changes.length)).toEqual([500, 1]);
+  });
+
+  it('a late clear from a clock that is an hour ahead keeps a later add', () => {
+    const [cells, clock] = [new MemoryCells(), new SimClock()];
+    const [ahead, right] = [new Gateway(cells, clock, HOUR_MS), new Gateway(cells, clock, 0, 2)];
+    right.addAll(['old']);
+    ahead.cells.lost.push(false);
+    const resume = resumeOf(ahead.clear());
+    right.write('new', ADD);
+    expect(ahead.clear(resume).value).toMatchObject({ removed: 1 });
+    expect(right.list()).toEqual(['new']);
+  });
+
+  it("a session's add survives its own late clear, although the item was still present", () => {
+    const gateway = new Gateway(new MemoryCells(), new SimClock());
+    gateway.write('film', ADD);
+    gateway.cells.lost.push(false);
+    const { pending, seen } = resumeOf(gateway.clear());
+    gateway.write('film', ADD, { ...ROW, seen });
+    gateway.clear({ pending });
+    expect(gateway.list()).toEqual(['film']);
+  });
+
+  it("a session's clear supersedes its own late batch", () => {
+    const gateway = new Gateway(new MemoryCells(), new SimClock());
+    gateway.cells.lost.push(false);
+    const { pending, seen } = resumeOf(gateway.addAll(['film']));
+    gateway.clear({ seen });
+    gateway.addAll(['film'], { pending });
+    expect(gateway.list()).toEqual([]);
+  });
+
+  it('a batch with adds cannot be retried once tombstones may have expired', () => {
+    const [cells, clock] = [new MemoryCells(), new SimClock()];
+    const gateway = new Gateway(cells, clock);
+    gateway.cells.lost.push(true);
+    const resume = resumeOf(gateway.addAll(['film']));
+    expect(new Gateway(cells, clock, 10 * 24 * HOUR_MS).addAll(['film'], resume).error?.code).toBe('RETRY_TOKEN_INVALID');
+  });
+});
 
 describe('clocks', () => {
   it('an hour apart lose nothing while writes see each other', () => {

@@ -37,20 +37,24 @@ import {
   type WriteRequest,
   type ClearReply,
   type ClearRequest,
-  clearOneByOne,
   type WriteAllReply,
   type WriteAllRequest,
-  writeOneByOne,
-  listWithTotal,
+  batchItems,
+  pendingBatch,
+  resumedState,
+  type RowReply,
+  UncertainBatch,
 } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import { catchError, concatMap, defer, map, type Observable, of, throwError } from 'rxjs';
 import { afterReading, type AtLevel, atLevels, type Levels, levelsOf, readTimeout } from './at-levels.js';
+import { batchRecord, clearRecord, repeatedBatch, repeatedClear } from './batch-record.js';
 import type { CellCall, Coordinated, Cells, Mutation, RowCells } from './cells.js';
 import { itemsByName } from './items-by-name.js';
 import { cqlLevelOf } from './levels.js';
 import type { ListTable } from './list-table.js';
 import { requireDistinct, requireValidPage } from './page.js';
+import { planBatch, planClear, type PlannedBatch, type PlannedClear } from './plan-batch.js';
 import { needsPlaces, planAddAll, planWrite, type PlannedWrite, type WriteInputs } from './plan-write.js';
 import { writerMark } from './position.js';
 import { readCovering } from './read-covering.js';
@@ -124,8 +128,7 @@ export class CassandraListStore implements ListStore, TableScan {
             this.#inputs(table, request, read, isWhole, overrides, seen, achieved.level, context).pipe(
               concatMap((inputs) => {
                 const planned = planWrite(item, operation, read, { ...inputs, writtenAtMs: request.writtenAtMs });
-                if (planned.mutation === null)
-                  return of(this.#writeReply(planned, read, achieved, { stamp: read.head.stamp, pending: seen.pending }));
+                if (planned.mutation === null) return of({ item: planned.result, ...this.#unchanged(read, achieved, seen) });
                 return this.#commit(planned, request, afterReading(achieved, levels), seen, context);
               }),
             ),
@@ -136,11 +139,60 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
-    return writeOneByOne(this, request, context);
+    return defer(() => {
+      const table = this.#table(request);
+      const names = batchItems(request);
+      if (names.includes('')) throw new TriptychError('REQUEST_INVALID', 'the item name must not be empty');
+      const [levels, seen, state] = [levelsOf(request), decodeSeen(request.seen), resumedState(request)];
+      const commit = (planned: PlannedBatch, at: Levels): Observable<WriteAllReply> =>
+        this.#commitAll(planned.mutation!, () => batchRecord(planned), request, at, context).pipe(
+          map((reply) => ({ ...reply, results: planned.results })),
+        );
+      if (state !== undefined)
+        return commit(
+          repeatedBatch(request, state, (after) => this.#stamps.next(after), this.#oldestRepeated()),
+          levels,
+        );
+      return this.#read(request, names, levels, context).pipe(
+        concatMap(({ value: read, ...achieved }) => {
+          const added = new Set(request.add?.map(({ item }) => item));
+          const isWhole = needsPlaces(table, { ...read, items: read.items.filter(({ item }) => added.has(item)) }, added.size);
+          return this.#inTurn(isWhole, request, context, () =>
+            this.#inputs(table, request, read, isWhole, seen.pending, seen, achieved.level, context, names.length).pipe(
+              concatMap((inputs) => {
+                const planned = planBatch(request, read, inputs);
+                if (planned.mutation !== null) return commit(planned, afterReading(achieved, levels));
+                return of({ ...this.#unchanged(read, achieved, seen), results: planned.results });
+              }),
+            ),
+          );
+        }),
+      );
+    });
   }
 
   clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
-    return clearOneByOne(this, request, context);
+    return defer(() => {
+      this.#table(request);
+      const { cells, clock } = this.#options;
+      const [levels, seen, state] = [levelsOf(request), decodeSeen(request.seen), resumedState(request)];
+      const nextStamp = (after: number): number => this.#stamps.next(after);
+      const commit = (planned: PlannedClear, at: Levels): Observable<ClearReply> =>
+        this.#commitAll(planned.mutation, () => clearRecord(planned), request, at, context).pipe(
+          map((reply) => ({ ...reply, removed: planned.removed })),
+        );
+      if (state !== undefined) return commit(repeatedClear(state, nextStamp), levels);
+      // One replica may lack acknowledged items, so a clear at ONE reads a quorum if there is one.
+      const isAtOne = levels.level === 'ONE';
+      const readLevels = isAtOne ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels;
+      return atLevels(clock, readLevels, context.deadlineMs, (consistency, timeoutMs) =>
+        cells.readPlaces(request, { consistency, timeoutMs }),
+      ).pipe(
+        concatMap(({ value: read, ...at }) =>
+          commit(planClear(read, seen, nextStamp), isAtOne ? levels : afterReading(at, levels)),
+        ),
+      );
+    });
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {
@@ -170,10 +222,6 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
-    return listWithTotal((page) => this.#page(page, context), request);
-  }
-
-  #page(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     return defer(() => {
       requireValidPage(request, this.#table(request));
       const read$ = this.#readForSession(request, context, (call) => readPage(this.#options.cells, request, call));
@@ -308,6 +356,37 @@ export class CassandraListStore implements ListStore, TableScan {
         return throwError(() => new UncertainWrite(code, error.message, error.details, pending, unknown, { cause: error }));
       }),
     );
+  }
+
+  /** Like `#commit`, for a batch or a clear. `record` returns the state from which a retry rebuilds the mutation. */
+  #commitAll(
+    mutation: Mutation,
+    record: () => Uint8Array,
+    request: ClearRequest,
+    levels: Levels,
+    context: CallContext,
+  ): Observable<RowReply> {
+    const seen = decodeSeen(request.seen);
+    return this.#mutate(request, mutation, levels, context).pipe(
+      map(({ value, ...at }) => ({
+        achieved: this.#achieved(value, at),
+        seen: encodeSeen({ ...seen, stamp: Math.max(seen.stamp, mutation.head.stamp) }),
+      })),
+      catchError((error: unknown) => {
+        if (!(error instanceof TriptychError) || (error.applied === 'no' && request.pending === undefined)) throw error;
+        this.uncertainWrites++;
+        // The tombstone of a clear also hides items with an equal stamp, so the session's next add must exceed the stamp.
+        const stamp = mutation.stamp + (mutation.changes[0]!.kind === 'clear' ? 1 : 0);
+        const unknown = encodeSeen({ ...seen, pending: Math.max(seen.pending, stamp) });
+        const code = error.code === 'DEADLINE_EXCEEDED' ? error.code : 'STORE_WRITE_UNCERTAIN';
+        throw new UncertainBatch(code, error.message, error.details, pendingBatch(request, record()), unknown, { cause: error });
+      }),
+    );
+  }
+
+  /** Returns the reply to a write that its read has shown to be unnecessary. */
+  #unchanged(read: RowCells, at: Omit<AtLevel<unknown>, 'value'>, { pending }: Seen): RowReply {
+    return { achieved: this.#achieved(read, at), seen: encodeSeen({ stamp: read.head.stamp, pending }) };
   }
 
   #mutate(key: RowKey, mutation: Mutation, levels: Levels, context: CallContext): Observable<AtLevel<Coordinated>> {

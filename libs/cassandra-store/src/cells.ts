@@ -58,7 +58,9 @@ export type Place = Pick<Item, 'item' | 'position'>;
 export type Change =
   | { readonly kind: 'put'; readonly item: Item }
   | { readonly kind: 'place'; readonly place: Place }
-  | { readonly kind: 'remove'; readonly item: string };
+  | { readonly kind: 'remove'; readonly item: string }
+  /** Removes every item whose stamp is at most that of the mutation. */
+  | { readonly kind: 'clear' };
 
 /** A mutation is atomic and idempotent. */
 export interface Mutation {
@@ -66,7 +68,7 @@ export interface Mutation {
   readonly stamp: number;
   readonly head: {
     /**
-     * Normally equal to the stamp of the changes. A retry uses a higher stamp here, so that readers notice the retry even if they
+     * Normally equal to the stamp of the changes. A retry or a clear uses a higher stamp here, so that readers notice it even if they
      * poll only the head.
      */
     readonly stamp: number;

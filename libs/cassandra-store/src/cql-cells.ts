@@ -143,6 +143,8 @@ function headStatement({ stamp, itemCount }: Mutation['head'], table: string, li
 
 function statementOf(change: Change, time: bigint, table: string, list: string): CqlStatement {
   if (change.kind === 'place') return update(table, time, list, change.place.item, { position: change.place.position });
+  if (change.kind === 'clear')
+    return { query: `DELETE FROM ${table} USING TIMESTAMP ? WHERE list = ? AND item > ?`, parameters: [time, list, HEAD] };
   if (change.kind === 'remove')
     return { query: `DELETE FROM ${table} USING TIMESTAMP ? WHERE list = ? AND item = ?`, parameters: [time, list, change.item] };
   const { item, position, value, writtenAtMs } = change.item;

@@ -9,7 +9,7 @@ const CONDITIONS_MAX = 4;
 /** If a value starts with this byte, the rest is a JSON object of attributes. */
 const WITH_ATTRIBUTES = 1;
 
-export type Page = Pick<ListReply, 'items' | 'more' | 'lookedTo' | 'fromEnd'>;
+export type Page = Pick<ListReply, 'items' | 'more' | 'lookedTo' | 'fromEnd' | 'total'>;
 
 /** @throws TriptychError REQUEST_INVALID */
 export function requireValidPage({ limit, after, where, fromEnd }: ListRequest, table: ListTable): void {

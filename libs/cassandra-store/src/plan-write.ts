@@ -62,11 +62,31 @@ export function planWrite(item: string, operation: Operation, read: RowCells, in
     const left = Math.max(0, itemCount - (found === null ? 0 : 1));
     return { mutation: mutationOf(stamp, left, [{ kind: 'remove', item }]), result: null };
   }
-  if (operation.kind === 'add') {
-    requireSize(item, operation.value);
-    if (found === null) return planNew(item, operation, itemCount, inputs);
-  }
+  if (operation.kind === 'add') return planAdd(item, operation, found, itemCount, inputs);
   if (found === null) throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`);
+  return planExisting(found, operation, itemCount, inputs);
+}
+
+/** @throws TriptychError like `planWrite` */
+export function planAdd(
+  item: string,
+  operation: Operation & { kind: 'add' },
+  found: StoredItem | null,
+  itemCount: number,
+  inputs: WriteInputs,
+): PlannedWrite {
+  requireSize(item, operation.value);
+  return found === null ? planNew(item, operation, itemCount, inputs) : planExisting(found, operation, itemCount, inputs);
+}
+
+function planExisting(
+  found: StoredItem,
+  operation: Operation & { kind: 'add' | 'move' },
+  itemCount: number,
+  inputs: WriteInputs,
+): PlannedWrite {
+  const { item } = found;
+  const { stamp, places } = inputs;
   const replaces = operation.kind === 'add' && inputs.table.siblings === 'latest';
   const { placement } = operation;
   const result: Item = {

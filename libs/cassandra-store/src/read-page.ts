@@ -67,6 +67,7 @@ function fillPage(
     return {
       items: found.slice(0, limit),
       more,
+      total: places.length,
       ...(more && where !== undefined && { lookedTo: { position, item } }),
       ...(fromEnd === true && { fromEnd }),
     };

@@ -9,13 +9,16 @@ import type { Change, Mutation } from './cells.js';
 
 const KINDS = ['put', 'place', 'remove'] as const;
 /** No other engine's records start with this byte. */
-const VERSION = 0xca;
+export const VERSION = 0xca;
 const RECORD_BYTES = 10;
 
 export function recordOf({ stamp, changes: [change] }: Mutation): Uint8Array {
   const record = Buffer.alloc(RECORD_BYTES);
   record.writeUInt8(VERSION, 0);
-  record.writeUInt8(KINDS.indexOf(change!.kind), 1);
+  record.writeUInt8(
+    KINDS.findIndex((kind) => kind === change!.kind),
+    1,
+  );
   record.writeBigUInt64BE(BigInt(stamp), 2);
   return record;
 }
@@ -34,11 +37,7 @@ export function recordedStamp({ delta }: PendingWrite): number {
  */
 export function repeatedMutation({ item, delta, result }: PendingWrite, headStamp: number, oldest: number): Mutation {
   const { kind, stamp } = recorded(delta);
-  if (kind === 'put' && stamp < oldest)
-    throw new TriptychError(
-      'RETRY_TOKEN_INVALID',
-      'the write is too old to be retried: read the list to see whether it took effect',
-    );
+  if (kind === 'put') requireRecent(stamp, oldest);
   if ((result === null) !== (kind === 'remove')) throw foreign();
   const change: Change =
     result === null
@@ -49,7 +48,16 @@ export function repeatedMutation({ item, delta, result }: PendingWrite, headStam
   return { stamp, head: { stamp: headStamp, itemCount: null }, changes: [change] };
 }
 
-function recorded(delta: Uint8Array): { readonly kind: Change['kind']; readonly stamp: number } {
+/** @throws TriptychError RETRY_TOKEN_INVALID */
+export function requireRecent(stamp: number, oldest: number): void {
+  if (stamp >= oldest) return;
+  throw new TriptychError(
+    'RETRY_TOKEN_INVALID',
+    'the write is too old to be retried: read the list to see whether it took effect',
+  );
+}
+
+function recorded(delta: Uint8Array): { readonly kind: (typeof KINDS)[number]; readonly stamp: number } {
   const record = Buffer.from(delta.buffer, delta.byteOffset, delta.byteLength);
   const kind = record.length === RECORD_BYTES && record[0] === VERSION ? KINDS[record[1]!] : undefined;
   const stamp = kind === undefined ? Infinity : Number(record.readBigUInt64BE(2));
@@ -57,4 +65,5 @@ function recorded(delta: Uint8Array): { readonly kind: Change['kind']; readonly 
   return { kind, stamp };
 }
 
-const foreign = (): TriptychError => new TriptychError('RETRY_TOKEN_INVALID', 'the pending write was made by another engine');
+export const foreign = (): TriptychError =>
+  new TriptychError('RETRY_TOKEN_INVALID', 'the pending write was made by another engine');

@@ -30,3 +30,4 @@ export { batchItems, isUncertainBatch, pendingBatch, resumedState, UncertainBatc
 export { BATCH_TOKEN_MAX_LENGTH, openBatchToken, sealBatchToken } from './batch-token.js';
 export { listWithTotal } from './count-items.js';
 export { clearOneByOne, writeOneByOne } from './one-by-one.js';
+export { type PackedResult, packResult, unpackResult } from './packed-results.js';

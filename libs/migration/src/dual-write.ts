@@ -58,18 +58,21 @@ export function dualWrite(
         map(() => reply),
         catchError((error: unknown) => {
           const left: PendingWrite = { ...key, operation, delta: HALF_DONE[first.engine], result: reply.item };
-          // An operator must fix a missing table, and the error message explains how.
-          const remedy = error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN' ? `: ${error.message}` : '';
-          const message = `the write may have reached only one of the two stores${remedy}`;
-          throw new UncertainWrite('STORE_WRITE_UNCERTAIN', message, {}, left, reply.seen, { cause: error });
+          throw new UncertainWrite('STORE_WRITE_UNCERTAIN', halfDoneMessage(error), {}, left, reply.seen, { cause: error });
         }),
       );
     }),
   );
 }
 
+export function halfDoneMessage(error: unknown): string {
+  // An operator must fix a missing table, and the error message explains how.
+  const remedy = error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN' ? `: ${error.message}` : '';
+  return `the write may have reached only one of the two stores${remedy}`;
+}
+
 /** Ignores a rejection by the second store, such as a missing neighbour. The comparison that follows resolves the difference. */
-function ignoreRejection(error: unknown): Observable<null> {
+export function ignoreRejection(error: unknown): Observable<null> {
   const { applied } = error as { readonly applied?: string };
   return applied === 'no' ? of(null) : throwError(() => error);
 }
@@ -115,5 +118,5 @@ function replace(
   return inPlace ? added$ : removed$.pipe(concatMap(() => added$));
 }
 
-const isSame = (a: Item | null, b: Item | null, anyDate: boolean): boolean =>
+export const isSame = (a: Item | null, b: Item | null, anyDate: boolean): boolean =>
   a === null || b === null ? a === b : hasSameContent(a, anyDate ? { ...b, writtenAtMs: a.writtenAtMs } : b);

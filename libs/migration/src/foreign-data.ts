@@ -16,11 +16,12 @@ export function withoutForeignSession<R extends ListStoreRequest>(side: Migratio
  *   been applied and later undone, and this store cannot tell.
  */
 export function localWrite(side: MigrationSide, request: WriteRequest): WriteRequest {
-  if (request.pending !== undefined && !side.made(request.pending.delta)) {
-    throw new TriptychError(
-      'RETRY_TOKEN_INVALID',
-      'this write was started in another store: read the list to see whether it took effect',
-    );
-  }
+  if (request.pending !== undefined && !side.made(request.pending.delta)) throw startedElsewhere();
   return withoutForeignSession(side, request);
 }
+
+export const startedElsewhere = (): TriptychError =>
+  new TriptychError(
+    'RETRY_TOKEN_INVALID',
+    'this write was started in another store: read the list to see whether it took effect',
+  );

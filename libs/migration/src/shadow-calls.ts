@@ -4,12 +4,22 @@
  * memory. The next copy round supplies any writes that were missed.
  */
 import { type AddAllRequest, type CallContext, type Item, type ListRequest, type RowKey, serviceContext } from '@app/contracts';
-import type { ListReply, ListStore, ListStoreRequest, WriteRequest } from '@app/list-store';
+import type {
+  ClearRequest,
+  ItemResult,
+  ListReply,
+  ListStore,
+  ListStoreRequest,
+  PendingBatch,
+  WriteAllRequest,
+  WriteRequest,
+} from '@app/list-store';
 import { type Clock, LatencyHistogram } from '@app/time';
 import { forkJoin, type Observable } from 'rxjs';
 import { CallsByPlan } from './calls-by-plan.js';
+import { copyOf } from './dual-batch.js';
 import { type MigrationPlan, type MigrationPorts, otherSide } from './migration-plan.js';
-import { writeUntilCertain } from './write-until-certain.js';
+import { untilCertain, writeUntilCertain } from './write-until-certain.js';
 
 export interface ShadowCallsPorts extends MigrationPorts {
   readonly clock: Clock;
@@ -59,6 +69,24 @@ export class ShadowCalls {
   write({ table, row, item, operation }: WriteRequest, left: Item | null): void {
     const request = { table, row, item, operation, level: 'QUORUM', ...(left && { writtenAtMs: left.writtenAtMs }) } as const;
     this.#repeatWrite(request, (store) => writeUntilCertain(store, request, () => this.#context()));
+  }
+
+  /** @param results the results in the serving store. A retry is not repeated, because its items may have changed since */
+  writeAll(request: WriteAllRequest, results: readonly ItemResult[]): void {
+    if (request.pending !== undefined) return;
+    const copy = copyOf(request, results);
+    if (copy === null) return;
+    this.#repeatWrite(copy, (store) =>
+      untilCertain((pending?: PendingBatch) => store.writeAll({ ...copy, pending }, this.#context())),
+    );
+  }
+
+  clear({ table, row, pending: retried }: ClearRequest): void {
+    if (retried !== undefined) return;
+    const copy = { table, row, level: 'QUORUM' } as const;
+    this.#repeatWrite(copy, (store) =>
+      untilCertain((pending?: PendingBatch) => store.clear({ ...copy, pending }, this.#context())),
+    );
   }
 
   addAll(request: AddAllRequest): void {

@@ -14,22 +14,18 @@ import {
 } from '@app/contracts';
 import type {
   AddAllReply,
+  ClearReply,
+  ClearRequest,
   GetReply,
   ItemCount,
   ListReply,
   ListStore,
   ListStoreRequest,
   RowEvent,
+  WriteAllReply,
+  WriteAllRequest,
   WriteReply,
   WriteRequest,
-} from '@app/list-store';
-import {
-  type ClearReply,
-  type ClearRequest,
-  clearOneByOne,
-  type WriteAllReply,
-  type WriteAllRequest,
-  writeOneByOne,
 } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { concatMap, defer, distinctUntilChanged, filter, finalize, map, merge, Observable, of, switchMap, take, tap } from 'rxjs';
@@ -38,6 +34,7 @@ import { listAcrossCutover } from './list-across-cutover.js';
 import { type MigrationPlan, type MigrationPorts, type MigrationSide, otherSide } from './migration-plan.js';
 import { withoutForeignSession } from './foreign-data.js';
 import type { ShadowCalls } from './shadow-calls.js';
+import { clearInOne, dualClear, dualWriteAll, writeAllInOne } from './dual-batch.js';
 import { dualWrite } from './dual-write.js';
 import { writeOne } from './write-one.js';
 
@@ -52,7 +49,7 @@ export class TwoStores implements ListStore {
 
   constructor(
     private readonly ports: TwoStoresPorts,
-    private readonly shadow: Pick<ShadowCalls, 'write' | 'addAll' | 'read' | 'areWritesSettled'>,
+    private readonly shadow: Pick<ShadowCalls, 'write' | 'writeAll' | 'clear' | 'addAll' | 'read' | 'areWritesSettled'>,
   ) {
     this.#writes = new CallsByPlan(ports.plan);
   }
@@ -76,11 +73,19 @@ export class TwoStores implements ListStore {
   }
 
   writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
-    return writeOneByOne(this, request, context);
+    return this.#underPlan(context, ({ serving, writesBoth }) => {
+      const { sides } = this.ports;
+      if (writesBoth) return dualWriteAll(sides[serving], sides[otherSide(serving)], request, context);
+      return writeAllInOne(sides[serving], request, context).pipe(tap(({ results }) => this.shadow.writeAll(request, results)));
+    });
   }
 
   clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
-    return clearOneByOne(this, request, context);
+    return this.#underPlan(context, ({ serving, writesBoth }) => {
+      const { sides } = this.ports;
+      if (writesBoth) return dualClear(sides[serving], sides[otherSide(serving)], request, context);
+      return clearInOne(sides[serving], request, context).pipe(tap(() => this.shadow.clear(request)));
+    });
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {

@@ -1,5 +1,5 @@
 import type { CallContext } from '@app/contracts';
-import type { ListStore, PendingWrite, WriteFailure, WriteReply, WriteRequest } from '@app/list-store';
+import type { ListStore, PendingWrite, WriteReply, WriteRequest } from '@app/list-store';
 import { catchError, type Observable, throwError } from 'rxjs';
 
 /** Maximum number of attempts for a write with an unknown outcome. */
@@ -11,10 +11,15 @@ export function writeUntilCertain(
   request: WriteRequest,
   context: () => CallContext,
 ): Observable<WriteReply> {
-  const attempt = (number: number, pending?: PendingWrite): Observable<WriteReply> =>
-    store.write({ ...request, ...(pending && { pending }) }, context()).pipe(
+  return untilCertain((pending?: PendingWrite) => store.write({ ...request, ...(pending && { pending }) }, context()));
+}
+
+/** Like `writeUntilCertain`, for any write whose error has the `pending` that resumes it. */
+export function untilCertain<Pending, Reply>(write: (pending?: Pending) => Observable<Reply>): Observable<Reply> {
+  const attempt = (number: number, pending?: Pending): Observable<Reply> =>
+    write(pending).pipe(
       catchError((error: unknown) => {
-        const left = (error as Partial<WriteFailure>).pending;
+        const left = (error as { readonly pending?: Pending }).pending;
         return left === undefined || number === ATTEMPTS_MAX ? throwError(() => error) : attempt(number + 1, left);
       }),
     );

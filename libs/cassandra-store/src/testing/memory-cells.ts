@@ -29,6 +29,8 @@ interface ItemRow {
 
 interface Partition {
   head: Cell<number>;
+  /** The stamp of the range tombstone, which applies to every item. */
+  cleared: number;
   readonly items: Map<string, ItemRow>;
 }
 
@@ -58,6 +60,10 @@ export class MemoryCells implements Cells {
       if (head.stamp > partition.head.stamp)
         partition.head = { stamp: head.stamp, value: head.itemCount ?? partition.head.value };
       for (const change of changes) {
+        if (change.kind === 'clear') {
+          partition.cleared = Math.max(partition.cleared, stamp);
+          continue;
+        }
         const name = change.kind === 'remove' ? change.item : change.kind === 'place' ? change.place.item : change.item.item;
         let row = partition.items.get(name);
         if (row === undefined) partition.items.set(name, (row = { removed: 0 }));
@@ -107,7 +113,9 @@ export class MemoryCells implements Cells {
   }
 
   #items(key: RowKey): StoredItem[] {
-    return [...this.#partition(key).items].flatMap(([item, { position, value, removed }]) => {
+    const { items, cleared } = this.#partition(key);
+    return [...items].flatMap(([item, { position, value, removed: own }]) => {
+      const removed = Math.max(own, cleared);
       if (value === undefined || value.stamp <= removed || position === undefined || position.stamp <= removed) return [];
       return {
         item,
@@ -122,7 +130,7 @@ export class MemoryCells implements Cells {
   #partition({ table, row }: RowKey): Partition {
     const name = JSON.stringify([table, row]);
     let found = this.#partitions.get(name);
-    if (found === undefined) this.#partitions.set(name, (found = { head: { stamp: 0, value: 0 }, items: new Map() }));
+    if (found === undefined) this.#partitions.set(name, (found = { head: { stamp: 0, value: 0 }, cleared: 0, items: new Map() }));
     return found;
   }
 }

@@ -1,11 +1,12 @@
 /**
- * Simulated devices that add, remove and read films through random gateways, and record a history. Each sends one request at a
+ * Simulated devices that add, remove, clear and read films through random gateways, and record a history. Each sends one request at a
  * time.
  */
 import type { CallContext } from '@app/contracts';
 import { HistoryRecorder, type Operation } from '@app/history';
-import type { ListStore } from '@app/list-store';
+import type { ListStore, ListStoreRequest, RowReply } from '@app/list-store';
 import type { SeededRandom, SimClock } from '@app/time';
+import type { Observable } from 'rxjs';
 
 export const KEY = { table: 'favorites', row: 'ann' };
 const FILMS = ['a', 'b', 'c', 'd'];
@@ -42,6 +43,7 @@ export class Devices {
       void this.clock.after(random.below(PAUSE_MAX_MS), () => this.#next(session, now));
     const common = { session, user: KEY.row, level: 'QUORUM' } as const;
     const terms = { ...KEY, level: 'QUORUM', ...(seen && { seen }) } as const;
+    if (random.below(5) === 0) return this.#writeMany(gateway, common, terms, again);
     const operation =
       random.below(2) === 0
         ? this.#recorder.beginRead(common)
@@ -70,6 +72,31 @@ export class Devices {
       },
       error: failed,
     });
+  }
+
+  /** Sends a batch or a clear, and records it as concurrent writes of its films. Each film has its own session in the history. */
+  #writeMany(
+    gateway: ListStore,
+    common: Pick<Operation, 'session' | 'user' | 'level'>,
+    terms: ListStoreRequest,
+    again: (seen: Uint8Array | undefined) => void,
+  ): void {
+    const { random } = this;
+    const isClear = random.below(4) === 0;
+    const writes = FILMS.filter((_, at) => isClear || at === 0 || random.below(2) === 0).map((film) => {
+      const kind = isClear ? 'remove' : random.pick(['add', 'remove'] as const);
+      return this.#recorder.beginWrite({ ...common, session: `${common.session}/${film}`, kind, film });
+    });
+    const add = writes.filter(({ kind }) => kind === 'add').map(({ film, id }) => ({ item: film, value: Buffer.from(id) }));
+    const remove = writes.filter(({ kind }) => kind === 'remove').map(({ film }) => film);
+    const end = (outcome: Operation['outcome'], seen?: Uint8Array): void => {
+      for (const write of writes) this.#recorder.ended(write, outcome);
+      again(seen);
+    };
+    const reply$: Observable<RowReply> = isClear
+      ? gateway.clear(terms, this.#context())
+      : gateway.writeAll({ ...terms, add, remove }, this.#context());
+    reply$.subscribe({ next: ({ seen }) => end('acknowledged', seen), error: () => end('unknown') });
   }
 
   #context(): CallContext {

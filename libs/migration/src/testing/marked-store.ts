@@ -7,7 +7,7 @@ import type { ListStore, TableScan } from '@app/list-store';
 import { catchError, defer, map, type Observable, throwError } from 'rxjs';
 import type { MigrationSide } from '../migration-plan.js';
 
-const BYTES = new Set(['seen', 'atLeast', 'delta']);
+const BYTES = new Set(['seen', 'atLeast', 'delta', 'state']);
 
 /** @param mark one ASCII letter; `o` marks the old store */
 export function markedStore<S extends ListStore>(store: S, mark: string): MigrationSide & { readonly store: S } {
@@ -40,7 +40,7 @@ export function markedStore<S extends ListStore>(store: S, mark: string): Migrat
       map(give),
       catchError((error: object) => throwError(() => Object.assign(error, give({ ...error })))),
     );
-  const names = ['write', 'addAll', 'list', 'get', 'count', 'watch', 'scan'] as const;
+  const names = ['write', 'writeAll', 'clear', 'addAll', 'list', 'get', 'count', 'watch', 'scan'] as const;
   return {
     engine: mark === 'o' ? 'cassandra' : 'triptych',
     store: Object.fromEntries(names.map((name) => [name, call(name)])) as unknown as S,
@@ -51,7 +51,7 @@ export function markedStore<S extends ListStore>(store: S, mark: string): Migrat
 
 function changed(value: unknown, text: (text: string) => string, bytes: (bytes: Uint8Array) => Uint8Array): unknown {
   if (Array.isArray(value)) return value.map((each) => changed(each, text, bytes));
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array || value instanceof Error) return value;
   const copy: Record<string, unknown> = { ...value };
   for (const name in copy) {
     const field = copy[name];

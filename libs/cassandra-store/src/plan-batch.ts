@@ -1,0 +1,65 @@
+/**
+ * Pure functions that compute the mutation for a batch or a clear. Either is one mutation of one partition, which Cassandra
+ * applies atomically. Its batch size thresholds apply only to several partitions. The largest batch has about 4 MiB, a quarter of
+ * the default `max_mutation_size`.
+ */
+import { type Item, TriptychError } from '@app/contracts';
+import type { ItemResult, WriteAllRequest } from '@app/list-store';
+import type { Change, Mutation, RowCells, RowPlaces } from './cells.js';
+import { planAdd, type WriteInputs } from './plan-write.js';
+import type { Seen } from './seen.js';
+
+export interface PlannedBatch {
+  /** Null if nothing needs to change. */
+  readonly mutation: Mutation | null;
+  readonly results: readonly ItemResult[];
+}
+
+export interface PlannedClear {
+  readonly mutation: Mutation;
+  readonly removed: number;
+}
+
+/** The positions of new items come from consecutive stamps that end at `inputs.stamp`. */
+export function planBatch({ add = [], remove = [] }: WriteAllRequest, read: RowCells, inputs: WriteInputs): PlannedBatch {
+  const { stamp, places } = inputs;
+  const stored = new Map(read.items.map((found) => [found.item, found]));
+  // As for a single removal, absent items get a tombstone too.
+  const changes = remove.map((item): Change => ({ kind: 'remove', item }));
+  const removals = remove.map((item): ItemResult => {
+    const found = stored.get(item);
+    return found === undefined ? { result: 'absent' } : { result: 'removed', item: withoutStamp(found) };
+  });
+  let itemCount = Math.max(0, (places?.length ?? read.head.itemCount) - remove.filter((item) => stored.has(item)).length);
+  const adds = add.map(({ item, value, writtenAtMs }, at): ItemResult => {
+    const found = stored.get(item) ?? null;
+    try {
+      const own = { ...inputs, writtenAtMs, stamp: stamp - add.length + 1 + at };
+      const { mutation, result } = planAdd(item, { kind: 'add', value }, found, itemCount, own);
+      changes.push(...(mutation?.changes ?? []));
+      if (found === null) itemCount++;
+      return { result: found === null ? 'added' : 'present', item: result! };
+    } catch (error) {
+      if (!(error instanceof TriptychError)) throw error;
+      return { result: 'rejected', error };
+    }
+  });
+  const mutation = changes.length === 0 ? null : { stamp, head: { stamp, itemCount }, changes };
+  return { mutation, results: [...adds, ...removals] };
+}
+
+/**
+ * A clear is one range tombstone, however long the list is. Its stamp is the highest one that the row or the session has used,
+ * and does not come from a clock. Every write that begins after the read has a higher stamp, so no retry or delay can remove it.
+ * The head advances even if the list is empty, so that later writes are ordered after the clear.
+ * @param nextStamp returns a new stamp that exceeds the given one
+ */
+export function planClear({ head, places }: RowPlaces, seen: Seen, nextStamp: (after: number) => number): PlannedClear {
+  const stamp = Math.max(1, head.stamp, seen.stamp, seen.pending);
+  return {
+    mutation: { stamp, head: { stamp: nextStamp(stamp), itemCount: 0 }, changes: [{ kind: 'clear' }] },
+    removed: places.length,
+  };
+}
+
+const withoutStamp = ({ item, position, value, writtenAtMs }: Item): Item => ({ item, position, value, writtenAtMs });
