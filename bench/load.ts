@@ -7,8 +7,9 @@ import { build, type Histogram } from 'hdr-histogram-js';
 
 export interface LoadRequest {
   readonly url: string;
-  readonly method: 'GET' | 'PUT' | 'DELETE';
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
 }
 
 export interface LoadResult {
@@ -76,7 +77,7 @@ export interface LoadAnswer {
 }
 
 /** Sends a request and reads the whole response. Never rejects: a lost connection is returned as a failure. */
-export function send(agent: Agent, { url, method, headers = {} }: LoadRequest): Promise<LoadAnswer> {
+export function send(agent: Agent, { url, method, headers = {}, body: sent }: LoadRequest): Promise<LoadAnswer> {
   return new Promise((resolve) => {
     const lost = ({ message }: Error): void => resolve({ failure: message, headers: {} });
     const request = httpRequest(url, { method, agent, headers }, (response) => {
@@ -89,7 +90,7 @@ export function send(agent: Agent, { url, method, headers = {} }: LoadRequest): 
       response.on('error', lost);
     });
     request.on('error', lost);
-    request.end();
+    request.end(sent);
   });
 }
 

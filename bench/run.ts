@@ -12,6 +12,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { answerHelp } from '@app/terminal';
 import { backupCost } from './backup-cost.js';
+import { batchCost } from './batch-cost.js';
 import { Bench } from './bench.js';
 import { type BenchOptions, benchOptions, SIZE_OPTIONS } from './bench-size.js';
 import { cassandraPeer } from './cassandra-peer.js';
@@ -48,6 +49,7 @@ const ALONE: typeof SHARED = {
   start: startTime,
   disk: diskPerFavorite,
   users,
+  batch: batchCost,
   tls,
   serve,
   release,

@@ -15,7 +15,7 @@ const RUN_MAX_MS = 300_000;
 const program = path.resolve(import.meta.dirname, '../../dist/apps/bench/run.js');
 
 /** All parts except `release`, which bench-release.long-spec.ts runs. */
-const PARTS = 'load,half-peak,catch-up,start,disk,users,tls,noisy-user,backup,cassandra';
+const PARTS = 'load,half-peak,catch-up,start,disk,users,batch,tls,noisy-user,backup,cassandra';
 
 const withoutRedis = (skipped: readonly string[]): boolean => skipped.some((line) => line.startsWith('Redis'));
 
@@ -73,12 +73,13 @@ describe.skipIf(missing !== null)('the bench', () => {
       'Startup',
       'Disk space',
       'Many users',
+      'Batches',
       'TLS between processes',
       'A noisy user',
       'Backup and restore',
       'Comparison with Cassandra',
     ]);
-    expect(goals).toHaveLength(22);
+    expect(goals).toHaveLength(23);
     for (const { what, value } of goals) {
       // The few refusals of a small run may take less than the hundredth of a second in which CPU time is counted.
       if (what.includes('rejected')) expect(value, what).toBeGreaterThanOrEqual(0);

@@ -16,6 +16,7 @@ export type Capability =
   | 'debian'
   | 'namespaces'
   | 'kubernetes'
+  | 'schemathesis'
   | 'node20';
 
 /**
