@@ -7,7 +7,7 @@ const USERS = 100;
 const FILMS = 20;
 const AT_ONCE = 20;
 /** A tenth above what they cost on a quiet machine. */
-const MOST = { list: 3_550, add: 6_950 };
+const MOST = { list: 3_550, add: 6_950, batch: 1_000_000 };
 /** A young cluster compares its replicas and takes checkpoints beside the requests. It has this long to come to rest, ms. */
 const RESTS_WITHIN_MS = 120_000;
 
@@ -19,10 +19,13 @@ beforeAll(
 afterAll(() => cluster?.end());
 
 /** Repeated if it is refused, as on a busy machine. The lowest count of some rounds is that of rounds without refusals. */
-async function request(method: string, user: string, film = ''): Promise<void> {
+async function request(method: string, user: string, film = '', body?: string): Promise<void> {
   await eventually(
     async () => {
-      const reply = await fetch(`${cluster.gateway('a')}/v1/users/${user}/favorites${film}`, { method });
+      const reply = await fetch(`${cluster.gateway('a')}/v1/users/${user}/favorites${film}`, {
+        method,
+        ...(body && { body, headers: { 'content-type': 'application/json' } }),
+      });
       await reply.text();
       return reply.status === 200;
     },
@@ -61,4 +64,19 @@ it('an add to a list of 20 films, and the list, cost no more calls than before',
   // Fewer would mean that the count is wrong.
   expect(least.list).toBeGreaterThan(500);
   expect(least.add).toBeGreaterThan(1_000);
+});
+
+it('a batch of 100 adds costs no more calls than before', async () => {
+  const debuggers = await debuggersOf(cluster);
+  const body = JSON.stringify({ add: Array.from({ length: 100 }, (_, film) => `film-${film}`) });
+  let least = Infinity;
+  const deadlineMs = performance.now() + RESTS_WITHIN_MS;
+  for (let round = 0; least > MOST.batch && performance.now() < deadlineMs; round++) {
+    // The first batch looks up the genres.
+    await request('POST', `first-${round}`, '', body);
+    least = Math.min(least, await callsPerRequest(debuggers, 20, (user) => request('POST', `batch-${round}-${user}`, '', body)));
+    console.log({ batch: least });
+  }
+  expect(least).toBeLessThanOrEqual(MOST.batch);
+  expect(least).toBeGreaterThan(5_000);
 });

@@ -67,6 +67,18 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       });
       await cluster.at('b').delete(film).expect(204);
       expect(await cluster.films('a', 'ann', 'one')).toEqual([]);
+      // This batch exceeds batch_size_fail_threshold (50 KiB), which does not apply to a single partition.
+      const add = ['heat-1995', ...Array.from({ length: 499 }, (_, at) => `film-${999 - at}`.padEnd(128, 'x'))];
+      await cluster
+        .at('a')
+        .post('/v1/users/bob/favorites')
+        .send({ add, device: 'x'.repeat(128) })
+        .expect(200);
+      expect(await cluster.films('b', 'bob')).toEqual(add);
+      expect((await cluster.at('b').get('/v1/users/bob/favorites?limit=1')).body.total).toBe(500);
+      await cluster.at('b').post('/v1/users/bob/favorites').send({ clear: true }).expect(200, { removed: 500 });
+      expect(await cluster.films('a', 'bob')).toEqual([]);
+      expect((await cluster.at('b').get('/v1/films/heat-1995/favorites-count').expect(200)).body.count).toBe(0);
     } finally {
       await cluster.end();
     }

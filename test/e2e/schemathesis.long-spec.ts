@@ -10,7 +10,9 @@ import { NO_SCHEMATHESIS, runSchemathesis } from '../support/schemathesis.js';
 /** No generator can produce these signed values. If they were described, most requests would end with an invalid token. */
 const SIGNED = new Set(['Session-Token', 'Retry-Token', 'cursor', 'retryToken']);
 
-function withoutSignedInputs(key: string, value: any): unknown {
+/** Removes the signed inputs from the description, and names a film of the catalog. */
+function forFuzzing(key: string, value: any): unknown {
+  if (value?.name === 'filmId' && value.in === 'path') return { ...value, example: 'heat-1995' };
   if (key === 'parameters') return (value as { name: string }[]).filter(({ name }) => !SIGNED.has(name));
   if (key === 'ChangeFavorites') delete value.properties.retryToken;
   return value;
@@ -18,21 +20,22 @@ function withoutSignedInputs(key: string, value: any): unknown {
 
 describe.skipIf(lacks('schemathesis', NO_SCHEMATHESIS))('Schemathesis', () => {
   it('finds no response that breaks the description', async () => {
-    const cluster = await localCluster({ zones: 1, nodesPerZone: 1, auth: true });
+    const cluster = await localCluster({ nodesPerZone: 1, auth: true });
     onTestFinished(() => cluster.end());
     const url = cluster.gateway('a');
-    const description = JSON.parse(await (await fetch(`${url}/docs/json`)).text(), withoutSignedInputs);
+    const description = JSON.parse(await (await fetch(`${url}/docs/json`)).text(), forFuzzing);
     const token = await cluster.tokenFor({ user: 'fuzzer', role: 'service' });
     const { exitCode, report, exchanges } = await runSchemathesis(url, description, [
-      ...['--header', `Authorization: Bearer ${token}`, '--seed', '1', '--max-examples', '10', '--no-shrink'],
-      // Some rules cannot be described, such as that a film must not be both added and removed.
-      ...['--checks', 'all', '--exclude-checks', 'positive_data_acceptance'],
+      ...['--header', `Authorization: Bearer ${token}`, '--seed', '1', '--max-examples', '20', '--no-shrink'],
+      // These two checks compare requests with the description. It cannot express every rule, such as that a film must not be both
+      // added and removed, or that an empty parameter counts as absent.
+      ...['--checks', 'all', '--exclude-checks', 'positive_data_acceptance,negative_data_rejection'],
       // A stream never ends. answers-fit.spec.ts compares its events with the description.
       ...['--exclude-operation-id', 'watchFavorites'],
       ...(process.env['TRIPTYCH_SCHEMATHESIS']?.split(' ') ?? []),
     ]);
-    console.log(report);
-    expect(exitCode).toBe(0);
+    expect(exitCode, report).toBe(0);
+    console.log(report.slice(report.lastIndexOf('Test cases:')));
     // The run would prove little if every request were rejected.
     const routes = Object.entries<object>(description.paths).flatMap(([path, methods]) =>
       Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),

@@ -7,6 +7,11 @@ import path from 'node:path';
 /** .ci/run installs this version. Another version would generate other requests from the same seed. */
 const VERSION = '4.32.5';
 
+/** A request can provoke a 503 or a 504, for example with `Deadline-Ms: 1`. Any other 5xx is a failure. */
+const CONFIGURATION = `[checks]
+not_a_server_error.expected-statuses = ["2xx", "3xx", "4xx", "503", "504"]
+`;
+
 const installed = spawnSync('schemathesis', ['--version'], { encoding: 'utf8' });
 /** Why Schemathesis cannot run here, or null. */
 export const NO_SCHEMATHESIS: string | null =
@@ -27,10 +32,13 @@ export async function runSchemathesis(url: string, description: object, args: re
   const cwd = mkdtempSync(path.join(tmpdir(), 'triptych-schemathesis-'));
   try {
     writeFileSync(path.join(cwd, 'api.json'), JSON.stringify(description));
+    writeFileSync(path.join(cwd, 'schemathesis.toml'), CONFIGURATION);
     const options = { cwd, env: { ...process.env, NO_COLOR: '1', NO_PROXY: '127.0.0.1' }, maxBuffer: Infinity };
     const all = ['run', 'api.json', '--url', url, '--report-har-path', 'exchanges.har', ...args];
     const [exitCode, report] = await new Promise<[unknown, string]>((resolve) =>
-      execFile('schemathesis', all, options, (error, stdout, stderr) => resolve([error?.code ?? error?.signal ?? 0, stdout + stderr])),
+      execFile('schemathesis', all, options, (error, stdout, stderr) =>
+        resolve([error?.code ?? error?.signal ?? 0, stdout + stderr]),
+      ),
     );
     if (exitCode !== 0) return { exitCode, report, exchanges: [] };
     const { log } = JSON.parse(readFileSync(path.join(cwd, 'exchanges.har'), 'utf8')) as Har;

@@ -42,6 +42,7 @@ function allRemaining(request: ListRequest, stored: readonly StoredItem[]): Page
   return {
     items: where === undefined ? items : items.filter(({ value }) => matches(value, where)),
     more: false,
+    total: stored.length,
     ...(fromEnd === true && { fromEnd }),
   };
 }

@@ -29,5 +29,4 @@ export { sameOperation, UncertainWrite } from './uncertain-write.js';
 export { batchItems, isUncertainBatch, pendingBatch, resumedState, UncertainBatch } from './batch.js';
 export { BATCH_TOKEN_MAX_LENGTH, openBatchToken, sealBatchToken } from './batch-token.js';
 export { listWithTotal } from './count-items.js';
-export { clearOneByOne, writeOneByOne } from './one-by-one.js';
 export { type PackedResult, packResult, unpackResult } from './packed-results.js';

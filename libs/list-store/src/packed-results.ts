@@ -1,6 +1,6 @@
 /** Converts the results of a batch to and from JSON values for a pending state. The item names are left out: a retry repeats them. */
 import { type ErrorCode, type ErrorDetails, TriptychError } from '@app/contracts';
-import type { ItemResult } from './batch.js';
+import type { ItemResult } from './list-store.js';
 
 export type PackedResult =
   | readonly [result: 'added' | 'present' | 'removed', position: string, valueBase64: string, writtenAtMs: number]

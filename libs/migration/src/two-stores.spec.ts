@@ -14,30 +14,26 @@ const plans: [string, Partial<MigrationPlan>][] = [
   ['both have each write and the new one serves', { writesBoth: true, serving: 'new' }],
 ];
 for (const [name, part] of plans) {
-  listStoreContract(
-    `A gateway's view of two stores, while ${name},`,
-    ({ maxItems }) => {
-      const clock = new SimClock();
-      const stores: Record<Side, MemoryListStore> = {
-        old: new MemoryListStore(clock, { maxItems }),
-        new: new MemoryListStore(clock, { maxItems }),
-      };
-      stores.old.delayMs = stores.new.delayMs = 5;
-      const plan = new BehaviorSubject<MigrationPlan>({ ...NOT_MIGRATING, ...part });
-      const ports = {
-        sides: { old: markedStore(stores.old, 'o'), new: markedStore(stores.new, 'n') },
-        plan,
-        clock,
-        isIn: (share: number) => share === 1,
-      };
-      const serving = stores[plan.value.serving];
-      return {
-        store: new TwoStores(ports, new ShadowCalls(ports)),
-        clock,
-        loseNextReply: (applied) => serving.loseNextReply(applied),
-        forgetSteps: () => serving.forgetSteps(),
-      };
-    },
-    { notKept: { 'writes batches': 'it writes a batch item by item' } },
-  );
+  listStoreContract(`A gateway's view of two stores, while ${name},`, ({ maxItems }) => {
+    const clock = new SimClock();
+    const stores: Record<Side, MemoryListStore> = {
+      old: new MemoryListStore(clock, { maxItems }),
+      new: new MemoryListStore(clock, { maxItems }),
+    };
+    stores.old.delayMs = stores.new.delayMs = 5;
+    const plan = new BehaviorSubject<MigrationPlan>({ ...NOT_MIGRATING, ...part });
+    const ports = {
+      sides: { old: markedStore(stores.old, 'o'), new: markedStore(stores.new, 'n') },
+      plan,
+      clock,
+      isIn: (share: number) => share === 1,
+    };
+    const serving = stores[plan.value.serving];
+    return {
+      store: new TwoStores(ports, new ShadowCalls(ports)),
+      clock,
+      loseNextReply: (applied) => serving.loseNextReply(applied),
+      forgetSteps: () => serving.forgetSteps(),
+    };
+  });
 }

@@ -185,7 +185,7 @@ describe('after an unknown outcome', () => {
     const there = await gatewayOf({ store: shared.store, environment: { TRIPTYCH_ZONE: 'zone-b' } });
     const user = `user-${users++}`;
     const { body, session } = await uncertain(shared, listOf(shared, user), { add: ['up', 'big'], device: 'tv' }, applied);
-    expect(outcomes(await listOf(there, user).post(body, session))).toContain('big added');
+    expect(outcomes(await listOf(there, user).post(body, session))).toEqual(['up added', 'big added']);
     expect(await listOf(there, user).films()).toEqual(['up', 'big']);
   });
 

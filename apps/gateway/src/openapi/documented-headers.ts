@@ -18,7 +18,7 @@ export const CONSISTENCY_HEADER: ParameterObject = {
     'the configured default applies, usually `quorum`. `linearizable` is rejected if the request has a cursor, ' +
     'if sorting takes several reads, or if the store is Cassandra.',
   // The schema has no default, because generated clients would send it and override the level that the operators configured.
-  schema: { type: 'string', pattern: `^(${LEVEL_NAMES})( *, *(${LEVEL_NAMES}))?$` },
+  schema: { type: 'string', pattern: `^((${LEVEL_NAMES})( *, *(${LEVEL_NAMES}))?)?$` },
 };
 
 export const SESSION_TOKEN_HEADER: ParameterObject = {
