@@ -10,6 +10,7 @@ import { type Principal, TriptychError } from '@app/contracts';
 import type { Settings } from '@app/settings';
 import type { Clock } from '@app/time';
 import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, refusalOf, sendRefusal } from '../http/refusal.js';
+import { ANYONE } from './caller.js';
 import { CallerLimits } from './caller-limits.js';
 
 export interface FairUsePorts {
@@ -79,9 +80,10 @@ export class FairUse {
   }
 
   /** The user is checked first, so that one user's rejected requests do not use up the limit of a shared address. */
-  #refusalOfExtra(extra: number, { raw, caller: { principal } }: FastifyRequest): Refusal | null {
+  #refusalOfExtra(extra: number, { raw, caller }: FastifyRequest): Refusal | null {
     const { settings, addressHeader } = this.ports;
-    const userWaitMs = this.#isLimited(principal.kind) ? this.#users.surcharge(principal.name, extra) : 0;
+    const { kind, name } = caller.principal;
+    const userWaitMs = caller !== ANYONE && this.#isLimited(kind) ? this.#users.surcharge(name, extra) : 0;
     if (userWaitMs > 0) return refusalAfter(userWaitMs, this.#problems.user, raw);
     if (settings.current.addressLimit === Infinity) return null;
     const waitMs = this.#addresses.surcharge(addressOf(raw, addressHeader), extra);

@@ -259,6 +259,11 @@ describe('limits', () => {
     expect(replies.map(({ status }) => status).toSorted((a, b) => a - b)).toEqual([200, 429, 429, 429, 429]);
   });
 
+  it('without access control, the user limit does not apply', async () => {
+    const list = listOf(await gatewayOf({ settings: new LiveSettings({ ...DEFAULT_SETTINGS, userLimit: 2 }) }), 'ann');
+    for (let request = 0; request < 3; request++) expect((await list.post({ add: films(200) })).status).toBe(200);
+  });
+
   it('a batch is admitted as a write', () => {
     expect(priorityOf({ method: 'POST', url: newList().url, headers: { priority: 'u=7' } } as never)).toBe('write');
   });
