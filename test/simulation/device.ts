@@ -14,28 +14,20 @@ import type {
   TriptychError,
 } from '@app/contracts';
 import { sameOperation, type PendingWrite, type WriteFailure, type WriteRequest } from '@app/list-store';
-import type { HistoryRecorder, Level, Operation, ReadOperation, WriteOperation } from '@app/history';
+import type { Level, Operation, ReadOperation, WriteOperation } from '@app/history';
 import { favorites } from '@app/store/testing';
-import type { SeededRandom } from '@app/time';
 import type { Observable, Subscription } from 'rxjs';
+import { DeviceBatches, type BatchWorld } from './batches.js';
 import { DeviceTokens, keyOf, type UnfinishedWrite } from './device-tokens.js';
 import { between } from './fault.js';
-import { LOSES_COMMITS, type Gateway } from './gateway.js';
+import { LATE_COMMIT_MS, LOSES_COMMITS, LOST_COMMIT_TIMEOUT_MS, type Gateway } from './gateway.js';
 import { ORDINARY, type Habits } from './habits.js';
 import { resumed } from './restored-history.js';
 import type { ListProfile, SeedProfile } from './seed-profile.js';
 
 /** The parts of a simulation that a device uses. */
-export interface DeviceWorld {
-  readonly random: SeededRandom;
-  readonly profile: SeedProfile;
-  readonly clients: readonly Gateway[];
+export interface DeviceWorld extends BatchWorld {
   readonly devices: readonly Device[];
-  readonly history: HistoryRecorder;
-  readonly isHarming: boolean;
-  after(delayMs: number, task: () => void): void;
-  context(timeoutMs: number): CallContext;
-  count(what: string): void;
   trace(what: string): void;
 }
 
@@ -49,10 +41,8 @@ const HANGS_UP_SHARE = 0.02;
 const HANGS_UP_AFTER_MS: readonly [number, number] = [0, 6];
 const SHORT_PAUSE_MS: readonly [number, number] = [0, 8];
 const PAUSE_MS: readonly [number, number] = [100, 2_000];
-/** Long enough for a PREPARE, and too short for a circuit to count the lost COMMIT as a failure. */
-const LOST_COMMIT_TIMEOUT_MS = 50;
+const BATCH_SHARE = 0.35;
 const LATE_COMMIT_SHARE = 0.7;
-const LATE_COMMIT_MS: readonly [number, number] = [50, 8_000];
 /** Number of old tokens and old writes that a device can reuse. */
 const REMEMBERED = 8;
 
@@ -66,6 +56,7 @@ export class Device {
   #lastTarget: { readonly list: ListProfile; readonly film: string } | null = null;
   readonly #oldTokens: DeviceTokens[] = [];
   readonly #oldWrites: UnfinishedWrite[] = [];
+  readonly #batches: DeviceBatches;
 
   constructor(
     private world: DeviceWorld,
@@ -74,6 +65,20 @@ export class Device {
     private lastWriter: Map<string, Gateway>,
   ) {
     this.#hasToken = world.random.fraction() < 0.8;
+    this.#batches = new DeviceBatches(world, {
+      session: () => this.#session,
+      nextValue: () => this.#nextValue(),
+      token: (user) => this.#token(user),
+      updateToken: (user, seen, tokenAhead) => this.#updateToken(user, seen, tokenAhead),
+      finish: (operation, outcome, keptToken) => this.#finish(operation, operation.level, outcome, keptToken),
+      send: (user, call) => {
+        const gateway = this.world.random.pick(this.world.clients);
+        this.lastWriter.set(user, gateway);
+        const subscription = call(gateway, this.#context());
+        if (this.world.profile.habits.removes === 'freely') this.#maybeHangUp(subscription);
+      },
+      carryOn: (list, isAcknowledged) => (isAcknowledged && this.world.isHarming ? this.#readBack(list) : this.scheduleNext()),
+    });
   }
 
   get #session(): string {
@@ -84,6 +89,7 @@ export class Device {
   moveTo(world: DeviceWorld, lastWriter: Map<string, Gateway>): void {
     this.world = world;
     this.lastWriter = lastWriter;
+    this.#batches.moveTo(world);
     for (const [key, { write, operation }] of this.#tokens.unfinished) {
       if (operation.outcome !== 'unknown' || !operation.session.startsWith(`${this.name}.`)) this.#tokens.unfinished.delete(key);
       else this.#tokens.unfinished.set(key, { write, operation: resumed(operation, world.history) });
@@ -95,7 +101,7 @@ export class Device {
   repeatOne(): boolean {
     const [unfinished] = this.#tokens.unfinished.values();
     if (unfinished !== undefined) this.#retry(unfinished);
-    return unfinished !== undefined;
+    return unfinished !== undefined || this.#batches.retry();
   }
 
   scheduleNext(): void {
@@ -110,6 +116,7 @@ export class Device {
     const { removes } = profile.habits;
     const remove = [...this.#tokens.unfinished.values()].find(({ operation }) => operation.kind === 'remove');
     if (remove !== undefined && removes === 'until acknowledged') return this.#retry(remove);
+    if (removes === 'until acknowledged' && this.#batches.retry('remove')) return;
     this.#maybeChangeTokens();
     if (this.#oldWrites.length > 0 && this.#happens('repeatsOldWrite')) return this.#retry(random.pick(this.#oldWrites));
     if (this.#lastTarget === null || !this.#happens('staysWithFilm')) {
@@ -121,6 +128,7 @@ export class Device {
     const unfinished = this.#tokens.unfinished.get(keyOf(list.user, film));
     if (unfinished !== undefined && this.#happens('retries')) return this.#retry(unfinished);
     if (profile.addsMany && random.fraction() < 0.4) return this.#addAll(list);
+    if (profile.writesBatches && random.fraction() < BATCH_SHARE) return this.#batches.act(list);
     if (profile.isSet) return this.#setOrRemove(list, film);
     if (chance < 0.68)
       return this.#write(list, film, {
@@ -155,7 +163,12 @@ export class Device {
   #setOrRemove(list: ListProfile, film: string): void {
     const { random, profile } = this.world;
     if (film === profile.films[0] && random.fraction() < 0.4) return this.#write(list, film, { kind: 'remove' });
-    return this.#write(list, film, { kind: 'add', value: Buffer.from(`${this.name}/${++this.#lastValue}`) });
+    return this.#write(list, film, { kind: 'add', value: this.#nextValue() });
+  }
+
+  /** A value that overwrites another is unique, so that the checkers can tell which write a read shows. */
+  #nextValue(): Uint8Array {
+    return Buffer.from(this.world.profile.isSet ? `${this.name}/${++this.#lastValue}` : this.name);
   }
 
   #placement(): Placement {
@@ -222,10 +235,7 @@ export class Device {
     const { user } = list;
     const gateway = random.pick(clients);
     this.lastWriter.set(user, gateway);
-    const items = profile.films.map((item) => ({
-      item,
-      value: Buffer.from(profile.isSet ? `${this.name}/${++this.#lastValue}` : this.name),
-    }));
+    const items = profile.films.map((item) => ({ item, value: this.#nextValue() }));
     const recorded = items.map(({ item: film, value }) =>
       history.beginWrite({
         kind: 'add',

@@ -3,7 +3,7 @@ import { NEVER } from 'rxjs';
 import { PATTERNS, zoneId } from '@app/contracts';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { defaultListStorePolicy, ReplicatedListStore } from '@app/store-client';
-import type { TestCluster } from '@app/store/testing';
+import { asOlderRelease, type TestCluster } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
 
 export interface Gateway {
@@ -14,9 +14,21 @@ export interface Gateway {
 
 /** The trace id of a write whose COMMITs never reach the store. */
 export const LOSES_COMMITS = 'loses-commits';
+/** The timeout of such a write: long enough for a PREPARE, and too short for a circuit to count the lost COMMIT as a failure. */
+export const LOST_COMMIT_TIMEOUT_MS = 50;
+/** When such a COMMIT may arrive after all. */
+export const LATE_COMMIT_MS: readonly [number, number] = [50, 8_000];
 
-/** The caller must stop its store: until then it keeps polling the ring. */
-export function gatewayIn(zone: string, { clock, network, nodes }: TestCluster, random: SeededRandom): Gateway {
+/**
+ * The caller must stop its store: until then it keeps polling the ring.
+ * @param isOlder whether a node runs a release that predates batches
+ */
+export function gatewayIn(
+  zone: string,
+  { clock, network, nodes }: TestCluster,
+  random: SeededRandom,
+  isOlder: (node: string) => boolean = () => false,
+): Gateway {
   const name = `gateway-${zone}`;
   network.up(name, () => NEVER);
   const store = new ReplicatedListStore({
@@ -24,10 +36,11 @@ export function gatewayIn(zone: string, { clock, network, nodes }: TestCluster, 
     nodeName: name,
     zone: zoneId(`zone-${zone}`),
     transport: {
-      call: (to, pattern, payload, context) =>
-        pattern === PATTERNS.commit && context.traceId === LOSES_COMMITS
-          ? NEVER
-          : network.call(name, to.host, pattern, payload, context),
+      call: (to, pattern, payload, context) => {
+        if ((pattern === PATTERNS.commit || pattern === PATTERNS.commitAll) && context.traceId === LOSES_COMMITS) return NEVER;
+        const answer$ = network.call(name, to.host, pattern, payload, context);
+        return isOlder(to.host) ? asOlderRelease(pattern, answer$) : answer$;
+      },
       isDown: (to) => !network.isUp(to.host),
     },
     circuits: new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (circuit, policy) =>

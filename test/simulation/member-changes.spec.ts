@@ -47,6 +47,7 @@ function simulateChanges(seed: number, reads: readonly Level[], writes: readonly
     isPeriodic: false,
     isSloppy: false,
     addsMany: false,
+    writesBatches: false,
     hasBackups: false,
     repair: 'as in production',
     inlineRowBytes: INLINE_ROW_BYTES,
@@ -73,6 +74,7 @@ function simulateChanges(seed: number, reads: readonly Level[], writes: readonly
       if (what.endsWith('acknowledged') && cluster.membership.next !== null) acknowledgedInJoint++;
     },
     trace: () => {},
+    report: (rule, what) => expect.unreachable(`${rule}: ${what}`),
   };
   // Some nodes learn of a new epoch, or of its end, much later than others.
   network.onDelivery = ({ kind, isReply }) => isReply || !MEMBER_MESSAGES.includes(kind) || random.fraction() < 0.7;

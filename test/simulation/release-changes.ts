@@ -38,6 +38,10 @@ export class ReleaseChanges {
       for (let number = 1; number <= nodesPerZone; number++) this.#older.add(`${zone}${number}`);
   }
 
+  isOlder(node: string): boolean {
+    return this.#older.has(node);
+  }
+
   tablesOf(node: string): readonly TableSchema[] {
     return this.#older.has(node) ? this.#olderTables : this.#tables;
   }

@@ -4,6 +4,7 @@
  *
  *     --backups    ends every seed with a restore from a backup, instead of only a few
  *     --many-adds  makes devices also add many films in one request
+ *     --batches    makes devices also send batches and clears
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to the docs
  */
@@ -13,9 +14,10 @@ import { isMainThread } from 'node:worker_threads';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { MANY_ADDS } from './simulation.js';
+import { BATCHES, MANY_ADDS } from './simulation.js';
 
-const USAGE = 'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--history] [--record]';
+const USAGE =
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -25,6 +27,7 @@ interface Options {
   readonly workerCount: number;
   readonly withBackups: boolean;
   readonly withManyAdds: boolean;
+  readonly withBatches: boolean;
   readonly withHistory: boolean;
   readonly isRecorded: boolean;
 }
@@ -40,6 +43,7 @@ function parseOptions(): Options {
         workers: { type: 'string', default: String(Math.min(8, availableParallelism())) },
         backups: { type: 'boolean', default: false },
         'many-adds': { type: 'boolean', default: false },
+        batches: { type: 'boolean', default: false },
         history: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
       },
@@ -54,6 +58,7 @@ function parseOptions(): Options {
       workerCount,
       withBackups: values.backups,
       withManyAdds: values['many-adds'],
+      withBatches: values.batches,
       withHistory: values.history,
       isRecorded: values.record,
     };
@@ -63,9 +68,18 @@ function parseOptions(): Options {
   }
 }
 
-async function main({ count, from, workerCount, withBackups, withManyAdds, withHistory, isRecorded }: Options): Promise<void> {
-  const options = withManyAdds ? MANY_ADDS : withBackups ? { hasBackups: true } : {};
-  const flag = withManyAdds ? ' --many-adds' : withBackups ? ' --backups' : '';
+async function main({
+  count,
+  from,
+  workerCount,
+  withBackups,
+  withManyAdds,
+  withBatches,
+  withHistory,
+  isRecorded,
+}: Options): Promise<void> {
+  const options = { ...(withManyAdds && MANY_ADDS), ...(withBackups && { hasBackups: true }), ...(withBatches && BATCHES) };
+  const flag = (withManyAdds ? ' --many-adds' : withBackups ? ' --backups' : '') + (withBatches ? ' --batches' : '');
   const tally = new RunTally();
   const progress = new Progress(count);
   await runSeeds({

@@ -41,6 +41,8 @@ export interface SeedProfile {
   readonly isSloppy: boolean;
   /** Devices also add all films in one request. */
   readonly addsMany: boolean;
+  /** Devices also send batches and clears (batches.ts). */
+  readonly writesBatches: boolean;
   readonly repair: keyof typeof REPAIR;
   /**
    * Whether the cluster starts on an old release and goes through a rolling upgrade with occasional rollbacks. The old release
@@ -112,7 +114,7 @@ const ERRATIC_SHARE = 0.4;
 /**
  * @param addedRandom the generator for fields that were added later; drawing them from `random` would change every existing seed
  */
-export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit<SeedProfile, 'addsMany'> {
+export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit<SeedProfile, 'addsMany' | 'writesBatches'> {
   const films = ['f1', 'f2', 'f3', 'f4', 'f5'].slice(0, random.pick([1, 2, 3, 4, 5]));
   const users = random.fraction() < 0.5 ? ['ann'] : ['ann', 'bob'];
   const isSloppy = random.fraction() < SLOPPY_SHARE;

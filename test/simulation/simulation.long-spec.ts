@@ -16,6 +16,8 @@ it.each([
   // test/mutants plants bugs in the first seeds, and relies on their passing without one.
   { from: 61, count: 60, flags: [] },
   { from: 21, count: 20, flags: ['--many-adds'] },
+  { from: 13, count: 28, flags: ['--batches'] },
+  { from: 41, count: 6, flags: ['--backups', '--batches'] },
   { ...ROTATING, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',

@@ -9,7 +9,7 @@ import { ORDINARY } from './habits.js';
 import { PAST_SEEDS } from './past-seeds.js';
 import { RunTally } from './run-figures.js';
 import { runSeeds, type SeedReport, type SeedRun } from './seed-pool.js';
-import { MANY_ADDS, MIN_FAULTS, MIN_OPERATIONS, MIN_VIRTUAL_MS, type SimulationOptions } from './simulation.js';
+import { BATCHES, MANY_ADDS, MIN_FAULTS, MIN_OPERATIONS, MIN_VIRTUAL_MS, type SimulationOptions } from './simulation.js';
 
 /** Mechanisms that run in any few dozen seeds. A counter that was renamed fails the test too. */
 const MECHANISMS = [
@@ -59,6 +59,7 @@ const firstSeeds = (count: number, options: SimulationOptions): SeedRun[] =>
 /** simulation.long-spec.ts continues both series. */
 const PLAIN_RUNS = firstSeeds(60, {});
 const MANY_ADDS_RUNS = firstSeeds(20, MANY_ADDS);
+const BATCH_RUNS = firstSeeds(12, BATCHES);
 /** Few plain seeds take backups. */
 const BACKUP_RUNS = firstSeeds(4, { hasBackups: true });
 const PAST_RUNS = PAST_SEEDS.map(({ seed, found, isErratic }) => ({
@@ -71,7 +72,7 @@ const reports = new Map<SeedRun, SeedReport>();
 beforeAll(async () => {
   await requireCurrentBuild('sim');
   await runSeeds({
-    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BACKUP_RUNS, ...PAST_RUNS],
+    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...BACKUP_RUNS, ...PAST_RUNS],
     workerCount: 1,
     script: new URL('../../dist/apps/sim/run.js', import.meta.url),
     onSeed: (report, run) => reports.set(run, report),
@@ -111,6 +112,20 @@ describe('simulated clusters', () => {
     expect(coverage['many added: acknowledged']).toBeGreaterThan(20 * MANY_ADDS_RUNS.length);
     expect(coverage['many added: unknown']).toBeGreaterThan(0);
     expect(coverage['many added: refused']).toBeGreaterThan(0);
+  });
+
+  it('give each film of a batch or a clear the guarantees of a single write', () => {
+    const coverage = expectClean(BATCH_RUNS, ' --batches');
+    const events = [
+      ': acknowledged',
+      ': unknown',
+      ': refused',
+      ' retried',
+      ' arrived late',
+      ' repeated after its acknowledgement',
+    ];
+    const expected = ['batch', 'clear'].flatMap((kind) => events.map((event) => kind + event));
+    expect(expected.filter((name) => !(coverage[name]! > 0))).toEqual([]);
   });
 
   it('keep their guarantees when they are restored from a backup', () => {

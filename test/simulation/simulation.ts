@@ -36,10 +36,13 @@ const ZONES = ['a', 'b', 'c'];
 const MAX_HARM_MS = 10 * 60_000;
 const LATE_ROUNDS = 5;
 
-export type SimulationOptions = Partial<Pick<SeedProfile, 'addsMany' | 'hasBackups' | 'habits'>>;
+export type SimulationOptions = Partial<Pick<SeedProfile, 'addsMany' | 'writesBatches' | 'hasBackups' | 'habits'>>;
 
 /** Devices also add many films in one request. */
 export const MANY_ADDS: SimulationOptions = { addsMany: true, hasBackups: false };
+
+/** Devices also send batches and clears. It is a series of its own, so that the plain seeds keep their schedules. */
+export const BATCHES: SimulationOptions = { writesBatches: true };
 
 /** @param options overrides for the seed's profile */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
@@ -90,7 +93,12 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     private readonly restored: Restored | null = null,
   ) {
     this.random = new SeededRandom(Math.imul(seed, 2_654_435_761));
-    const drawn = { ...profileOf(this.random, new SeededRandom(Math.imul(seed, 1_103_515_245))), addsMany: false, ...options };
+    const drawn = {
+      ...profileOf(this.random, new SeededRandom(Math.imul(seed, 1_103_515_245))),
+      addsMany: false,
+      writesBatches: false,
+      ...options,
+    };
     const ownRandom = new SeededRandom(Math.imul(seed, restored === null ? 22_695_477 : 134_775_813));
     this.profile = restored === null ? drawn : restoredProfile(drawn, ownRandom);
     this.#backups = new Backups(this, ownRandom);
@@ -119,7 +127,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
       this.trace(`${this.cluster.clock.monotonicMs()} ${from} ${to} ${kind}`);
       return this.#faults.springTraps(message);
     };
-    this.clients = ZONES.map((zone) => gatewayIn(zone, this.cluster, this.random));
+    this.clients = ZONES.map((zone) => gatewayIn(zone, this.cluster, this.random, (node) => this.#releases.isOlder(node)));
     for (const [what, times] of Object.entries(profileCounts(this.profile))) this.count(what, times);
   }
 

@@ -3,7 +3,7 @@
  * connections. A stopped process (SIGSTOP) queues requests and handles them when it resumes, even if they were cancelled.
  */
 import { type CallContext, type NodeId, PATTERNS, TriptychError } from '@app/contracts';
-import { answerOf, olderAnswerOf, type TestCluster } from '@app/store/testing';
+import { answerOf, asOlderRelease, type TestCluster } from '@app/store/testing';
 import { Observable, type Subscriber } from 'rxjs';
 import type { NodeAddress, StoreTransport } from '../store-transport.js';
 
@@ -76,8 +76,8 @@ export class ClusterTransport implements StoreTransport {
   }
 
   #serve(call: Call, pattern: string, payload: unknown, context: CallContext, loseAnswer: boolean): void {
-    const answer = this.isOlderRelease(call.node) ? olderAnswerOf : answerOf;
-    const answering = answer(this.cluster.node(call.node), pattern, payload, context).subscribe({
+    const answer$ = answerOf(this.cluster.node(call.node), pattern, payload, context);
+    const answering = (this.isOlderRelease(call.node) ? asOlderRelease(pattern, answer$) : answer$).subscribe({
       next: (value) =>
         this.#later(() => {
           if (loseAnswer) return this.#fail(call, 'WIRE_CONNECTION_LOST');

@@ -92,13 +92,11 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
   }
 }
 
-/** Like `answerOf`, for a node of a release that has neither PREPARE for batches nor `total`. */
-export function olderAnswerOf(node: StoreNode, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
+/** Turns a node's answer into that of a release that has neither PREPARE for batches nor `total`. */
+export function asOlderRelease(pattern: string, answer$: Observable<unknown>): Observable<unknown> {
   if (pattern === PATTERNS.prepareBatch)
     return throwError(() => new TriptychError('ROUTE_UNKNOWN', 'This process has no handler for the pattern.', { pattern }));
-  if (pattern === PATTERNS.list)
-    return node.list(payload as ListRequest, context).pipe(map((page) => ({ ...page, total: undefined })));
-  return answerOf(node, pattern, payload, context);
+  return pattern === PATTERNS.list ? answer$.pipe(map((page) => ({ ...(page as object), total: undefined }))) : answer$;
 }
 
 export const favorites = (user: string): RowKey => ({ table: 'favorites', row: user });
