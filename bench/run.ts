@@ -19,6 +19,7 @@ import { cassandraPeer } from './cassandra-peer.js';
 import { catchUp } from './catch-up.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
 import { halfPeak } from './half-peak.js';
+import { largeCatalog } from './large-catalog.js';
 import { noisyUser } from './noisy-user.js';
 import { withAllFigures, withSingleFigures } from './performance-page.js';
 import { release } from './release.js';
@@ -50,6 +51,7 @@ const ALONE: typeof SHARED = {
   disk: diskPerFavorite,
   users,
   batch: batchCost,
+  catalog: largeCatalog,
   tls,
   serve,
   release,

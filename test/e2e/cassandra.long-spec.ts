@@ -79,6 +79,15 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       await cluster.at('b').post('/v1/users/bob/favorites').send({ clear: true }).expect(200, { removed: 500 });
       expect(await cluster.films('a', 'bob')).toEqual([]);
       expect((await cluster.at('b').get('/v1/films/heat-1995/favorites-count').expect(200)).body.count).toBe(0);
+
+      const gateway = cluster.processes.find(({ role }) => role === 'gateway')!;
+      const edit = (method: 'PUT' | 'DELETE', id: string, body?: object) =>
+        cluster.connection.admin(gateway, { method, path: `catalog/films/${id}`, body, timeoutMs: 30_000 });
+      for (const title of ['ran', 'heat', 'emma']) await edit('PUT', title, { title });
+      await edit('PUT', 'ran', { title: 'Ran' });
+      await edit('DELETE', 'heat');
+      const { body } = await cluster.at('b').get('/v1/films').expect(200);
+      expect(body).toMatchObject({ items: [{ title: 'Ran' }, { title: 'emma' }], total: 2 });
     } finally {
       await cluster.end();
     }

@@ -1,13 +1,14 @@
 /** The film catalog with real processes: loaded completely even if the first attempt was interrupted, and readable through any zone. */
-import { ALL_FILMS, readFilms, type Film } from '@app/films';
+import { readCatalog, readFilms, type Film } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import { connectListStore } from '@app/store-client';
-import { ITEMS_AT_ONCE_MAX, zoneId, type CallContext, type Item } from '@app/contracts';
+import { type CallContext, serviceContext, zoneId } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
 import { fillCatalog, loadCatalog } from '../../libs/cluster-admin/src/catalog-loader.js';
+import { withoutSamples } from '../../libs/local-cluster/src/startup/catalog-loading.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const FILMS: readonly Film[] = readFilms();
@@ -58,28 +59,17 @@ async function connected<T>(ask: (store: ListStore) => Promise<T>): Promise<T> {
   }
 }
 
-/** The first items of the catalog's row in the store, with their write times. */
-const stored = (): Promise<readonly Item[]> =>
-  connected(async (store) => {
-    const context: CallContext = {
-      deadlineMs: systemClock.monotonicMs() + 10_000,
-      traceId: 'test',
-      priority: 'read',
-      principal: { kind: 'service', name: 'test' },
-    };
-    return (await lastValueFrom(store.list({ ...ALL_FILMS, limit: 500, level: 'QUORUM' }, context))).items;
-  });
+const context = (): CallContext => serviceContext('test', systemClock.monotonicMs() + 10_000);
 
 describe('the catalog', () => {
-  let before: readonly Item[];
-
   it('is there in part if its load was interrupted', async () => {
     const cut = new AbortController();
     const loaded = await connected((store) => {
-      const addAll = store.addAll.bind(store);
-      store.addAll = (request, context) => {
-        cut.abort();
-        return addAll(request, context);
+      const writeAll = store.writeAll.bind(store);
+      let writes = 0;
+      store.writeAll = (request, itsContext) => {
+        if (++writes === 12) cut.abort();
+        return writeAll(request, itsContext);
       };
       return fillCatalog(
         store,
@@ -88,15 +78,13 @@ describe('the catalog', () => {
         cut.signal,
       );
     });
-    expect(loaded).toBe(0);
-    before = await stored();
-    expect(before).toHaveLength(ITEMS_AT_ONCE_MAX);
+    const { length } = await connected((store) => lastValueFrom(readCatalog(store, context)));
+    expect([loaded, length > 0, length < FILMS.length]).toEqual([0, true, true]);
   });
 
-  it('is completed by the next start, which does not change the films that were there', async () => {
+  it('is completed by the next start, in order', async () => {
     expect(await load()).toBe(FILMS.length);
-    const after = new Map((await stored()).map((item) => [item.item, item]));
-    for (const { item, writtenAtMs, position } of before) expect(after.get(item)).toMatchObject({ writtenAtMs, position });
+    expect(await connected((store) => lastValueFrom(readCatalog(store, context)))).toEqual(FILMS);
   });
 
   it('is not loaded again once it is complete', async () => {
@@ -130,11 +118,33 @@ describe('the catalog', () => {
     expect(body.code).toBe('ITEM_NOT_FOUND');
   });
 
+  it('takes changes through the admin port of one gateway, and every gateway follows', async () => {
+    const gateway = cluster.processes.find(({ role }) => role === 'gateway')!;
+    const admin = (method: 'PUT' | 'DELETE', film: string, body?: object) =>
+      cluster.connection.admin(gateway, { method, path: `catalog/films/${film}`, body, timeoutMs: 10_000 });
+    expect(await admin('PUT', 'stalker', { title: 'Сталкер', genre: 'Фантастика' })).toMatchObject({ result: 'added' });
+    expect(await admin('DELETE', 'inception-2010')).toEqual({ result: 'removed' });
+    for (const zone of ['a', 'b', 'c']) {
+      await cluster.at(zone).get('/v1/films/inception-2010').expect(404);
+      const found = async () => (await cluster.at(zone).get(encodeURI('/v1/films?search=сталкр'))).body.items?.[0]?.id;
+      await eventually(async () => (await found()) === 'stalker', 10_000, `zone ${zone} finds the new film`);
+    }
+  });
+
   it('is still there, and not loaded again, after a restart', async () => {
     const { dataDirectory } = cluster;
     await cluster.end({ keepData: true });
     cluster = await localCluster({ dataDirectory });
     expect(await load()).toBe(0);
-    expect(idsOf(await paged('', 500))).toEqual(idsOf(FILMS));
+    const kept = FILMS.map(({ id }) => id).filter((id) => id !== 'inception-2010');
+    expect((await paged('', 500)).map(({ id }) => id)).toEqual([...kept, 'stalker']);
   });
+});
+
+it('a cluster that was started without the samples serves empty pages, and does not load them later', async () => {
+  await cluster.end();
+  cluster = await localCluster({ zones: 1, nodesPerZone: 1, ...withoutSamples() });
+  expect(await load()).toBe(0);
+  expect((await cluster.at('a').get('/v1/films?search=heat').expect(200)).body.items).toEqual([]);
+  expect((await cluster.at('a').get('/v1/users/ann/home').expect(200)).body.rows).toEqual([]);
 });

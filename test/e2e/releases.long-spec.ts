@@ -8,6 +8,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { serviceContext, zoneId } from '@app/contracts';
 import { checkHistory } from '@app/history';
+import { catalogRows, editCatalog, type Film, readFilms } from '@app/films';
+import type { ListStore } from '@app/list-store';
 import { connectListStore, whenReady } from '@app/store-client';
 import { SeededRandom, systemClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
@@ -160,6 +162,22 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     }
   }
 
+  /** Zone c must run the former release, and zone a today's. */
+  async function editCatalogBesideFormerGateway(store: ListStore): Promise<void> {
+    const context = () => serviceContext('test', systemClock.monotonicMs() + 10_000);
+    const [removed, kept, added] = readFilms() as [Film, Film, Film];
+    for (const { row, films } of catalogRows([removed, kept])) {
+      const items = films.map((film) => ({ item: film.id, value: Buffer.from(JSON.stringify(film)) }));
+      if (items.length > 0) await firstValueFrom(store.addAll({ ...row, items }, context()));
+    }
+    await firstValueFrom(editCatalog(store, { put: [added], remove: [removed.id] }, context));
+    expect((await at('c').get('/v1/films').expect(200)).body.items).toEqual([kept]);
+    const { items, nextCursor } = (await at('a').get('/v1/films?limit=1').expect(200)).body;
+    const rest = await at('a').get(`/v1/films?cursor=${nextCursor}`).expect(200);
+    expect([...items, ...rest.body.items]).toEqual([kept, added]);
+    expect((await at('c').get(`/v1/films?cursor=${nextCursor}`).expect(400)).body.code).toBe('CURSOR_INVALID');
+  }
+
   it.each([
     { what: 'upgrade zone after zone', to: () => today, users: ['ann', 'bob'] },
     { what: 'go back zone after zone', to: () => former, users: ['cay', 'dan'] },
@@ -211,6 +229,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
       await whenReady(connection);
       await expect(add()).rejects.toMatchObject({ applied: 'no' });
       await at('c').put(`/v1/users/eve/favorites/${FILMS[0]}`).set('Consistency', 'all').expect(200);
+      await editCatalogBesideFormerGateway(connection.store);
       await replaceAll(today, ['c']);
       await eventually(() => add().then(Boolean, () => false), START_TIMEOUT_MS, 'the table is active');
     } finally {

@@ -10,13 +10,14 @@ import { restoreRoutes } from '../../apps/favorites-service/src/backup/restore-r
 import { scheduleRoutes } from '../../apps/favorites-service/src/backup/schedule-routes.js';
 import { adminState as gatewayState } from '../../apps/gateway/src/admin/admin-state.js';
 import { servicesState } from '../../apps/gateway/src/admin/services-state.js';
+import { catalogRoutes } from '../../apps/gateway/src/admin/catalog-routes.js';
 import { settingsRoutes } from '../../apps/gateway/src/admin/settings-routes.js';
 import { typescriptFiles } from '../repository/source-tree.js';
 import { adminApiPage } from './admin-api-page.js';
 
 type RouteFactory = (...dependencies: never[]) => AdminRoute | AdminRoute[];
 
-const GATEWAY = [gatewayState, servicesState, settingsRoutes, keysRoute, loopDelayRoute, faultRoutes];
+const GATEWAY = [gatewayState, servicesState, settingsRoutes, catalogRoutes, keysRoute, loopDelayRoute, faultRoutes];
 const STORE = [
   storeState,
   memberRoutes,

@@ -76,7 +76,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   environment: ['contracts', 'terminal'],
   'favorites-client': [],
   files: [],
-  films: ['contracts', 'list-store'],
+  films: ['circuit', 'contracts', 'list-store', 'time'],
   history: ['contracts'],
   host: [
     'admin-api',

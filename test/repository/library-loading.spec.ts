@@ -4,7 +4,7 @@ import manifest from '../../package.json' with { type: 'json' };
 import { bundleLibraries, loadedWith, packageOf } from '../../scripts/library-bundle.mjs';
 import { LIBRARY_SOURCES } from '../../scripts/library-sources.mjs';
 
-const SMALL = ['rxjs', 'zod', 'msgpackr', 'opossum', 'minisearch', '@noble/hashes'];
+const SMALL = ['rxjs', 'zod', 'msgpackr', 'opossum', '@noble/hashes'];
 const NEST = [...SMALL, 'jose', 'pino', '@nestjs/common', '@nestjs/core', 'reflect-metadata'];
 const ALLOWED: Readonly<Record<keyof typeof LIBRARY_SOURCES, readonly string[]>> = {
   client: [],

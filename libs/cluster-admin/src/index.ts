@@ -1,7 +1,7 @@
 /** Administers a running cluster through a `ClusterConnection`. */
 export { adminCall, type AdminCall } from './admin-call.js';
 export { injectFault, removeFault } from './injected-faults.js';
-export { loadCatalog } from './catalog-loader.js';
+export { declineSamples, loadCatalog } from './catalog-loader.js';
 export {
   type AdminConnection,
   type ClusterConnection,

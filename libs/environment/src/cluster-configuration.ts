@@ -31,6 +31,7 @@ export const clusterSchema = z
     TRIPTYCH_DATA: file.prefault('.triptych'),
     TRIPTYCH_APPLICATION: file.optional(),
     TRIPTYCH_FRESH: oneOf('on', 'off').default('off'),
+    TRIPTYCH_WITHOUT_SAMPLES: oneOf('on', 'off').default('off'),
     TRIPTYCH_RESTORE: backupLocationSetting.optional(),
     TRIPTYCH_RESTORE_AT: time.optional(),
     TRIPTYCH_BACKUP_KEY: file.optional(),
@@ -70,6 +71,7 @@ export const clusterSchema = z
     application: read.TRIPTYCH_APPLICATION,
     /** Whether to delete the existing cluster first. */
     fresh: read.TRIPTYCH_FRESH === 'on',
+    withoutSamples: read.TRIPTYCH_WITHOUT_SAMPLES === 'on',
     /** The backup to create the cluster from. `atMs` is the restore point in Unix time, or null for the latest. */
     restore:
       read.TRIPTYCH_RESTORE === undefined ? undefined : { backup: read.TRIPTYCH_RESTORE, atMs: read.TRIPTYCH_RESTORE_AT ?? null },
@@ -116,6 +118,7 @@ export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
   port: { variable: 'TRIPTYCH_PORT', value: 'n', help: 'first port of a block of ports; 0 picks a free block (default: 3000)' },
   data: { variable: 'TRIPTYCH_DATA', value: 'dir', help: 'data directory (default: TRIPTYCH_DATA, or .triptych)' },
   fresh: { variable: 'TRIPTYCH_FRESH', help: 'delete the existing cluster and all its data first' },
+  'without-samples': { variable: 'TRIPTYCH_WITHOUT_SAMPLES', help: 'do not load the sample films, now or at any later start' },
   gateway: {
     variable: 'TRIPTYCH_APPLICATION',
     value: 'file',

@@ -37,6 +37,7 @@ describe('the configuration of a cluster', () => {
       port: 3000,
       dataDirectory: path.resolve('.triptych'),
       fresh: false,
+      withoutSamples: false,
       faults: false,
       console: true,
       engine: 'triptych',
@@ -60,6 +61,7 @@ describe('the configuration of a cluster', () => {
       port: 0,
       dataDirectory: path.resolve('elsewhere'),
       fresh: false,
+      withoutSamples: false,
       faults: false,
       console: true,
       engine: 'triptych',
@@ -87,6 +89,7 @@ describe('the configuration of a cluster', () => {
       port: 4000,
       dataDirectory: path.resolve('there'),
       fresh: true,
+      withoutSamples: false,
       faults: true,
       console: false,
       auth: true,
@@ -149,7 +152,7 @@ describe('the configuration of a cluster', () => {
     ['three', "Unexpected argument 'three'"],
   ])('refuses %s and lists the flags', (flag, fault) => {
     expect(complaint(() => clusterConfiguration([flag], {}))).toBe(
-      `${fault}: expected --zones, --nodes-per-zone, --port, --data, --fresh, --gateway, --restore, --at, --key-file, --survive, --faults, --console, --tls, --auth, --engine, --migrate-to, --contact-points`,
+      `${fault}: expected --zones, --nodes-per-zone, --port, --data, --fresh, --without-samples, --gateway, --restore, --at, --key-file, --survive, --faults, --console, --tls, --auth, --engine, --migrate-to, --contact-points`,
     );
   });
 });

@@ -1,12 +1,23 @@
-/** Reads and changes a cluster's catalog through any `ListStore`. */
-import { concatMap, defer, EMPTY, expand, from, map, type Observable, of, reduce, toArray } from 'rxjs';
+/**
+ * Reads and changes a cluster's catalog through any `ListStore`. Editors take no lock. Each film is a single item, so concurrent
+ * edits of different films all take effect, and of two edits of the same film, one wins whole.
+ */
+import { catchError, concat, concatMap, defer, EMPTY, from, map, mergeMap, type Observable, of, reduce, tap } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
-import { ALL_FILMS } from './catalog-rows.js';
+import { type ListStore, type PendingBatch, UncertainBatch } from '@app/list-store';
+import { ALL_FILMS, CATALOG_LOADED, FILM_STAMPS, newStamp, SHARDS } from './catalog-rows.js';
 import { readFilms } from './film-catalog.js';
-import { checkFilm, type Film } from './film.js';
+import type { Film } from './film.js';
+import { type CatalogChanges, checkEdit, planEdit, type RowWrite } from './plan-edit.js';
+import { NO_SAMPLES, SAMPLES_EDITION, SAMPLES_SETTLED } from './sample-markers.js';
+import { StoredCatalog } from './stored-catalog.js';
 
-export const CATALOG_FILMS_MAX = 200_000;
+const BATCH_FILMS = 200;
+const ROWS_AT_ONCE = 8;
+const ATTEMPTS_MAX = 3;
+
+type EditedStore = Pick<ListStore, 'list' | 'get' | 'writeAll'>;
+type Context = () => CallContext;
 
 export interface CatalogEdit {
   /** Films to add or to replace whole. New films are appended in this order, and existing films keep their place. */
@@ -19,80 +30,145 @@ export interface CatalogEdit {
   readonly onProgress?: (done: number, total: number) => void;
 }
 
-/** The effect of an edit, as film ids. */
-export interface CatalogChanges {
-  readonly added: readonly string[];
-  readonly changed: readonly string[];
-  readonly unchanged: readonly string[];
-  readonly removed: readonly string[];
-  /** The ids in `remove` that were not in the catalog. */
-  readonly absent: readonly string[];
-  /** Number of films in the catalog after the edit. */
-  readonly total: number;
-}
-
 /**
  * Emits all films in catalog order, read at QUORUM. Cold. Errors: those of `ListStore.list`.
- * @param context returns the context, and thus the deadline, of each call to the store
+ * @param context returns the context of each call to the store
  */
-export function readCatalog(store: ListStore, context: () => CallContext): Observable<Film[]> {
-  const page = (after?: { position: string; item: string }) =>
-    store.list({ ...ALL_FILMS, limit: 500, after, level: 'QUORUM' }, context());
-  return defer(page).pipe(
-    expand(({ more, items }) => (more ? page({ position: items.at(-1)!.position, item: items.at(-1)!.item }) : EMPTY)),
-    concatMap(({ items }) => items.map(({ value }) => JSON.parse(Buffer.from(value).toString()) as Film)),
-    toArray(),
-  );
+export function readCatalog(store: Pick<ListStore, 'list'>, context: Context): Observable<Film[]> {
+  return defer(() => copyOf(store, context).refresh()).pipe(map((films) => [...films.films()]));
 }
 
 /**
- * Applies an edit and emits its effect. Cold; unsubscribing interrupts the edit, and repeating it then completes it.
- * Errors: REQUEST_INVALID (an invalid film, or an id that occurs twice) and LIST_FULL (more than CATALOG_FILMS_MAX films), both
- * before anything is written; and those of the store.
+ * Applies an edit and emits its effect. From then on, the sample films are never loaded automatically. Cold; unsubscribing
+ * interrupts the edit, and repeating it then completes it.
+ *
+ * Errors: REQUEST_INVALID (an invalid film, or an id that occurs twice) and LIST_FULL (more than CATALOG_FILMS_MAX films or
+ * CATALOG_BYTES_MAX bytes), both before anything is written; and those of the store, after which part of the edit may be applied.
+ * @param context returns the context of each call to the store, with a deadline of at most 10 seconds
+ * @param copy a copy of the store's catalog, which saves reading all of it
  */
-export function editCatalog(store: ListStore, edit: CatalogEdit, context: () => CallContext): Observable<CatalogChanges> {
-  return readCatalog(store, context).pipe(
-    concatMap((films) => {
-      const stored = new Map(films.map((film) => [film.id, JSON.stringify(film)]));
-      const put = new Map(
-        (edit.put ?? []).map((input) => {
-          const { film, problems } = checkFilm(input);
-          if (film === undefined)
-            throw new TriptychError('REQUEST_INVALID', `film ${input.id}: ${problems[0]!.field} ${problems[0]!.message}`);
-          return [film.id, JSON.stringify(film)];
-        }),
-      );
-      const ids = [...put.keys()];
-      const remove = edit.remove === 'others' ? [...stored.keys()].filter((id) => !put.has(id)) : (edit.remove ?? []);
-      const added = ids.filter((id) => !stored.has(id));
-      const changed = ids.filter((id) => stored.has(id) && stored.get(id) !== put.get(id));
-      const removed = remove.filter((id) => stored.has(id));
-      const total = stored.size + added.length - removed.length;
-      if (total > CATALOG_FILMS_MAX)
-        throw new TriptychError('LIST_FULL', `the catalog would have ${total} films, but the limit is ${CATALOG_FILMS_MAX}`);
-      const unchanged = ids.filter((id) => stored.get(id) === put.get(id));
-      const changes = { added, changed, unchanged, removed, absent: remove.filter((id) => !stored.has(id)), total };
-      if (edit.dryRun) return of(changes);
-      const writes = [...removed, ...added, ...changed];
-      return from(writes).pipe(
-        concatMap((item) => {
-          const operation = put.has(item)
-            ? ({ kind: 'add', value: Buffer.from(put.get(item)!) } as const)
-            : ({ kind: 'remove' } as const);
-          return store.write({ ...ALL_FILMS, item, operation, level: 'QUORUM' }, context());
-        }),
-        map((_, at) => edit.onProgress?.(at + 1, writes.length)),
-        reduce(() => changes, changes),
-      );
-    }),
-  );
+export function editCatalog(
+  store: EditedStore,
+  edit: CatalogEdit,
+  context: Context,
+  copy?: StoredCatalog,
+): Observable<CatalogChanges> {
+  return applyEdit(store, edit, context, copy, declineSampleFilms(store, context));
 }
 
 /** Puts the sample films into the catalog, like `editCatalog`. */
 export function loadSampleFilms(
-  store: ListStore,
+  store: EditedStore,
   edit: Omit<CatalogEdit, 'put'>,
-  context: () => CallContext,
+  context: Context,
 ): Observable<CatalogChanges> {
   return defer(() => editCatalog(store, { ...edit, put: readFilms() }, context));
 }
+
+/**
+ * Loads the sample films as `edit.put`, unless this edition has been loaded or the catalog has been edited, in which case it
+ * emits null. The marker is written last, so an interrupted load resumes. Otherwise like `editCatalog`.
+ */
+export function offerSampleFilms(store: EditedStore, edit: CatalogEdit, context: Context): Observable<CatalogChanges | null> {
+  return defer(() => store.get({ ...CATALOG_LOADED, items: SAMPLES_SETTLED, level: 'QUORUM' }, context())).pipe(
+    concatMap(({ items }) =>
+      items.some((marker) => marker !== null)
+        ? of(null)
+        : applyEdit(store, edit, context, undefined, EMPTY).pipe(
+            concatMap((changes) => mark(store, [SAMPLES_EDITION], context).pipe(map(() => changes))),
+          ),
+    ),
+  );
+}
+
+/** Records that no release may ever load the sample films into this catalog by itself. Emits once. Errors: those of the store. */
+export function declineSampleFilms(store: EditedStore, context: Context): Observable<void> {
+  return mark(store, NO_SAMPLES, context);
+}
+
+const copyOf = (store: Pick<ListStore, 'list'>, context: Context): StoredCatalog =>
+  new StoredCatalog(store, { context, fallsBack: false });
+
+function applyEdit(
+  store: EditedStore,
+  { put = [], remove = [], dryRun, onProgress }: CatalogEdit,
+  context: Context,
+  sharedCopy: StoredCatalog | undefined,
+  prelude$: Observable<void>,
+): Observable<CatalogChanges> {
+  return defer(() => {
+    const edit = checkEdit(put, remove);
+    const copy = sharedCopy ?? copyOf(store, context);
+    copy.invalidate([...edit.put.keys(), ...(remove === 'others' ? [] : remove)]);
+    return copy.refresh().pipe(map((films) => planEdit(edit, films, copy)));
+  }).pipe(
+    concatMap(({ changes, stages }) => {
+      if (dryRun) return of(changes);
+      const total = changes.added.length + changes.changed.length + changes.removed.length;
+      let done = 0;
+      const report = ({ row, add, remove: ids }: RowWrite): void => {
+        if (SHARDS.includes(row)) onProgress?.((done += add.length + ids.length), total);
+      };
+      const groups = stages.flatMap((stage) => chunksOf(stage, ROWS_AT_ONCE));
+      const writes$ = from(groups).pipe(concatMap((group) => writeRows(store, group, context).pipe(tap(report))));
+      return concat(prelude$, writes$).pipe(reduce(() => changes, changes));
+    }),
+  );
+}
+
+/** Writes the rows in waves of one batch each, with a stamp before and after every wave. Emits each batch that it has written. */
+function writeRows(store: EditedStore, writes: readonly RowWrite[], context: Context): Observable<RowWrite> {
+  const batches = writes.map(({ row, add, remove }) => [
+    ...chunksOf(add, BATCH_FILMS).map((part) => ({ row, add: part, remove: [] })),
+    ...chunksOf(remove, BATCH_FILMS).map((part) => ({ row, add: [], remove: part })),
+  ]);
+  const waves = Array.from({ length: Math.max(...batches.map(({ length }) => length)) }, (_, at) =>
+    batches.flatMap((ofRow): RowWrite | [] => ofRow[at] ?? []),
+  );
+  const stamp = (wave: readonly RowWrite[]): Observable<never> => {
+    const rows = wave.map(({ row }) => row).filter((row) => row === ALL_FILMS || SHARDS.includes(row));
+    if (rows.length === 0) return EMPTY;
+    return defer(() => write(store, { row: FILM_STAMPS, add: rows.map(newStamp), remove: [] }, context)).pipe(
+      concatMap(() => EMPTY),
+    );
+  };
+  // A wave has no rows that the previous wave lacks, so the stamp after one wave is also the stamp before the next.
+  return concat(
+    stamp(waves[0] ?? []),
+    from(waves).pipe(
+      concatMap((wave) =>
+        concat(from(wave).pipe(mergeMap((batch) => write(store, batch, context, stamp([batch])))), stamp(wave)),
+      ),
+    ),
+  );
+}
+
+function mark(store: EditedStore, markers: readonly string[], context: Context): Observable<void> {
+  const add = markers.map((item) => ({ item, value: new Uint8Array(0) }));
+  return write(store, { row: CATALOG_LOADED, add, remove: [] }, context).pipe(map(() => {}));
+}
+
+/** Writes one batch at QUORUM. A retry resumes the same operations, so that a slow first attempt cannot undo a later edit. */
+function write(
+  store: EditedStore,
+  batch: RowWrite,
+  context: Context,
+  beforeRetry$: Observable<never> = EMPTY,
+): Observable<RowWrite> {
+  const { row, add, remove } = batch;
+  const attempt = (left: number, pending?: PendingBatch): Observable<RowWrite> =>
+    defer(() => store.writeAll({ ...row, add, remove, pending, level: 'QUORUM' }, context())).pipe(
+      map(({ results }) => {
+        for (const outcome of results) if (outcome.result === 'rejected') throw outcome.error;
+        return batch;
+      }),
+      catchError((error: unknown) => {
+        if (left === 1 || !(error instanceof TriptychError) || error.about === 'request') throw error;
+        return concat(beforeRetry$, attempt(left - 1, error instanceof UncertainBatch ? error.pending : pending));
+      }),
+    );
+  return attempt(ATTEMPTS_MAX);
+}
+
+const chunksOf = <T>(all: readonly T[], size: number): T[][] =>
+  Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size));

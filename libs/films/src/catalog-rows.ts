@@ -1,42 +1,60 @@
-/** The catalog is stored as one row of all films, one row per genre and one top-rated row, so each page reads a single row. */
-import { type RowKey, TriptychError } from '@app/contracts';
+/**
+ * The catalog's layout in the store. Each film is one item in one of 64 shards, chosen by a hash of its id, so every change to a
+ * film is a single atomic write. Genres and rankings are not stored, because they could disagree with the films after a crash.
+ * Readers derive them in memory (film-collection.ts).
+ *
+ * The row `film-stamps` has one item per shard. An editor gives it a new value before and after each write to that shard, so one
+ * small read tells a reader which shards to read again.
+ *
+ * Earlier releases kept all films in the row `films`, with copies in a row per genre and in `top-rated`. That legacy row is read
+ * like a 65th shard. A film in a shard overrides its legacy version, and editors only ever remove films from the legacy rows.
+ */
+import { randomUUID } from 'node:crypto';
+import { crc32 } from 'node:zlib';
+import { type NewItem, type RowKey, SHARED_TABLE } from '@app/contracts';
 import type { Film } from './film.js';
+import { genreIdOf, genreSlug } from './genre-ids.js';
 import { topRated } from './top-rated.js';
 
-const TABLE = 'catalog';
+const rowNamed = (row: string): RowKey => ({ table: SHARED_TABLE, row });
 
-export const ALL_FILMS: RowKey = { table: TABLE, row: 'films' };
+/** The legacy row of all films. It also names the catalog in access checks. */
+export const ALL_FILMS = rowNamed('films');
 
-export const TOP_RATED: RowKey = { table: TABLE, row: 'top-rated' };
+export const TOP_RATED = rowNamed('top-rated');
 
-/** Marks the catalog as fully loaded. The item name is the catalog edition. */
-export const CATALOG_LOADED: RowKey = { table: TABLE, row: 'loaded' };
+/** Holds the markers that decide whether the sample films are loaded (sample-markers.ts). */
+export const CATALOG_LOADED = rowNamed('loaded');
+
+/** Each item is named after a row of films. */
+export const FILM_STAMPS = rowNamed('film-stamps');
+
+export const SHARDS: readonly RowKey[] = Array.from({ length: 64 }, (_, at) => rowNamed(`films.${at}`));
+
+export const shardOf = (film: string): RowKey => SHARDS[crc32(film) % SHARDS.length]!;
+
+export const newStamp = ({ row }: RowKey): NewItem => ({ item: row, value: Buffer.from(randomUUID().slice(-12)) });
+
+/** @param order the film's place in the catalog; films of equal order are sorted by id */
+export const encodeFilm = (film: Film, order: number): Uint8Array => Buffer.from(JSON.stringify([order, film]));
+
+/** Decodes an item of a shard, or of the legacy row, which has no order. Returns null if it is damaged, so that it is skipped. */
+export function decodeFilm(value: Uint8Array): { readonly film: Film; readonly order: number } | null {
+  try {
+    const parsed: unknown = JSON.parse(Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString());
+    const [order, film] = Array.isArray(parsed) ? (parsed as unknown[]) : [0, parsed];
+    return typeof order === 'number' && typeof film === 'object' && film !== null ? { film: film as Film, order } : null;
+  } catch {
+    return null;
+  }
+}
 
 /**
- * Returns the row of a genre, ignoring case.
+ * Returns the legacy row of a genre, ignoring case.
  * @throws TriptychError REQUEST_INVALID if the genre contains no letter or digit
  */
 export function genreRow(genre: string): RowKey {
-  return { table: TABLE, row: `genre.${genreSlug(genre)}` };
-}
-
-/** Converts a genre to an id, such as `romantic-comedy`. Throws like `genreRow`. */
-export function genreSlug(genre: string): string {
-  const slug = genreIdOf({ genre });
-  if (slug === null) throw new TriptychError('REQUEST_INVALID', 'genre: must contain a letter or a digit');
-  return slug;
-}
-
-/** Returns the id of a film's genre. Returns null if there is no genre or its name yields no id, as with non-Latin scripts. */
-export function genreIdOf({ genre }: { readonly genre?: unknown }): string | null {
-  if (typeof genre !== 'string') return null;
-  return (
-    genre
-      .normalize('NFD')
-      .toLowerCase()
-      .replaceAll(/[^a-z0-9]+/g, '-')
-      .replaceAll(/^-|-$/g, '') || null
-  );
+  return rowNamed(`genre.${genreSlug(genre)}`);
 }
 
 export interface CatalogRow {
@@ -44,7 +62,7 @@ export interface CatalogRow {
   readonly films: readonly Film[];
 }
 
-/** Returns the catalog rows: all films, then each genre in order of first appearance, then the top-rated films. */
+/** Returns the legacy rows: all films, then each genre in order of first appearance, then the top-rated films. */
 export function catalogRows(films: readonly Film[]): CatalogRow[] {
   const byGenre = Map.groupBy(
     films.filter((film) => genreIdOf(film) !== null),
@@ -52,7 +70,7 @@ export function catalogRows(films: readonly Film[]): CatalogRow[] {
   );
   return [
     { row: ALL_FILMS, films },
-    ...[...byGenre].map(([row, ofGenre]) => ({ row: { table: TABLE, row }, films: ofGenre })),
+    ...[...byGenre].map(([row, ofGenre]) => ({ row: rowNamed(row), films: ofGenre })),
     { row: TOP_RATED, films: topRated(films) },
   ];
 }

@@ -1,5 +1,5 @@
-/** The catalog's genres, ordered by number of films and then by name. A test checks this fixed list against the catalog. */
-import { genreSlug } from './catalog-rows.js';
+/** The genres of the sample films, ordered by number of films and then by name. A test checks this fixed list against them. */
+import { genreSlug } from './genre-ids.js';
 
 export interface Genre {
   readonly title: string;

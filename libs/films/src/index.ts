@@ -1,22 +1,30 @@
 export {
+  type CatalogEdit,
+  declineSampleFilms,
+  editCatalog,
+  loadSampleFilms,
+  offerSampleFilms,
+  readCatalog,
+} from './catalog-editor.js';
+export {
   ALL_FILMS,
   CATALOG_LOADED,
   type CatalogRow,
   catalogRows,
-  genreIdOf,
+  decodeFilm,
   genreRow,
-  genreSlug,
+  FILM_STAMPS,
+  newStamp,
+  shardOf,
   TOP_RATED,
 } from './catalog-rows.js';
-export {
-  CATALOG_FILMS_MAX,
-  type CatalogChanges,
-  type CatalogEdit,
-  editCatalog,
-  loadSampleFilms,
-  readCatalog,
-} from './catalog-editor.js';
-export { checkFilm, type Film, FILM_LIMITS, type FilmProblem, type Json } from './film.js';
 export { parseFilms, readFilms } from './film-catalog.js';
+export { byOrder, type CatalogEntry, FilmCollection, type KnownGenre } from './film-collection.js';
+export { checkFilm, type Film, FILM_LIMITS, type FilmProblem, type Json } from './film.js';
+export { FollowedCatalog } from './followed-catalog.js';
+export { genreIdOf, genreSlug } from './genre-ids.js';
 export { GENRES, type Genre } from './genres.js';
+export { CATALOG_BYTES_MAX, CATALOG_FILMS_MAX, type CatalogChanges } from './plan-edit.js';
+export { firstWhere } from './sorted-lists.js';
+export { CATALOG_PAGE_FILMS, StoredCatalog } from './stored-catalog.js';
 export { topRated, TOP_RATED_MAX, TOP_RATED_VOTES_MIN } from './top-rated.js';

@@ -4,19 +4,19 @@
  */
 import type { Film } from './film.js';
 
-/** Minimum number of votes. 1,782 of the 3,201 films qualify. */
+/** Minimum number of votes. 1,782 of the sample films qualify. */
 export const TOP_RATED_VOTES_MIN = 10_000;
-/** Maximum length of the list. The last film has a rating of 7.7. */
+/** Maximum length of the list. The last sample film has a rating of 7.7. */
 export const TOP_RATED_MAX = 300;
 
 export function topRated(films: readonly Film[]): Film[] {
   return films.filter(hasEnoughVotes).toSorted(byRating).slice(0, TOP_RATED_MAX);
 }
 
-function hasEnoughVotes({ imdbRating, imdbVotes }: Film): boolean {
+export function hasEnoughVotes({ imdbRating, imdbVotes }: Film): boolean {
   return imdbRating !== null && imdbVotes !== null && imdbVotes >= TOP_RATED_VOTES_MIN;
 }
 
-function byRating(a: Film, b: Film): number {
+export function byRating(a: Film, b: Film): number {
   return b.imdbRating! - a.imdbRating! || b.imdbVotes! - a.imdbVotes! || (a.id < b.id ? -1 : 1);
 }

@@ -11,7 +11,7 @@ import { layoutFor } from './data/data-directory.js';
 import { restoreCluster } from './data/restore-cluster.js';
 import { type ClusterHandle, openCluster } from './local-cluster.js';
 import { announcementOf } from './startup/announcement.js';
-import { catalogLoading } from './startup/catalog-loading.js';
+import { catalogLoading, withoutSamples } from './startup/catalog-loading.js';
 import { entriesIn } from './supervisor/entries.js';
 
 export interface RunPorts {
@@ -93,6 +93,6 @@ async function optionsOf(configuration: ClusterConfiguration, { build, environme
     application: configuration.application,
     ...(configuration.console && { console: path.join(programs, 'console'), tv: path.join(programs, 'tv') }),
     environment: { ...environment, TRIPTYCH_CORS: cors, TRIPTYCH_LOG_LEVEL: logLevel, TRIPTYCH_FAULTS: faults ? 'on' : 'off' },
-    ...catalogLoading(output),
+    ...(configuration.withoutSamples ? withoutSamples() : catalogLoading(output)),
   };
 }

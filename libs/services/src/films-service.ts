@@ -11,11 +11,21 @@ export interface FilmsPageRequest extends PageRequest {
   readonly genre?: string;
 }
 
+export interface FilmsPage extends PageReply<Film> {
+  /** The number of films on all pages, if the service can count them. */
+  readonly total?: number;
+  /**
+   * Any text that changes whenever a film does, and that all instances of the service agree on. Gateways check it every second.
+   * Without it, they must read the whole catalog periodically.
+   */
+  readonly version?: string;
+}
+
 export interface FilmsService {
   /** Errors: those of a store read. */
   readonly lookup: ServiceCall<FilmsLookup, LookupReply<Film>>;
   /** Lists films in catalog order. Errors: REQUEST_INVALID for a malformed genre name, and the store's read errors. */
-  readonly page: ServiceCall<FilmsPageRequest, PageReply<Film>>;
+  readonly page: ServiceCall<FilmsPageRequest, FilmsPage>;
   /** Lists films by descending rating. */
   readonly topRated: ServiceCall<PageRequest, PageReply<Film>>;
 }

@@ -27,7 +27,7 @@ export type {
   Rating,
   RatingsService,
 } from './film-marks.js';
-export type { FilmsLookup, FilmsPageRequest, FilmsService } from './films-service.js';
+export type { FilmsLookup, FilmsPage, FilmsPageRequest, FilmsService } from './films-service.js';
 export { defineList, isListDeclaration, type ListDeclaration, listRow } from './lists/list-declaration.js';
 export type { ListEntry, ListEvent, MapService, PlacedEntry, SetService } from './lists/list-service.js';
 export { storedList } from './lists/stored-list.js';
@@ -47,7 +47,8 @@ export type { Services } from './services.js';
 export { type GenreLookup, type GenreOf, genreLookup, knownGenresFirst } from './stored/genre-lookup.js';
 export { encodeAddedFrom } from './stored/favorite-value.js';
 export { favoritesRow, storedFavorites, type StoredFavoritesOptions } from './stored/stored-favorites.js';
-export { storedFilms } from './stored/stored-films.js';
+export { catalogOf } from './stored/service-catalog.js';
+export { storedCatalogOf, storedFilms } from './stored/stored-films.js';
 export {
   BOOKMARKS,
   encodeMark,

@@ -2,7 +2,7 @@
 import { map, mergeMap, type Observable, of } from 'rxjs';
 import type { PageReply, PageRequest } from './service.js';
 
-const PAGE_MAX = 500;
+export const PAGE_MAX = 500;
 
 /** Emits the first `limit` items, which may be Infinity, or an error of `page`. Cold; unsubscribing cancels the read. */
 export function readInPages<T>(

@@ -29,7 +29,7 @@ export interface RowFilmsRequest extends OfUser {
 }
 
 export interface RowsService {
-  /** Lists the rows in display order. `missing` names the rows that were omitted because favorites were unavailable. */
+  /** Lists the rows in display order. `missing` names the rows that were omitted because their data was unavailable. */
   readonly rows: ServiceCall<RowsRequest, { readonly rows: readonly FilmRow[]; readonly missing: readonly string[] }>;
   /** Film ids in display order. Errors: ITEM_NOT_FOUND if the row does not exist. */
   readonly films: ServiceCall<RowFilmsRequest, { readonly films: readonly string[] }>;

@@ -56,7 +56,7 @@ describe('docs/extend/services.md', () => {
     const zone = 'zone-a';
     loadFilms(store, [aFilm('heat-1995', { title: 'Heat' })]);
 
-    const films = storedFilms(store);
+    const films = storedFilms(store, clock);
     const genres = genreLookup(films, clock);
     genres.learning$.subscribe(); // loads the genres of the catalog
     const favorites = storedFavorites(store, { zone, genreOf: genres.genreOf });

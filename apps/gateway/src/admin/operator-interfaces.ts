@@ -19,6 +19,7 @@ import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, ProcessName, RANDOM } from '../tokens.js';
 import { AchievedLevels } from './achieved-levels.js';
 import { adminState } from './admin-state.js';
+import { catalogRoutes } from './catalog-routes.js';
 import { gatewayMetrics } from './gateway-metrics.js';
 import { RequestCounters } from './request-counters.js';
 import { servicesState } from './services-state.js';
@@ -86,6 +87,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       keysRoute(() => this.live.reloadKeys()),
       loopDelayRoute(),
       ...settingsRoutes(settings, this.options.environment ?? process.env, { store, clock, random, copies }),
+      ...catalogRoutes({ store: engine.store, clock, followed: this.services.catalog.source }),
       ...faultRoutes(faults && { links: faults }, this.log, clock),
     ];
   }

@@ -1,102 +1,112 @@
 import { type Film, readFilms } from '@app/films';
-import { storedFilms } from '@app/services';
-import { catalogWrites, loadFilms, memoryServices, type MemoryServices } from '@app/services/testing';
-import { TestCluster } from '@app/store/testing';
-import { causalSessionMemory } from '@app/store-client';
-import { clientOf } from '@app/store-client/testing';
+import { catalogOf, type FilmsPage, type FilmsService, storedFilms } from '@app/services';
+import { aFilm, loadFilms, memoryServices, type MemoryServices } from '@app/services/testing';
 import { SimClock } from '@app/time';
-import type { Subscription } from 'rxjs';
+import { map, type Subscription, throwError } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FILM_TABLES, TriptychError } from '@app/contracts';
-import { CatalogReader } from './catalog-reader.js';
+import { TriptychError } from '@app/contracts';
+import { CATALOG_AGE_MAX_MS, CatalogReader } from './catalog-reader.js';
 
-const FILMS = readFilms().slice(0, 250);
+const FILMS = readFilms().slice(0, 1_200);
+const NEW: Film = aFilm('new', { title: 'Something New' });
 
 let clock: SimClock;
 let services: MemoryServices;
 let reader: CatalogReader;
 let following: Subscription;
-let pages: number;
+/** The limits of the pages that were requested from a hosted service. */
+let limits: number[];
 beforeEach(() => {
   clock = new SimClock();
   services = memoryServices(clock, FILMS);
-  pages = 0;
-  const page: MemoryServices['films']['page'] = (request, context) => {
-    pages++;
-    return services.films.page(request, context);
-  };
-  reader = new CatalogReader({ page }, clock);
-  following = reader.following$.subscribe();
+  limits = [];
 });
 afterEach(() => following.unsubscribe());
 
-function isRead(): boolean {
-  let read = false;
-  reader.whenRead(clock.monotonicMs() + 1).subscribe({ next: () => (read = true), error: () => {} });
-  clock.advance(1);
-  return read;
+function follow(films: Pick<FilmsService, 'page' | 'topRated'>): void {
+  reader = new CatalogReader(catalogOf(films, clock), clock);
+  following = reader.following$.subscribe();
+}
+
+/** Follows a hosted service whose pages have the given metadata. */
+function followHosted(metadataOf: (page: FilmsPage) => Partial<FilmsPage>, topRated = services.films.topRated): void {
+  follow({
+    topRated,
+    page: (request, context) => {
+      limits.push(request.limit);
+      return services.films.page(request, context).pipe(map((page) => ({ ...page, version: undefined, ...metadataOf(page) })));
+    },
+  });
+}
+
+function isIndexed(): boolean {
+  let isDone = false;
+  reader
+    .whenRead(Infinity)
+    .subscribe(() => (isDone = true))
+    .unsubscribe();
+  return isDone;
 }
 
 describe('the reader of the catalog', () => {
-  it('reads it in pages, between which others have their turn', () => {
-    expect([isRead(), reader.index.size]).toEqual([false, 100]);
+  it('indexes it in slices, between which others have their turn', () => {
+    follow(services.films);
+    expect([isIndexed(), reader.index.size, reader.fresh?.size]).toEqual([false, 500, 1_200]);
     clock.advance(20);
-    expect([isRead(), reader.index.size, pages]).toEqual([true, 250, 4]);
+    expect([isIndexed(), reader.index.size]).toEqual([true, 1_200]);
   });
 
-  it('refuses a genre as unknown only once it has read all', () => {
-    expect([isRead(), reader.index.genres().some(({ id }) => id === 'documentary')]).toEqual([false, false]);
+  it('rejects a genre as unknown only once it has read all films', () => {
+    services.store.delayMs = 1;
+    follow(storedFilms(services.store, clock));
     expect(['Documentary', 'Opera'].map((genre) => reader.genreIdOf(genre))).toEqual(['documentary', 'opera']);
-    clock.advance(20);
-    expect(isRead()).toBe(true);
-    expect(() => reader.genreIdOf('Opera')).toThrow('genre: unknown; known: ');
+    clock.advance(100);
+    expect(() => reader.genreIdOf('Opera')).toThrow('genre: unknown; known: Drama, ');
   });
 
-  it('notices changes within half a minute, and asks little while there are none', () => {
-    clock.advance(600_000);
-    const before = pages;
-    clock.advance(600_000);
-    expect(pages - before).toBe(20);
-    loadFilms(services.store, [{ ...FILMS[0]!, id: 'new', title: 'Something New' } satisfies Film]);
-    clock.advance(30_100);
+  it.each<[string, (page: FilmsPage) => Partial<FilmsPage>]>([
+    ['`version`', ({ version }) => ({ version })],
+    ['`seen`', ({ version }) => ({ seen: Buffer.from(version!) })],
+  ])('asks a hosted service with %s for one film a second, and notices a change at once', (_, metadataOf) => {
+    followHosted(metadataOf);
+    clock.advance(10_000);
+    expect(limits).toEqual([1, 400, 400, 400, ...Array.from({ length: 10 }, () => 1)]);
+    loadFilms(services.store, [NEW]);
+    clock.advance(1_020);
     expect(reader.index.search('something new', 5)[0]).toBe('new');
   });
 
-  it('asks as little of a replicated store whose other rows keep changing', () => {
-    const cluster = new TestCluster({ seed: 3, nodesPerZone: 1, settings: { tables: FILM_TABLES } });
-    const { store } = clientOf(cluster);
-    const load = (films: readonly Film[]) =>
-      catalogWrites(films).forEach((write) => cluster.run(store.write(write, cluster.context(2_000))));
-    load(FILMS.slice(0, 5));
-    const limits: number[] = [];
-    const page: MemoryServices['films']['page'] = (request, context) => {
-      limits.push(request.limit);
-      return storedFilms(store).page(request, context);
-    };
-    const overCluster = new CatalogReader({ page }, cluster.clock, causalSessionMemory);
-    following.add(overCluster.following$.subscribe());
-    for (let second = 0; second < 40; second++) {
-      cluster.add('ann', `film-${second}`);
-      cluster.advance(1_000);
-    }
-    expect(limits).toEqual([1, 100, 1, 1, 1, 1, 1]);
-    load([FILMS[5]!]);
-    cluster.advance(30_100);
-    expect(overCluster.index.size).toBe(6);
+  it('reads any other service again at a rate of one page a second, even if it has no ranking', () => {
+    followHosted(
+      () => ({}),
+      () => throwError(() => new Error('not implemented')),
+    );
+    clock.advance(29_500);
+    expect(limits.filter((limit) => limit > 1)).toHaveLength(30);
+    loadFilms(services.store, [{ ...NEW, imdbRating: 10 }]);
+    clock.advance(3_000);
+    expect([reader.index.search('something new', 5)[0], reader.fresh!.topRated()[0]!.id]).toEqual(['new', 'new']);
   });
 
-  it('tries again when the catalog fails, and keeps what it knows', () => {
-    clock.advance(100);
-    for (let time = 0; time < 3; time++) {
-      services.store.failNext(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'));
-      clock.advance(2_000);
-    }
-    expect([isRead(), reader.index.size]).toEqual([true, 250]);
+  it('keeps what it knows while the catalog fails, and calls it fresh for a minute', () => {
+    let isDown = false;
+    followHosted(({ version }) => {
+      if (isDown) throw new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
+      return { version };
+    });
+    isDown = true;
+    clock.advance(CATALOG_AGE_MAX_MS - 1);
+    expect(reader.fresh?.size).toBe(1_200);
+    clock.advance(1);
+    expect([reader.fresh, reader.index.size]).toEqual([null, 1_200]);
+    isDown = false;
+    clock.advance(1_000);
+    expect(reader.fresh?.size).toBe(1_200);
   });
 
   it('stops when it is unsubscribed', () => {
+    followHosted(({ version }) => ({ version }));
     following.unsubscribe();
-    clock.advance(60_000);
-    expect(pages).toBe(2);
+    expect(clock.pending).toBe(0);
   });
 });

@@ -1,13 +1,13 @@
 /**
- * Keeps the film index in sync with the catalog. The catalog is read in small pages with pauses, so that requests are not
- * delayed. After that, the reader periodically checks for changes with one small read, and reloads the whole catalog if it has
- * changed.
+ * Keeps the gateway's copy of the catalog and its search index current, whether the films service is built in or hosted. It
+ * checks for changes every second. Titles are indexed in short slices, so that requests are not delayed.
  */
 import {
   catchError,
   concatMap,
   defer,
   EMPTY,
+  exhaustMap,
   expand,
   ignoreElements,
   last,
@@ -19,119 +19,118 @@ import {
   tap,
 } from 'rxjs';
 import { pause, withDeadline } from '@app/circuit';
-import { serviceContext, TriptychError } from '@app/contracts';
-import { type Film, genreSlug } from '@app/films';
-import type { SessionMemory } from '@app/list-store';
-import type { FilmsService, PageReply, PageRequest } from '@app/services';
+import { type CallContext, TriptychError } from '@app/contracts';
+import { type FilmCollection, type FollowedCatalog, genreSlug } from '@app/films';
 import type { Clock } from '@app/time';
 import { FilmIndex } from './film-index.js';
 import { genreMeant } from './genre-names.js';
 
-const PAGE_FILMS = 100;
-const PAGE_PAUSE_MS = 5;
-const PAGE_TIMEOUT_MS = 2_000;
-/**
- * The check interval after a change. It is short because the catalog is probably still being loaded. The interval doubles after
- * each check that finds no change.
- */
-const CHECK_MIN_MS = 1_000;
-const CHECK_MAX_MS = 30_000;
-/**
- * Maximum interval if the films service returns no `seen` (the version of the catalog). Every check must then read the whole
- * catalog.
- */
-const REREAD_MAX_MS = 600_000;
-
-interface Checked {
-  /** The `seen` of the last catalog read, or null if that read failed. */
-  readonly seen: Uint8Array | null;
-  readonly nextCheckMs: number;
-}
+export const CHECK_INTERVAL_MS = 1_000;
+/** Catalog data is used without a call, and without being flagged as degraded, until it is this old. */
+export const CATALOG_AGE_MAX_MS = 60_000;
+/** The work in one slice. Indexing or removing a title costs as much as comparing about 50 unchanged films. */
+const SLICE = { cost: 25_000, costOfTitle: 50, pauseMs: 1 };
+/** An error message lists at most this many genres. */
+const GENRES_NAMED_MAX = 30;
 
 export class CatalogReader {
-  readonly #read$ = new ReplaySubject<FilmIndex>(1);
-  #isRead = false;
+  readonly index = new FilmIndex();
+  readonly #read$ = new ReplaySubject<FilmCollection>(1);
+  readonly #indexed$ = new ReplaySubject<FilmIndex>(1);
+  #indexedVersion: string | null = null;
+  #checkedAtMs = -Infinity;
+  #hasFailed = false;
 
   constructor(
-    private readonly films: Pick<FilmsService, 'page'>,
+    readonly source: FollowedCatalog,
     private readonly clock: Clock,
-    private readonly memory?: Pick<SessionMemory, 'isSameState'>,
-    readonly index: FilmIndex = new FilmIndex(),
   ) {}
 
-  /** Keeps the index in sync until unsubscribed, and never completes or fails. Subscribe once, when the process starts. */
-  readonly following$: Observable<never> = defer(() => this.#check({ seen: null, nextCheckMs: CHECK_MIN_MS })).pipe(
-    expand((before) => pause(this.clock, before.nextCheckMs).pipe(concatMap(() => this.#check(before)))),
+  /** Follows the catalog until unsubscribed, and never completes or fails. Subscribe once, when the process starts. */
+  readonly following$: Observable<never> = defer(() => this.#check()).pipe(
+    expand(() => pause(this.clock, CHECK_INTERVAL_MS).pipe(concatMap(() => this.#check()))),
+    exhaustMap((films) => (films === null || films.version === this.#indexedVersion ? EMPTY : this.#index(films))),
     ignoreElements(),
   );
 
-  /**
-   * Resolves `text` to a genre id. Unknown names are accepted if the catalog has not been read yet or has no genres.
-   * @throws REQUEST_INVALID for an unknown genre; the message lists the known ones
-   */
-  genreIdOf(text: string): string {
-    const genres = this.index.genres();
-    const meant = genreMeant(text, genres);
-    if (meant !== null) return meant.id;
-    if (!this.#isRead || genres.length === 0) return genreSlug(text);
-    throw new TriptychError('REQUEST_INVALID', `genre: unknown; known: ${genres.map(({ name }) => name).join(', ')}`);
+  /** The catalog, or null if no check has succeeded for CATALOG_AGE_MAX_MS. */
+  get fresh(): FilmCollection | null {
+    return this.clock.monotonicMs() - this.#checkedAtMs < CATALOG_AGE_MAX_MS ? this.source.latest : null;
   }
 
-  /** Emits the index once the catalog has been read. Errors: DEADLINE_EXCEEDED. */
-  whenRead(deadlineMs: number): Observable<FilmIndex> {
+  /** Whether the catalog has never been read, although that has been tried. */
+  get isUnreadable(): boolean {
+    return this.#hasFailed && this.source.latest === null;
+  }
+
+  /**
+   * Resolves `text` to a genre id. Unknown names are accepted if the catalog has not been read yet or has no genres.
+   * @throws REQUEST_INVALID for an unknown genre; the message lists the largest known ones
+   */
+  genreIdOf(text: string): string {
+    const genres = (this.#checkedAtMs > -Infinity && this.source.latest?.genres()) || [];
+    const meant = genreMeant(text, genres);
+    if (meant !== null) return meant.id;
+    if (genres.length === 0) return genreSlug(text);
+    const names = genres.slice(0, GENRES_NAMED_MAX).map(({ name }) => name);
+    if (genres.length > names.length) names.push(`and ${genres.length - names.length} more in /v1/genres`);
+    throw new TriptychError('REQUEST_INVALID', `genre: unknown; known: ${names.join(', ')}`);
+  }
+
+  /** Emits the catalog once it has been read. Errors: DEADLINE_EXCEEDED. */
+  films({ deadlineMs }: CallContext): Observable<FilmCollection> {
     return this.#read$.pipe(take(1), withDeadline(this.clock, deadlineMs));
   }
 
-  #check({ seen: before, nextCheckMs }: Checked): Observable<Checked> {
-    return this.#page({ limit: 1 }).pipe(
-      concatMap(({ seen }) => {
-        const isTold = seen.length > 0;
-        const isSame =
-          isTold && before !== null && (Buffer.compare(seen, before) === 0 || this.memory?.isSameState?.(seen, before) === true);
-        return (isSame ? of(false) : this.#readAll()).pipe(
-          map((hasChanged) => ({
-            seen,
-            nextCheckMs:
-              hasChanged || this.index.size === 0
-                ? CHECK_MIN_MS
-                : Math.min(2 * nextCheckMs, isTold ? CHECK_MAX_MS : REREAD_MAX_MS),
-          })),
-        );
+  /** Emits the index once the whole catalog has been read and indexed. Errors: DEADLINE_EXCEEDED. */
+  whenRead(deadlineMs: number): Observable<FilmIndex> {
+    return this.#indexed$.pipe(take(1), withDeadline(this.clock, deadlineMs));
+  }
+
+  /** Emits null if the check fails. */
+  #check(): Observable<FilmCollection | null> {
+    return this.source.refresh().pipe(
+      tap((films) => {
+        this.#checkedAtMs = this.clock.monotonicMs();
+        this.#read$.next(films);
       }),
-      catchError(() => of({ seen: null, nextCheckMs: CHECK_MIN_MS })),
+      catchError(() => {
+        this.#hasFailed = true;
+        return of(null);
+      }),
     );
   }
 
-  /** Emits whether anything has changed. */
-  #readAll(): Observable<boolean> {
-    return defer(() => {
-      let hasChanged = false;
-      this.index.beginReading();
-      return this.#page({ limit: PAGE_FILMS }).pipe(
-        expand(({ next }) =>
-          next === null
-            ? EMPTY
-            : pause(this.clock, PAGE_PAUSE_MS).pipe(concatMap(() => this.#page({ limit: PAGE_FILMS, after: next }))),
-        ),
-        tap(({ items }) => {
-          for (const film of items) hasChanged = this.index.put(film) || hasChanged;
-        }),
-        last(),
-        map(() => this.index.endReading() || hasChanged),
-        tap(() => {
-          this.#isRead = true;
-          this.#read$.next(this.index);
-        }),
-      );
-    });
+  #index(films: FilmCollection): Observable<void> {
+    const { version } = films;
+    const costs = this.#updateIndex(films);
+    const slice = (): boolean => {
+      for (let spent = 0; spent < SLICE.cost;) {
+        const step = costs.next();
+        if (step.done) return true;
+        spent += step.value;
+      }
+      return false;
+    };
+    return defer(() => of(slice())).pipe(
+      expand((isDone) => (isDone ? EMPTY : pause(this.clock, SLICE.pauseMs).pipe(map(slice)))),
+      last(),
+      map(() => {
+        // If the catalog changed meanwhile, it may later return to `version`, which the index would then not match.
+        this.#indexedVersion = films.version === version ? version : null;
+        this.#indexed$.next(this.index);
+      }),
+    );
   }
 
-  #page(request: PageRequest): Observable<PageReply<Film>> {
-    return defer(() =>
-      this.films.page(
-        { level: 'QUORUM', fallback: 'ONE', ...request },
-        serviceContext('catalog-reader', this.clock.monotonicMs() + PAGE_TIMEOUT_MS),
-      ),
-    );
+  /** Yields the cost of each step. */
+  *#updateIndex(films: FilmCollection): Generator<number, void> {
+    const entries = films.entries();
+    for (const id of this.index.ids()) {
+      const isGone = films.entry(id) === undefined;
+      if (isGone) this.index.remove(id);
+      yield isGone ? SLICE.costOfTitle : 1;
+    }
+    for (const [order, { film }] of entries.entries()) yield this.index.put(film, order) ? SLICE.costOfTitle : 1;
   }
 }

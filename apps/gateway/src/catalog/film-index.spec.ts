@@ -4,11 +4,11 @@ import { FilmIndex } from './film-index.js';
 
 const index = new FilmIndex();
 beforeAll(() => {
-  index.beginReading();
   for (const film of readFilms()) index.put(film);
 });
 
-const aFilm = (id: string, title: string, more: Partial<Film> = {}): Film => ({ ...readFilms()[0]!, id, title, ...more });
+const [SOME_FILM] = readFilms();
+const aFilm = (id: string, title: string, more: Partial<Film> = {}): Film => ({ ...SOME_FILM!, id, title, ...more });
 
 describe('a search by title', () => {
   it.each([
@@ -48,8 +48,8 @@ describe('a search by title', () => {
   });
 
   it('finds only films of a genre if one is given', () => {
-    expect(index.search('alien', 50, 'horror')).toContain('alien-1979');
-    expect(index.search('alien', 50, 'western')).toEqual([]);
+    expect(index.search('alien', 50, ({ genre }) => genre === 'Horror')).toContain('alien-1979');
+    expect(index.search('alien', 50, ({ genre }) => genre === 'Western')).toEqual([]);
   });
 
   it('works in other scripts', () => {
@@ -60,51 +60,32 @@ describe('a search by title', () => {
   });
 });
 
-it('follows changes of titles, genres and films', () => {
-  const changing = new FilmIndex();
-  const read = (...films: Film[]): boolean => {
-    changing.beginReading();
-    const changes = films.map((film) => changing.put(film));
-    return changing.endReading() || changes.includes(true);
-  };
-  const [heat, ran] = [aFilm('heat', 'Heat', { genre: 'Action' }), aFilm('ran', 'Ran', { genre: 'Drama' })];
-  expect([read(heat, ran), read(heat, ran)]).toEqual([true, false]);
-  expect(changing.genres()).toEqual([
-    { id: 'action', name: 'Action', count: 1 },
-    { id: 'drama', name: 'Drama', count: 1 },
+it('after changes and removals, ranks like an index that was built anew', () => {
+  const [changed, built] = [new FilmIndex(), new FilmIndex()];
+  const films = readFilms().slice(0, 600);
+  for (const film of films) changed.put({ ...film, title: `${film.title} Returns` });
+  for (const { id } of films.slice(0, 200)) changed.remove(id);
+  for (const [order, film] of films.slice(100).entries()) for (const each of [changed, built]) each.put(film, order);
+  expect([changed.size, changed.titleOf(films[0]!.id), changed.titleOf(films[100]!.id)]).toEqual([
+    500,
+    undefined,
+    films[100]!.title,
   ]);
-  expect(read({ ...heat, title: 'Cold', genre: 'Drama' })).toBe(true);
-  expect([changing.search('heat', 5), changing.search('ran', 5), changing.search('cold', 5), changing.size]).toEqual([
-    [],
-    [],
-    ['heat'],
-    1,
-  ]);
-  expect(changing.genres()).toEqual([{ id: 'drama', name: 'Drama', count: 1 }]);
+  for (const typed of ['returns', 'the', 'love', 'dya', ...films.slice(50, 150).map(({ title }) => title)])
+    expect(changed.search(typed, 10)).toEqual(built.search(typed, 10));
+});
+
+it('examines a small part of the films that match a common word', () => {
+  const large = new FilmIndex();
+  for (let at = 0; at < 5_000; at++) large.put(aFilm(`film-${at}`, 'Love', { imdbVotes: (at * 7_919) % 5_000 }));
+  let examined = 0;
+  expect(large.search('love', 10, () => ++examined > 0)).toHaveLength(10);
+  expect(examined).toBeLessThan(200);
 });
 
 it('takes films as others have put them into the catalog', () => {
   const odds = new FilmIndex();
-  for (const odd of [
-    { id: 'a', title: '1917' },
-    { id: 'b', title: 1917, genre: 'Драма' },
-    { id: 'c', title: 'C', genre: 'Comedy' },
-    { id: 'no id', title: '1917' },
-  ])
+  for (const odd of [{ id: 'a', title: '1917' }, { id: 'b', title: 1917 }, { id: 'c' }, { id: 'no id', title: '1917' }])
     odds.put(odd as unknown as Film);
-  expect([odds.search('1917', 5).sort(), odds.size, odds.genres()]).toEqual([
-    ['a', 'b'],
-    3,
-    [{ id: 'comedy', name: 'Comedy', count: 1 }],
-  ]);
-  expect([odds.search('1917', 5, 'comedy'), odds.genreOf('a'), odds.genreOf('b')]).toEqual([[], null, null]);
-});
-
-describe('the genre of a film', () => {
-  it('is its id, null without one, and undefined for a film that is not known', () => {
-    const some = new FilmIndex();
-    some.put(aFilm('a', 'A', { genre: 'Romantic Comedy' }));
-    some.put(aFilm('b', 'B', { genre: null }));
-    expect(['a', 'b', 'c'].map((film) => some.genreOf(film))).toEqual(['romantic-comedy', null, undefined]);
-  });
+  expect([odds.search('1917', 5), odds.size]).toEqual([['a', 'b'], 3]);
 });

@@ -1,173 +1,175 @@
 /**
- * An in-memory index for typo-tolerant title search and for genres. It uses about 1 kB per film. MiniSearch builds an inverted
- * index, so a search does not scan every title.
+ * An in-memory index for typo-tolerant title search. Matches are ranked by BM25+ (Lv and Zhai, CIKM 2011) and by popularity.
+ *
+ * Scores are summed in arrays that all searches share, and only the best films are kept. General-purpose search libraries create
+ * an object for every match, which makes a common word in a large catalog cost many milliseconds.
  */
-import MiniSearch, { type Query, type SearchOptions } from 'minisearch';
 import { ID_PATTERN } from '@app/contracts';
-import { type Film, genreIdOf } from '@app/films';
+import { type Film, firstWhere } from '@app/films';
+import { bitCount } from './letter-sets.js';
+import { type Term, TermDictionary } from './term-dictionary.js';
 import { termsOfTitle, typedTerms } from './title-terms.js';
 
-export interface KnownGenre {
-  /** The value for `?genre=`, such as `romantic-comedy`. */
-  readonly id: string;
-  readonly name: string;
-  readonly count: number;
-}
+/** Bounds the cost of a search. No title needs more terms to be found. */
+const TYPED_TERMS_MAX = 8;
+const BM25 = { k: 1.2, b: 0.7, delta: 0.5 };
+/** The weight of an inexact match, relative to an exact one. */
+const WEIGHTS = { prefix: 0.375, typo: 0.45, swap: 0.3 };
 
-interface IndexedFilm extends Pick<Film, 'id' | 'title' | 'year' | 'genre' | 'imdbVotes'> {
-  /** Sequence number of the last catalog scan that contained the film. */
-  reading: number;
-  /** A ranking boost from 1 to about 2, because most searches are for popular films. */
+/** The first pass requires every word, as a prefix or with up to two wrong letters. The last resort takes any word, with more. */
+type Pass = 'careful' | 'lenient';
+
+interface Match {
+  readonly term: Term;
   readonly weight: number;
 }
 
-/** Films beyond this number are not indexed. */
-export const INDEXED_FILMS_MAX = 100_000;
-/** Bounds the cost of a search. No title needs more terms to be found. */
-const TYPED_TERMS_MAX = 8;
-
 export class FilmIndex {
-  readonly #titles = new MiniSearch<IndexedFilm>({ fields: ['title'], tokenize: termsOfTitle, processTerm: (term) => term });
-  readonly #films = new Map<string, IndexedFilm>();
-  readonly #genres = new Map<string, { readonly name: string; count: number }>();
-  #sortedGenres: readonly KnownGenre[] | null = null;
-  #reading = 0;
+  readonly #dictionary = new TermDictionary();
+  /** Each film has a slot, which is its index in the arrays below. */
+  readonly #slots = new Map<string, number>();
+  readonly #freeSlots: number[] = [];
+  readonly #films: (Film | null)[] = [];
+  readonly #orders: number[] = [];
+  readonly #termCounts: number[] = [];
+  /** A ranking boost from 1 to about 2, because most searches are for popular films. */
+  readonly #popularities: number[] = [];
+  #termCountSum = 0;
+  #scores = new Float64Array(0);
+  /** Bit n is set if the film matches the nth typed term. */
+  #matched = new Uint8Array(0);
 
   get size(): number {
-    return this.#films.size;
+    return this.#slots.size;
   }
 
-  /** Returns the film's genre id, null if it has no genre, or undefined if the film is not indexed. */
-  genreOf(film: string): string | null | undefined {
-    const known = this.#films.get(film);
-    return known && genreIdOf(known);
+  ids(): IteratorObject<string> {
+    return this.#slots.keys();
   }
 
   /** Returns undefined if the film is not indexed. */
   titleOf(film: string): string | undefined {
-    return this.#films.get(film)?.title;
-  }
-
-  beginReading(): void {
-    this.#reading++;
-  }
-
-  /** Adds or updates a film, and returns whether the index changed. */
-  put(film: Film): boolean {
-    const { id, title, year, genre, imdbVotes } = film;
-    // Skip a film with an invalid id. Search results are looked up in one batch, and one invalid id would fail the whole batch.
-    if (!ID_PATTERN.test(id)) return false;
-    const known = this.#films.get(id);
-    if (known !== undefined) {
-      known.reading = this.#reading;
-      if (known.title === String(title ?? '') && known.year === year && known.genre === genre && known.imdbVotes === imdbVotes)
-        return false;
-      this.#remove(known);
-    } else if (this.#films.size >= INDEXED_FILMS_MAX) return false;
-    const indexed = {
-      id,
-      title: String(title ?? ''),
-      year,
-      genre,
-      imdbVotes,
-      reading: this.#reading,
-      weight: 1 + Math.log10(1 + (imdbVotes ?? 0)) / 6,
-    };
-    this.#films.set(id, indexed);
-    this.#titles.add(indexed);
-    this.#count(genre, 1);
-    return true;
-  }
-
-  /** Removes the films that were not passed to `put` since `beginReading`, and returns whether any were removed. */
-  endReading(): boolean {
-    const gone = [...this.#films.values()].filter(({ reading }) => reading !== this.#reading);
-    for (const film of gone) this.#remove(film);
-    return gone.length > 0;
-  }
-
-  /** Returns the genres, largest first. */
-  genres(): readonly KnownGenre[] {
-    this.#sortedGenres ??= [...this.#genres]
-      .map(([id, { name, count }]) => ({ id, name, count }))
-      .toSorted((a, b) => b.count - a.count || (a.id < b.id ? -1 : 1));
-    return this.#sortedGenres;
+    const slot = this.#slots.get(film);
+    return slot === undefined ? undefined : titleOf(this.#films[slot]!);
   }
 
   /**
-   * Returns film ids, best match first.
-   * @param genre a genre id to filter by
+   * Adds or updates a film, and returns whether its title had to be indexed.
+   * @param order the film's place in the catalog, which decides between equally good matches
    */
-  search(text: string, limit: number, genre?: string): string[] {
+  put(film: Film, order = this.size): boolean {
+    let slot = this.#slots.get(film.id);
+    const hasNewTitle = slot === undefined || this.#films[slot]!.title !== film.title;
+    if (slot === undefined || hasNewTitle) {
+      // Search results are looked up in one batch, and one invalid id would fail the whole batch.
+      if (typeof film.id !== 'string' || !ID_PATTERN.test(film.id)) return false;
+      this.remove(film.id);
+      slot = this.#freeSlots.pop() ?? this.#films.length;
+      this.#slots.set(film.id, slot);
+      const terms = termsOfTitle(titleOf(film));
+      for (const term of terms) this.#dictionary.add(term, slot);
+      this.#termCountSum += this.#termCounts[slot] = terms.length;
+    }
+    this.#films[slot] = film;
+    this.#orders[slot] = order;
+    this.#popularities[slot] = 1 + (Math.log10(1 + (film.imdbVotes ?? 0)) / 6 || 0);
+    return hasNewTitle;
+  }
+
+  remove(film: string): void {
+    const slot = this.#slots.get(film);
+    if (slot === undefined) return;
+    for (const term of termsOfTitle(titleOf(this.#films[slot]!))) this.#dictionary.remove(term, slot);
+    this.#termCountSum -= this.#termCounts[slot]!;
+    this.#films[slot] = null;
+    this.#slots.delete(film);
+    this.#freeSlots.push(slot);
+  }
+
+  /** Returns the ids of the wanted films, best match first. */
+  search(text: string, limit: number, isWanted: (film: Film) => boolean = () => true): string[] {
     const terms = typedTerms(text).slice(0, TYPED_TERMS_MAX);
-    const isOfGenre = (film: IndexedFilm): boolean => genre === undefined || genreIdOf(film) === genre;
-    const find = (wanted: readonly string[], options: SearchOptions, isWanted = isOfGenre): string[] => {
-      const found = this.#titles.search(
-        { ...options, queries: wanted.map(orSwapped) },
-        {
-          boostDocument: (id) => this.#films.get(id as string)!.weight,
-          filter: ({ id }) => isWanted(this.#films.get(id as string)!),
-        },
-      );
-      return found.slice(0, limit).map(({ id }) => id as string);
-    };
     if (terms.length === 0) return [];
-    const found = find(terms, CAREFUL);
+    const found = this.#find(terms, 'careful', limit, isWanted);
     if (found.length > 0) return found;
     // In a query such as "Heat 1995", the year is not part of the title, so try it as a filter.
     const year = terms.find((term) => /^(18|19|20)\d\d$/.test(term));
     const others = terms.filter((term) => term !== year);
     if (year !== undefined && others.length > 0) {
-      const ofYear = find(others, CAREFUL, (film) => isOfGenre(film) && film.year === Number(year));
+      const ofYear = this.#find(others, 'careful', limit, (film) => film.year === Number(year) && isWanted(film));
       if (ofYear.length > 0) return ofYear;
     }
-    return find(terms, LENIENT);
+    return this.#find(terms, 'lenient', limit, isWanted);
   }
 
-  #remove(film: IndexedFilm): void {
-    this.#films.delete(film.id);
-    this.#titles.discard(film.id);
-    this.#count(film.genre, -1);
+  #find(typed: readonly string[], pass: Pass, limit: number, isWanted: (film: Film) => boolean): string[] {
+    if (this.#scores.length < this.#films.length) {
+      this.#scores = new Float64Array(2 * this.#films.length);
+      this.#matched = new Uint8Array(2 * this.#films.length);
+    }
+    const [scores, matched, orders] = [this.#scores, this.#matched, this.#orders];
+    const touched: number[] = [];
+    let required = 0;
+    // Long words tend to be rare, which leaves few films for the others to score.
+    for (const [at, word] of typed.toSorted((a, b) => b.length - a.length).entries()) {
+      let hasMatch = false;
+      for (const match of this.#matchesOf(word, pass)) hasMatch = this.#score(match, 1 << at, required, touched) || hasMatch;
+      if (pass === 'lenient') continue;
+      required |= 1 << at;
+      if (!hasMatch) break;
+    }
+    const best: { readonly slot: number; readonly score: number }[] = [];
+    for (const slot of touched) {
+      const words = matched[slot]!;
+      const score = scores[slot]! * this.#popularities[slot]! * bitCount(words);
+      scores[slot] = matched[slot] = 0;
+      if ((words & required) !== required || (best.length === limit && score < best[limit - 1]!.score)) continue;
+      const place = firstWhere(best, (other) =>
+        score === other.score ? orders[slot]! < orders[other.slot]! : score > other.score,
+      );
+      if (place === limit || !isWanted(this.#films[slot]!)) continue;
+      best.splice(place, 0, { slot, score });
+      if (best.length > limit) best.pop();
+    }
+    return best.map(({ slot }) => this.#films[slot]!.id);
   }
 
-  #count(genre: string | null, change: 1 | -1): void {
-    const id = genreIdOf({ genre });
-    if (genre === null || id === null) return;
-    this.#sortedGenres = null;
-    const known = this.#genres.get(id) ?? { name: genre, count: 0 };
-    known.count += change;
-    if (known.count > 0) this.#genres.set(id, known);
-    else this.#genres.delete(id);
+  /** Adds a match to the score of each of its films that has the `required` words. Returns whether there is such a film. */
+  #score({ term: { films }, weight }: Match, word: number, required: number, touched: number[]): boolean {
+    const { k, b, delta } = BM25;
+    const scores = this.#scores;
+    const matched = this.#matched;
+    const meanTermCount = this.#termCountSum / this.size;
+    const rarity = Math.log(1 + (this.size - films.length + 0.5) / (films.length + 0.5));
+    let hasMatch = false;
+    for (const slot of films) {
+      if ((matched[slot]! & required) !== required) continue;
+      if (matched[slot] === 0) touched.push(slot);
+      matched[slot]! |= word;
+      scores[slot]! += weight * rarity * (delta + (k + 1) / (1 + k * (1 - b + (b * this.#termCounts[slot]!) / meanTermCount)));
+      hasMatch = true;
+    }
+    return hasMatch;
+  }
+
+  #matchesOf(word: string, pass: Pass): Match[] {
+    const matches: Match[] = [];
+    const add = (term: Term | undefined, weight: number): void => void (term && matches.push({ term, weight }));
+    add(this.#dictionary.get(word), 1);
+    if (/^\d+$/.test(word)) return matches;
+    const isPrefix = pass === 'careful' && word.length > 1;
+    for (const term of isPrefix ? this.#dictionary.extending(word) : [])
+      add(term, (WEIGHTS.prefix * term.text.length) / (term.text.length + 0.3 * (term.text.length - word.length)));
+    const typosMax = word.length < 4 ? 0 : pass === 'lenient' ? Math.round(word.length / 3) : word.length < 6 ? 1 : 2;
+    for (const { term, distance } of this.#dictionary.near(word, typosMax))
+      if (!(isPrefix && term.text.startsWith(word))) add(term, (WEIGHTS.typo * term.text.length) / (term.text.length + distance));
+    // Swapping two adjacent letters counts as two edits, which is more than a short word is allowed.
+    if (word.length >= 3 && word.length <= 5)
+      for (let at = 1; at < word.length; at++)
+        add(this.#dictionary.get(word.slice(0, at - 1) + word[at] + word[at - 1] + word.slice(at + 1)), WEIGHTS.swap);
+    return matches;
   }
 }
 
-const isNumber = (term: string): boolean => /^\d+$/.test(term);
-const asIs = { tokenize: (term: string) => [term] };
-
-/** The first pass. Every word must match, as a prefix or with up to two wrong letters. */
-const CAREFUL: SearchOptions = {
-  ...asIs,
-  combineWith: 'AND',
-  prefix: (term) => term.length > 1 && !isNumber(term),
-  fuzzy: (term) => (isNumber(term) || term.length < 4 ? 0 : term.length < 6 ? 1 : 2),
-};
-/** The last resort. Any word may match, with more wrong letters. */
-const LENIENT: SearchOptions = {
-  ...CAREFUL,
-  combineWith: 'OR',
-  prefix: false,
-  fuzzy: (term) => (isNumber(term) || term.length < 4 ? 0 : Math.round(term.length / 3)),
-};
-
-/**
- * Extends a short term so that it also matches with two adjacent letters swapped. Fuzzy matching counts a swap as two edits,
- * which is more than it allows for a short term.
- */
-function orSwapped(term: string): Query {
-  if (isNumber(term) || term.length < 3 || term.length > 5) return term;
-  const swapped = Array.from(term.slice(1), (letter, at) => term.slice(0, at) + letter + term[at] + term.slice(at + 2));
-  return {
-    combineWith: 'OR',
-    queries: [term, { ...asIs, queries: swapped, combineWith: 'OR', prefix: false, fuzzy: false, boostTerm: () => 0.3 }],
-  };
-}
+/** A hosted films service may return a number, or no title. */
+const titleOf = ({ title }: Film): string => String(title ?? '');

@@ -2,8 +2,7 @@
  * Matches user input to a genre, ignoring case and plurals. Common synonyms match too, as does either half of a name that
  * contains a slash.
  */
-import { genreSlug } from '@app/films';
-import type { KnownGenre } from './film-index.js';
+import { genreIdOf, genreSlug, type KnownGenre } from '@app/films';
 
 const SAME = [
   ['science-fiction', 'sci-fi', 'scifi', 'sf'],
@@ -14,11 +13,25 @@ const SAME = [
 ];
 const USUAL_NAME = new Map(SAME.flatMap(([usual, ...others]) => others.map((other) => [other, usual!])));
 
-/** @throws REQUEST_INVALID if the text cannot be converted to a genre id */
+/** The spellings of each list of genres. A catalog may have thousands of genres, and changes seldom. */
+const spellings = new WeakMap<readonly KnownGenre[], Record<'ids' | 'names', Map<string, KnownGenre>>>();
+
+/**
+ * @param genres of two genres with the same plain name, the first is meant
+ * @throws REQUEST_INVALID if the text cannot be converted to a genre id
+ */
 export function genreMeant(text: string, genres: readonly KnownGenre[]): KnownGenre | null {
-  const wanted = plainName(text);
-  const namesOf = ({ name }: KnownGenre): string[] => [name, ...name.split('/')].map(plainName);
-  return genres.find(({ id }) => id === genreSlug(text)) ?? genres.find((genre) => namesOf(genre).includes(wanted)) ?? null;
+  let known = spellings.get(genres);
+  if (known === undefined) {
+    const namesOf = ({ name }: KnownGenre): string[] =>
+      [name, ...name.split('/')].filter((genre) => genreIdOf({ genre }) !== null);
+    known = {
+      ids: new Map(genres.map((genre) => [genre.id, genre])),
+      names: new Map(genres.toReversed().flatMap((genre) => namesOf(genre).map((name) => [plainName(name), genre] as const))),
+    };
+    spellings.set(genres, known);
+  }
+  return known.ids.get(genreSlug(text)) ?? known.names.get(plainName(text)) ?? null;
 }
 
 function plainName(text: string): string {

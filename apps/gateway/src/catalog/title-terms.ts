@@ -29,10 +29,12 @@ const SMALL_WORDS = new Set(['a', 'an', 'the', 'and', 'of']);
 
 /** Returns the distinct terms of a title. */
 export function termsOfTitle(title: string): string[] {
-  const words = wordsOf(title);
+  const parts = title.split(/\s+/).map(wordsOf);
+  const words: string[] = [];
+  for (const part of parts) words.push(...part);
   const terms = new Set(words);
   for (const word of words) for (const name of SAME_NUMBER.get(word) ?? []) terms.add(name);
-  for (const part of title.split(/\s+/)) terms.add(wordsOf(part).join(''));
+  for (const part of parts) if (part.length > 1) terms.add(part.join(''));
   // Matches queries such as `starwars`.
   terms.add(mainWords(words).slice(0, 2).join(''));
   terms.delete('');
@@ -50,6 +52,7 @@ function mainWords(words: readonly string[]): readonly string[] {
 const APOSTROPHES = /['’‘`´]/g;
 
 function wordsOf(text: string): string[] {
+  if (/^[A-Za-z0-9]+$/.test(text)) return [text.toLowerCase()];
   const plain = text
     .normalize('NFKD')
     .replaceAll(/[\u0300-\u036f]/g, '')

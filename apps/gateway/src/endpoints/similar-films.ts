@@ -2,10 +2,10 @@
 import { map, of, switchMap } from 'rxjs';
 import { z } from 'zod';
 import { TriptychError } from '@app/contracts';
-import type { Film as CatalogFilm } from '@app/films';
 import { Film } from '../films/film-view.js';
 import { Id } from '../http/schemas.js';
 import { defineEndpoint } from './endpoint.js';
+import { mostSimilar } from './most-similar.js';
 
 export const similarFilms = defineEndpoint({
   method: 'GET',
@@ -40,13 +40,3 @@ export const similarFilms = defineEndpoint({
         }),
       ),
 });
-
-function mostSimilar(like: CatalogFilm, films: readonly CatalogFilm[], limit: number): CatalogFilm[] {
-  const hasSameDirector = ({ director }: CatalogFilm): boolean => director !== null && director === like.director;
-  const yearsApart = ({ year }: CatalogFilm): number =>
-    year === null || like.year === null ? 1_000 : Math.abs(year - like.year);
-  return films
-    .filter(({ id }) => id !== like.id)
-    .toSorted((a, b) => Number(hasSameDirector(b)) - Number(hasSameDirector(a)) || yearsApart(a) - yearsApart(b))
-    .slice(0, limit);
-}

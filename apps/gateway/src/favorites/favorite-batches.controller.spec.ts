@@ -108,9 +108,12 @@ describe('a batch', () => {
     const catalog = films(100).map((film, at) => aFilm(film, { genre: at === 7 ? 'Western' : 'Drama' }));
     const { store, ...services } = memoryServices(clock, catalog);
     const gateway = await gatewayOf({ clock, store, services });
-    const get = vi.spyOn(store, 'get');
+    await gateway.ask('GET', '/v1/films');
+    const reads = [vi.spyOn(store, 'get'), vi.spyOn(store, 'list')];
     await listOf(gateway, 'ann').post({ add: [...films(100), 'unknown'] });
-    expect(get.mock.calls.filter(([{ table }]) => table === 'catalog')).toHaveLength(1);
+    expect(
+      reads.flatMap(({ mock }) => mock.calls.map(([{ table }]) => table)).filter((table) => table === 'catalog'),
+    ).toHaveLength(1);
     expect((await gateway.ask('GET', '/v1/users/ann/favorites?genre=western')).body.items).toMatchObject([{ filmId: 'film-7' }]);
   });
 });

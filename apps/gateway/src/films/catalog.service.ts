@@ -1,7 +1,8 @@
 import { Inject, Injectable } from '@nestjs/common';
-import { defer, map, type Observable, switchMap } from 'rxjs';
+import { defer, forkJoin, map, type Observable, switchMap, tap } from 'rxjs';
 import type { AccessPolicy } from '@app/contracts';
 import { ALL_FILMS, genreRow } from '@app/films';
+import type { PageEnd } from '@app/services';
 import { requireAccess } from '../access/policy.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { Pages } from '../request/pages.js';
@@ -26,25 +27,44 @@ export class CatalogService {
   list({ genre: named, ids, search, ...page }: FilmsQuery, context: RequestContext): Observable<FilmsPage> {
     if (ids !== undefined) return this.#byIds(ids, context);
     const genre = named === undefined ? undefined : this.catalog.genreIdOf(named);
-    if (search !== undefined)
-      return this.catalog
-        .whenRead(context.deadlineMs)
-        .pipe(switchMap((index) => this.#byIds(index.search(search, page.limit, genre), context)));
-    return this.pages.read(
-      genre === undefined ? ALL_FILMS : genreRow(genre),
-      page,
-      context,
-      (limit, after) => this.films.page({ ...(genre !== undefined && { genre }), limit, after }, context),
-      (film) => film,
-    );
+    if (search !== undefined) return this.#search(search, page.limit, genre, context);
+    const formerRow = genre === undefined ? ALL_FILMS : genreRow(genre);
+    // Earlier releases would misread today's positions, so they must not accept today's cursors.
+    const row = { ...formerRow, row: `${formerRow.row}@2` };
+    return defer(() => {
+      let total: number | undefined;
+      const read = (limit: number, after: PageEnd | undefined) =>
+        this.films
+          .page({ ...(genre !== undefined && { genre }), limit, after }, context)
+          .pipe(tap((reply) => (total = reply.total)));
+      return this.pages
+        .read(row, page, context, read, (film) => film, formerRow)
+        .pipe(
+          map(({ items, nextCursor }) => {
+            total ??= this.catalog.fresh?.entries(genre).length;
+            return { items, nextCursor, ...(total !== undefined && { total }) };
+          }),
+        );
+    });
   }
 
-  /** Reads the search index, and therefore makes no store call. */
+  /** Reads the catalog in memory, and therefore makes no store call. */
   genres(context: RequestContext): Observable<Genres> {
     return defer(() => {
       requireAccess(this.accessPolicy, 'read', ALL_FILMS, context);
-      return this.catalog.whenRead(context.deadlineMs).pipe(map((index) => ({ items: [...index.genres()] })));
+      return this.catalog.films(context).pipe(map((films) => ({ items: [...films.genres()], version: films.version })));
     });
+  }
+
+  #search(text: string, limit: number, genre: string | undefined, context: RequestContext): Observable<FilmsPage> {
+    return forkJoin([this.catalog.whenRead(context.deadlineMs), this.catalog.films(context)]).pipe(
+      switchMap(([index, films]) =>
+        this.#byIds(
+          index.search(text, limit, (film) => genre === undefined || films.genreIdsOf(film).includes(genre)),
+          context,
+        ),
+      ),
+    );
   }
 
   /** Returns the films in the order of `ids`, omitting any that are not in the catalog. */
@@ -56,7 +76,8 @@ export class CatalogService {
           for (const film of found) if (film.degraded && film.value === null) throw film.cause;
           context.scope.isSessionNeeded = true;
           context.scope.isDegraded = found.some(({ degraded }) => degraded);
-          return { items: found.flatMap(({ value }) => value ?? []), nextCursor: null };
+          const items = found.flatMap(({ value }) => value ?? []);
+          return { items, nextCursor: null, total: items.length };
         }),
       );
   }

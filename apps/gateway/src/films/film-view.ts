@@ -1,4 +1,4 @@
-/** Schemas of the catalog in the REST API. Films are returned as the catalog's loader stored them. */
+/** Schemas of the catalog in the REST API. Films are returned as they were stored. */
 import { z } from 'zod';
 import { Id, idList, NextCursor, Page, PAGE_LIMIT_MAX } from '../http/schemas.js';
 
@@ -45,7 +45,7 @@ export const Film = z
   .object({
     id: Id,
     title: z.string(),
-    year: z.int().nullable().describe('Year of the first release.'),
+    year: z.int().nullable().describe('Year of the first release, or null if it is unknown.'),
     genre: z.string().nullable(),
     director: z.string().nullable(),
     runtimeMinutes: z.number().nullable(),
@@ -62,7 +62,18 @@ export const Film = z
   .meta({ id: 'Film' });
 export type Film = z.output<typeof Film>;
 
-export const FilmsPage = z.strictObject({ items: z.array(Film), nextCursor: NextCursor }).meta({ id: 'FilmsPage' });
+export const FilmsPage = z
+  .strictObject({
+    items: z.array(Film),
+    nextCursor: NextCursor,
+    total: z
+      .int()
+      .optional()
+      .describe(
+        'Number of films on all pages. Absent only if a hosted films service does not count them and has not been read yet.',
+      ),
+  })
+  .meta({ id: 'FilmsPage' });
 export type FilmsPage = z.output<typeof FilmsPage>;
 
 export const FavoritesCount = z
@@ -84,5 +95,7 @@ export const Genre = z
   .strictObject({ id: z.string(), name: z.string(), count: z.int().describe('Number of films.') })
   .meta({ id: 'Genre' });
 
-export const Genres = z.strictObject({ items: z.array(Genre) }).meta({ id: 'Genres' });
+export const Genres = z
+  .strictObject({ items: z.array(Genre), version: z.string().describe('Changes whenever a film is added, changed or removed.') })
+  .meta({ id: 'Genres' });
 export type Genres = z.output<typeof Genres>;

@@ -47,7 +47,7 @@ describe('the catalog', () => {
     const first = await gateway.ask('GET', '/v1/films?limit=3');
     expect(first.body.items).toEqual(FILMS.slice(0, 3));
     const second = await gateway.ask('GET', `/v1/films?limit=3&cursor=${first.body.nextCursor}`);
-    expect(second.body).toEqual({ items: FILMS.slice(3), nextCursor: null });
+    expect(second.body).toEqual({ items: FILMS.slice(3), nextCursor: null, total: 4 });
   });
 
   it('returns a genre page by page, by its name or its slug', async () => {
@@ -57,7 +57,7 @@ describe('the catalog', () => {
     for (const genre of ['Romantic%20Comedy', 'romantic-comedy', 'Romantic+comedy']) {
       expect((await gateway.ask('GET', `/v1/films?genre=${genre}`)).body.items).toEqual([FILMS[1]]);
     }
-    expect((await gateway.ask('GET', '/v1/films?genre=Opera')).body).toEqual({ items: [], nextCursor: null });
+    expect((await gateway.ask('GET', '/v1/films?genre=Opera')).body).toEqual({ items: [], nextCursor: null, total: 0 });
     expect((await gateway.ask('GET', '/v1/films?genre=%2F%2F')).status).toBe(400);
   });
 
@@ -77,7 +77,7 @@ describe('the catalog', () => {
 
     it('returns films by their ids, in the order asked, without unknown ones', async () => {
       const { status, body, headers } = await ask('/v1/films?ids=ran-1985,no-such-film,%20alien-1979,&limit=1');
-      expect([status, body]).toEqual([200, { items: [FILMS[3], FILMS[0]], nextCursor: null }]);
+      expect([status, body]).toEqual([200, { items: [FILMS[3], FILMS[0]], nextCursor: null, total: 2 }]);
       expect(headers['session-token']).toBeDefined();
       for (const [query, detail] of [
         [`ids=${Array.from({ length: 501 }, (_, at) => `f${at}`).join()}`, 'ids: must be at most 500 ids'],
@@ -104,6 +104,7 @@ describe('the catalog', () => {
           { id: 'horror', name: 'Horror', count: 1 },
           { id: 'romantic-comedy', name: 'Romantic Comedy', count: 1 },
         ],
+        version: expect.any(String),
       });
       expect(ids(await ask('/v1/films?genre=romcom'))).toEqual(['emma-1996']);
       for (const list of ['/v1/films', '/v1/users/ada/favorites']) {

@@ -20,7 +20,7 @@ export class FilmsController {
   @Get()
   @Operation({
     summary: 'Returns a page of the catalog, optionally filtered by genre, ids or title',
-    description: 'With `ids` or `search`, film data may be up to a minute old, regardless of `Consistency`.',
+    description: 'With `ids` or `search`, changes to the catalog may take a few seconds to appear, regardless of `Consistency`.',
     output: FilmsPage,
     cache: 'shared',
     direct: true,

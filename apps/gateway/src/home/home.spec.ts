@@ -9,15 +9,15 @@ import { requestServices, serviceLayerOver, type TestCall } from '../testing/req
 import { home } from './home.js';
 import { type HomeCell, HomePage } from './home-view.js';
 
-/** Genres in the order of the rows. */
+/** Genres in the order of the rows, which start with the largest. */
 const GENRES = ['Drama', 'Comedy', 'Action', 'Adventure', 'Thriller/Suspense'];
 
 /** Enough films for six rows of 25 different ones. */
 const CATALOG: Film[] = [
   ...GENRES.flatMap((genre, at) =>
-    Array.from({ length: 25 }, (_, number) => aFilm(`g${at}-${number}`, { genre, imdbVotes: 10 })),
+    Array.from({ length: 29 - at }, (_, number) => aFilm(`g${at}-${number}`, { genre, imdbVotes: 10 })),
   ),
-  ...Array.from({ length: 25 }, (_, number) => aFilm(`best-${number}`, { genre: 'Western', imdbRating: 9 - number / 100 })),
+  ...Array.from({ length: 25 }, (_, number) => aFilm(`best-${number}`, { genre: null, imdbRating: 9 - number / 100 })),
 ];
 
 let fakes: FakeServices;
@@ -60,7 +60,7 @@ describe('the home page', () => {
     const { page, cells } = ask({}, 7);
     expect(page.rows.map(({ id, cells: { length } }) => `${id} ${length}`)).toEqual([
       'top-rated 25',
-      'because.g0-1 24',
+      'because.g0-1 25',
       'genre.drama 25',
       'genre.comedy 25',
       'genre.action 25',

@@ -20,21 +20,29 @@ export interface RowPage<T> {
 export class Pages {
   constructor(@Inject(SECRETS) private readonly secrets: readonly SealSecret[]) {}
 
-  /** Reads one page of a row. Cold; unsubscribing cancels the read. Errors: CURSOR_INVALID, and those of the `read` argument. */
+  /**
+   * Reads one page of a row. Cold; unsubscribing cancels the read. Errors: CURSOR_INVALID, and those of the `read` argument.
+   * @param formerRow the row for which earlier releases issued cursors, which are accepted too
+   */
   read<T, V>(
     row: RowKey,
     { limit, cursor }: Page,
     { scope, principal }: RequestContext,
     read: (limit: number, after: PageEnd | undefined) => Observable<PageReply<T>>,
     viewOf: (item: T) => V,
+    formerRow?: RowKey,
   ): Observable<RowPage<V>> {
     const { secrets } = this;
+    const open = (text: string, owner: string): PageEnd => {
+      try {
+        return openCursor(text, row, owner, secrets);
+      } catch (error) {
+        if (formerRow === undefined) throw error;
+        return openCursor(text, formerRow, owner, secrets);
+      }
+    };
     return deferMap(
-      () =>
-        read(
-          limit,
-          cursor === undefined ? undefined : openFor(scope.owners(), (owner) => openCursor(cursor, row, owner, secrets)),
-        ),
+      () => read(limit, cursor === undefined ? undefined : openFor(scope.owners(), (owner) => open(cursor, owner))),
       ({ items, next }) => ({
         items: items.map(viewOf),
         nextCursor: next === null ? null : sealCursor(next, row, principal.name, secrets),

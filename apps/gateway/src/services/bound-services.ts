@@ -2,10 +2,10 @@
  * The services bound to one request, as request-services.ts defines them. The protected clients handle batching, sharing and
  * sessions. This file reads whole lists, and falls back to the last successful results of the catalog and the rows.
  */
-import { catchError, defer, map, type Observable, of, tap, throwError } from 'rxjs';
+import { catchError, defer, EMPTY, map, type Observable, of, tap, throwError } from 'rxjs';
 import { isUnavailable, type LastAnswers, type Served, withDeadline, withFallback } from '@app/circuit';
 import { ID_PATTERN, InvariantViolation, type RowKey, TriptychError, type ZoneId } from '@app/contracts';
-import { ALL_FILMS, type Film, genreIdOf } from '@app/films';
+import { ALL_FILMS, type Film, type FilmCollection, genreIdOf } from '@app/films';
 import type { SessionToken } from '@app/list-store';
 import {
   type Bookmark,
@@ -30,14 +30,13 @@ import {
   type ServiceDeclaration,
 } from '@app/services';
 import { experimentsOf, isInExperiment } from '@app/settings';
+import { CATALOG_AGE_MAX_MS } from '../catalog/catalog-reader.js';
 import { RequestContext } from '../request/request-context.js';
 import { RequestScope } from '../request/request-scope.js';
 import type { Log } from '../tokens.js';
 import type { BoundClient, FilmRows, LatestBookmarks, RequestServices, UserServices } from './request-services.js';
 import type { ServiceLayer } from './service-layer.js';
 
-/** Catalog data younger than this is reused without a call. The rows service does the same (catalog-lists.ts). */
-const CATALOG_AGE_MAX_MS = 60_000;
 const AT_ONE: ConsistencyOptions = { level: 'ONE' };
 
 /**
@@ -89,24 +88,36 @@ export class BoundServices implements RequestServices {
   film(film: string): Observable<Served<Film | null>> {
     const { registry, lastFilms } = this.layer;
     if (!ID_PATTERN.test(film)) return throwError(() => noId(film));
-    return this.orLastAnswer(ALL_FILMS, film, lastFilms, this.lookUpOne(registry.client(filmsDeclaration).lookup, AT_ONE, film));
+    return defer(() => {
+      this.layer.requireAccess('read', ALL_FILMS, this.context);
+      return this.lookUpOne(registry.client(filmsDeclaration).lookup, AT_ONE, film).pipe(
+        lastFilms.remembering(film),
+        withFallback(() => {
+          const last = this.lastFilm(film);
+          return last === null ? EMPTY : of(last.value);
+        }),
+      );
+    });
   }
 
   films(films: readonly string[]): Observable<readonly Served<Film | null>[]> {
-    const { registry, lastFilms } = this.layer;
+    const { registry, lastFilms, catalog } = this.layer;
     return defer(() => {
       this.layer.requireAccess('read', ALL_FILMS, this.context);
       const invalid = films.find((film) => !ID_PATTERN.test(film));
       if (invalid !== undefined) throw noId(invalid);
       // Films missing from the catalog are looked up again: they may have been added.
-      const known = films.map((film) => lastFilms.recent(film, CATALOG_AGE_MAX_MS)?.value ?? null);
+      const inMemory = catalog.fresh;
+      const known = films.map((film) =>
+        inMemory ? inMemory.film(film) : (lastFilms.recent(film, CATALOG_AGE_MAX_MS)?.value ?? null),
+      );
       const asked = films.filter((_, at) => known[at] === null);
       return this.lookUp(registry.client(filmsDeclaration).lookup, AT_ONE, asked).pipe(
         tap((found) => found.forEach((film, at) => lastFilms.remember(asked[at]!, film))),
         map((found) => found.map(fresh)),
         catchError((cause: unknown) => {
           if (!isUnavailable(cause)) throw cause;
-          return of(asked.map((film) => ({ value: lastFilms.last(film)?.value ?? null, degraded: true, cause }) as const));
+          return of(asked.map((film) => ({ value: this.lastFilm(film)?.value ?? null, degraded: true, cause }) as const));
         }),
         map((answers) => {
           const others = answers.values();
@@ -118,7 +129,12 @@ export class BoundServices implements RequestServices {
 
   topRated(limit: number): Observable<Served<readonly Film[]>> {
     const { topRated } = this.layer.registry.client(filmsDeclaration);
-    return this.filmList(`top-rated/${limit}`, limit, (page) => this.call(topRated, { ...page, level: 'ONE' }));
+    return this.filmList(
+      `top-rated/${limit}`,
+      limit,
+      (catalog) => catalog.topRated(),
+      (page) => this.call(topRated, { ...page, level: 'ONE' }),
+    );
   }
 
   filmsOfGenre(genre: string, limit = Infinity): Observable<Served<readonly Film[]>> {
@@ -127,7 +143,12 @@ export class BoundServices implements RequestServices {
       // Cached by id, so that all spellings share an entry.
       const id = genreIdOf({ genre });
       if (id === null) return of(fresh([]));
-      return this.filmList(`genre.${id}/${limit}`, limit, (page) => this.call(films.page, { genre, ...page, level: 'ONE' }));
+      return this.filmList(
+        `genre.${id}/${limit}`,
+        limit,
+        (catalog) => catalog.films(id),
+        (page) => this.call(films.page, { genre, ...page, level: 'ONE' }),
+      );
     });
   }
 
@@ -187,14 +208,28 @@ export class BoundServices implements RequestServices {
     });
   }
 
+  /** Returns the fallback for a film. The catalog in memory comes first, because it is checked every second. */
+  private lastFilm(film: string): { readonly value: Film | null } | null {
+    const value = this.layer.catalog.source.latest?.film(film);
+    return value ? { value } : this.layer.lastFilms.last(film);
+  }
+
   private filmList(
     key: string,
     limit: number,
+    inMemory: (catalog: FilmCollection) => readonly Film[],
     page: (request: PageRequest) => Observable<PageReply<Film>>,
   ): Observable<Served<readonly Film[]>> {
     const { layer, context } = this;
     return defer(() => {
       layer.requireAccess('read', ALL_FILMS, context);
+      const { fresh: catalog } = layer.catalog;
+      if (catalog !== null) {
+        const all = inMemory(catalog);
+        const films = all.length > limit ? all.slice(0, limit) : all;
+        layer.lastFilmLists.remember(key, films);
+        return of(fresh(films));
+      }
       const recent = layer.lastFilmLists.recent(key, CATALOG_AGE_MAX_MS);
       // Do not reuse an empty list, which means that the catalog had not been loaded yet.
       return recent !== null && recent.value.length > 0

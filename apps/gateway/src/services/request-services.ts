@@ -55,7 +55,7 @@ export interface RequestServices {
   /** Lists the highest-rated films, at most 300. */
   topRated(limit: number): Observable<Served<readonly Film[]>>;
   /**
-   * Lists the films of a genre in catalog order, reading 500 per call.
+   * Lists the films of a genre in catalog order. The array is shared between requests until one of its films changes.
    * @param genre case-insensitive
    * @param limit unlimited by default
    */

@@ -7,6 +7,7 @@ import type { AccessPolicy, RowKey } from '@app/contracts';
 import type { Film } from '@app/films';
 import type { SessionMemory } from '@app/list-store';
 import {
+  catalogOf,
   type ClientEnvironment,
   type RegistryStatistics,
   type ScopedContext,
@@ -17,7 +18,6 @@ import {
 } from '@app/services';
 import { requireAccess } from '../access/policy.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
-import type { FilmIndex } from '../catalog/film-index.js';
 import type { Log } from '../tokens.js';
 import type { FilmRows } from './request-services.js';
 
@@ -26,7 +26,6 @@ export interface ServiceLayerPorts extends Omit<ClientEnvironment, 'makeCircuit'
   readonly services: Readonly<Record<keyof Services, object>>;
   readonly circuitMachine: CircuitStatistics['machine'];
   readonly accessPolicy: AccessPolicy;
-  readonly filmIndex?: FilmIndex;
   readonly sessionMemory?: SessionMemory;
   readonly log: Log;
 }
@@ -36,7 +35,7 @@ const ALLOWED_ROWS = {};
 
 export class ServiceLayer {
   readonly registry: ServiceRegistry;
-  /** For searches and genres. */
+  /** The films in memory, and the search index. */
   readonly catalog: CatalogReader;
   readonly lastFilms: LastAnswers<string, Film | null>;
   readonly lastFilmLists: LastAnswers<string, readonly Film[]>;
@@ -53,7 +52,7 @@ export class ServiceLayer {
     for (const declaration of Object.values(serviceDeclarations))
       this.registry.register(declaration, services[declaration.name as keyof Services]);
     const films = this.registry.unprotected(serviceDeclarations.films);
-    this.catalog = new CatalogReader(films, clock, ports.sessionMemory, ports.filmIndex);
+    this.catalog = new CatalogReader(catalogOf(films, clock, ports.sessionMemory), clock);
     this.lastFilms = new LastAnswers({ entriesMax: 10_000, ageMaxMs: HOUR_MS }, clock);
     this.lastFilmLists = new LastAnswers({ entriesMax: 100, ageMaxMs: HOUR_MS }, clock);
     this.lastRows = new LastAnswers({ entriesMax: 5_000, ageMaxMs: HOUR_MS }, clock);

@@ -12,22 +12,13 @@ import {
   type Provider,
   type Type,
 } from '@nestjs/common';
+import { ModuleRef } from '@nestjs/core';
 import type { CircuitStatistics } from '@app/circuit';
 import { type AccessPolicy, assert, type Tracing } from '@app/contracts';
-import {
-  genreLookup,
-  type GenreOf,
-  type Implementation,
-  knownGenresFirst,
-  type ServiceDeclaration,
-  ServiceRegistry,
-  storedFilms,
-  type Transport,
-} from '@app/services';
+import { type GenreOf, type Implementation, type ServiceDeclaration, ServiceRegistry, type Transport } from '@app/services';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { CatalogReader } from '../catalog/catalog-reader.js';
-import { FilmIndex } from '../catalog/film-index.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '../tokens.js';
 import { BUILT_IN_SERVICES } from './built-in-services.js';
@@ -59,18 +50,12 @@ export function implementationOf({ declaration }: { readonly declaration: Declar
   return Symbol.for(`triptych.implementation.${declaration.name}`);
 }
 
-/** The index is checked first, so that most adds need no extra call to the store. */
-function indexedGenreOf(index: FilmIndex, store: StoreConnection['store'], clock: Clock): GenreOf {
-  return knownGenresFirst((film) => index.genreOf(film), genreLookup(storedFilms(store), clock).genreOf);
-}
-
 const layerProvider: Provider = {
   provide: ServiceLayer,
   inject: [
     ProcessName,
     StoreConnection,
     LiveSettings,
-    FilmIndex,
     CLOCK,
     RANDOM,
     LOG,
@@ -83,7 +68,6 @@ const layerProvider: Provider = {
     { name, zone }: ProcessName,
     { wire, sessionMemory }: StoreConnection,
     settings: LiveSettings,
-    filmIndex: FilmIndex,
     clock: Clock,
     random: Random,
     log: Log,
@@ -94,7 +78,7 @@ const layerProvider: Provider = {
   ): ServiceLayer {
     const process = { name, zone, wire, settings, clock, random, log, tracing, accessPolicy, circuitMachine };
     const services = { films, favorites, bookmarks, ratings, rows };
-    return new ServiceLayer({ ...process, services, sessionMemory, filmIndex });
+    return new ServiceLayer({ ...process, services, sessionMemory });
   },
 };
 
@@ -128,24 +112,30 @@ class ServicesFeatureModule {}
 @Global()
 @Module({
   providers: [
-    { provide: FilmIndex, useFactory: () => new FilmIndex() },
     {
       provide: DEFAULT_IMPLEMENTATIONS,
-      inject: [StoreConnection, ProcessName, CLOCK, FilmIndex, { token: GENRE_OF, optional: true }],
+      inject: [StoreConnection, ProcessName, CLOCK, ModuleRef, { token: GENRE_OF, optional: true }],
       useFactory: (
         { store, replacements }: StoreConnection,
         { zone }: ProcessName,
         clock: Clock,
-        index: FilmIndex,
-        genreOf: GenreOf = indexedGenreOf(index, store, clock),
-      ) => ({ ...storedServices(store, zone, clock, genreOf), ...replacements }),
+        module: ModuleRef,
+        genreOf?: GenreOf,
+      ) => {
+        // The reader follows the films service, which may be one of these implementations, so it cannot be injected.
+        let reader: CatalogReader | undefined;
+        return {
+          ...storedServices(store, zone, clock, genreOf, () => (reader ??= module.get<CatalogReader>(CatalogReader))),
+          ...replacements,
+        };
+      },
     },
     layerProvider,
     { provide: ServiceRegistry, inject: [ServiceLayer], useFactory: ({ registry }: ServiceLayer) => registry },
     { provide: CatalogReader, inject: [ServiceLayer], useFactory: ({ catalog }: ServiceLayer) => catalog },
     ...builtInProviders,
   ],
-  exports: [ServiceRegistry, ServiceLayer, FilmIndex, CatalogReader, ...BUILT_IN_SERVICES],
+  exports: [ServiceRegistry, ServiceLayer, CatalogReader, ...BUILT_IN_SERVICES],
 })
 export class ServicesModule implements OnApplicationShutdown {
   constructor(@Inject(ServiceRegistry) private readonly registry: ServiceRegistry) {}

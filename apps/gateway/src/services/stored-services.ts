@@ -1,10 +1,12 @@
-/** The built-in services, backed by the store. The rows service reads the catalog at ONE, because the catalog rarely changes. */
+/** The built-in services, backed by the store. */
 import type { ZoneId } from '@app/contracts';
+import { genreIdOf } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import {
-  type ConsistencyOptions,
-  type FilmsService,
+  catalogOf,
+  genreLookup,
   type GenreOf,
+  knownGenresFirst,
   type Services,
   storedBookmarks,
   storedFavorites,
@@ -13,25 +15,35 @@ import {
   storedRows,
 } from '@app/services';
 import type { Clock } from '@app/time';
+import type { CatalogReader } from '../catalog/catalog-reader.js';
 
-export function storedServices(listStore: ListStore, zone: ZoneId, clock: Clock, genreOf: GenreOf): Services {
-  const films = storedFilms(listStore);
-  const favorites = storedFavorites(listStore, { zone, genreOf });
+/**
+ * @param genreOf replaces the catalog as the source of a new favorite's genre
+ * @param reader returns the gateway's reader, which follows a hosted films service if there is one. Home rows and the genres of
+ *   favorites then come from that service too.
+ */
+export function storedServices(
+  listStore: ListStore,
+  zone: ZoneId,
+  clock: Clock,
+  genreOf?: GenreOf,
+  reader?: () => CatalogReader,
+): Services {
+  const films = storedFilms(listStore, clock);
+  const stored = catalogOf(films, clock);
+  /** Memory is checked first, so that most adds need no extra call to the store. */
+  const genreInCatalog = knownGenresFirst((film) => {
+    const known = reader?.().source.latest?.film(film);
+    return known ? genreIdOf(known) : undefined;
+  }, genreLookup(films, clock).genreOf);
+  const favorites = storedFavorites(listStore, { zone, genreOf: genreOf ?? genreInCatalog });
+  // A hosted service may only be able to look films up. The rows then come from the store's catalog.
+  const followed = () => (reader === undefined || reader().isUnreadable ? stored : reader().source);
   return {
     films,
     favorites,
     bookmarks: storedBookmarks(listStore),
     ratings: storedRatings(listStore),
-    rows: storedRows({ films: readAtOne(films), favorites, clock }),
+    rows: storedRows({ films, favorites, clock, catalog: { current: (context) => followed().current(context) } }),
   };
 }
-
-function readAtOne(films: FilmsService): FilmsService {
-  return {
-    lookup: (request, context) => films.lookup(orAtOne(request), context),
-    page: (request, context) => films.page(orAtOne(request), context),
-    topRated: (request, context) => films.topRated(orAtOne(request), context),
-  };
-}
-
-const orAtOne = <R extends ConsistencyOptions>(request: R): R => ({ ...request, level: request.level ?? 'ONE' });

@@ -68,6 +68,8 @@ export interface TestGatewayOptions extends Pick<ModuleMetadata, 'imports' | 'co
   /** Default: the built-in endpoints. */
   readonly endpoints?: readonly Endpoint[];
   readonly services?: Services;
+  /** Replaces only these services. The gateway creates the others itself, and `TestGateway.services` is then not in use. */
+  readonly replacements?: Partial<Services>;
   readonly obstacle?: () => TriptychError | null;
   readonly authenticator?: Authenticator;
   readonly accessPolicy?: AccessPolicy;
@@ -118,7 +120,11 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
   if (options.endpoints !== undefined)
     builder.overrideModule(HomeModule).useModule(EndpointsModule.forFeature(...options.endpoints));
   const app = await start(
-    inMemory(builder, memoryConnection({ store, replacements: services, obstacle, sessionMemory }), environment),
+    inMemory(
+      builder,
+      memoryConnection({ store, replacements: options.replacements ?? services, obstacle, sessionMemory }),
+      environment,
+    ),
   );
   return {
     ...{ app, drain, admission, services, clock, store, logged, rejections },

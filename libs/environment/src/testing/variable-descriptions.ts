@@ -11,6 +11,7 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_PORT: 'The first port of the block that the cluster uses. 0 picks a free block.',
     TRIPTYCH_DATA: 'The data directory. Other commands also use it to find the local cluster.',
     TRIPTYCH_APPLICATION: 'A program that calls `runGateway`, which the gateways run instead of the built-in gateway.',
+    TRIPTYCH_WITHOUT_SAMPLES: '`on` keeps the sample films from being loaded, now and at any later start. It removes no films.',
     TRIPTYCH_FRESH: '`on` **deletes the existing cluster and all its data** before starting.',
     TRIPTYCH_CONSOLE: 'Whether to serve the console and the TV page.',
     TRIPTYCH_AUTH:

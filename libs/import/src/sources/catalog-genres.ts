@@ -3,10 +3,9 @@
  * genre.
  */
 import type { CallContext } from '@app/contracts';
-import { genreIdOf } from '@app/films';
+import { StoredCatalog } from '@app/films';
 import type { ListStore } from '@app/list-store';
-import { readInPages, storedFilms } from '@app/services';
-import { defer, map, type Observable } from 'rxjs';
+import { map, type Observable } from 'rxjs';
 
 export type KnownGenre = (film: string) => string | null;
 
@@ -16,11 +15,11 @@ export type KnownGenre = (film: string) => string | null;
  * catalog.
  */
 export function catalogGenres(store: Pick<ListStore, 'list' | 'get'>, context: () => CallContext): Observable<KnownGenre> {
-  const films = storedFilms(store);
+  const catalog = new StoredCatalog(store, { context });
   const genres = new Map<string, string | null>();
-  return defer(() => readInPages(Infinity, (page) => films.page(page, context()))).pipe(
-    map((all) => {
-      for (const film of all) genres.set(film.id, genreIdOf(film));
+  return catalog.refresh().pipe(
+    map((films) => {
+      for (const { id, film } of films.entries()) genres.set(id, films.genreIdsOf(film)[0] ?? null);
       return (film) => genres.get(film) ?? null;
     }),
   );

@@ -1,4 +1,4 @@
-import { loadCatalog } from '@app/cluster-admin';
+import { declineSamples, loadCatalog } from '@app/cluster-admin';
 import { readFilms } from '@app/films';
 import type { Output } from '@app/terminal';
 import type { DataLoader } from '../cluster-options.js';
@@ -33,3 +33,8 @@ export function catalogLoading(output: Output): Record<'preload' | 'load', DataL
       }),
   };
 }
+
+/** Returns the hook for a start without the sample films. A failure ends the start, because the next one would load them. */
+export const withoutSamples = (): Record<'load', DataLoader> => ({
+  load: ({ connection }, signal) => declineSamples(connection, signal),
+});

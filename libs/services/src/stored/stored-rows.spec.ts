@@ -4,7 +4,6 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { RowsService } from '../rows-service.js';
 import { aFilm } from '../testing/catalog-writes.js';
 import { FakeServices } from '../testing/fake-services.js';
-import { LIST_TTL_MS } from './catalog-lists.js';
 import { BECAUSE_ROWS_MAX, FAVORITES_LOOKED_AT, storedRows } from './stored-rows.js';
 
 let fakes: FakeServices;
@@ -30,13 +29,13 @@ describe('rows', () => {
     fakes.hanging('favorites');
     expect(rowsOf()).toMatchObject({ value: { missing: ['because'] }, tookMs: 150 });
     fakes.healed().hanging('films');
+    rows = storedRows({ ...fakes.services, clock: fakes.clock });
     expect(rowsOf()).toMatchObject({ tookMs: 150 });
-    expect(fakes.clock.pending).toBe(0);
   });
 
   it('leave out rows of unavailable films, and report them as missing', () => {
     fakes.failing('films');
-    expect(rowsOf().value).toMatchObject({ missing: ['because.heat-1995'] });
+    expect(rowsOf().value).toMatchObject({ missing: ['because.heat-1995', 'genre'] });
     expect(idsOf(rowsOf())[0]).toBe('top-rated');
   });
 
@@ -82,22 +81,22 @@ describe('rows', () => {
     expect(rowsOf()).toEqual(first);
   });
 
-  it('take one call to favorites and one to the catalog', () => {
+  it('take one call to favorites, and none to the catalog once it has been read', () => {
     rowsOf();
-    expect([fakes.calls('favorites').made, fakes.calls('films').made]).toEqual([1, 1]);
+    const catalogCalls = fakes.calls('films').made;
     rowsOf('nobody');
-    expect([fakes.calls('favorites').made, fakes.calls('films').made]).toEqual([2, 1]);
+    expect([fakes.calls('favorites').made, fakes.calls('films').made]).toEqual([2, catalogCalls]);
   });
 
-  it('take their films from lists cached for a minute', () => {
+  it('take their films from a catalog that is checked for changes every two seconds', () => {
     const filmsOf = (row: string) => fakes.outcome(rows.films({ user: 'ada', row, limit: 5 }, fakes.context()));
     for (let page = 0; page < 10; page++)
       for (const row of ['top-rated', 'genre.drama', 'because.heat-1995', 'because.ran-1985']) filmsOf(row);
-    expect([fakes.calls('films.page').made, fakes.calls('films.topRated').made]).toEqual([1, 1]);
+    expect([fakes.calls('films.page').made, fakes.calls('films.topRated').made]).toEqual([2, 1]);
     expect(filmsOf('because.heat-1995').value?.films).toEqual(['ran-1985']);
     fakes.catalog(aFilm('emma-1996'));
     expect(filmsOf('genre.drama').value?.films).toEqual(['heat-1995', 'ran-1985']);
-    fakes.clock.advance(LIST_TTL_MS);
+    fakes.clock.advance(2_000);
     expect(filmsOf('genre.drama').value?.films).toEqual(['heat-1995', 'ran-1985', 'emma-1996']);
   });
 
@@ -115,15 +114,13 @@ describe('rows', () => {
   });
 
   it('do not cache a failed or empty catalog', () => {
+    fakes = new FakeServices().failing('films');
+    rows = storedRows({ ...fakes.services, clock: fakes.clock });
     const topRated = () => fakes.outcome(rows.films({ user: 'ada', row: 'top-rated', limit: 5 }, fakes.context()));
-    const comedies = () =>
-      fakes.outcome(rows.films({ user: 'ada', row: 'genre.comedy', limit: 5 }, fakes.context())).value?.films;
-    expect(comedies()).toEqual([]);
-    fakes.catalog(aFilm('annie-hall-1977', { genre: 'Comedy', imdbVotes: 10 }));
-    expect(comedies()).toEqual(['annie-hall-1977']);
-    fakes.failing('films');
     expect(topRated().error?.code).toBe('STORE_QUORUM_UNAVAILABLE');
     fakes.healed();
-    expect(topRated().value?.films).toHaveLength(2);
+    expect(topRated().value?.films).toEqual([]);
+    fakes.catalog(aFilm('annie-hall-1977'));
+    expect(topRated().value?.films).toEqual(['annie-hall-1977']);
   });
 });

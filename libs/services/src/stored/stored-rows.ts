@@ -3,23 +3,25 @@
  * produce the same rows.
  *
  * The order is: top rated, "because you added ..." for the most recently added films, and then the genres, largest first. If the
- * favorites are unavailable, only their rows are missing. They get half of the caller's remaining time, so that a reply without
- * them still arrives in time.
+ * favorites or the catalog are unavailable, only their rows are missing. They get half of the caller's remaining time, so that
+ * a reply without them still arrives in time.
  */
-import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
+import { catchError, concatMap, defer, forkJoin, map, type Observable, of } from 'rxjs';
 import { isUnavailable, withDeadline } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
-import { type Film, genreIdOf, GENRES } from '@app/films';
+import { type CatalogEntry, type Film, type FilmCollection, type FollowedCatalog, genreIdOf } from '@app/films';
 import type { Clock } from '@app/time';
 import type { Favorite, FavoritesService } from '../favorites-service.js';
 import type { FilmsService } from '../films-service.js';
 import type { FilmRow, RowsService } from '../rows-service.js';
-import { CatalogLists, type ListedFilm } from './catalog-lists.js';
+import { catalogOf } from './service-catalog.js';
 
 export interface StoredRowsOptions {
   readonly films: FilmsService;
   readonly favorites: Pick<FavoritesService, 'page'>;
   readonly clock: Clock;
+  /** The films in memory. Default: the catalog of `films`. */
+  readonly catalog?: Pick<FollowedCatalog, 'current'> | undefined;
 }
 
 export const BECAUSE_ROWS_MAX = 3;
@@ -28,22 +30,17 @@ export const FAVORITES_LOOKED_AT = 100;
 
 const ROWS_MAX = 50;
 const FILMS_MAX = 100;
-const FAVORITES_TIME_SHARE = 0.5;
+const TIME_SHARE = 0.5;
 
 const TOP_RATED_ROW: FilmRow = { id: 'top-rated', title: 'Top rated' };
-const GENRE_ROWS: readonly FilmRow[] = GENRES.map(({ slug, title }) => ({ id: `genre.${slug}`, title }));
+const ALL_FILMS_ROW: FilmRow = { id: 'all', title: 'All films' };
+/** The id prefix of the genres' rows. `missing` has the bare prefix if the catalog is unavailable. */
+const GENRE = 'genre';
 /** The id prefix of rows that depend on favorites. `missing` has the bare prefix if the favorites are unavailable. */
 const BECAUSE = 'because';
 
-interface Because {
-  readonly rows: readonly FilmRow[];
-  readonly missing: readonly string[];
-}
-
 /** Adds REQUEST_INVALID to the errors of the films service, if a limit is out of range. */
-export function storedRows({ films, favorites, clock }: StoredRowsOptions): RowsService {
-  const lists = new CatalogLists(films, clock);
-
+export function storedRows({ films, favorites, clock, catalog = catalogOf(films, clock) }: StoredRowsOptions): RowsService {
   /** Reads both ends of a list, which is where new films usually are. */
   const endsOfList = (user: string, context: CallContext): Observable<readonly Favorite[]> =>
     favorites.page({ user, limit: FAVORITES_LOOKED_AT }, context).pipe(
@@ -55,69 +52,75 @@ export function storedRows({ films, favorites, clock }: StoredRowsOptions): Rows
       }),
     );
 
-  /** Emits no rows if the favorites or their films do not arrive within their share of the time. */
-  const becauseRows = (user: string, context: CallContext): Observable<Because> =>
-    defer(() => {
-      const nowMs = clock.monotonicMs();
-      const deadlineMs = nowMs + (context.deadlineMs - nowMs) * FAVORITES_TIME_SHARE;
-      const brief = { ...context, deadlineMs };
-      return endsOfList(user, brief).pipe(
-        concatMap((items) => {
-          const last = items
-            .toSorted(latestFirst)
-            .slice(0, BECAUSE_ROWS_MAX)
-            .map(({ film }) => film);
-          if (last.length === 0) return of({ rows: [], missing: [] });
-          return films.lookup({ films: last }, brief).pipe(
-            map(({ found }) => ({ rows: found.filter(hasGenre).map(becauseRow), missing: [] })),
-            missingIfUnavailable(last.map((film) => `${BECAUSE}.${film}`)),
-          );
-        }),
-        withDeadline(clock, deadlineMs),
-        missingIfUnavailable([BECAUSE]),
-      );
-    });
-
-  /** Lists other films of the same genre, starting with those by the same director. */
-  const becauseOf = (film: string, context: CallContext): Observable<readonly ListedFilm[]> =>
-    films.lookup({ films: [film] }, context).pipe(
-      concatMap(({ found: [like] }) => {
-        if (!like) throw noSuchRow(`${BECAUSE}.${film}`);
-        const genre = genreIdOf(like);
-        if (genre === null) return of([]);
-        return lists.ofGenre(genre, context).pipe(
-          map((ofGenre) => {
-            const others = ofGenre.filter(({ id }) => id !== film);
-            const hasSameDirector = ({ director }: ListedFilm): boolean => director !== null && director === like.director;
-            return [...others.filter(hasSameDirector), ...others.filter((other) => !hasSameDirector(other))];
-          }),
-        );
-      }),
+  /** Emits the user's most recently added films, newest first. */
+  const latestFavorites = (user: string, context: CallContext): Observable<readonly string[]> =>
+    endsOfList(user, context).pipe(
+      map((items) =>
+        items
+          .toSorted(latestFirst)
+          .slice(0, BECAUSE_ROWS_MAX)
+          .map(({ film }) => film),
+      ),
     );
-
-  const filmsOf = (row: string, context: CallContext): Observable<readonly ListedFilm[]> => {
-    if (row === TOP_RATED_ROW.id) return lists.topRated(context);
-    const kind = row.split('.', 1)[0]!;
-    const name = row.slice(kind.length + 1);
-    if (kind === BECAUSE && name !== '') return becauseOf(name, context);
-    if (kind !== 'genre' || !GENRES.some(({ slug }) => slug === name)) throw noSuchRow(row);
-    return lists.ofGenre(name, context);
-  };
 
   return {
     rows: ({ user, limit }, context) =>
       defer(() => {
         checkLimit(limit, ROWS_MAX);
-        return becauseRows(user, context).pipe(
-          map(({ rows, missing }) => ({ rows: [TOP_RATED_ROW, ...rows, ...GENRE_ROWS].slice(0, limit), missing })),
+        const nowMs = clock.monotonicMs();
+        const brief = { ...context, deadlineMs: nowMs + (context.deadlineMs - nowMs) * TIME_SHARE };
+        const orNull = <T>(call$: Observable<T>): Observable<T | null> =>
+          call$.pipe(withDeadline(clock, brief.deadlineMs), nullIfUnavailable());
+        return forkJoin([orNull(latestFavorites(user, brief)), orNull(catalog.current(brief))]).pipe(
+          map(([latest, known]) => {
+            const missing = latest === null ? [BECAUSE] : [];
+            if (known === null)
+              return {
+                rows: [TOP_RATED_ROW],
+                missing: [...missing, ...(latest ?? []).map((film) => `${BECAUSE}.${film}`), GENRE],
+              };
+            const because = (latest ?? []).map((film) => known.film(film)).filter(hasGenre);
+            return { rows: [TOP_RATED_ROW, ...because.map(becauseRow), ...genreRows(known, limit)].slice(0, limit), missing };
+          }),
         );
       }).pipe(withDeadline(clock, context.deadlineMs)),
     films: ({ row, limit }, context) =>
       defer(() => {
         checkLimit(limit, FILMS_MAX);
-        return filmsOf(row, context).pipe(map((listed) => ({ films: listed.slice(0, limit).map(({ id }) => id) })));
+        return catalog.current(context).pipe(map((known) => ({ films: filmsOf(row, limit, known).map(({ id }) => id) })));
       }).pipe(withDeadline(clock, context.deadlineMs)),
   };
+}
+
+/** A catalog without genres gets a row of all films instead, so that the page is not empty. */
+function genreRows(catalog: FilmCollection, limit: number): FilmRow[] {
+  const genres = catalog.genres().slice(0, limit);
+  if (genres.length === 0 && catalog.size > 0) return [ALL_FILMS_ROW];
+  return genres.map(({ id, name }) => ({ id: `${GENRE}.${id}`, title: name }));
+}
+
+function filmsOf(row: string, limit: number, catalog: FilmCollection): readonly Pick<Film, 'id'>[] {
+  if (row === TOP_RATED_ROW.id) return catalog.topRated().slice(0, limit);
+  if (row === ALL_FILMS_ROW.id) return catalog.entries().slice(0, limit);
+  const kind = row.split('.', 1)[0]!;
+  const name = row.slice(kind.length + 1);
+  if (kind === GENRE && catalog.entries(name).length > 0) return catalog.entries(name).slice(0, limit);
+  const like = kind === BECAUSE ? catalog.film(name) : null;
+  if (like === null) throw new TriptychError('ITEM_NOT_FOUND', 'no such row', { row });
+  return becauseOf(like, limit, catalog);
+}
+
+/** Lists other films of the same main genre, starting with those by the same director. */
+function becauseOf(like: Film, limit: number, catalog: FilmCollection): readonly CatalogEntry[] {
+  const [genre] = catalog.genreIdsOf(like);
+  if (genre === undefined) return [];
+  const found = new Set<CatalogEntry>();
+  for (const candidates of [like.director ? catalog.directedBy(like.director) : [], catalog.entries(genre)])
+    for (const entry of candidates) {
+      if (found.size === limit) break;
+      if (entry.id !== like.id && catalog.genreIdsOf(entry.film).includes(genre)) found.add(entry);
+    }
+  return [...found];
 }
 
 const becauseRow = ({ id, title }: Film): FilmRow => ({ id: `${BECAUSE}.${id}`, title: `Because you added ${title}` });
@@ -129,16 +132,14 @@ function latestFirst(a: { addedAt: string; film: string }, b: { addedAt: string;
   return a.film < b.film ? -1 : 1;
 }
 
-/** Reports the rows as missing if a service is unavailable. Other errors are rethrown, so that bugs are not hidden. */
-const missingIfUnavailable = (missing: readonly string[]) =>
-  catchError<Because, Observable<Because>>((error: unknown) => {
+/** Other errors are rethrown, so that bugs are not hidden. */
+const nullIfUnavailable = <T>() =>
+  catchError<T, Observable<null>>((error: unknown) => {
     if (!isUnavailable(error)) throw error;
-    return of({ rows: [], missing });
+    return of(null);
   });
 
 function checkLimit(limit: number, max: number): void {
   if (Number.isInteger(limit) && limit >= 1 && limit <= max) return;
   throw new TriptychError('REQUEST_INVALID', `limit must be from 1 to ${max}, not ${limit}`, { max });
 }
-
-const noSuchRow = (row: string): TriptychError => new TriptychError('ITEM_NOT_FOUND', 'no such row', { row });

@@ -5,6 +5,8 @@ import type { CallContext, Operation } from '@app/contracts';
 import type { ListStore, PendingWrite } from '@app/list-store';
 import { encodeAddedFrom } from './favorite-value.js';
 import { operationToSend, storedFavorites } from './stored-favorites.js';
+import { MemoryListStore } from '@app/list-store/testing';
+import { SimClock } from '@app/time';
 import { storedFilms } from './stored-films.js';
 import { BOOKMARKS, decodeMark, encodeMark, RATINGS, storedBookmarks, storedRatings } from './stored-marks.js';
 
@@ -48,6 +50,10 @@ const ratings = storedRatings(store);
 describe('stored services pass on exactly what affects the answer', () => {
   const row = { table: 'favorites', row: 'ada' };
   const item = { ...row, item: 'heat-1995', ...terms };
+  const stampsRead: [string, object] = [
+    'list',
+    { table: 'catalog', row: 'film-stamps', level: 'SESSION', fallback: 'ONE', limit: 400 },
+  ];
   const stars: Operation = { kind: 'add', value: Buffer.from('\u0001{"stars":5}') };
   it.each<[string, Observable<unknown>, [string, object]]>([
     [
@@ -91,22 +97,8 @@ describe('stored services pass on exactly what affects the answer', () => {
       favorites.watch({ user: 'ada', seen: terms.seen, atLeast: Uint8Array.of(2) }, context),
       ['watch', { ...row, seen: terms.seen, atLeast: Uint8Array.of(2) }],
     ],
-    [
-      'films.lookup',
-      films.lookup({ films: ['heat-1995'], ...terms }, context),
-      ['get', { table: 'catalog', row: 'films', ...terms, items: ['heat-1995'] }],
-    ],
-    ['films.page', films.page({ limit: 5, ...terms }, context), ['list', { table: 'catalog', row: 'films', ...terms, limit: 5 }]],
-    [
-      'films.page of',
-      films.page({ limit: 5, genre: 'Black Comedy' }, context),
-      ['list', { table: 'catalog', row: 'genre.black-comedy', limit: 5 }],
-    ],
-    [
-      'films.topRated',
-      films.topRated({ limit: 5, after, ...terms }, context),
-      ['list', { table: 'catalog', row: 'top-rated', ...terms, limit: 5, after }],
-    ],
+    ['films.page', films.page({ limit: 5, genre: 'Black Comedy', ...terms }, context), stampsRead],
+    ['films.topRated', films.topRated({ limit: 5, after, ...terms }, context), stampsRead],
     [
       'ratings.set',
       ratings.set({ ...at, value: 5, pending, ...terms }, context),
@@ -149,19 +141,19 @@ describe('a resumed add', () => {
 
 describe('a film', () => {
   it('with invalid JSON counts as missing and does not affect others', () => {
-    const items = ['{"id":"heat-1995"}', '{"id":', '', '{"id":"ran-1985"}'].map((text, n) => ({
-      item: `film-${n}`,
-      position: `${n}`,
-      value: Buffer.from(text),
-      writtenAtMs: 0,
-    }));
-    const reply = () => of({ achieved: {}, seen: new Uint8Array(0), more: false, items }) as Observable<never>;
-    const damaged = storedFilms({ list: reply, get: reply });
-    let shown: unknown;
-    damaged.page({ limit: 5 }, context).subscribe(({ items: films }) => (shown = films));
-    expect(shown).toEqual([{ id: 'heat-1995' }, { id: 'ran-1985' }]);
-    damaged.lookup({ films: [] }, context).subscribe(({ found }) => (shown = found));
-    expect(shown).toEqual([{ id: 'heat-1995' }, null, null, { id: 'ran-1985' }]);
+    const clock = new SimClock();
+    const memory = new MemoryListStore(clock);
+    const texts = ['{"id":"heat-1995"}', '{"id":', '', '{"id":"ran-1985"}'];
+    const items = texts.map((text, n) => ({ item: `film-${n}`, value: Buffer.from(text) }));
+    memory.addAll({ table: 'catalog', row: 'films', items }, context).subscribe();
+    const damaged = storedFilms(memory, clock);
+    const shown: unknown[] = [];
+    const lookup$ = damaged.lookup({ films: items.map(({ item }) => item) }, context);
+    lookup$.subscribe(({ found }) => shown.push(found));
+    damaged.page({ limit: 5 }, context).subscribe(({ items: listed }) => shown.push(listed));
+    lookup$.subscribe(({ found }) => shown.push(found));
+    const found = [{ id: 'heat-1995' }, null, null, { id: 'ran-1985' }];
+    expect(shown).toEqual([found, found.filter(Boolean), found]);
   });
 });
 

@@ -1,6 +1,6 @@
-/** Films for tests, and the writes that load them into a store as the catalog's loader does. */
+/** Films for tests, and the writes that put them into a store's catalog. */
 import type { WriteRequest } from '@app/list-store';
-import { catalogRows, type Film } from '@app/films';
+import { ALL_FILMS, type Film, FILM_STAMPS, newStamp } from '@app/films';
 
 /** Creates a film. The default is a drama with a high rating and many votes. */
 export function aFilm(id: string, known: Partial<Film> = {}): Film {
@@ -20,11 +20,15 @@ export function aFilm(id: string, known: Partial<Film> = {}): Film {
   };
 }
 
-/** Returns writes that must be applied in sequence, because rows preserve the write order. */
+/**
+ * Returns writes that must be applied in sequence. They use the legacy row, which keeps the films in write order without a read,
+ * and holds up to 10,000 of them. Unlike `editCatalog`, they accept invalid films.
+ */
 export function catalogWrites(films: readonly Film[]): WriteRequest[] {
-  return catalogRows(films).flatMap(({ row, films: itsFilms }) =>
-    itsFilms.map(
-      (film) => ({ ...row, item: film.id, operation: { kind: 'add', value: Buffer.from(JSON.stringify(film)) } }) as const,
-    ),
-  );
+  if (films.length === 0) return [];
+  const items = films.map((film) => ({ ...ALL_FILMS, item: film.id, value: Buffer.from(JSON.stringify(film)) }));
+  return [...items, { ...FILM_STAMPS, ...newStamp(ALL_FILMS) }].map(({ value, ...key }) => ({
+    ...key,
+    operation: { kind: 'add', value },
+  }));
 }

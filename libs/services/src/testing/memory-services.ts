@@ -30,7 +30,7 @@ export function memoryServices(clock: Clock, films: readonly Film[] = []): Memor
 
 /** Returns the stored services over any ListStore, configured as for a gateway in zone-a. */
 export function servicesOver(store: ListStore, clock: Clock): Services {
-  const films = storedFilms(store);
+  const films = storedFilms(store, clock);
   const favorites = storedFavorites(store, { zone: zoneId('zone-a'), genreOf: genreLookup(films, clock).genreOf });
   return {
     films,

@@ -1,6 +1,5 @@
 /** The part of the services contract specific to rows. */
 import { ID_PATTERN } from '@app/contracts';
-import { GENRES } from '@app/films';
 import { describe, expect, it } from 'vitest';
 import type { RunClause, ServicesDriver } from './services-driver.js';
 
@@ -16,7 +15,10 @@ export function rowsClauses(run: RunClause): void {
     it(
       'are top rated, then "because you added", then the genres, up to the limit',
       run((driver) => {
-        const genres = GENRES.map(({ slug, title }) => ({ id: `genre.${slug}`, title }));
+        const genres = [
+          { id: 'genre.action', title: 'Action' },
+          { id: 'genre.romantic-comedy', title: 'Romantic Comedy' },
+        ];
         const topRated = { id: 'top-rated', title: 'Top rated' };
         expect(rowsOf(driver, 50)).toEqual({ rows: [topRated, ...genres], missing: [] });
         for (const film of ['heat-1995', 'jaws-1975', 'in-no-catalog', 'emma-1996']) {
@@ -42,7 +44,6 @@ export function rowsClauses(run: RunClause): void {
         expect(filmsOf(driver, 'top-rated')).toEqual(['jaws-1975', 'ran-1985', 'heat-1995', 'collateral-2004']);
         expect(filmsOf(driver, 'top-rated', 1)).toEqual(['jaws-1975']);
         expect(filmsOf(driver, 'genre.action', 2)).toEqual(['heat-1995', 'ran-1985']);
-        expect(filmsOf(driver, 'genre.western')).toEqual([]);
       }),
     );
 
@@ -59,7 +60,16 @@ export function rowsClauses(run: RunClause): void {
     it(
       'that do not exist are not found',
       run((driver) => {
-        for (const row of ['because.in-no-catalog', 'because.', 'because', 'genre.', 'genre', 'new', 'top-rated.x']) {
+        for (const row of [
+          'because.in-no-catalog',
+          'because.',
+          'because',
+          'genre.',
+          'genre',
+          'genre.western',
+          'new',
+          'top-rated.x',
+        ]) {
           expect([
             row,
             driver.settle(driver.services.rows.films({ user: USER, row, limit: 5 }, driver.context())).signals,

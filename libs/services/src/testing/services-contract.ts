@@ -50,7 +50,7 @@ const CALLS: Readonly<Record<string, AnyCall>> = {
 const STREAMS = ['favorites.watch'];
 
 /** Methods that still reply when their dependencies are down. */
-const ANSWERS_ALONE = ['favorites.count', 'rows.rows'];
+const ANSWERS_ALONE = ['favorites.count', 'rows.rows', 'rows.films'];
 
 export function servicesContract(name: string, open: OpenServices): void {
   const run: RunClause = (test) => () => test(new ServicesDriver(open(CONTRACT_FILMS)));
@@ -133,6 +133,7 @@ export function servicesContract(name: string, open: OpenServices): void {
         'are cancelled when the caller unsubscribes',
         run((driver) => {
           driver.addFavorites('ada', 'heat-1995');
+          driver.answer(CALLS['films.page']!(driver.services, driver.context()));
           driver.harness.stall();
           for (const [method, call] of Object.entries(CALLS)) {
             const heard: string[] = [];
@@ -157,6 +158,7 @@ export function servicesContract(name: string, open: OpenServices): void {
         'end by the deadline if dependencies do not answer, and leave nothing behind',
         run((driver) => {
           driver.addFavorites('ada', 'heat-1995');
+          driver.answer(CALLS['films.page']!(driver.services, driver.context()));
           driver.harness.stall();
           for (const [method, call] of Object.entries(CALLS)) {
             const { signals, error, tookMs } = driver.settle(call(driver.services, driver.context(400)));

@@ -136,9 +136,11 @@ class OpenCalls {
       <Request, Reply>(call: (request: Request, context: CallContext) => Observable<Reply>) =>
       (request: Request, context: CallContext): Observable<Reply> =>
         new Observable((subscriber) => {
-          this.count++;
+          // Reading the catalog into memory is shared by all callers, and outlives them by design.
+          const weight = context.principal.name === 'catalog-reader' ? 0 : 1;
+          this.count += weight;
           return call(request, context)
-            .pipe(finalize(() => this.count--))
+            .pipe(finalize(() => (this.count -= weight)))
             .subscribe(subscriber);
         });
     return {

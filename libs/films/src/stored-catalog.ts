@@ -1,0 +1,200 @@
+/**
+ * The catalog of a store, in memory. A refresh reads the stamps (catalog-rows.ts), and then only the rows whose stamp has changed.
+ * Two further rules cover the writes that no stamp announces:
+ *
+ * - An editor can die between a write and the stamp that follows it. It has stamped the row before the write too, so every changed
+ *   row is read once more when that write must have ended.
+ * - A restore, and the loader of an earlier release, write rows without regard to stamps. Each second, one row is therefore probed
+ *   for items that have not been read. If a probe finds any, the next refresh probes all rows.
+ */
+import { crc32 } from 'node:zlib';
+import { catchError, concatMap, defer, EMPTY, expand, from, last, map, mergeMap, type Observable, of, reduce, tap } from 'rxjs';
+import { type CallContext, type Item, type ListRequest, type RowKey, serviceContext, TriptychError } from '@app/contracts';
+import type { ListReply, ListStore, ListStoreRequest } from '@app/list-store';
+import { type Clock, systemClock } from '@app/time';
+import { ALL_FILMS, decodeFilm, FILM_STAMPS, shardOf, SHARDS } from './catalog-rows.js';
+import { type CatalogEntry, FilmCollection } from './film-collection.js';
+import { FollowedCatalog } from './followed-catalog.js';
+
+/** A page of the largest films still fits in one frame. */
+export const CATALOG_PAGE_FILMS = 400;
+/** Longer than the deadline of an editor's write. */
+export const SETTLE_MS = 15_000;
+/** On the first read, a stamp that is younger than this may belong to an unfinished write. It allows for clock skew. */
+const RECENT_MS = 2 * SETTLE_MS;
+const PROBE_INTERVAL_MS = 1_000;
+const READ_TIMEOUT_MS = 5_000;
+const ROWS_AT_ONCE = 4;
+/** The order of the first film in the legacy row. Its films precede those in the shards. */
+const LEGACY_ORDER = -1_000_000;
+
+type Levels = Pick<ListStoreRequest, 'level' | 'fallback'>;
+
+export interface StoredCatalogOptions {
+  /** Must be the store's clock. Default: the system clock. */
+  readonly clock?: Clock | undefined;
+  /** Returns the context of each call to the store. Default: a background call with a timeout of 5 seconds. */
+  readonly context?: () => CallContext;
+  /** Whether to read one replica if there is no quorum. Such rows are read again once there is one. Default: true. */
+  readonly fallsBack?: boolean;
+}
+
+class FilmRow {
+  entries = new Map<string, CatalogEntry>();
+  /** The stamp that was read before the entries. It is empty if the row has none, and null if the row must be read. */
+  stamp: string | null = null;
+  itemCount = 0;
+  lastItem: ListRequest['after'];
+  readAgainAtMs = Infinity;
+  isFromQuorum = true;
+
+  constructor(readonly key: RowKey) {}
+}
+
+export class StoredCatalog extends FollowedCatalog {
+  readonly #films = new FilmCollection();
+  readonly #legacy = new FilmRow(ALL_FILMS);
+  readonly #shards = new Map(SHARDS.map((key) => [key, new FilmRow(key)]));
+  readonly #rows = [this.#legacy, ...this.#shards.values()];
+  readonly #levels: Levels;
+  readonly #context: () => CallContext;
+  #probes = 0;
+  #probedAtMs = -Infinity;
+  #probesAll = false;
+
+  constructor(
+    private readonly store: Pick<ListStore, 'list'>,
+    { clock = systemClock, context, fallsBack = true }: StoredCatalogOptions = {},
+  ) {
+    super(clock);
+    this.#levels = { level: 'QUORUM', ...(fallsBack && { fallback: 'ONE' }) };
+    this.#context = context ?? (() => serviceContext('catalog-reader', clock.monotonicMs() + READ_TIMEOUT_MS));
+  }
+
+  /** Makes one small read, and tells whether a refresh is needed to see what that read saw. Errors: those of `ListStore.list`. */
+  check(levels: Levels, context: CallContext): Observable<Pick<ListReply, 'achieved'> & { readonly isBehind: boolean }> {
+    return this.#readStamps(levels, context).pipe(
+      map(({ achieved, stamps }) => ({
+        achieved,
+        isBehind: this.#rows.some((row) => row.stamp !== stampOf(stamps.get(row.key.row))),
+      })),
+    );
+  }
+
+  /** Makes the next refresh read the shards of these films, whatever their stamps are. */
+  invalidate(films: readonly string[]): void {
+    for (const film of films) this.#shards.get(shardOf(film))!.stamp = null;
+  }
+
+  /** Returns the entries that a row holds, whether or not another row overrides them. */
+  entriesIn(row: RowKey): ReadonlyMap<string, CatalogEntry> {
+    return (this.#shards.get(row) ?? this.#legacy).entries;
+  }
+
+  protected readChanges(): Observable<FilmCollection> {
+    return this.#probe().pipe(
+      concatMap(() => this.#readStamps(this.#levels, this.#context())),
+      concatMap(({ achieved, stamps }) => {
+        const nowMs = this.clock.monotonicMs();
+        const isDue = (row: FilmRow): boolean =>
+          row.stamp !== stampOf(stamps.get(row.key.row)) ||
+          nowMs >= row.readAgainAtMs ||
+          (!row.isFromQuorum && !achieved.fallback);
+        return from(this.#rows.filter(isDue)).pipe(mergeMap((row) => this.#read(row, stamps.get(row.key.row)), ROWS_AT_ONCE));
+      }),
+      reduce((films) => films, this.#films),
+    );
+  }
+
+  #readStamps(levels: Levels, context: CallContext): Observable<Pick<ListReply, 'achieved'> & { stamps: Map<string, Item> }> {
+    return defer(() => this.store.list({ ...FILM_STAMPS, ...levels, limit: CATALOG_PAGE_FILMS }, context)).pipe(
+      map(({ achieved, items }) => ({ achieved, stamps: new Map(items.map((item) => [item.item, item])) })),
+    );
+  }
+
+  #read(row: FilmRow, stampItem: Item | undefined): Observable<void> {
+    const startedAtMs = this.clock.monotonicMs();
+    const entries = new Map<string, CatalogEntry>();
+    let [itemCount, isFromQuorum] = [0, true];
+    let lastItem: ListRequest['after'];
+    const page = (): Observable<ListReply> =>
+      this.store.list({ ...row.key, ...this.#levels, limit: CATALOG_PAGE_FILMS, after: lastItem }, this.#context()).pipe(
+        tap(({ items, achieved }) => {
+          for (const item of items) {
+            const entry = entryOf(item, row.entries.get(item.item), row === this.#legacy ? LEGACY_ORDER + itemCount : undefined);
+            if (entry !== null) entries.set(entry.id, entry);
+            itemCount++;
+          }
+          const end = items.at(-1);
+          if (end !== undefined) lastItem = { position: end.position, item: end.item };
+          isFromQuorum &&= !achieved.fallback;
+        }),
+      );
+    return page().pipe(
+      expand(({ more }) => (more ? page() : EMPTY)),
+      last(),
+      map(() => {
+        const stamp = stampOf(stampItem);
+        const isRecent = stampItem !== undefined && stampItem.writtenAtMs > this.clock.wallMs() - RECENT_MS;
+        if (row.stamp === null ? isRecent : row.stamp !== stamp) row.readAgainAtMs = startedAtMs + SETTLE_MS;
+        else if (startedAtMs >= row.readAgainAtMs) row.readAgainAtMs = Infinity;
+        Object.assign(row, { stamp, itemCount, lastItem, isFromQuorum });
+        this.#replace(row, entries);
+      }),
+    );
+  }
+
+  #replace(row: FilmRow, entries: Map<string, CatalogEntry>): void {
+    const before = row.entries;
+    row.entries = entries;
+    const changes = new Map<string, CatalogEntry | null>();
+    const note = (id: string): void => {
+      const legacy = this.#legacy.entries.get(id);
+      const own = (row === this.#legacy ? this.#shards.get(shardOf(id))! : row).entries.get(id);
+      changes.set(id, own && legacy ? { ...own, order: legacy.order } : (own ?? legacy ?? null));
+    };
+    for (const [id, entry] of entries) if (before.get(id) !== entry) note(id);
+    for (const id of before.keys()) if (!entries.has(id)) note(id);
+    this.#films.update(changes);
+  }
+
+  /** Marks the probed rows that have changed. Alternates between the legacy row and the shards. Never fails. */
+  #probe(): Observable<unknown> {
+    const nowMs = this.clock.monotonicMs();
+    if (this.latest === null || nowMs - this.#probedAtMs < PROBE_INTERVAL_MS) return of(null);
+    this.#probedAtMs = nowMs;
+    const turn = this.#probes++;
+    const rows = this.#probesAll ? this.#rows : [this.#rows[turn % 2 === 0 ? 0 : 1 + ((turn >> 1) % SHARDS.length)]!];
+    this.#probesAll = false;
+    const probe = (row: FilmRow): Observable<unknown> =>
+      this.store.list({ ...row.key, ...this.#levels, limit: 1, after: row.lastItem }, this.#context()).pipe(
+        map(({ items, total = row.itemCount }) => items.length > 0 || total !== row.itemCount),
+        // After a cutover, the new engine may reject a position from the old one.
+        catchError((error: unknown) => of(error instanceof TriptychError && error.about === 'request')),
+        tap((hasChanged) => {
+          if (!hasChanged) return;
+          row.readAgainAtMs = nowMs;
+          this.#probesAll = true;
+        }),
+      );
+    return from(rows.filter(({ readAgainAtMs }) => readAgainAtMs === Infinity)).pipe(
+      mergeMap(probe, SHARDS.length),
+      reduce(() => null, null),
+    );
+  }
+}
+
+const stampOf = (item: Item | undefined): string =>
+  item === undefined ? '' : String.fromCodePoint(...item.value.subarray(0, 32));
+
+/** Returns `known` itself if the item has not changed, so that reading a row again parses only its changed films. */
+function entryOf({ item, value }: Item, known: CatalogEntry | undefined, order: number | undefined): CatalogEntry | null {
+  const checksum = crc32(value);
+  if (known?.checksum === checksum && known.bytes === value.length)
+    return order === undefined || order === known.order ? known : { ...known, order };
+  const decoded = decodeFilm(value);
+  if (decoded === null) return null;
+  // Sharing the film's string saves a copy of each id.
+  const id = decoded.film.id === item ? decoded.film.id : item;
+  return { id, film: decoded.film, order: order ?? decoded.order, checksum, bytes: value.length };
+}
