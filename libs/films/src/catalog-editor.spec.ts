@@ -200,10 +200,21 @@ describe('a gateway', () => {
     edit({ put: films(3) });
     run(store.addAll({ ...shardOf('bad'), items: [{ item: 'bad', value: Buffer.from('[1, {') }] }, context()));
     follow();
-    follow();
-    store.failNext(new TriptychError('STORE_NOT_SYNCED', 'not yet'));
-    expect(() => follow()).toThrow('not yet');
+    store.delayMs = 10_000;
+    expect(() => follow()).toThrow('the deadline passed');
     expect(gateway.latest!.films()).toEqual(films(3));
+  });
+
+  it('reads a row again if it had to read it from one replica', () => {
+    follow();
+    follow();
+    edit({ put: films(1) });
+    const noQuorum = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
+    store.failNext(noQuorum, noQuorum, noQuorum);
+    reads = [];
+    for (let check = 0; check < 4; check++) follow();
+    const [stamps, shard] = [FILM_STAMPS.row, shardOf('film-0').row];
+    expect(reads).toEqual([stamps, shard, stamps, stamps, shard, stamps]);
   });
 
   it('of an earlier release loses the removed films, and sees no other change', () => {

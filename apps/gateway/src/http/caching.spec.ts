@@ -100,10 +100,14 @@ it('has one tag for all gateways, encodings and methods, which changes with the 
 
 it('lets no cache store a degraded response, an error, or the response of another route', async () => {
   await get('/v1/films?ids=heat');
+  const failure$ = throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'));
+  const list = gateway.store.list.bind(gateway.store);
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(gateway.store, 'get').mockReturnValue(failure$);
+  vi.spyOn(gateway.store, 'list').mockImplementation((request, call) =>
+    request.table === 'catalog' ? failure$ : list(request, call),
+  );
   gateway.clock.advance(61_000);
-  const lookup = vi.spyOn(gateway.store, 'get');
-  onTestFinished(() => lookup.mockRestore());
-  lookup.mockReturnValue(throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few')));
   const urls = [`${LIST}?include=film`, '/v1/own?missing=row', '/v1/users/ann/home', '/v1/films?ids=heat', `${LIST}/f1`];
   const replies = await Promise.all(urls.map((url) => get(url, { 'if-none-match': '*' })));
   expect(replies.map(({ status }) => status)).toEqual([200, 200, 200, 200, 503]);
