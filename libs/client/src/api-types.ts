@@ -31,6 +31,11 @@ export interface BookmarksPage {
   readonly items: readonly Bookmark[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
   readonly nextCursor: string | null;
+  /**
+   * The number of entries that match the request, across all pages. Null if a custom service does not count them, or if a filtered
+   * `linearizable` page is not the whole result.
+   */
+  readonly total: number | null;
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
@@ -107,6 +112,11 @@ export interface FavoritesPage {
   readonly items: readonly Favorite[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
   readonly nextCursor: string | null;
+  /**
+   * The number of entries that match the request, across all pages. Null if a custom service does not count them, or if a filtered
+   * `linearizable` page is not the whole result.
+   */
+  readonly total: number | null;
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
@@ -114,7 +124,7 @@ export interface FavoritesPage {
 export interface Film {
   readonly id: string;
   readonly title: string;
-  /** Year of the first release. */
+  /** Year of the first release, or null if it is unknown. */
   readonly year: number | null;
   readonly genre: string | null;
   readonly director: string | null;
@@ -139,6 +149,22 @@ export interface FilmsPage {
   readonly items: readonly Film[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
   readonly nextCursor: string | null;
+  /** Number of films on all pages. Absent only if a hosted films service does not count them and has not been read yet. */
+  readonly total?: number;
+}
+
+export interface FoundFavorite {
+  readonly filmId: string;
+  readonly addedAt: string;
+  readonly addedFrom: {
+    /** Zone of the gateway that added the film. */
+    readonly zone: string | null;
+    readonly device: string | null;
+  };
+  /** Only with `include=film`. Null if the film is not in the catalog, or the catalog is not available. */
+  readonly film?: Film | null;
+  /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
+  readonly degraded?: boolean;
 }
 
 export interface Genre {
@@ -148,7 +174,11 @@ export interface Genre {
   readonly count: number;
 }
 
-export interface Genres { readonly items: readonly Genre[] }
+export interface Genres {
+  readonly items: readonly Genre[];
+  /** Changes whenever a film is added, changed or removed. */
+  readonly version: string;
+}
 
 export interface HomeCell {
   readonly filmId: string;
@@ -217,6 +247,11 @@ export interface RatingsPage {
   readonly items: readonly Rating[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
   readonly nextCursor: string | null;
+  /**
+   * The number of entries that match the request, across all pages. Null if a custom service does not count them, or if a filtered
+   * `linearizable` page is not the whole result.
+   */
+  readonly total: number | null;
   /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
