@@ -94,10 +94,12 @@ export class DeviceBatches {
     }
     // A value that is never removed is checked as a register, which is stricter.
     const removable = profile.habits.removes === 'never' ? [] : profile.isSet ? profile.films.slice(0, 1) : profile.films;
-    if (removable.length === profile.films.length && random.fraction() < CLEAR_SHARE)
+    // The search for a linear order grows exponentially with the number of concurrent operations.
+    const maxFilms = list.writes.includes('LINEARIZABLE') ? 2 : Infinity;
+    if (removable.length === profile.films.length && removable.length <= maxFilms && random.fraction() < CLEAR_SHARE)
       return this.#begin(list, [], profile.films, true);
     const films = profile.films.map((film) => ({ film, rank: random.fraction() })).sort((a, b) => a.rank - b.rank);
-    const chosen = films.slice(0, 1 + random.below(films.length)).map(({ film }) => film);
+    const chosen = films.slice(0, Math.min(maxFilms, 1 + random.below(films.length))).map(({ film }) => film);
     const remove = chosen.filter((film) => removable.includes(film) && random.fraction() < 0.4);
     const add = chosen.filter((film) => !remove.includes(film)).map((item) => ({ item, value: this.device.nextValue() }));
     this.#begin(list, add, remove, false);

@@ -374,7 +374,7 @@ export class NodeParts {
       tables,
       requestTable,
       detector: this.detector,
-      storeHint: (node, key, delta, bytes) => this.#handoff.storeHint(node, key, delta, bytes),
+      storeHints: (node, key, deltas) => this.#handoff.storeHints(node, key, deltas),
       storeAsStandIn: (...hint) => this.#handoff.storeAsStandIn(...hint),
       inReadOrder: (key, others) => snitch.order(key, others),
       hedgeDelayMs: (node) => this.#latencies.hedgeDelayMs(node),

@@ -1,8 +1,8 @@
 /** Stores hints on disk in one size-limited queue per target. Only totals are kept in memory; records are read in pages. */
-import type { NodeId } from '@app/contracts';
+import type { NodeId, RowKey } from '@app/contracts';
 import { decodeHint, encodeHint, hintKey, hintRange, hlcOf, targetOf, type Hint } from '../../core/hints/hint-record.js';
 import type { Delta } from '../../core/row/delta.js';
-import { MAX_VALUE_BYTES, type StorageEngine } from '../../ports/storage-engine.js';
+import { MAX_VALUE_BYTES, type Mutation, type StorageEngine } from '../../ports/storage-engine.js';
 import { rowId } from '../rows/row-records.js';
 
 export interface HintBudget {
@@ -14,6 +14,19 @@ export interface QueuedHint {
   readonly recordKey: Uint8Array;
   readonly hint: Hint | null;
   readonly byteCount: number;
+}
+
+/** A delta, and its encoding as it was sent. */
+export interface SentDelta {
+  readonly delta: Delta;
+  readonly bytes: Uint8Array;
+}
+
+type Settle = (outcome: 'stored' | 'duplicate' | 'dropped') => void;
+
+interface AdmittedHint {
+  readonly record: Mutation;
+  readonly written: (error?: Error) => void;
 }
 
 interface TargetSize {
@@ -80,19 +93,27 @@ export class HintQueue {
   }
 
   /**
-   * Stores a hint unless it is already stored. If the budget is exceeded, the new hint is dropped rather than an old one, because
-   * a stored hint must remain until its owner has received it.
-   * @param isReaddressed whether the hint replaces one that was addressed to a node that has left. Such a hint may exceed the
+   * Stores hints in one write, except those that are already stored. If the budget is exceeded, a new hint is dropped rather than
+   * an old one, because a stored hint must remain until its owner has received it.
+   * @param isReaddressed whether the hints replace some that were addressed to a node that has left. Such a hint may exceed the
    *   total budget by its own size. Otherwise, hints for departed nodes could fill the budget and never be replaced.
-   * @param settle called once the hint is durable, or immediately if nothing is written
+   * @param settle called for each hint once it is durable, or immediately if it is not written
    */
-  put(
-    target: NodeId,
-    hint: Hint,
-    delta: Delta,
-    isReaddressed: boolean,
-    settle: (outcome: 'stored' | 'duplicate' | 'dropped') => void,
-  ): void {
+  put(target: NodeId, key: RowKey, deltas: readonly SentDelta[], isReaddressed: boolean, settle: Settle): void {
+    const admitted = deltas.flatMap(
+      ({ delta, bytes }) => this.#admit(target, { key, delta: bytes }, delta, isReaddressed, settle) ?? [],
+    );
+    if (admitted.length === 0) return;
+    this.engine.write(
+      admitted.map(({ record }) => record),
+      (error) => {
+        for (const { written } of admitted) written(error);
+      },
+    );
+  }
+
+  /** Reserves room for a hint. Returns its record and what to do once that is written, unless nothing is to be written. */
+  #admit(target: NodeId, hint: Hint, delta: Delta, isReaddressed: boolean, settle: Settle): AdmittedHint | void {
     const recordKey = hintKey(target, delta);
     const name = Buffer.from(recordKey).toString('latin1');
     const waiting = this.#pending.get(name);
@@ -110,7 +131,7 @@ export class HintQueue {
     const others: ((outcome: 'duplicate' | 'dropped') => void)[] = [];
     this.#pending.set(name, { hint, others });
     held.pendingBytes += byteCount;
-    this.engine.write([{ key: recordKey, value }], (error) => {
+    const written = (error?: Error): void => {
       this.#pending.delete(name);
       held.pendingBytes -= byteCount;
       if (error !== undefined) {
@@ -122,7 +143,8 @@ export class HintQueue {
       if (this.#countedTo === null || Buffer.compare(recordKey, this.#countedTo) <= 0) this.#count(target, 1, byteCount);
       settle('stored');
       for (const other of others) other('duplicate');
-    });
+    };
+    return { record: { key: recordKey, value }, written };
   }
 
   /** Returns a target's next hints after the given record, in timestamp order. Returns at least one hint if any remain. */

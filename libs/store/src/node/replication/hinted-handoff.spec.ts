@@ -336,7 +336,7 @@ class Holder {
   }
 
   storeHint(delta: Delta, target = OWNER, row = ROW): void {
-    this.handoff.storeHint(target, row, delta, encodeDelta(delta));
+    this.handoff.storeHints(target, row, [{ delta, bytes: encodeDelta(delta) }]);
   }
 
   storeHints(count: number): void {

@@ -22,7 +22,7 @@ import { decodeDelta, type Delta } from '../../core/row/delta.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import { HintQueue, type HintBudget, type QueuedHint } from './hint-queue.js';
+import { HintQueue, type HintBudget, type QueuedHint, type SentDelta } from './hint-queue.js';
 import { Pace } from '../repair/pace.js';
 
 export interface HintSettings extends HintBudget {
@@ -105,12 +105,9 @@ export class HintedHandoff {
     this.#schedule(0);
   }
 
-  /**
-   * Stores a hint, or drops it if the budget is exceeded.
-   * @param bytes the encoded delta, as it was sent
-   */
-  storeHint(target: NodeId, key: RowKey, delta: Delta, bytes: Uint8Array): void {
-    this.#store(target, key, delta, bytes, false, (isKept) => {
+  /** Stores a hint for each delta in one write, and drops those that exceed the budget. */
+  storeHints(target: NodeId, key: RowKey, deltas: readonly SentDelta[]): void {
+    this.#store(target, key, deltas, false, (isKept) => {
       if (!isKept) this.#dropped(this.#target(target), key);
     });
   }
@@ -121,19 +118,18 @@ export class HintedHandoff {
    */
   storeAsStandIn(owner: NodeId, key: RowKey, delta: Delta, bytes: Uint8Array, settle: (isKept: boolean) => void): void {
     if (this.#isStopped) return settle(false);
-    this.#store(owner, key, delta, bytes, false, settle);
+    this.#store(owner, key, [{ delta, bytes }], false, settle);
   }
 
   #store(
     target: NodeId,
     key: RowKey,
-    delta: Delta,
-    bytes: Uint8Array,
+    deltas: readonly SentDelta[],
     isReaddressed: boolean,
     settle: (isKept: boolean) => void,
   ): void {
     if (this.#isStopped) return;
-    this.#queue.put(target, { key, delta: bytes }, delta, isReaddressed, (outcome) => {
+    this.#queue.put(target, key, deltas, isReaddressed, (outcome) => {
       if (outcome === 'stored') {
         this.#target(target).stored++;
         this.#schedule(POLL_MS);
@@ -253,7 +249,7 @@ export class HintedHandoff {
             );
         };
         if (node === view.self) applyLocally(hint.key, delta, (error) => stored(error === undefined));
-        else this.#store(node, hint.key, delta, hint.delta, true, stored);
+        else this.#store(node, hint.key, [{ delta, bytes: hint.delta }], true, stored);
       }
     });
   }

@@ -16,14 +16,14 @@ import { encodeDifference } from '../../core/row/row-difference.js';
 import type { RowRequestBody } from '../../ports/transport.js';
 import type { RowPlacement } from '../membership/cluster-view.js';
 import type { RowPeerPorts } from '../ask-peer.js';
-
+import type { SentDelta } from './hint-queue.js';
 import { watchSilence, type SilenceWatchPorts } from './silence-watch.js';
 import { SloppyQuorum } from './sloppy-quorum.js';
 
 export interface QuorumWritePorts extends SilenceWatchPorts, RowPeerPorts {
   readonly self: NodeId;
 
-  readonly storeHint: (node: NodeId, key: RowKey, delta: Delta, bytes: Uint8Array) => void;
+  readonly storeHints: (node: NodeId, key: RowKey, deltas: readonly SentDelta[]) => void;
 }
 
 /**
@@ -66,7 +66,7 @@ export class QuorumWrite {
   }
 
   start(): void {
-    const { self, clock, ask, storeHint, rows } = this.ports;
+    const { self, clock, ask, storeHints, rows } = this.ports;
     const nowMs = clock.monotonicMs();
     const timeoutMs = Math.min(this.context.deadlineMs - nowMs, LONGEST_WRITE_MS);
     const context = timeoutMs < LONGEST_WRITE_MS ? this.context : { ...this.context, deadlineMs: nowMs + timeoutMs };
@@ -74,6 +74,7 @@ export class QuorumWrite {
       this.#end({ error: this.#failure('STORE_WRITE_TIMEOUT', { timeoutMs: Math.round(timeoutMs) }) }),
     );
     const bytes = this.deltas.map((delta) => encodeDelta(delta));
+    const sent = (delta: Delta, at: number): SentDelta => ({ delta, bytes: bytes[at]! });
     const message: RowRequestBody =
       bytes.length === 1
         ? { kind: 'apply', delta: bytes[0]! }
@@ -87,7 +88,7 @@ export class QuorumWrite {
       ask(node, this.key, message, context, (reply) => {
         const isStored = reply?.kind === 'applied' || reply?.kind === 'pushed';
         this.#answered(node, isStored);
-        if (!isStored) this.deltas.forEach((delta, at) => storeHint(node, this.key, delta, bytes[at]!));
+        if (!isStored) storeHints(node, this.key, this.deltas.map(sent));
       });
     }
     // A silent replica counts as failed, but may still acknowledge.

@@ -7,12 +7,13 @@
  * the garbage collector would copy each one twice. The cache has two generations. When the current generation is full, the
  * previous one is dropped.
  */
-import { sameDot, type Dot } from '../../core/causality/dot.js';
+import { dotText, type Dot } from '../../core/causality/dot.js';
 import { ByteReader } from '../../core/codec/byte-reader.js';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
 import { decodeDelta, encodeDelta, type Delta } from '../../core/row/delta.js';
 
-const ROW_MAX_COUNT = 64;
+/** How many of a row's deltas a lookup examines, unless the caller allows more. */
+export const RECENT_COUNT = 64;
 /** About 20,000 favorites. */
 const GENERATION_BYTES = 2_000_000;
 const NO_EARLIER = 0;
@@ -44,22 +45,24 @@ export class RecentDeltas {
     }
   }
 
-  /** Returns up to the last 64 deltas of the row, oldest first. */
-  of(rowId: string): readonly Delta[] {
-    return [...this.#newestFirst(rowId)].reverse();
+  /** Returns up to the last `maxCount` deltas of the row, oldest first. */
+  of(rowId: string, maxCount = RECENT_COUNT): readonly Delta[] {
+    return [...this.#newestFirst(rowId, maxCount)].reverse();
   }
 
-  /** Returns the deltas for the given dots, in the same order, or null if any is not among the last 64. */
-  find(rowId: string, dots: readonly Dot[]): Delta[] | null {
+  /** Returns the deltas for the given dots, in the same order, or null if any is not among the last `maxCount`. */
+  find(rowId: string, dots: readonly Dot[], maxCount = RECENT_COUNT): Delta[] | null {
     const found = new Array<Delta>(dots.length);
-    let left = dots.length;
-    for (const delta of this.#newestFirst(rowId)) {
-      const index = dots.findIndex((dot) => sameDot(dot, delta.dot));
-      if (index < 0 || found[index] !== undefined) continue;
+    const wanted = new Map(dots.map((dot, index) => [dotText(dot), index]));
+    for (const delta of this.#newestFirst(rowId, maxCount)) {
+      const name = dotText(delta.dot);
+      const index = wanted.get(name);
+      if (index === undefined) continue;
       found[index] = delta;
-      if (--left === 0) return found;
+      wanted.delete(name);
+      if (wanted.size === 0) break;
     }
-    return left === 0 ? found : null;
+    return wanted.size === 0 ? found : null;
   }
 
   forget(rowId: string): void {
@@ -68,11 +71,11 @@ export class RecentDeltas {
   }
 
   /** The yielded values are views into the log. This is safe because the log is append-only. */
-  *#newestFirst(rowId: string): Generator<Delta> {
+  *#newestFirst(rowId: string, maxCount: number): Generator<Delta> {
     let count = 0;
     for (const { log, lastOf } of [this.#young, this.#old]) {
       const bytes = log.finish();
-      for (let start = lastOf.get(rowId) ?? NO_EARLIER; start !== NO_EARLIER && count++ < ROW_MAX_COUNT;) {
+      for (let start = lastOf.get(rowId) ?? NO_EARLIER; start !== NO_EARLIER && count++ < maxCount;) {
         const reader = new ByteReader(bytes, start);
         start = reader.varint();
         yield decodeDelta(reader.bytes());

@@ -2,7 +2,7 @@
  * Computes the parts of a row that a peer is missing. A replica gets deltas or a snapshot, and a listener gets the visible
  * changes. Both computations use the recent deltas as well as the durable records, because a removal leaves no record in the row.
  */
-import { TriptychError, type ItemChange, type RowKey } from '@app/contracts';
+import { BATCH_ITEMS_MAX, TriptychError, type ItemChange, type RowKey } from '@app/contracts';
 import { CausalContext } from '../../core/causality/causal-context.js';
 import { dotText, type Dot } from '../../core/causality/dot.js';
 import { hasSeen, type RowKnowledge, type SiblingRule } from '../../core/row/causal-map.js';
@@ -10,13 +10,20 @@ import { encodeDelta, isCell, type Delta, type LiveDelta } from '../../core/row/
 import { rowChanges } from '../../core/row/row-changes.js';
 import type { RowDifference } from '../../core/row/row-difference.js';
 import type { RowHeader } from '../../core/row/row-header.js';
-import type { RecentDeltas } from './recent-deltas.js';
+import { RECENT_COUNT, type RecentDeltas } from './recent-deltas.js';
 import { rowId, type RowRecords } from './row-records.js';
 
 /** Maximum size of the versions in one message, well below the frame limit. Larger differences take several rounds. */
 const DIFFERENCE_BYTES = 1024 * 1024;
-/** Up to this many missing operations are looked up individually; a replica that lacks more gets a snapshot. */
-const DELTAS_MAX_COUNT = 64;
+/**
+ * Returns how many missing operations are looked up individually. A peer that lacks more gets the whole row or a snapshot, whose
+ * cost grows with the row. A long row therefore allows for a whole batch, and a few writes besides.
+ */
+const deltasMaxCount = ({ itemCount }: RowHeader): number =>
+  Math.max(RECENT_COUNT, Math.min(itemCount, BATCH_ITEMS_MAX + RECENT_COUNT));
+
+const fitInOneMessage = (deltas: readonly Delta[]): boolean =>
+  deltas.reduce((sum, delta) => sum + encodeDelta(delta).length, 0) <= DIFFERENCE_BYTES;
 
 export class RowDifferences {
   constructor(
@@ -33,7 +40,7 @@ export class RowDifferences {
   forReplica(key: RowKey, header: RowHeader, peer: RowKnowledge): RowDifference {
     const missing = header.context.minus(peer.context);
     const unvoided = header.voided.minus(peer.context).minus(peer.voided);
-    return this.#missingDeltas(key, missing, unvoided) ?? this.#snapshotFor(key, header, peer);
+    return this.#missingDeltas(key, missing, unvoided, deltasMaxCount(header)) ?? this.#snapshotFor(key, header, peer);
   }
 
   /**
@@ -41,10 +48,10 @@ export class RowDifferences {
    * available.
    * @throws STORE_RECORD_CORRUPT
    */
-  forListener(key: RowKey, context: CausalContext, seen: CausalContext): ItemChange[] | null {
-    const missing = context.minus(seen);
-    if (missing.dotCount > DELTAS_MAX_COUNT) return null;
-    const recent = this.recent.of(rowId(key));
+  forListener(key: RowKey, header: RowHeader, seen: CausalContext): ItemChange[] | null {
+    const missing = header.context.minus(seen);
+    if (missing.dotCount > deltasMaxCount(header)) return null;
+    const recent = this.recent.of(rowId(key), Math.max(RECENT_COUNT, missing.dotCount));
     const known = new Map(recent.map((delta) => [dotText(delta.dot), delta]));
     const dots = [...missing.dots()].map(dotText);
     // A live version also serves as the delta that created it. A dot does not identify its item, so search all items.
@@ -53,15 +60,17 @@ export class RowDifferences {
         for (const version of versions) known.set(dotText(version.dot), version);
     const deltas = dots.map((dot) => known.get(dot));
     if (!deltas.every((delta) => delta !== undefined)) return null;
+    if (!fitInOneMessage(deltas)) return null;
     const versionsOf = (item: string): readonly LiveDelta[] => this.records.versions(key, item);
-    const deltasOf = (item: string): readonly Delta[] => [...recent.filter((delta) => delta.item === item), ...versionsOf(item)];
+    const recentOf = Map.groupBy(recent, ({ item }) => item);
+    const deltasOf = (item: string): readonly Delta[] => [...(recentOf.get(item) ?? []), ...versionsOf(item)];
     return rowChanges(seen, deltas, { versionsOf, deltasOf }, this.siblingRuleOf(key.table));
   }
 
-  #missingDeltas(key: RowKey, missing: CausalContext, unvoided: CausalContext): RowDifference | null {
-    if (missing.isEmpty || missing.dotCount > DELTAS_MAX_COUNT) return null;
-    const deltas = this.recent.find(rowId(key), [...missing.dots()]);
-    if (deltas === null) return null;
+  #missingDeltas(key: RowKey, missing: CausalContext, unvoided: CausalContext, maxCount: number): RowDifference | null {
+    if (missing.isEmpty || missing.dotCount > maxCount) return null;
+    const deltas = this.recent.find(rowId(key), [...missing.dots()], maxCount);
+    if (deltas === null || !fitInOneMessage(deltas)) return null;
     let stillUnvoided = unvoided;
     for (const { supersedes } of deltas) for (const superseded of supersedes) stillUnvoided = stillUnvoided.without(superseded);
     return stillUnvoided.isEmpty ? { kind: 'deltas', deltas, isPartial: false } : null;

@@ -218,8 +218,8 @@ export class RowStore {
    * @throws STORE_ROW_DAMAGED
    */
   changesSince(key: RowKey, seen: CausalContext): ItemChange[] | null {
-    const { context } = this.header(key);
-    return this.#readIntact(key, () => this.#differences.forListener(key, context, seen));
+    const header = this.header(key);
+    return this.#readIntact(key, () => this.#differences.forListener(key, header, seen));
   }
 
   // ---- Latest view, for writers

@@ -142,8 +142,8 @@ describe('a watch of a row', () => {
     const cluster = testCluster();
     cluster.add('ada', 'a');
     const { seen } = listen(cluster, 'a1');
-    for (let film = 0; film < 65; film++) cluster.add('ada', `film-${film}`);
-    expect(listen(cluster, 'a1', { seen }).heard[0]).toMatch(/^full a film-0 .* film-64$/);
+    for (let film = 0; film < 565; film++) cluster.add('ada', `film-${film}`);
+    expect(listen(cluster, 'a1', { seen }).heard[0]).toMatch(/^full a film-0 .* film-564$/);
     const last = listen(cluster, 'b1').seen;
     cluster.add('ada', 'b');
     cluster.restart('b1');
@@ -292,10 +292,10 @@ describe('a watch of a row', () => {
     slow.grant(1);
     cluster.advance(20);
     expect(listener.take()).toEqual(['added b']);
-    for (let film = 0; film < 80; film++) cluster.add('ada', `film-${film}`);
+    for (let film = 0; film < 570; film++) cluster.add('ada', `film-${film}`);
     slow.grant(1);
     cluster.advance(20);
-    expect(listener.take()[0]).toMatch(/^full b film-0 .* film-79$/);
+    expect(listener.take()[0]).toMatch(/^full b film-0 .* film-569$/);
     expect(slow.credit).toBe(0);
   });
 
