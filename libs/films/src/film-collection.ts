@@ -1,8 +1,8 @@
-/** A catalog in memory, with its lists by genre, director and rating. The lists are updated with each change, and not rebuilt. */
+/** A catalog in memory, with its lists by genre and director. The lists are updated with each change, and not rebuilt. */
 import type { Film } from './film.js';
 import { genreIdOf, genresOf } from './genre-ids.js';
 import { SortedLists } from './sorted-lists.js';
-import { byRating, hasEnoughVotes, TOP_RATED_MAX } from './top-rated.js';
+import { topRated } from './top-rated.js';
 
 export interface CatalogEntry {
   readonly id: string;
@@ -34,10 +34,6 @@ export class FilmCollection {
   readonly #all = new SortedLists<CatalogEntry>(() => ONLY, byOrder);
   readonly #byGenre = new SortedLists<CatalogEntry>(({ film }) => this.genreIdsOf(film), byOrder);
   readonly #byDirector = new SortedLists<CatalogEntry>(({ film }) => (film.director ? [film.director] : []), byOrder);
-  readonly #rated = new SortedLists<CatalogEntry>(
-    ({ film }) => (hasEnoughVotes(film) ? ONLY : []),
-    (a, b) => byRating(a.film, b.film),
-  );
   readonly #genreIds = new Map<string, readonly string[]>();
   readonly #filmLists = new WeakMap<readonly CatalogEntry[], readonly Film[]>();
   #genres: readonly KnownGenre[] | null = null;
@@ -82,13 +78,7 @@ export class FilmCollection {
   }
 
   topRated(): readonly Film[] {
-    this.#topRated ??=
-      this.ranking ??
-      this.#rated
-        .get('')
-        .slice(0, TOP_RATED_MAX)
-        .map(({ film }) => film);
-    return this.#topRated;
+    return (this.#topRated ??= this.ranking ?? topRated(this.films()));
   }
 
   /** Returns the genres, largest first. A genre has the spelling of its first film. */
@@ -123,7 +113,7 @@ export class FilmCollection {
       }
     }
     added.sort(byOrder);
-    for (const lists of [this.#all, this.#byGenre, this.#byDirector, this.#rated]) lists.update(removed, added);
+    for (const lists of [this.#all, this.#byGenre, this.#byDirector]) lists.update(removed, added);
     this.#genres = this.#topRated = null;
   }
 

@@ -25,6 +25,8 @@ describe('the top rated films', () => {
     const ratings = best.map(({ imdbRating }) => imdbRating!);
     expect(ratings).toEqual(ratings.toSorted((a, b) => b - a));
     expect(ratings.at(-1)).toBe(7.7);
+    const better = films.filter(({ imdbRating, imdbVotes }) => imdbRating! > 7.7 && imdbVotes! >= TOP_RATED_VOTES_MIN);
+    expect(best).toEqual(expect.arrayContaining(better));
   });
 
   it('need enough votes', () => {

@@ -75,12 +75,16 @@ it('after changes and removals, ranks like an index that was built anew', () => 
     expect(changed.search(typed, 10)).toEqual(built.search(typed, 10));
 });
 
-it('examines a small part of the films that match a common word', () => {
+it('examines a small part of the films that match a common word, and remembers the result until a change', () => {
   const large = new FilmIndex();
   for (let at = 0; at < 5_000; at++) large.put(aFilm(`film-${at}`, 'Love', { imdbVotes: (at * 7_919) % 5_000 }));
   let examined = 0;
   expect(large.search('love', 10, () => ++examined > 0)).toHaveLength(10);
   expect(examined).toBeLessThan(200);
+  const [best] = large.search('love', 10);
+  expect([large.search('Love!', 10)[0], large.scored]).toEqual([best, 2 * 5_000]);
+  large.remove(best!);
+  expect(large.search('love', 10)).not.toContain(best);
 });
 
 it('takes films as others have put them into the catalog', () => {

@@ -12,6 +12,9 @@ import { termsOfTitle, typedTerms } from './title-terms.js';
 
 /** Bounds the cost of a search. No title needs more terms to be found. */
 const TYPED_TERMS_MAX = 8;
+/** If at most this many films match the earlier words, the next word is compared with their terms and not with all terms. */
+const NARROWED_FILMS_MAX = 200;
+const COSTLY = { filmsMin: 500, resultsMax: 2_000 };
 const BM25 = { k: 1.2, b: 0.7, delta: 0.5 };
 /** The weight of an inexact match, relative to an exact one. */
 const WEIGHTS = { prefix: 0.375, typo: 0.45, swap: 0.3 };
@@ -31,13 +34,23 @@ export class FilmIndex {
   readonly #freeSlots: number[] = [];
   readonly #films: (Film | null)[] = [];
   readonly #orders: number[] = [];
+  readonly #terms: (readonly Term[])[] = [];
+  /** The lengths of `#terms`, which scoring reads for every match. */
   readonly #termCounts: number[] = [];
   /** A ranking boost from 1 to about 2, because most searches are for popular films. */
   readonly #popularities: number[] = [];
+  /** The results of searches that matched many films. Such searches are few, but common, as when a user has typed "the". */
+  readonly #costlyResults = new Map<string, readonly string[]>();
+  #scored = 0;
   #termCountSum = 0;
   #scores = new Float64Array(0);
   /** Bit n is set if the film matches the nth typed term. */
   #matched = new Uint8Array(0);
+
+  /** The number of films that all searches have scored. */
+  get scored(): number {
+    return this.#scored;
+  }
 
   get size(): number {
     return this.#slots.size;
@@ -66,10 +79,10 @@ export class FilmIndex {
       this.remove(film.id);
       slot = this.#freeSlots.pop() ?? this.#films.length;
       this.#slots.set(film.id, slot);
-      const terms = termsOfTitle(titleOf(film));
-      for (const term of terms) this.#dictionary.add(term, slot);
+      const terms = (this.#terms[slot] = termsOfTitle(titleOf(film)).map((text) => this.#dictionary.add(text, slot!)));
       this.#termCountSum += this.#termCounts[slot] = terms.length;
     }
+    this.#forgetResults();
     this.#films[slot] = film;
     this.#orders[slot] = order;
     this.#popularities[slot] = 1 + (Math.log10(1 + (film.imdbVotes ?? 0)) / 6 || 0);
@@ -79,7 +92,9 @@ export class FilmIndex {
   remove(film: string): void {
     const slot = this.#slots.get(film);
     if (slot === undefined) return;
-    for (const term of termsOfTitle(titleOf(this.#films[slot]!))) this.#dictionary.remove(term, slot);
+    for (const term of this.#terms[slot]!) this.#dictionary.remove(term, slot);
+    this.#terms[slot] = [];
+    this.#forgetResults();
     this.#termCountSum -= this.#termCounts[slot]!;
     this.#films[slot] = null;
     this.#slots.delete(film);
@@ -87,9 +102,19 @@ export class FilmIndex {
   }
 
   /** Returns the ids of the wanted films, best match first. */
-  search(text: string, limit: number, isWanted: (film: Film) => boolean = () => true): string[] {
+  search(text: string, limit: number, isWanted?: (film: Film) => boolean): readonly string[] {
     const terms = typedTerms(text).slice(0, TYPED_TERMS_MAX);
     if (terms.length === 0) return [];
+    if (isWanted !== undefined) return this.#search(terms, limit, isWanted);
+    const key = `${limit} ${terms.join(' ')}`;
+    const scoredBefore = this.#scored;
+    const found = this.#costlyResults.get(key) ?? this.#search(terms, limit, () => true);
+    if (this.#scored - scoredBefore >= COSTLY.filmsMin) this.#costlyResults.set(key, found);
+    if (this.#costlyResults.size > COSTLY.resultsMax) this.#costlyResults.delete(this.#costlyResults.keys().next().value!);
+    return found;
+  }
+
+  #search(terms: readonly string[], limit: number, isWanted: (film: Film) => boolean): string[] {
     const found = this.#find(terms, 'careful', limit, isWanted);
     if (found.length > 0) return found;
     // In a query such as "Heat 1995", the year is not part of the title, so try it as a filter.
@@ -113,11 +138,15 @@ export class FilmIndex {
     // Long words tend to be rare, which leaves few films for the others to score.
     for (const [at, word] of typed.toSorted((a, b) => b.length - a.length).entries()) {
       let hasMatch = false;
-      for (const match of this.#matchesOf(word, pass)) hasMatch = this.#score(match, 1 << at, required, touched) || hasMatch;
+      const left = required === 0 ? null : touched.filter((slot) => matched[slot] === required);
+      const among = left !== null && left.length <= NARROWED_FILMS_MAX ? this.#termsOf(left) : undefined;
+      for (const match of this.#matchesOf(word, pass, among))
+        hasMatch = this.#score(match, 1 << at, required, touched) || hasMatch;
       if (pass === 'lenient') continue;
       required |= 1 << at;
       if (!hasMatch) break;
     }
+    this.#scored += touched.length;
     const best: { readonly slot: number; readonly score: number }[] = [];
     for (const slot of touched) {
       const words = matched[slot]!;
@@ -152,16 +181,26 @@ export class FilmIndex {
     return hasMatch;
   }
 
-  #matchesOf(word: string, pass: Pass): Match[] {
+  #termsOf(slots: readonly number[]): Term[] {
+    const terms = new Set<Term>();
+    for (const slot of slots) for (const term of this.#terms[slot]!) terms.add(term);
+    return [...terms];
+  }
+
+  #forgetResults(): void {
+    if (this.#costlyResults.size > 0) this.#costlyResults.clear();
+  }
+
+  #matchesOf(word: string, pass: Pass, among: readonly Term[] | undefined): Match[] {
     const matches: Match[] = [];
     const add = (term: Term | undefined, weight: number): void => void (term && matches.push({ term, weight }));
     add(this.#dictionary.get(word), 1);
     if (/^\d+$/.test(word)) return matches;
     const isPrefix = pass === 'careful' && word.length > 1;
-    for (const term of isPrefix ? this.#dictionary.extending(word) : [])
+    for (const term of isPrefix ? this.#dictionary.extending(word, among) : [])
       add(term, (WEIGHTS.prefix * term.text.length) / (term.text.length + 0.3 * (term.text.length - word.length)));
     const typosMax = word.length < 4 ? 0 : pass === 'lenient' ? Math.round(word.length / 3) : word.length < 6 ? 1 : 2;
-    for (const { term, distance } of this.#dictionary.near(word, typosMax))
+    for (const { term, distance } of this.#dictionary.near(word, typosMax, among))
       if (!(isPrefix && term.text.startsWith(word))) add(term, (WEIGHTS.typo * term.text.length) / (term.text.length + distance));
     // Swapping two adjacent letters counts as two edits, which is more than a short word is allowed.
     if (word.length >= 3 && word.length <= 5)

@@ -19,12 +19,15 @@ it('finds the same terms as a comparison with every term, also after removals', 
   fc.assert(
     fc.property(fc.uniqueArray(word, { minLength: 30 }), word, fc.constantFrom(1, 2, 3, 20), (all, typed, distanceMax) => {
       const dictionary = new TermDictionary();
-      all.forEach((text, film) => dictionary.add(text, film));
-      all.slice(0, 10).forEach((text, film) => dictionary.remove(text, film));
+      const terms = all.map((text, film) => dictionary.add(text, film));
+      terms.slice(0, 10).forEach((term, film) => dictionary.remove(term, film));
       const kept = all.slice(10);
       const near = kept.map((text) => [text, levenshtein(typed, text)] as const).filter(([, d]) => d > 0 && d <= distanceMax);
       expect(new Map(dictionary.near(typed, distanceMax).map(({ term, distance }) => [term.text, distance]))).toEqual(
         new Map(near),
+      );
+      expect(dictionary.near(typed, distanceMax, terms.slice(10)).map(({ term, distance }) => [term.text, distance])).toEqual(
+        near,
       );
       const start = typed.slice(0, 2);
       expect(

@@ -12,6 +12,33 @@ export interface Term {
   readonly films: number[];
 }
 
+/** The terms of one length. Their characters lie side by side, because following a pointer per term costs more than comparing it. */
+class SameLength {
+  readonly terms: Term[] = [];
+  readonly letters = new LetterSets();
+  characters = new Uint16Array(0);
+
+  add(term: Term): void {
+    const { text } = term;
+    const start = this.terms.length * text.length;
+    if (start === this.characters.length) {
+      const larger = new Uint16Array(2 * start + text.length);
+      larger.set(this.characters);
+      this.characters = larger;
+    }
+    for (let at = 0; at < text.length; at++) this.characters[start + at] = text.charCodeAt(at);
+    this.terms.push(term);
+    this.letters.push(lettersOf(text));
+  }
+
+  remove(term: Term): void {
+    const { length } = term.text;
+    const at = remove(this.terms, term);
+    this.letters.removeAt(at);
+    this.characters.copyWithin(at * length, this.terms.length * length, (this.terms.length + 1) * length);
+  }
+}
+
 /** The bit-parallel distance handles words of up to this length. Longer words must match exactly or as a prefix. */
 const FUZZY_LENGTH_MAX = 32;
 
@@ -19,56 +46,66 @@ export class TermDictionary {
   readonly #terms = new Map<string, Term>();
   /** Keyed by the first two characters, and then by the third. Shorter terms extend no prefix, and are left out. */
   readonly #byStart = new Map<string, Map<string, Term[]>>();
-  readonly #byLength = new Map<number, { readonly terms: Term[]; readonly letters: LetterSets }>();
+  readonly #byLength = new Map<number, SameLength>();
 
   get(text: string): Term | undefined {
     return this.#terms.get(text);
   }
 
-  add(text: string, film: number): void {
-    const known = this.#terms.get(text);
-    if (known !== undefined) return void known.films.push(film);
-    const term = { text, films: [film] };
-    this.#terms.set(text, term);
+  add(text: string, film: number): Term {
+    let term = this.#terms.get(text);
+    if (term !== undefined) {
+      term.films.push(film);
+      return term;
+    }
+    this.#terms.set(text, (term = { text, films: [film] }));
     this.#sameStart(text)?.push(term);
-    const { terms, letters } = entryOf(this.#byLength, text.length, () => ({ terms: [], letters: new LetterSets() }));
-    terms.push(term);
-    letters.push(lettersOf(text));
+    entryOf(this.#byLength, text.length, () => new SameLength()).add(term);
+    return term;
   }
 
   /** The film must have been added with this term. */
-  remove(text: string, film: number): void {
-    const term = this.#terms.get(text)!;
+  remove(term: Term, film: number): void {
     remove(term.films, film);
     if (term.films.length > 0) return;
-    this.#terms.delete(text);
-    const sameStart = this.#sameStart(text);
+    this.#terms.delete(term.text);
+    const sameStart = this.#sameStart(term.text);
     if (sameStart !== null) remove(sameStart, term);
-    const { terms, letters } = this.#byLength.get(text.length)!;
-    letters.removeAt(remove(terms, term));
+    this.#byLength.get(term.text.length)!.remove(term);
   }
 
-  /** Returns the terms that start with `prefix` and are longer. The prefix must have at least two characters. */
-  extending(prefix: string): readonly Term[] {
+  /**
+   * Returns the terms that start with `prefix` and are longer. The prefix must have at least two characters.
+   * @param among the only terms to consider
+   */
+  extending(prefix: string, among?: readonly Term[]): readonly Term[] {
     const byThird = this.#byStart.get(prefix.slice(0, 2));
-    if (prefix.length === 2) return ([] as Term[]).concat(...(byThird?.values() ?? []));
-    return byThird?.get(prefix[2]!)?.filter(({ text }) => text.length > prefix.length && text.startsWith(prefix)) ?? [];
+    if (among === undefined && prefix.length === 2) return ([] as Term[]).concat(...(byThird?.values() ?? []));
+    return (among ?? byThird?.get(prefix[2]!) ?? []).filter(({ text }) => text.length > prefix.length && text.startsWith(prefix));
   }
 
-  /** Returns the terms at a Levenshtein distance from 1 to `distanceMax`. */
-  near(word: string, distanceMax: number): { readonly term: Term; readonly distance: number }[] {
+  /**
+   * Returns the terms at a Levenshtein distance from 1 to `distanceMax`.
+   * @param among the only terms to consider
+   */
+  near(word: string, distanceMax: number, among?: readonly Term[]): { readonly term: Term; readonly distance: number }[] {
     const found: ReturnType<TermDictionary['near']> = [];
     if (distanceMax === 0 || word.length > FUZZY_LENGTH_MAX) return found;
-    const own = lettersOf(word);
     for (let at = 0; at < word.length; at++) PLACES[word.charCodeAt(at)]! |= 1 << at;
-    for (let extra = -distanceMax; extra <= distanceMax; extra++) {
-      const sameLength = this.#byLength.get(word.length + extra);
-      if (sameLength === undefined) continue;
+    for (const term of among ?? []) {
+      const { text } = term;
+      if (Math.abs(text.length - word.length) > distanceMax) continue;
+      for (let at = 0; at < text.length; at++) CHARACTERS[at] = text.charCodeAt(at);
+      const distance = distanceTo(CHARACTERS, 0, text.length, word.length, distanceMax);
+      if (distance > 0) found.push({ term, distance });
+    }
+    for (let extra = -distanceMax; among === undefined && extra <= distanceMax; extra++) {
+      const length = word.length + extra;
+      const { terms, letters, characters } = this.#byLength.get(length) ?? NO_TERMS;
       // Each letter that only one of the two has takes an edit, and so does each character of the difference in length.
-      for (const at of sameLength.letters.similar(own, distanceMax - Math.max(0, extra), distanceMax + Math.min(0, extra))) {
-        const term = sameLength.terms[at]!;
-        const distance = distanceTo(term.text, word.length);
-        if (distance > 0 && distance <= distanceMax) found.push({ term, distance });
+      for (const at of letters.similar(lettersOf(word), distanceMax - Math.max(0, extra), distanceMax + Math.min(0, extra))) {
+        const distance = distanceTo(characters, at * length, length, word.length, distanceMax);
+        if (distance > 0) found.push({ term: terms[at]!, distance });
       }
     }
     for (let at = 0; at < word.length; at++) PLACES[word.charCodeAt(at)] = 0;
@@ -85,25 +122,30 @@ export class TermDictionary {
   }
 }
 
+const NO_TERMS = new SameLength();
+/** Holds the term that is being compared. */
+const CHARACTERS = new Uint16Array(2 * FUZZY_LENGTH_MAX);
 /** For each character, the places at which the searched word has it, as bits. All zero between searches. */
 const PLACES = new Int32Array(2 ** 16);
 
 /**
- * Returns the Levenshtein distance between `text` and the word in PLACES.
+ * Returns the Levenshtein distance between a term's characters and the word in PLACES, or -1 if it exceeds `distanceMax`.
  * Source: Myers, "A fast bit-vector algorithm for approximate string matching based on dynamic programming" (JACM 1999).
  */
-function distanceTo(text: string, wordLength: number): number {
+function distanceTo(characters: Uint16Array, start: number, length: number, wordLength: number, distanceMax: number): number {
   const lastBit = 1 << (wordLength - 1);
   let distance = wordLength;
   let up = -1;
   let down = 0;
-  for (let at = 0; at < text.length; at++) {
-    const equal = PLACES[text.charCodeAt(at)]!;
+  for (let at = 0; at < length; at++) {
+    const equal = PLACES[characters[start + at]!]!;
     const diagonal = (((equal & up) + up) ^ up) | equal | down;
     const grows = down | ~(diagonal | up);
     const shrinks = up & diagonal;
     if (grows & lastBit) distance++;
     else if (shrinks & lastBit) distance--;
+    // Each remaining character lowers the distance by at most one.
+    if (distance - (length - at - 1) > distanceMax) return -1;
     const carried = (grows << 1) | 1;
     up = (shrinks << 1) | ~(diagonal | carried);
     down = carried & diagonal;

@@ -1,7 +1,7 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { defer, forkJoin, map, type Observable, switchMap, tap } from 'rxjs';
 import type { AccessPolicy } from '@app/contracts';
-import { ALL_FILMS, genreRow } from '@app/films';
+import { ALL_FILMS, type Film, genreRow } from '@app/films';
 import type { PageEnd } from '@app/services';
 import { requireAccess } from '../access/policy.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
@@ -58,12 +58,10 @@ export class CatalogService {
 
   #search(text: string, limit: number, genre: string | undefined, context: RequestContext): Observable<FilmsPage> {
     return forkJoin([this.catalog.whenRead(context.deadlineMs), this.catalog.films(context)]).pipe(
-      switchMap(([index, films]) =>
-        this.#byIds(
-          index.search(text, limit, (film) => genre === undefined || films.genreIdsOf(film).includes(genre)),
-          context,
-        ),
-      ),
+      switchMap(([index, films]) => {
+        const isOfGenre = genre === undefined ? undefined : (film: Film): boolean => films.genreIdsOf(film).includes(genre);
+        return this.#byIds(index.search(text, limit, isOfGenre), context);
+      }),
     );
   }
 
