@@ -1,10 +1,11 @@
-/** Runs `triptych import` against a local cluster, from a file and from a Redis server that devices continue to use. */
+/** Runs `triptych import` and `triptych catalog` against a local cluster, from files and from a Redis server that devices continue to use. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { triptych } from '../../apps/cli/src/testing/triptych.js';
 import { NO_REDIS, startRedis } from '../../libs/import/src/testing/redis-server.js';
 import { lacks } from '../support/capability.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
@@ -83,5 +84,40 @@ describe('import', () => {
       redis.disconnect();
       await server.stop();
     }
+  });
+
+  it("replaces the sample films, finds a person's list among the new ones, and removes a film", async () => {
+    const file = (name: string, content: string): string => {
+      writeFileSync(path.join(cluster.dataDirectory, name), content);
+      return path.join(cluster.dataDirectory, name);
+    };
+    const run = async (...args: string[]): Promise<string[]> => {
+      const { code, lines, errors } = await triptych([...args, '--data', cluster.dataDirectory]);
+      expect(code, errors.join('\n')).toBe(0);
+      return lines;
+    };
+    const json = async (...args: string[]): Promise<unknown> => JSON.parse((await run(...args, '--json')).join('\n'));
+    const titles = async (): Promise<string> => {
+      const { body } = await cluster.at('a').get('/v1/users/fay/favorites?include=film');
+      return JSON.stringify(body.items.map(({ film }: { film: { title: string } | null }) => film && film.title));
+    };
+
+    expect(await json('catalog', 'samples')).toMatchObject({ total: expect.toSatisfy((total) => total > 3_000) });
+    const films = file('films.csv', 'Title;Year;Genres;Shelf\nAlien;1979;Horror|Sci-Fi;007\nRan;1985;Drama;\n');
+    expect(await json('catalog', 'import', films, '--replace')).toMatchObject({ added: 1, changed: 1, total: 2 });
+    const { body } = await cluster.at('a').get('/v1/films/alien-1979');
+    expect(body).toMatchObject({ genre: 'Horror', custom: { Shelf: '007' } });
+
+    const list = file(
+      'watchlist.csv',
+      'Date,Name,Year,Letterboxd URI\n2024-02-01,Ran,1985,\n2024-01-01,Heat,1995,\n2024-01-01,Alien,1979,\n',
+    );
+    expect(await json('import', list, '--user', 'fay')).toMatchObject({ added: 2, missing: [{ title: 'Heat' }] });
+    await eventually(async () => (await titles()) === '["Ran","Alien"]', 30_000, 'the list shows the new films');
+
+    const exported = file('export.csv', (await run('catalog', 'export')).join('\n'));
+    expect(await json('catalog', 'remove', 'ran-1985')).toMatchObject({ removed: 1, total: 1 });
+    await eventually(async () => (await titles()) === '[null,"Alien"]', 30_000, 'the list keeps the removed film');
+    expect(await json('catalog', 'import', exported)).toMatchObject({ added: 1, unchanged: 1 });
   });
 });

@@ -1,6 +1,7 @@
 /** The table of commands. Help, shell completion and docs/reference/cli.md are generated from it. */
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { backup } from './commands/backup.js';
+import { catalog } from './commands/catalog.js';
 import { certificates } from './commands/certificates.js';
 import { completion } from './commands/completion.js';
 import { consoleCommand } from './commands/console.js';
@@ -40,7 +41,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
 
   'Backup and restore': [backup, restore, exportCommand],
 
-  'Import and migration': [importCommand, migrate],
+  'Import and migration': [catalog, importCommand, migrate],
 
   'Testing and development': [generate, dev, drill, node, completion],
 };

@@ -1,12 +1,20 @@
 /** Options that mean the same in every command that has them. */
 import { type Command, Option, type OptionValues } from '@commander-js/extra-typings';
 import { type ClusterChoice, type ClusterConnection, openCluster } from '@app/cluster-admin';
+import { ID_PATTERN } from '@app/contracts';
+import { UsageError } from '@app/terminal';
 import type { Context } from './context.js';
 
 export const dataOption = () =>
   new Option('--data <dir>', 'data directory of a local cluster (default: TRIPTYCH_DATA, or .triptych)');
 
 export const jsonOption = () => new Option('--json', 'print the result as JSON');
+
+/** Parses the value of `--user`. */
+export function readUser(text: string): string {
+  if (ID_PATTERN.test(text)) return text;
+  throw new UsageError(`--user is ${JSON.stringify(text)}: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+}
 
 /** Prints `result` as JSON if `--json` was given, and as `lines` otherwise. */
 export function report({ output }: Context, json: boolean | undefined, result: unknown, lines: readonly string[]): void {

@@ -85,7 +85,7 @@ function yearOf(published: Published): number {
 }
 
 /** Removes accents and apostrophes, and replaces every other run of special characters with one hyphen. */
-function slugOf(title: string): string {
+export function slugOf(title: string): string {
   const slug = title
     .normalize('NFD')
     .replaceAll(/[\u0300-\u036f']/g, '')

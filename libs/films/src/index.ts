@@ -18,7 +18,7 @@ export {
   shardOf,
   TOP_RATED,
 } from './catalog-rows.js';
-export { parseFilms, readFilms } from './film-catalog.js';
+export { parseFilms, readFilms, slugOf } from './film-catalog.js';
 export { byOrder, type CatalogEntry, FilmCollection, type KnownGenre } from './film-collection.js';
 export { checkFilm, type Film, FILM_LIMITS, type FilmProblem, type Json } from './film.js';
 export { FollowedCatalog } from './followed-catalog.js';

@@ -11,3 +11,4 @@ export { type MigrationPlan, type MigrationSide, NOT_MIGRATING, otherSide, type 
 export { readList } from './repair-list.js';
 export { repairLists } from './repair-lists.js';
 export type { ShadowCounts } from './shadow-calls.js';
+export { writeUntilCertain } from './write-until-certain.js';

@@ -3,13 +3,12 @@ import path from 'node:path';
 import { Command, Option } from '@commander-js/extra-typings';
 import { cancelRestore, restoreLists, restoreRunningCluster, restoreStore, type RestoreScope } from '@app/backup';
 import { type ClusterChoice, openCluster } from '@app/cluster-admin';
-import { ID_PATTERN } from '@app/contracts';
 import { startConfiguration, storeConfiguration } from '@app/environment';
 import { restoreCluster } from '@app/local-cluster';
 import { IDENTITY_FILE } from '@app/store';
 import { commandTo, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
-import { withClusterOptions } from '../options.js';
+import { readUser, withClusterOptions } from '../options.js';
 import { atOption, clusterOf, fromOption, keyFileOf, keyFileOption, readTable, timeOf } from './backup-options.js';
 
 const NOT_WITH_UNDO = ['user', 'table', 'at'];
@@ -89,9 +88,4 @@ function removalsBetween(times: readonly string[]): RestoreScope {
     throw new UsageError('--undo-removals needs exactly two times');
   if (fromMs >= toMs) throw new UsageError(`${times[0]} is not before ${times[1]}`);
   return { kind: 'removals', fromMs, toMs };
-}
-
-function readUser(text: string): string {
-  if (ID_PATTERN.test(text)) return text;
-  throw new UsageError(`--user is ${JSON.stringify(text)}: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
 }

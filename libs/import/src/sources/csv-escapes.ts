@@ -9,13 +9,19 @@ const CQLSH_TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d+)?[+-]\d{4}$/;
 
 /**
  * @param used the indexes of the imported columns
+ * @param lastLine later records are not examined
  * @throws SourceError if the file is valid both ways but the results differ in an imported column, unless the file was evidently
  *   written by cqlsh
  */
-export async function escapesOf(file: TextFile, separator: string, used: readonly number[]): Promise<Escapes> {
+export async function escapesOf(
+  file: TextFile,
+  separator: string,
+  used: readonly number[],
+  lastLine = Infinity,
+): Promise<Escapes> {
   const [plainRecords, escapedRecords] = [
-    csvRecords(file, { separator, escapes: 'none' }),
-    csvRecords(file, { separator, escapes: 'backslash' }),
+    csvRecords(file, { separator, escapes: 'none' }, lastLine),
+    csvRecords(file, { separator, escapes: 'backslash' }, lastLine),
   ];
   let ambiguity: SourceError | undefined;
   let isFromCqlsh = false;

@@ -1,19 +1,39 @@
 /** Finds the separator and the columns of a CSV file. */
-import { ID_PATTERN } from '@app/contracts';
-import { type Columns, columnsOf, type NamedColumns } from './columns.js';
 import { type CsvRecord, csvRecords } from './csv-records.js';
-import { looksLikeDate } from './date-order.js';
 import { type Escapes, within } from './field-rows.js';
 import { quoted, SourceError } from './source-error.js';
 import { nameOf, type TextFile } from './text-file.js';
+import type { ColumnsOf, NamesOf } from './vocabulary.js';
 
-export interface Header {
-  readonly columns: Columns;
+export interface Header<F extends string> {
+  readonly columns: ColumnsOf<F>;
   readonly cells: readonly string[];
   readonly separator: string;
   /** The header's line number, or 0 if the file has no header. */
   readonly line: number;
 }
+
+/** Describes the header of one kind of file. */
+export interface HeaderRule<F extends string> {
+  /** The fields that every file must have, for messages. */
+  readonly needed: readonly F[];
+  /** Examples of `--column` and of the value of `--header`, for messages. */
+  readonly examples: { readonly column: string; readonly header: string };
+  /** A sentence for the error about a missing header. */
+  readonly advice?: string;
+  /**
+   * Returns null if the cells are not a header.
+   * @throws SourceError if two columns match the same field
+   */
+  columnsOf(cells: readonly string[], named: NamesOf<F>): ColumnsOf<F> | null;
+  /** Returns whether a row is the title of a preamble, in which another header and one row of values follow. */
+  isPreamble?(cells: readonly string[]): boolean;
+  /** Returns whether a row above the header holds data, as opposed to a title or a remark. */
+  isFilm(cells: readonly string[], columns: ColumnsOf<F>): boolean;
+}
+
+/** No row near the start of the file has the required columns. */
+export class NoHeader extends SourceError {}
 
 const SEPARATORS = [',', ';', '\t', '|'];
 /** Allows for titles and remarks above the header. */
@@ -45,50 +65,66 @@ async function firstRecords(file: TextFile, separator: string, escapes: Escapes,
  * Finds the header row, using the separator that yields the most known column names.
  * @throws SourceError
  */
-export async function findHeader(file: TextFile, named: NamedColumns): Promise<Header> {
+export async function findHeader<F extends string>(file: TextFile, named: NamesOf<F>, rule: HeaderRule<F>): Promise<Header<F>> {
   const tries = await Promise.all(SEPARATORS.map((separator) => firstRecords(file, separator, 'none', HEADER_WITHIN_ROWS)));
-  const found = tries.flatMap((first) => headerIn(file, first, named) ?? []);
+  const found = tries.flatMap((first) => headerIn(file, first, named, rule) ?? []);
   const best = found.toSorted((a, b) => Object.keys(b.columns).length - Object.keys(a.columns).length)[0];
   if (best !== undefined) return best;
   const first = tries.find(({ records }) => records.length > 0);
   if (first === undefined) throw tries[0]!.error ?? new SourceError(`${file.name} is empty`);
-  const needed = Object.keys({ user: 0, film: 0, ...named }).join(', ');
+  const needed = [...new Set([...rule.needed, ...Object.keys(named)])].join(', ');
   const asked = Object.entries(named)
-    .map(([field, name]) => ` --column ${field} names ${quoted(name)}.`)
+    .map(([field, name]) => ` --column ${field} names ${quoted(name as string)}.`)
     .join('');
-  throw new SourceError(
+  throw new NoHeader(
     `${file.name} has no header with columns for ${needed}. ` +
-      `It begins with ${quoted(first.records[0]!.cells.join(first.separator))}.${asked} ` +
-      'Specify the column names, such as --column user=Customer --column film=Title_ID, ' +
-      'or list all columns if the file has no header: --header user,film,date',
+      `It begins with ${quoted(first.records[0]!.cells.join(first.separator))}.${asked} ${rule.advice === undefined ? '' : `${rule.advice} `}` +
+      `Specify the column names, such as ${rule.examples.column}, ` +
+      `or list all columns if the file has no header: --header ${rule.examples.header}`,
   );
 }
 
-function headerIn(file: TextFile, { records, separator }: FirstRecords, named: NamedColumns): Header | null {
-  for (const [index, { cells, line }] of records.entries()) {
-    const columns = within(file, line, () => columnsOf(cells, named));
-    if (columns === null) continue;
-    const lost = records.slice(0, index).find((above) => above.cells.length === cells.length && isFilm(above.cells, columns));
-    if (lost === undefined) return { columns, cells, separator, line };
-    const text = quoted(lost.cells.join(separator));
-    throw new SourceError(
-      `${file.name}, line ${lost.line}: ${text} looks like a film, but is above the header in line ${line}: move or delete it`,
-    );
+function headerIn<F extends string>(
+  file: TextFile,
+  { records, separator }: FirstRecords,
+  named: NamesOf<F>,
+  rule: HeaderRule<F>,
+): Header<F> | null {
+  let header: Header<F> | null = null;
+  const preamble = records.findIndex(({ cells }) => rule.isPreamble?.(cells));
+  for (const { cells, line } of preamble === -1 ? records : records.toSpliced(preamble, 3)) {
+    // A row with one known name may be a title, such as "Film". It is the header only if no later row has several.
+    if (header !== null && (Object.keys(header.columns).length > 1 || filled(header.cells) > 1)) break;
+    const columns = within(file, line, () => rule.columnsOf(cells, named));
+    if (columns !== null && (header === null || Object.keys(columns).length > 1)) header = { columns, cells, separator, line };
   }
-  return null;
+  if (header === null) return null;
+  const { cells, columns, line } = header;
+  const lost = records.find(
+    (above) => above.line < line && above.cells.length === cells.length && rule.isFilm(above.cells, columns),
+  );
+  if (lost === undefined) return header;
+  const text = quoted(lost.cells.join(separator));
+  throw new SourceError(
+    `${file.name}, line ${lost.line}: ${text} looks like a film, but is above the header in line ${line}: move or delete it`,
+  );
 }
 
-const isFilm = (cells: readonly string[], { user, film, date }: Columns): boolean =>
-  [user!, film!].every((at) => ID_PATTERN.test(cells[at]!.trim())) && (date === undefined || looksLikeDate(cells[date]!));
+const filled = (cells: readonly string[]): number => cells.filter((cell) => cell.trim() !== '').length;
 
 /**
  * Applies `--header`, using the separator that splits the first row into one value per name.
  * @throws SourceError
  */
-export async function givenHeader(file: TextFile, header: readonly string[], named: NamedColumns): Promise<Header> {
-  const columns = columnsOf(header, named);
+export async function givenHeader<F extends string>(
+  file: TextFile,
+  header: readonly string[],
+  named: NamesOf<F>,
+  rule: HeaderRule<F>,
+): Promise<Header<F>> {
+  const columns = rule.columnsOf(header, named);
   if (columns === null) {
-    const needed = Object.values({ user: 'user', film: 'film', ...named }).join(' and ');
+    const needed = Object.values({ ...Object.fromEntries(rule.needed.map((field) => [field, field])), ...named }).join(' and ');
     throw new SourceError(`--header ${quoted(header.join(','))} needs the columns ${needed}`);
   }
   const dialects = (['none', 'backslash'] as const).flatMap((escapes) => SEPARATORS.map((separator) => ({ separator, escapes })));
@@ -101,8 +137,8 @@ export async function givenHeader(file: TextFile, header: readonly string[], nam
     );
   }
   const { cells, line } = fitting.records[0]!;
-  const isRepeated = Object.values(columns).every((at) => cells[at]!.trim() === header[at]!.trim());
-  if (!isRepeated && within(file, line, () => columnsOf(cells, {})) !== null) {
+  const isRepeated = (Object.values(columns) as number[]).every((at) => cells[at]!.trim() === header[at]!.trim());
+  if (!isRepeated && within(file, line, () => rule.columnsOf(cells, {})) !== null) {
     const text = quoted(cells.join(fitting.separator));
     throw new SourceError(`${file.name}, line ${line}: ${text} is a header: delete it, or use --column instead of --header`);
   }

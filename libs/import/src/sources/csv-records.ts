@@ -23,6 +23,8 @@ export interface CsvDialect {
   readonly separator: string;
   /** If this is a function, it is called once, at the first backslash. */
   readonly escapes: Escapes | (() => Promise<Escapes>);
+  /** Whether quotes are ordinary text, so that no value can contain a separator or a line break. Default: false. */
+  readonly isUnquoted?: boolean;
 }
 
 /**
@@ -32,13 +34,13 @@ export interface CsvDialect {
  */
 export async function* csvRecords(
   file: Pick<TextFile, 'name' | 'stream'>,
-  { separator, escapes }: CsvDialect,
+  { separator, escapes, isUnquoted = false }: CsvDialect,
   lastLine = Infinity,
 ): AsyncGenerator<CsvRecord> {
   let [line, rest] = [1, ''];
   for await (const { chunk, isLast } of chunksOf(file)) {
     if (typeof escapes === 'function' && chunk.includes('\\')) escapes = await escapes();
-    const scanner = new RecordScanner(rest + chunk, isLast, separator, escapes === 'backslash');
+    const scanner = new RecordScanner(rest + chunk, isLast, separator, escapes === 'backslash', isUnquoted);
     for (;;) {
       line += scanner.skipEmptyLines();
       if (line > lastLine) return;
@@ -71,6 +73,7 @@ class RecordScanner {
     private readonly isLast: boolean,
     private readonly separator: string,
     private readonly hasEscapes: boolean,
+    private readonly isUnquoted: boolean,
   ) {
     this.#separatorCode = separator.charCodeAt(0);
     this.#padding = new RegExp(`[${' \t'.replace(separator, '')}]*`, 'y');
@@ -116,7 +119,7 @@ class RecordScanner {
   #cell(): string | null {
     const from = this.#at;
     const open = this.#skip(this.#padding, from);
-    if (this.text.charCodeAt(open) !== QUOTE) return this.#unquoted(from);
+    if (this.isUnquoted || this.text.charCodeAt(open) !== QUOTE) return this.#unquoted(from);
     const close = this.#closingQuote(open + 1);
     if (close === -1) {
       if (this.text.length - this.#start > RECORD_MAX_BYTES) {

@@ -1,15 +1,25 @@
 /**
  * Reads the fields of a CSV file. Strips the marks that spreadsheets and databases put around values, and reports these changes.
  */
-import type { Field } from './columns.js';
+import { ID_PATTERN } from '@app/contracts';
+import { columnsOf, type Field } from './columns.js';
 import { escapesOf } from './csv-escapes.js';
-import { findHeader, givenHeader } from './csv-header.js';
-import { csvRecords } from './csv-records.js';
+import { findHeader, givenHeader, type Header, type HeaderRule } from './csv-header.js';
+import { type CsvRecord, csvRecords } from './csv-records.js';
 import { looksLikeDate } from './date-order.js';
 import { asksForDate, type Escapes, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
 import { bare, isEmpty, isPlaceholder } from './film-record.js';
 import { quoted, SourceError } from './source-error.js';
 import { nameOf, type TextFile, textOf } from './text-file.js';
+
+const LISTS: HeaderRule<Field> = {
+  needed: ['user', 'film'],
+  examples: { column: '--column user=Customer --column film=Title_ID', header: 'user,film,date' },
+  advice: "For one person's list from IMDb, Letterboxd or Netflix, add --user NAME.",
+  columnsOf,
+  isFilm: (cells, { user, film, date }) =>
+    [user!, film!].every((at) => ID_PATTERN.test(cells[at]!.trim())) && (date === undefined || looksLikeDate(cells[date]!)),
+};
 
 /** @throws SourceError if the columns cannot be identified */
 export async function csvTable(file: TextFile, options: TableOptions): Promise<FieldRows> {
@@ -19,7 +29,7 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
     cells,
     separator,
     line: headerLine,
-  } = await (header === undefined ? findHeader(file, named) : givenHeader(file, header, named));
+  } = await (header === undefined ? findHeader(file, named, LISTS) : givenHeader(file, header, named, LISTS));
   const fields = Object.entries(columns) as [Field, number][];
   const used = fields.map(([, at]) => at);
   const others = columns.date === undefined && asksForDate(options) ? [...cells.keys()].filter((at) => !used.includes(at)) : [];
@@ -46,14 +56,7 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
         const texts: Partial<Record<Field, string>> = {};
         within(file, line, () => {
           for (const [field, at] of fields) texts[field] = cleaned(field, textOf(row[at] ?? ''), line);
-          if (row.length > cells.length && row.slice(cells.length).some((cell) => cell.trim() !== '')) {
-            const help = `put values that contain ${quoted(separator)} in quotes`;
-            throw new SourceError(`${row.length} values, but the header has ${cells.length} names: ${help}`);
-          }
-          if (!hasLineEnd && row.length < cells.length && used.some((at) => at >= row.length - 1) && !isEmpty(texts)) {
-            const cause = `its last row has only ${row.length} of ${cells.length} values`;
-            throw new SourceError(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
-          }
+          if (row.length > cells.length || !isEmpty(texts)) checkWidth({ cells: row, hasLineEnd }, { cells, separator }, used);
           if (isHeaderName(texts.user) && isHeaderName(texts.film)) {
             throw new SourceError(
               'this looks like a header with a different column order: import the concatenated files separately',
@@ -66,6 +69,25 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
       }
     },
   };
+}
+
+/**
+ * @param used the indexes of the imported columns
+ * @throws SourceError if the row has more values than the header, or is the incomplete end of a truncated file
+ */
+export function checkWidth(
+  { cells: row, hasLineEnd }: Omit<CsvRecord, 'line'>,
+  { cells, separator }: Pick<Header<string>, 'cells' | 'separator'>,
+  used: readonly number[],
+): void {
+  if (row.length > cells.length && row.slice(cells.length).some((cell) => cell.trim() !== '')) {
+    const help = `put values that contain ${quoted(separator)} in quotes`;
+    throw new SourceError(`${row.length} values, but the header has ${cells.length} names: ${help}`);
+  }
+  if (!hasLineEnd && row.length < cells.length && used.some((at) => at >= row.length - 1)) {
+    const cause = `its last row has only ${row.length} of ${cells.length} values`;
+    throw new SourceError(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
+  }
 }
 
 function headerNames(cells: readonly string[]): (text?: string) => boolean {

@@ -1,12 +1,12 @@
 /** Collects the errors in a source, so that the user can fix several at once. */
 import { SourceError } from './source-error.js';
 
-/** Validation stops after this many errors. */
-const SHOWN = 5;
-
 export class ErrorCollector {
   readonly #messages: string[] = [];
   #all: SourceError | null = null;
+
+  /** @param shown validation stops after this many errors */
+  constructor(private readonly shown = 5) {}
 
   /**
    * Calls `read`. If it throws a SourceError, records the error and returns undefined.
@@ -18,7 +18,7 @@ export class ErrorCollector {
     } catch (error) {
       if (!(error instanceof SourceError) || error === this.#all) throw error;
       this.#messages.push(error.message);
-      if (this.#messages.length < SHOWN) return undefined;
+      if (this.#messages.length < this.shown) return undefined;
       this.#all = new SourceError([...this.#messages, 'The rest was not checked.'].join('\n'));
       throw this.#all;
     }

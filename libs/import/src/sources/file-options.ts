@@ -5,7 +5,9 @@ import type { ListOptions } from './film-list.js';
 import type { ListTable, RecordOptions } from './film-record.js';
 
 export interface FileOptions
-  extends Pick<ListOptions, 'order' | 'takesLatest' | 'genreOf'>, Pick<RecordOptions, 'dates' | 'decimal' | 'exactIds'> {
+  extends
+    Pick<ListOptions, 'order' | 'takesLatest' | 'genreOf'>,
+    Pick<RecordOptions, 'dates' | 'decimal' | 'exactIds' | 'scale' | 'round'> {
   /** The current time, in ms since 1970. */
   readonly nowMs: number;
   /** Default: favorites, provided that the file has no seconds or stars. */

@@ -224,7 +224,7 @@ describe('a file is rejected, with the place and what helps:', () => {
     [
       'half a star',
       'user,film,stars\nann,a,4.5\n',
-      /line 2: stars: "4.5" is not a whole number from 1 to 5/,
+      /line 2: stars: "4.5" is not a whole number from 1 to 5: add --round up or --round down/,
       { table: 'ratings' },
     ],
     [

@@ -92,12 +92,16 @@ function eachOnce(
   return [...films.values()];
 }
 
-function inOrder(
-  films: FilmRecord[],
+/**
+ * Sorts films into list order.
+ * @throws SourceError
+ */
+export function inOrder<T extends FilmRecord>(
+  films: T[],
   { table, order, undatedMs }: ListOptions,
   place: (record: FilmRecord) => string,
-): FilmRecord[] {
-  const byDate = (): FilmRecord[] => films.toSorted((a, b) => (a.atMs ?? undatedMs) - (b.atMs ?? undatedMs));
+): T[] {
+  const byDate = (): T[] => films.toSorted((a, b) => (a.atMs ?? undatedMs) - (b.atMs ?? undatedMs));
   if (table !== 'favorites') return byDate();
   const unplaced = films.find((film) => film.order === null);
   if (unplaced === undefined) return films.toSorted((a, b) => a.order! - b.order!);

@@ -5,6 +5,7 @@ import type { Field } from './columns.js';
 import { type OrderOptions, readDate } from './date-order.js';
 import { type DecimalSign, numberOf } from './number-text.js';
 import { quoted, SourceError } from './source-error.js';
+import { type StarOptions, starsOf } from './stars.js';
 import type { TimeZone } from './time-zone.js';
 
 export type ListTable = 'favorites' | 'bookmarks' | 'ratings';
@@ -24,7 +25,7 @@ export interface FilmRecord {
 
 export type FieldTexts = Readonly<Partial<Record<Field, string>>>;
 
-export interface RecordOptions extends OrderOptions {
+export interface RecordOptions extends OrderOptions, StarOptions {
   readonly table: ListTable;
   /** The time zone of dates that have none. Default: UTC. */
   readonly timeZone?: TimeZone | undefined;
@@ -83,7 +84,12 @@ export function recordOf(texts: FieldTexts, line: number, options: RecordOptions
   };
 }
 
-function idOf(what: 'user' | 'film', id: string | undefined, { exactIds }: RecordOptions): string {
+/** @throws SourceError */
+export function idOf(
+  what: 'user' | 'film' | 'id',
+  id: string | undefined,
+  { exactIds }: Pick<RecordOptions, 'exactIds'>,
+): string {
   if (id === undefined || id === '') throw new SourceError(`no ${what}`);
   if (!exactIds && NOTHING.test(id))
     throw new SourceError(`no ${what}: ${quoted(id)} looks like a placeholder (if it is an id, use --exact-ids)`);
@@ -120,7 +126,8 @@ function placeOf(text: string | undefined, { table, decimal }: RecordOptions): n
   return numberIn('position', text, decimal);
 }
 
-function numberIn(what: string, text: string, decimal: DecimalSign | undefined): number {
+/** @throws SourceError that names `what` */
+export function numberIn(what: string, text: string, decimal: DecimalSign | undefined): number {
   const number = numberOf(text.replace(/^#(?=\d)|(?<=\d)\.$/g, ''), decimal);
   if (number === 'ambiguous')
     throw new SourceError(
@@ -132,23 +139,23 @@ function numberIn(what: string, text: string, decimal: DecimalSign | undefined):
 
 const CLOCK = /^(\d{1,2}):([0-5]\d):([0-5]\d)$/;
 
-function valueOf(texts: FieldTexts, { table, decimal }: RecordOptions): string | number | null {
+function valueOf(texts: FieldTexts, options: RecordOptions): string | number | null {
+  const { table, decimal } = options;
   if (table === 'favorites') return deviceOf(texts.device || undefined);
-  const [what, kind] = table === 'bookmarks' ? (['seconds', BOOKMARKS] as const) : (['stars', RATINGS] as const);
+  const what = table === 'bookmarks' ? 'seconds' : 'stars';
   const text = given(texts[what]);
   if (text === undefined)
     throw new SourceError(
       texts[what] === undefined ? `no ${what} column was found: specify it with --column ${what}=NAME` : `no ${what}`,
     );
-  const clock = what === 'seconds' ? CLOCK.exec(text) : null;
+  if (what === 'stars') return starsOf(numberIn(what, text, decimal), text, options);
+  const clock = CLOCK.exec(text);
   const number =
     clock === null ? numberIn(what, text, decimal) : Number(clock[1]) * 3_600 + Number(clock[2]) * 60 + Number(clock[3]);
   // Video players report fractions of a second.
-  const value = what === 'seconds' ? Math.floor(number) : number;
-  if (Number.isInteger(value) && value >= kind.min && value <= kind.max) return value;
-  throw new SourceError(
-    `${what}: ${quoted(text)} is not a ${what === 'stars' ? 'whole ' : ''}number from ${kind.min} to ${kind.max}`,
-  );
+  const seconds = Math.floor(number);
+  if (seconds >= BOOKMARKS.min && seconds <= BOOKMARKS.max) return seconds;
+  throw new SourceError(`seconds: ${quoted(text)} is not a number from ${BOOKMARKS.min} to ${BOOKMARKS.max}`);
 }
 
 function deviceOf(text: string | undefined): string | null {

@@ -25,10 +25,39 @@ export interface JsonRecord {
   readonly line: number;
 }
 
-/** @throws SourceError with the line number, after yielding the preceding records */
-export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>): AsyncGenerator<JsonRecord> {
+/** The start of an object that wraps the array of records, as in `{"page": 1, "results": [`. */
+const ENVELOPE =
+  /^\{((?:\s*"[^"\\]*"\s*:\s*(?:"(?:[^"\\]|\\.)*"|[-+.\w]+|\{[^{}]*\})\s*,)*)\s*"(?:(results|films|movies)|items|data|records|catalog)"\s*:\s*\[(?=\s*[{\]])/i;
+const ENVELOPE_MAX_LENGTH = 4_096;
+
+/** Returns the length of the envelope's start, or 0 if the object is a record. */
+function envelopeAt(text: string, start: number): number {
+  const [all = '', before = '', filmsKey] = ENVELOPE.exec(text.slice(start, start + ENVELOPE_MAX_LENGTH)) ?? [];
+  // A film can have a field with a general name such as "data".
+  return filmsKey === undefined && /"(?:id|title|name)"\s*:/i.test(before) ? 0 : all.length;
+}
+
+/** Returns the offset after the envelope whose array ends before `start`, or null if more text is needed. */
+function envelopeEnd(text: string, start: number, isLast: boolean): number | null {
+  const opening = '{"":0';
+  const tail = opening + text.slice(start);
+  if (isLast && !tail.includes('}')) throw new SourceError('the file is truncated: its JSON object is not closed');
+  const extent = extentOf(tail, 0, isLast);
+  if (extent === null) return null;
+  const rest = Object.entries(parsed(tail.slice(0, extent.end), extent.keyCount));
+  const other = rest.find(([, value]) => Array.isArray(value) && typeof value[0] === 'object');
+  if (other !== undefined)
+    throw new SourceError(`${quoted(other[0])} is a second array of records: put each array in its own file`);
+  return start + extent.end - opening.length;
+}
+
+/**
+ * @param opensEnvelopes whether an object such as `{"results": [...]}` stands for the records in its array
+ * @throws SourceError with the line number, after yielding the preceding records
+ */
+export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>, opensEnvelopes = false): AsyncGenerator<JsonRecord> {
   const gap = /[ \t\r\n,]*/y;
-  let [line, rest, isInArray] = [1, '', false];
+  let [line, rest, isInArray, isInEnvelope] = [1, '', false, false];
   for await (const { chunk, isLast } of chunksOf(file)) {
     const text = rest + chunk;
     /** The offset after the last record or bracket. `line` is the line number at this offset. */
@@ -39,6 +68,18 @@ export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>): Asy
       const [start, startLine] = [done + before.length, line + lineEndsIn(before)];
       if (before.length > RECORD_MAX_BYTES) throw new SourceError(`${file.name}, line ${startLine}: ${tooLarge().message}`);
       if (start === text.length) break;
+      if (isInEnvelope && isInArray && text[start] === ']') {
+        const end = within(file, startLine, () => envelopeEnd(text, start + 1, isLast));
+        if (end === null) break;
+        [isInArray, isInEnvelope, done, line] = [false, false, end, startLine + lineEndsIn(text.slice(start, end))];
+        continue;
+      }
+      const opening = opensEnvelopes && !isInArray ? envelopeAt(text, start) : 0;
+      if (opening > 0) {
+        [isInArray, isInEnvelope, done] = [true, true, start + opening];
+        line = startLine + lineEndsIn(text.slice(start, done));
+        continue;
+      }
       if (text[start] === (isInArray ? ']' : '[')) {
         [isInArray, done, line] = [!isInArray, start + 1, startLine];
         continue;

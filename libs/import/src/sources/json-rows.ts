@@ -10,8 +10,7 @@ import type { TextFile } from './text-file.js';
 
 /** @throws SourceError if a CSV-only option is given */
 export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
-  const misplaced = (['header', 'escapes'] as const).find((name) => options[name] !== undefined);
-  if (misplaced !== undefined) throw new SourceError(`--${misplaced} applies only to CSV, but ${file.name} is JSON`);
+  rejectCsvOptions(file, options);
   const shapes = new ObjectShapes(options.columns, asksForDate(options));
   return {
     names: options.columns,
@@ -24,6 +23,12 @@ export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
       if (missing !== null) throw new SourceError(`no record of ${file.name} has ${missing}`);
     },
   };
+}
+
+/** @throws SourceError if a CSV-only option is given */
+export function rejectCsvOptions(file: TextFile, options: Pick<TableOptions, 'header' | 'escapes'>): void {
+  const misplaced = (['header', 'escapes'] as const).find((name) => options[name] !== undefined);
+  if (misplaced !== undefined) throw new SourceError(`--${misplaced} applies only to CSV, but ${file.name} is JSON`);
 }
 
 /** Describes a `--column` key that has not appeared in any object yet, or returns null if there is none. */
@@ -79,7 +84,7 @@ export class ObjectShapes {
     const columns = columnsOf(keys, this.named, ['user', 'film']);
     if (columns === null)
       throw new SourceError(
-        `no user and film among ${keys.slice(0, 10).map(quoted).join(', ')}: name the keys, for example --column user=customer`,
+        `no user and film among ${keys.slice(0, 10).map(quoted).join(', ')}: name the keys, for example --column user=customer. For one person's list from Trakt, add --user NAME`,
       );
     for (const [field, name] of Object.entries(this.named)) if (field in columns) this.matched.add(name);
     if (this.#known.size === SHAPES_CACHED) this.#known.clear();
@@ -91,10 +96,10 @@ export class ObjectShapes {
 /** Returns whether the object has the format that `triptych export` writes. */
 const isExported = (object: JsonObject): boolean => ['row', 'item', 'writtenAt', 'value'].every((key) => key in object);
 
-const isNested = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null;
+export const isNested = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null;
 
 /** Copies the value at a path such as `meta.added` to a top-level key of that name. */
-function withNestedKey(object: JsonObject, path: string): JsonObject {
+export function withNestedKey(object: JsonObject, path: string): JsonObject {
   const child = (parent: unknown, key: string): unknown =>
     isNested(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined;
   const value = path.split('.').reduce(child, object);
@@ -120,13 +125,16 @@ const ignoredDate = (key: string, named: string): SourceError =>
 /** The wrappers in which MongoDB exports a single value. */
 const WRAPPER = /^\$(?:date|oid|uuid|number(?:Int|Long|Double|Decimal))$/;
 
+/** In these fields, a number keeps its digits as written. */
+const TEXT_FIELDS: ReadonlySet<string> = new Set(['user', 'film', 'device', 'id', 'title', 'original-title', 'profile']);
+
 /** Unwraps nested values, such as {"addedFrom": {"device": ...}} from Triptych's own API. */
-function textIn(value: unknown, key: string, field: Field): string {
+export function textIn(value: unknown, key: string, field: string): string {
   if (typeof value === 'string') return value;
   if (value === null || value === undefined) return '';
   if (typeof value === 'number' || value instanceof JsonNumber) {
     const source = value instanceof JsonNumber ? value.source : String(value);
-    return field === 'user' || field === 'film' || field === 'device' ? source : unambiguous(String(Number(source)));
+    return TEXT_FIELDS.has(field) ? source : unambiguous(String(Number(source)));
   }
   if (typeof value === 'object') {
     const inner = Object.entries(value).find(([name]) => name === field || WRAPPER.test(name));

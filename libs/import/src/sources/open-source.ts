@@ -18,7 +18,7 @@ import { chosenTable } from './table-choice.js';
 /** Each field corresponds to the command-line option of the same name. */
 export interface SourceOptions extends Pick<
   FileOptions,
-  'table' | 'header' | 'encoding' | 'escapes' | 'dates' | 'timeZone' | 'decimal' | 'order' | 'exactIds'
+  'table' | 'header' | 'encoding' | 'escapes' | 'dates' | 'timeZone' | 'decimal' | 'order' | 'exactIds' | 'scale' | 'round'
 > {
   readonly column?: NamedColumns;
   readonly duplicates?: 'latest';
@@ -64,7 +64,8 @@ const APPLIES_TO: readonly (readonly [option: keyof SourceOptions, ...kinds: Sou
   ['follow', 'Redis', 'Cassandra'],
 ];
 
-function kindOf(from: string): SourceKind {
+/** @throws UsageError for an unsupported URL */
+export function kindOf(from: string): SourceKind {
   if (/^rediss?:/i.test(from)) return 'Redis';
   if (/^cassandra:/i.test(from)) return 'Cassandra';
   // If another kind of URL were treated as a file name, error messages would show its password.
@@ -85,6 +86,9 @@ export function checkSource(from: string, options: SourceOptions, nowMs: number)
     throw new UsageError(`--${option.replace(/[A-Z]/g, '-$&').toLowerCase()} applies only to ${kinds.join(' and ')}`);
   }
   if (options.undated !== undefined) readUndated(options.undated, nowMs);
+  const forStars = (['scale', 'round'] as const).find((option) => options[option] !== undefined);
+  if (forStars !== undefined && (options.table ?? 'ratings') !== 'ratings')
+    throw new UsageError(`--${forStars} applies only to ratings`);
   if (kind !== 'Redis') return;
   if (options.keyPattern === undefined)
     throw new UsageError('name the keys that hold the lists, with {user} in place of the user: --key-pattern favorites:{user}');
@@ -126,7 +130,8 @@ export async function openSource(from: string, options: SourceOptions, ports: So
   }
 }
 
-function readUndated(text: string, nowMs: number): number {
+/** @throws UsageError */
+export function readUndated(text: string, nowMs: number): number {
   const date = /^\d{4}-/.test(text) ? dateOf(text, 'day-first') : null;
   if (date === null || date.ms < 0)
     throw new UsageError(`--undated ${quoted(text)} is not a valid date: expected a date such as 2024-12-31`);

@@ -28,11 +28,11 @@ type Named = { readonly name: string };
 /** @throws SourceError that lists the first few errors */
 export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScratch, options: FileOptions): Promise<SortedRows> {
   const errors = new ErrorCollector();
-  const sorter = new RowSorter(file, rows, options);
+  const parser = new RowParser(file, rows, options);
   try {
     for await (const row of rows.rows()) {
-      await sorter.learnDates(row);
-      const record = errors.collect(() => sorter.recordOf(row));
+      await parser.learnDates(row);
+      const record = errors.collect(() => parser.recordOf(row));
       if (record !== undefined) {
         within(file, row.line, () => scratch.add(groupOf(record.user, scratch.groupCount), encodeRecord(record)));
       }
@@ -44,10 +44,11 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
     });
   }
   errors.raise();
-  return sorter;
+  return parser;
 }
 
-class RowSorter implements SortedRows {
+/** Parses rows, and learns from all of them how to read ambiguous dates. */
+export class RowParser implements SortedRows {
   #recordOptions: RecordOptions;
   #hasDates = false;
   /** Tells the user how ambiguous dates are read. */

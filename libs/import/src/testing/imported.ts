@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import type { Item } from '@app/contracts';
 import { firstValueFrom } from 'rxjs';
 import { importSyntax } from '../../../../apps/cli/src/commands/import.js';
 import { openSource, type SourceOptions, type SourcePorts } from '../sources/open-source.js';
@@ -31,10 +32,7 @@ export async function imported(from: string, options = '', ports: Partial<Source
       const page = await firstValueFrom(source.scan({ table, part: 0, parts: 1, ...(after && { after }) }, undefined as never));
       for (const { row } of page.rows) {
         const { items } = await firstValueFrom(source.list({ table, row, limit: 500 }, undefined as never));
-        lists.push([
-          row,
-          items.map(({ item, writtenAtMs, value }) => `${item} ${dateText(writtenAtMs)} ${valueText(value)}`.trimEnd()),
-        ]);
+        lists.push([row, items.map(itemText)]);
       }
       after = page.next;
     } while (after !== null);
@@ -58,6 +56,9 @@ export async function importedFile(content: string | Buffer, options = '', ports
     rmSync(directory, { recursive: true });
   }
 }
+
+export const itemText = ({ item, writtenAtMs, value }: Item): string =>
+  `${item} ${dateText(writtenAtMs)} ${valueText(value)}`.trimEnd();
 
 const dateText = (ms: number): string => new Date(ms).toISOString().replace('T00:00:00.000Z', '').replace('.000Z', 'Z');
 

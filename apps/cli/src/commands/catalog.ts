@@ -1,0 +1,136 @@
+import { hostname } from 'node:os';
+import { Command, Option } from '@commander-js/extra-typings';
+import { ID_PATTERN } from '@app/contracts';
+import { CATALOG_FIELDS, type CatalogPorts, exportCatalog, importCatalog, loadSamples, removeFilms } from '@app/import';
+import { counted, UsageError } from '@app/terminal';
+import type { Context } from '../context.js';
+import { type JobOptions, rejectConflicts, runJob } from '../list-job.js';
+import { jsonOption, report, withClusterOptions } from '../options.js';
+import {
+  choice,
+  columnParser,
+  decimalOption,
+  duplicatesOption,
+  encodingOption,
+  escapesOption,
+  exactIdsOption,
+  headerOption,
+} from './file-options.js';
+
+const editCommand = (name: string) =>
+  withClusterOptions(new Command(name))
+    .option('--dry-run', 'report what would change, and change nothing')
+    .addOption(jsonOption());
+
+const repeatable = (text: string, earlier: readonly string[] = []): string[] => [...earlier, text];
+
+/** The arguments and options of `catalog import`, without the action. */
+export const catalogImportSyntax = () =>
+  editCommand('import')
+    .summary('add and update films from a CSV or JSON file')
+    .description(
+      'Adds and updates films from a file, which is validated before anything is written. If the command is interrupted, run it again.',
+    )
+    .argument('<file>', 'a CSV, TSV or JSON file, optionally gzipped')
+    .option('--replace', 'make the catalog equal to the file, by removing all other films')
+    .optionsGroup('File options:')
+    .option(
+      '--column <field=name>',
+      `the column or JSON path that holds a field (${CATALOG_FIELDS.join(', ')}); repeatable`,
+      columnParser(CATALOG_FIELDS),
+    )
+    .option('--custom <name>', 'keep a column as a custom field, even if its name is recognized; repeatable', repeatable)
+    .option('--ignore <name>', 'omit a column; repeatable', repeatable)
+    .option('--poster-base <url>', 'the URL to which poster paths are relative', readPosterBase)
+    .addOption(
+      choice('--namesakes <are>', 'whether a film without an id is the stored film with its title and year, if that is unclear', [
+        'same',
+        'different',
+      ]),
+    )
+    .addOption(headerOption())
+    .addOption(encodingOption())
+    .addOption(escapesOption())
+    .addOption(decimalOption())
+    .addOption(duplicatesOption())
+    .addOption(exactIdsOption());
+
+export function catalog(context: Context): Command {
+  /** Runs a job, and prints its result with `--json`. */
+  const run = (
+    { data, context: name, json }: Pick<JobOptions, 'data' | 'context' | 'json'>,
+    job: (ports: CatalogPorts) => Promise<unknown>,
+  ): Promise<void> =>
+    runJob(
+      context,
+      { data, context: name, json, workers: 1, reportsAs: `catalog-${hostname()}-${process.pid}` },
+      async ({ engine }, ports) => {
+        report(context, json, await job({ ...ports, target: engine.store }), []);
+        return true;
+      },
+    );
+
+  const importFile = catalogImportSyntax().action((file, options) =>
+    run(options, (ports) => importCatalog(file, options, ports)),
+  );
+
+  const exportFile = withClusterOptions(new Command('export'))
+    .summary('write the catalog as CSV or JSON')
+    .description('Writes all films in a form that `triptych catalog import` reads back exactly.')
+    .argument('[file]', 'the file to write (default: standard output)')
+    .addOption(choice('--format <format>', 'the format (default: json for a .json file, otherwise csv)', ['csv', 'json']))
+    .option('--dry-run', 'count the films, and write nothing')
+    .option('--json', 'print the result as JSON: the films or, with a file, their number')
+    .action((given, { json, dryRun = false, ...options }) => {
+      const file = given === '-' ? undefined : given;
+      const printsFilms = file === undefined && !dryRun;
+      if (printsFilms && json && options.format === 'csv')
+        throw new UsageError('--json cannot be used with --format csv unless you name a file');
+      const format = options.format ?? ((file === undefined ? json : /\.json$/i.test(file)) ? 'json' : 'csv');
+      if (printsFilms) context.failOnOutputError?.('the export is incomplete');
+      return run({ ...options, json: json && !printsFilms }, async (ports) => {
+        const films = await exportCatalog({ file, format, dryRun }, ports);
+        if (!printsFilms)
+          ports.output.print(
+            dryRun ? `dry run: the catalog has ${counted(films, 'film')}` : `wrote ${counted(films, 'film')} to ${file}`,
+          );
+        return { isDryRun: dryRun, file: file ?? null, format, films };
+      });
+    });
+
+  const remove = editCommand('remove')
+    .summary('remove films from the catalog')
+    .description("Removes films from the catalog. Users' lists keep a removed film, and show it without details.")
+    .argument('[ids...]', 'the ids of films')
+    .option('--file <file>', 'a file with one id on each line, or with an id column')
+    .addOption(new Option('--all', 'remove every film').conflicts('file'))
+    .option('--yes', 'confirm --all')
+    .action((ids, { file, all, yes, ...options }) => {
+      const invalid = ids.find((id) => !ID_PATTERN.test(id));
+      if (invalid !== undefined)
+        throw new UsageError(`${JSON.stringify(invalid)} is not a film id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+      if (all && ids.length > 0) throw new UsageError('--all cannot be used with ids');
+      if (!all && ids.length === 0 && file === undefined)
+        throw new UsageError('name the films to remove: give their ids, --file FILE or --all');
+      if (all && !yes && !options.dryRun)
+        throw new UsageError('--all removes every film from the catalog: confirm with --yes, or preview with --dry-run');
+      return run(options, (ports) => removeFilms(all ? 'all' : { ids, file }, options, ports));
+    });
+
+  const samples = editCommand('samples')
+    .summary('add the sample films')
+    .description('Adds the sample films to the catalog. They overwrite films with the same ids.')
+    .option('--replace', 'remove all other films')
+    .action((options) => run(options, (ports) => loadSamples(options, ports)));
+
+  const group = new Command('catalog')
+    .summary('import, export and remove films')
+    .description('Changes the film catalog of a running cluster, and exports it.');
+  for (const command of [importFile, exportFile, remove, samples]) group.addCommand(command);
+  return rejectConflicts(group, ['column', 'custom', 'ignore']);
+}
+
+function readPosterBase(text: string): string {
+  if (/^https?:\/\//i.test(text) && URL.canParse(text)) return text;
+  throw new UsageError(`--poster-base is ${JSON.stringify(text)}: expected an http or https URL`);
+}

@@ -1,0 +1,36 @@
+/** The options that say how to read a file, for `import` and `catalog import`. */
+import { Option } from '@commander-js/extra-typings';
+import { UsageError } from '@app/terminal';
+
+export const choice = <Flags extends string, const Choices extends readonly string[]>(
+  flags: Flags,
+  text: string,
+  choices: Choices,
+) => new Option(flags, text).choices(choices);
+
+export const headerOption = () =>
+  new Option('--header <names>', 'comma-separated column names, for a file without a header').argParser((text) =>
+    text.split(','),
+  );
+export const encodingOption = () =>
+  new Option('--encoding <name>', 'the encoding of a file that is not Unicode, such as windows-1252');
+export const escapesOption = () =>
+  choice('--escapes <style>', 'whether \\" and \\\\ in CSV are escapes, as in cqlsh exports', ['backslash', 'none']);
+export const decimalOption = () =>
+  choice('--decimal <separator>', 'the decimal separator in numbers such as 1,234', ['comma', 'point']);
+export const duplicatesOption = () =>
+  choice('--duplicates <keep>', 'keep the later of two entries for the same film', ['latest']);
+export const exactIdsOption = () => new Option('--exact-ids', 'accept ids exactly as written, even 1.0 and null');
+
+/** Returns the parser of a repeatable `--column FIELD=NAME`. */
+export const columnParser =
+  <Field extends string>(fields: readonly Field[]) =>
+  (text: string, columns: Partial<Record<Field, string>> = {}): Partial<Record<Field, string>> => {
+    const field = fields.find((name) => text.startsWith(`${name}=`) && text !== `${name}=`);
+    if (field === undefined)
+      throw new UsageError(
+        `--column is ${JSON.stringify(text)}: expected FIELD=NAME, where FIELD is one of ${fields.join(', ')}`,
+      );
+    if (field in columns) throw new UsageError(`--column ${field} is given twice`);
+    return { ...columns, [field]: text.slice(field.length + 1) };
+  };

@@ -1,0 +1,424 @@
+import { checkFilm, editCatalog, type Film } from '@app/films';
+import { TriptychError } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import { callContext } from '@app/migration-control';
+import { parse } from 'csv-parse/sync';
+import fc from 'fast-check';
+import { lastValueFrom, throwError } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { SourceError } from '../sources/source-error.js';
+import { FilmBench } from '../testing/film-bench.js';
+import { readCatalogFile } from './catalog-file.js';
+import { loadSamples, removeFilms } from './catalog-jobs.js';
+import { csvLines, jsonLines } from './catalog-text.js';
+
+const numRuns = Number(process.env['FUZZ_RUNS'] ?? 40);
+const known = (film: Film): object => Object.fromEntries(Object.entries(film).filter(([, value]) => value !== null));
+
+const MOVIELENS = 'movieId,title,genres\n7,"Thing, The (1982)",Horror|Sci-Fi\n8,Untitled (Draft),(no genres listed)\n';
+const IMDB =
+  'tconst\ttitleType\tprimaryTitle\tstartYear\truntimeMinutes\tgenres\ntt0000101\tmovie\t"Giliap"\t1975\t\\N\tCrime,Drama\ntt0000102\tshort\t"Open\t\\N\t3\t\\N\n';
+const TMDB = {
+  page: 1,
+  results: [
+    {
+      id: 11,
+      title: 'Ran',
+      release_date: '1985-06-01',
+      genre_ids: [28, 18],
+      poster_path: '/r.jpg',
+      vote_average: 8,
+      adult: false,
+    },
+  ],
+  total_pages: 1,
+};
+const SHEET =
+  'Our films\n\nName;Release Year;Genre;Directed by;Runtime;IMDb Rating;IMDb ID;Shelf;\n Ran ;1.985;Action, Drama;N/A;2h 42m;8,2;89881;007;x\n;;;;;;;;\n';
+
+describe('a catalog file', () => {
+  it.each([
+    [
+      'of MovieLens',
+      MOVIELENS,
+      '',
+      [
+        { id: '7', title: 'Thing, The', year: 1982, genre: 'Horror', genres: ['Horror', 'Sci-Fi'] },
+        { id: '8', title: 'Untitled (Draft)' },
+      ],
+    ],
+    [
+      'of IMDb',
+      IMDB,
+      '',
+      [
+        {
+          id: 'tt0000101',
+          title: '"Giliap"',
+          year: 1975,
+          genre: 'Crime',
+          genres: ['Crime', 'Drama'],
+          externalIds: { imdb: 'tt0000101' },
+          custom: { titleType: 'movie' },
+        },
+        {
+          id: 'tt0000102',
+          title: '"Open',
+          runtimeMinutes: 3,
+          externalIds: { imdb: 'tt0000102' },
+          custom: { titleType: 'short' },
+        },
+      ],
+    ],
+    [
+      'of IMDb that a spreadsheet has saved',
+      '"tconst"\t"title"\t"year"\n"x"\t"A"\t"2.001E+03"\n',
+      '',
+      [{ id: 'x', title: 'A', year: 2001, externalIds: { imdb: 'x' } }],
+    ],
+    [
+      'of TMDB',
+      TMDB,
+      '',
+      [
+        {
+          id: '11',
+          title: 'Ran',
+          year: 1985,
+          genre: 'Action',
+          genres: ['Action', 'Drama'],
+          posterUrl: 'https://image.tmdb.org/t/p/w500/r.jpg',
+          externalIds: { tmdb: '11' },
+          custom: { release_date: '1985-06-01', genre_ids: [28, 18], vote_average: 8, adult: false },
+        },
+      ],
+    ],
+    [
+      'of a spreadsheet',
+      SHEET,
+      '',
+      [
+        {
+          id: 'ran-1985',
+          title: 'Ran',
+          year: 1985,
+          genre: 'Action',
+          genres: ['Action', 'Drama'],
+          runtimeMinutes: 162,
+          imdbRating: 8.2,
+          externalIds: { imdb: 'tt0089881' },
+          custom: { Shelf: '007', 'column 9': 'x' },
+        },
+      ],
+    ],
+    [
+      'with lists as Python prints them',
+      `title,genres\n'71,"[{'id': 1, 'name': 'War'}, {'id': 2, 'name': ""Children's""}]"\n`,
+      '',
+      [{ id: '71', title: "'71", genre: 'War', genres: ['War', "Children's"] }],
+    ],
+    [
+      'with nested values',
+      '{"m":{"t":300},"directors":[{"name":"A"},"B"],"big":12345678901234567890,"length":"long","poster":"p/1.png","x":1}',
+      '--column title=m.t --custom length --ignore x --ignore m --poster-base https://cdn.example/',
+      [
+        {
+          id: '300',
+          title: '300',
+          director: 'A, B',
+          posterUrl: 'https://cdn.example/p/1.png',
+          custom: { big: '12345678901234567890', length: 'long' },
+        },
+      ],
+    ],
+    [
+      'without a header',
+      Buffer.from('a1|Léon|1994\n', 'latin1'),
+      '--header id,title,year --encoding windows-1252',
+      [{ id: 'a1', title: 'Léon', year: 1994 }],
+    ],
+  ])('%s is read', async (_, content, options, films) => {
+    const bench = new FilmBench();
+    await bench.importCatalog(content, options);
+    expect((await bench.films()).map(known)).toEqual(films);
+    expect(await bench.importCatalog(content, options)).toMatchObject({ unchanged: films.length, total: films.length });
+  });
+
+  it.each([
+    [
+      'id,title,year\na,A,1999\nb,,1999\nc d,C,1999\ne,E,soon\n',
+      '',
+      /^FILE, line 3: no title\nFILE, line 4: the id "c d" is not a valid id.*\nFILE, line 5: year: "soon" is not a year/,
+    ],
+    ['title,imdb rating\nA,11\n', '', /^FILE, line 2: imdbRating must be a number from 0 to 10, but is 11$/],
+    ['title,released\nA,1/2/46\n', '', /line 2: released: "1\/2\/46" does not say which century/],
+    ['title,poster\nA,javascript:alert(1)\n', '', /line 2: posterUrl must be an http or https URL/],
+    ['id,title\na,A\na,B\n', '', /line 3: line 2 also has the id "a", with different data/],
+    ['title,imdb\nA,tt1\nB,1\n', '', /line 3: line 2 also has the imdb id "tt0000001"/],
+    [`title,plot\nA,${'x'.repeat(9_000)}\n`, '', /line 2: the film takes \d+ bytes .* --ignore "plot"/],
+    ['title,year\nA, B,1999\n', '', /line 2: 3 values, but the header has 2 names/],
+    ['A,1999\ntitle,year\nB,1999\n', '', /line 1: "A,1999" looks like a film, but is above the header/],
+    ['title\nA\n', '--ignore plot', /has no column "plot", which --ignore names/],
+    ['title,year\n', '--replace', /has no films: to empty the catalog, use/],
+    ['{"movies":[{"title":"A"}],"shows":[{"title":"B"}]}', '--replace', /"shows" is a second array of records/],
+    ['{"movies":[{"title":"A"}]', '--replace', /truncated/],
+  ])('is rejected with the line and the cause, and changes nothing: %#', async (content, options, message) => {
+    const bench = new FilmBench();
+    await bench.importCatalog('id,title\nold,Old\n');
+    await expect(bench.importCatalog(content, options)).rejects.toThrow(message);
+    expect(await bench.ids()).toEqual(['old']);
+  });
+
+  it('over the limit is rejected before the rest is read', async () => {
+    const file = new FilmBench().file('title\nA\nB\nC\n"never closed');
+    await expect(readCatalogFile(file, {}, undefined, { films: 2, bytes: 1_000 })).rejects.toThrow(
+      /^\S+ has more than 2 films, which is the limit for a catalog$/,
+    );
+    await expect(readCatalogFile(file, {}, undefined, { films: 9, bytes: 256 })).rejects.toThrow(
+      /^\S+ has more than \S+ MiB of films.*--ignore$/,
+    );
+  });
+
+  it('can wrap more films than fit into one record or one chunk', async () => {
+    const films = Array.from({ length: 300 }, (_, at) => ({ id: `f${at}`, title: 'x', plot: 'x'.repeat(4_000) }));
+    const { rows } = await readCatalogFile(new FilmBench().file({ name: 'All', films, more: false }), {});
+    expect([rows.length, rows.at(-1)!.line]).toEqual([300, 4 + 299 * 5]);
+  });
+
+  it('is read or rejected, however it is damaged', async () => {
+    const bench = new FilmBench();
+    const samples = fc.constantFrom(
+      MOVIELENS,
+      IMDB,
+      SHEET,
+      JSON.stringify(TMDB),
+      '[{"title":"A","custom":{"a":1},"external_ids":{"imdb_id":"tt1"},"genres":[{"name":"X"}]}]',
+    );
+    const junk = fc.constantFrom('', '"', ',', '\t', '\n', '{', '}', '[', ']', 'null', '\\', "'", '1e999', '\0', '__proto__');
+    const runs = fc.asyncProperty(samples, fc.nat(400), fc.nat(12), junk, async (text, at, length, inserted) => {
+      const damaged = text.slice(0, at % text.length) + inserted + text.slice((at % text.length) + length);
+      await bench.importCatalog(damaged, '--dry-run').catch((error: unknown) => expect(error).toBeInstanceOf(SourceError));
+    });
+    await fc.assert(runs, { seed: 32, numRuns: 2 * numRuns });
+  });
+});
+
+describe('an import', () => {
+  it('changes only the columns that the file has, and --replace makes the catalog equal to the file', async () => {
+    const bench = new FilmBench();
+    await bench.importCatalog('id,title,year,director,shelf,box\na,A,1990,X,1,2\nb,B,1991,,,\nc,C,1992,,,\n');
+    const update = 'id,title,director,shelf\na,A,,\nb,B,,\nd,D,,\n';
+    expect(await bench.importCatalog(update, '--dry-run')).toMatchObject({
+      added: 1,
+      changed: 1,
+      unchanged: 1,
+      removed: 0,
+      total: 4,
+    });
+    expect(await bench.ids()).toEqual(['a', 'b', 'c']);
+    await bench.importCatalog(update);
+    expect(known((await bench.films())[0]!)).toEqual({ id: 'a', title: 'A', year: 1990, custom: { box: '2' } });
+    expect(await bench.importCatalog(update, '--replace')).toMatchObject({ changed: 2, ids: { removed: ['c'] } });
+    expect((await bench.films()).map(known)).toEqual(['a', 'b', 'd'].map((id) => ({ id, title: id.toUpperCase() })));
+  });
+
+  it('that fails at any write is completed by running it again', async () => {
+    const file = 'title,year,director,genre\nCrash,2004,A,Drama\nCrash,2004,B,War\n乱,1985,,Drama\n';
+    const prepared = async (): Promise<FilmBench> => {
+      const bench = new FilmBench();
+      await bench.importCatalog('title,genre\nOld,Drama\n');
+      return bench;
+    };
+    const whole = await prepared();
+    await whole.importCatalog(file, '--replace');
+    let failures = 0;
+    for (let hasFailed = true; hasFailed; failures++) {
+      const bench = await prepared();
+      let writesLeft = failures;
+      const target = new Proxy(bench.store, {
+        get: (store, name: keyof ListStore) =>
+          /^(write|addAll|clear)/.test(name) && writesLeft-- <= 0
+            ? () => throwError(() => new TriptychError('STORE_VALUE_TOO_LARGE', 'injected'))
+            : store[name]?.bind(store),
+      });
+      bench.ports = { ...bench.ports, target };
+      hasFailed = await bench.importCatalog(file, '--replace').then(
+        () => false,
+        (error: Error) => (expect(error.message).toMatch(/Run the command again/), true),
+      );
+      bench.ports = { ...bench.ports, target: bench.store };
+      await bench.importCatalog(file, '--replace');
+      expect(new Set(await bench.films())).toEqual(new Set(await whole.films()));
+    }
+    expect(failures).toBeGreaterThan(2);
+  });
+});
+
+describe('films without ids', () => {
+  const idsByDirector = async (bench: FilmBench): Promise<object> =>
+    Object.fromEntries((await bench.films()).map(({ director, id }) => [director, id]));
+
+  it('get different ids if they differ, whatever the order of the rows', async () => {
+    const rows = ['Crash,2004,A', 'Crash,2004,B', 'Crash,1996,C', '乱,1985,D', '影武者,1985,E'];
+    const [first, second] = [new FilmBench(), new FilmBench()];
+    await first.importCatalog(['title,year,director', ...rows, rows[0], ''].join('\n'));
+    await second.importCatalog(['title,year,director', ...rows.toReversed(), ''].join('\n'));
+    expect(await first.ids()).toHaveLength(5);
+    expect(await idsByDirector(second)).toEqual(await idsByDirector(first));
+  });
+
+  it('keep the ids that the catalog has for them', async () => {
+    const bench = new FilmBench();
+    await bench.importCatalog(
+      'id,title,year,director,imdb\n1,Crash,2004,Ann Lee,\n2,"Thing, The",1982,,\n3,Ran,1985,,tt1\nheat-1995,Heat,1995,,tt2\n',
+    );
+    await bench.importCatalog(
+      'title,year,director,imdb,runtime\nCrash,2004,Bob,,90\nCRASH,2004,Ann Lee,,95\nThe Thing,1982,Cy,,109\nChaos,1986,Di,tt1,160\nHeat,1995,Ed,tt3,80\n',
+    );
+    const hashed = expect.stringMatching(/^heat-1995~[0-9a-f]{8}$/);
+    expect(await idsByDirector(bench)).toEqual({
+      'Ann Lee': '1',
+      Cy: '2',
+      Di: '3',
+      null: 'heat-1995',
+      Bob: expect.stringMatching(/^crash-2004~/),
+      Ed: hashed,
+    });
+  });
+
+  it.each([
+    ['same', ['crash-2004']],
+    ['different', ['crash-2004', expect.stringMatching(/^crash-2004~/)]],
+  ])('are rejected if they may or may not be a stored film, unless --namesakes is %s', async (choice, ids) => {
+    const bench = new FilmBench();
+    await bench.importCatalog('title,year,director\nCrash,2004,Ann Lee\n');
+    const file = 'title,year,director\nCrash,2004,Bob Roy\n';
+    await expect(bench.importCatalog(file)).rejects.toThrow(
+      /line 2: "Crash" by "Bob Roy" has the title and year of crash-2004 by "Ann Lee"/,
+    );
+    await bench.importCatalog(file, `--namesakes ${choice}`);
+    expect(await bench.importCatalog(file)).toMatchObject({ unchanged: 1 });
+    expect(await bench.ids()).toEqual(ids);
+  });
+});
+
+describe('an export', () => {
+  const units = [
+    'a',
+    '0',
+    '7',
+    '.',
+    ' ',
+    "'",
+    '"',
+    '\\',
+    ',',
+    ';',
+    '|',
+    '\t',
+    '\n',
+    '\r',
+    '=',
+    '-',
+    '@',
+    '[',
+    ']',
+    '乱',
+    '\u200B',
+    'N/A',
+    '\\N',
+    '(1999)',
+    'May',
+    'title',
+  ];
+  const text = fc.string({ unit: fc.constantFrom(...units), minLength: 1, maxLength: 4 });
+  const key = fc.oneof(text, fc.constantFrom('title', 'id', 'year', 'constructor', 'genre_ids', 'poster_path'));
+  const number = (max: number) => fc.oneof(fc.double({ min: 0, max, noNaN: true }), fc.constant(1.234));
+  const film = fc
+    .record(
+      {
+        id: fc.constantFrom('a', '007', '1.0', 'null', '-', '1e5', 'tt0000001', '12345678901234567890', 'id'),
+        title: text,
+        year: fc.integer({ min: 1800, max: 2200 }),
+        genres: fc.array(
+          text.map((name) => `${name}a`),
+          { maxLength: 3 },
+        ),
+        director: text,
+        runtimeMinutes: number(2_000),
+        imdbRating: number(10),
+        imdbVotes: fc.nat(2_000_000_000),
+        rottenTomatoes: number(100),
+        posterUrl: text.map((path) => `https://cdn.example/${path.replaceAll(/\s/g, '')}`),
+        externalIds: fc.dictionary(fc.constantFrom('imdb', 'tmdb', 'shop_id', 'a.b', 'x-'), text, { maxKeys: 2 }),
+        custom: fc.dictionary(key, fc.oneof(text, fc.jsonValue({ maxDepth: 2 })), { maxKeys: 3 }),
+      },
+      { requiredKeys: ['id', 'title'] },
+    )
+    .map((input) => checkFilm(JSON.parse(JSON.stringify(input))).film)
+    .filter((valid) => valid !== undefined);
+  const catalogs = fc.uniqueArray(film, { minLength: 1, maxLength: 5, selector: ({ id }) => id });
+
+  it.each([
+    ['CSV', csvLines],
+    ['JSON', jsonLines],
+  ])('as %s is read back exactly', async (_, linesOf) => {
+    const bench = new FilmBench();
+    const runs = fc.asyncProperty(catalogs, async (films) => {
+      const { rows } = await readCatalogFile(bench.file([...linesOf(films)].join('\r\n')), {});
+      expect(rows.map((row) => row.film)).toEqual(films);
+    });
+    await fc.assert(runs, { seed: 33, numRuns });
+  });
+
+  it('has no cell that a spreadsheet runs as a formula', () => {
+    const runs = fc.property(catalogs, (films) => {
+      const cells = parse([...csvLines(films)].join('\r\n'), { record_delimiter: '\r\n' }).flat();
+      expect(cells.filter((cell) => /^[=+\-@\t\r]/.test(cell))).toEqual([]);
+    });
+    fc.assert(runs, { seed: 34, numRuns });
+  });
+
+  it('marks the text that a spreadsheet would convert', () => {
+    const titles = ['007', '9/11', '3:10', 'May 1', 'TRUE', '1e5', '300', "'71", 'Mayhem'];
+    const lines = [...csvLines(titles.map((title) => checkFilm({ id: 'a', title }).film!))].slice(1);
+    expect(lines.map((line) => line.split(',')[1])).toEqual([
+      "'007",
+      "'9/11",
+      "'3:10",
+      "'May 1",
+      "'TRUE",
+      "'1e5",
+      '300',
+      "'71",
+      'Mayhem',
+    ]);
+  });
+
+  it('of the sample films changes nothing when it is imported', async () => {
+    const bench = new FilmBench();
+    const { total } = await loadSamples({}, bench.ports);
+    expect(total).toBeGreaterThan(3_000);
+    expect(await bench.importCatalog(await bench.exported('csv'), '--replace')).toMatchObject({ unchanged: total, total });
+  });
+
+  it('changes nothing if only the order of custom fields differs', async () => {
+    const bench = new FilmBench();
+    const put = [checkFilm({ id: 'a', title: 'A', custom: { z: 1, a: 'x' } }).film!];
+    await lastValueFrom(editCatalog(bench.store, { put }, () => callContext(bench.clock)));
+    expect(await bench.importCatalog(await bench.exported('json'))).toMatchObject({ unchanged: 1 });
+  });
+});
+
+it.each([
+  ['ids', 'a\r\n\r\n007\r\nx\r\n'],
+  ['an id column', "title;ID\nA;a\nB;'007\nX;x\n"],
+  ['objects', '[{"id":"a"},{"id":"007"},{"id":"x"}]'],
+])('a removal reads a file with %s, and says what becomes of lists', async (_, content) => {
+  const bench = new FilmBench();
+  await bench.importCatalog('id,title\na,A\n007,B\nc,C\nd,D\n');
+  const { ids } = await removeFilms({ ids: ['c', 'a'], file: bench.file(content) }, {}, bench.ports);
+  expect([ids.removed.toSorted(), ids.absent, await bench.ids()]).toEqual([['007', 'a', 'c'], ['x'], ['d']]);
+  expect(bench.said).toContainEqual(expect.stringMatching(/^Users' lists keep a removed film/));
+  expect(await removeFilms('all', {}, bench.ports)).toMatchObject({ removed: 1, total: 0 });
+});

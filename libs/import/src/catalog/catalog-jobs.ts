@@ -1,0 +1,180 @@
+/** The work behind `triptych catalog`. Each job validates its input before it writes, and repeating an interrupted job completes it. */
+import { TriptychError } from '@app/contracts';
+import { type CatalogChanges, type CatalogEdit, editCatalog, type Film, loadSampleFilms, readCatalog } from '@app/films';
+import type { ListStore } from '@app/list-store';
+import { callContext, type JobPorts } from '@app/migration-control';
+import { CommandError, counted } from '@app/terminal';
+import type { Observable } from 'rxjs';
+import { BYTE_ORDER_MARK } from '../records/spreadsheet-text.js';
+import { writeText } from '../records/write-text.js';
+import { resultOf } from '../result-of.js';
+import { ErrorCollector } from '../sources/error-collector.js';
+import { within } from '../sources/field-rows.js';
+import { SourceError } from '../sources/source-error.js';
+import { type CatalogFile, type CatalogFileOptions, contentKey, readCatalogFile } from './catalog-file.js';
+import { csvLines, jsonLines } from './catalog-text.js';
+import { idsOf, type Namesakes } from './film-ids.js';
+import { validFilm } from './film-of-record.js';
+import { readIds } from './id-file.js';
+import { updated } from './record-plan.js';
+
+export interface CatalogPorts extends Omit<JobPorts, 'pace'> {
+  readonly target: ListStore;
+}
+
+/** `triptych catalog import`, `samples` and `remove` print these fields with `--json`. The numbers count films. */
+export interface CatalogSummary {
+  readonly isDryRun: boolean;
+  readonly added: number;
+  readonly changed: number;
+  readonly unchanged: number;
+  readonly removed: number;
+  /** The size of the catalog afterwards. */
+  readonly total: number;
+  /** `absent` lists the ids to remove that the catalog did not have. */
+  readonly ids: Pick<CatalogChanges, 'added' | 'changed' | 'removed' | 'absent'>;
+}
+
+interface EditOptions {
+  readonly dryRun?: boolean | undefined;
+  /** Whether to remove all other films. */
+  readonly replace?: boolean | undefined;
+}
+
+export interface CatalogImport extends CatalogFileOptions, EditOptions {
+  readonly namesakes?: Namesakes | undefined;
+}
+
+const IDS_SHOWN = 10;
+
+/** @throws SourceError; CommandError if the store fails or the catalog would exceed its limit; the abort reason of the signal */
+export async function importCatalog(name: string, options: CatalogImport, ports: CatalogPorts): Promise<CatalogSummary> {
+  const { target, clock, output, signal } = ports;
+  const progress = output.progress({ label: 'reading the file' });
+  const file = await readCatalogFile(name, options, signal).finally(progress.end);
+  if (file.rows.length === 0) {
+    throw new SourceError(
+      `${file.name} has no films${options.replace ? ': to empty the catalog, use `triptych catalog remove --all`' : ''}`,
+    );
+  }
+  file.reading.forEach(output.print);
+  const put = filmsToPut(file, await catalogOf(ports), options);
+  return edit((job) => editCatalog(target, { ...job, put }, () => callContext(clock)), options, ports);
+}
+
+function filmsToPut(file: CatalogFile, catalog: readonly Film[], { replace, namesakes }: CatalogImport): Film[] {
+  const ids = idsOf(file, catalog, namesakes);
+  const stored = new Map(catalog.map((film) => [film.id, film]));
+  const errors = new ErrorCollector();
+  const films = file.rows.map(({ film, plan, line }, at) => {
+    const read = { ...film, id: ids[at]! };
+    const old = stored.get(read.id);
+    if (old === undefined) return read;
+    const next = replace ? read : errors.collect(() => within(file, line, () => validFilm(updated(old, read, plan))));
+    // The order of custom fields is no reason to write a film again.
+    return next === undefined || contentKey(next) === contentKey(old) ? old : next;
+  });
+  errors.raise();
+  return films;
+}
+
+/** @throws like `importCatalog` */
+export const loadSamples = (options: EditOptions, ports: CatalogPorts): Promise<CatalogSummary> =>
+  edit((job) => loadSampleFilms(ports.target, job, () => callContext(ports.clock)), options, ports);
+
+export type Removal = { readonly ids: readonly string[]; readonly file?: string | undefined } | 'all';
+
+/** @throws like `importCatalog` */
+export async function removeFilms(
+  removal: Removal,
+  { dryRun }: Pick<EditOptions, 'dryRun'>,
+  ports: CatalogPorts,
+): Promise<CatalogSummary> {
+  const listed = removal === 'all' || removal.file === undefined ? [] : await readIds(removal.file, ports.signal);
+  const remove = removal === 'all' ? 'others' : [...new Set([...removal.ids, ...listed])];
+  return edit((job) => editCatalog(ports.target, { ...job, remove }, () => callContext(ports.clock)), { dryRun }, ports);
+}
+
+async function edit(
+  apply: (job: Omit<CatalogEdit, 'put'>) => Observable<CatalogChanges>,
+  { dryRun = false, replace }: EditOptions,
+  { output, signal }: CatalogPorts,
+): Promise<CatalogSummary> {
+  const progress = output.progress({ label: dryRun ? 'comparing films' : 'writing films', unit: 'films' });
+  let hasWritten = false;
+  const onProgress = (done: number, total: number): void => {
+    hasWritten = true;
+    progress.update({ done, total });
+  };
+  const { added, changed, unchanged, removed, absent, total } = await resultOf(
+    apply({ dryRun, onProgress, ...(replace && { remove: 'others' }) }),
+    signal,
+  )
+    .catch((error: unknown) => {
+      const isFinal =
+        !(error instanceof TriptychError) || (!hasWritten && (error.code === 'LIST_FULL' || error.code === 'REQUEST_INVALID'));
+      throw isFinal ? error : new CommandError(`${error.message}\nRun the command again to complete it.`, { cause: error });
+    })
+    .finally(progress.end);
+  const counts = { added: added.length, changed: changed.length, unchanged: unchanged.length, removed: removed.length };
+  const summary = { isDryRun: dryRun, ...counts, total, ids: { added, changed, removed, absent } };
+  summaryLines(summary).forEach(output.print);
+  return summary;
+}
+
+function summaryLines({ isDryRun, added, changed, unchanged, removed, total, ids }: CatalogSummary): string[] {
+  const listed = (label: string, some: readonly string[]): string | false =>
+    some.length > 0 &&
+    `${label}: ${some.slice(0, IDS_SHOWN).join(', ')}${some.length > IDS_SHOWN ? ` and ${some.length - IDS_SHOWN} more` : ''}`;
+  const counts = `${added} added, ${changed} changed, ${unchanged} unchanged, ${removed} removed`;
+  return [
+    listed('added', ids.added),
+    listed('changed', ids.changed),
+    listed('removed', ids.removed),
+    listed('not in the catalog', ids.absent),
+    removed > 0 &&
+      "Users' lists keep a removed film. It appears there without details, until a film with its id is imported again.",
+    `${isDryRun ? 'dry run: ' : ''}${counts}; the catalog ${isDryRun ? 'would have' : 'has'} ${counted(total, 'film')}`,
+  ].filter((line) => typeof line === 'string');
+}
+
+export interface CatalogExport {
+  /** Default: the lines go to `output.print`. */
+  readonly file?: string | undefined;
+  readonly format: 'csv' | 'json';
+  readonly dryRun?: boolean | undefined;
+}
+
+/**
+ * @returns the number of films
+ * @throws CommandError if the file cannot be written; the errors of the store; the abort reason of the signal
+ */
+export async function exportCatalog({ file, format, dryRun }: CatalogExport, ports: CatalogPorts): Promise<number> {
+  const films = await catalogOf(ports);
+  if (dryRun) return films.length;
+  const lines = format === 'csv' ? csvLines(films) : jsonLines(films);
+  if (file === undefined) for (const line of lines) ports.output.print(line);
+  else await writeText(file, format === 'csv' ? textOf(lines, BYTE_ORDER_MARK, '\r\n') : textOf(lines, '', '\n'));
+  return films.length;
+}
+
+const CHUNK_LENGTH = 1 << 16;
+
+function* textOf(lines: Iterable<string>, start: string, lineEnd: string): Generator<string> {
+  let chunk = start;
+  for (const line of lines) {
+    chunk += line + lineEnd;
+    if (chunk.length < CHUNK_LENGTH) continue;
+    yield chunk;
+    chunk = '';
+  }
+  yield chunk;
+}
+
+function catalogOf({ target, clock, output, signal }: CatalogPorts): Promise<Film[]> {
+  const progress = output.progress({ label: 'reading the catalog' });
+  return resultOf(
+    readCatalog(target, () => callContext(clock)),
+    signal,
+  ).finally(progress.end);
+}

@@ -1,0 +1,136 @@
+/** Decides what two descriptions of a film have in common: the title, the kind, and the ids in other systems. */
+import type { Film } from '@app/films';
+import { plainName } from '../sources/vocabulary.js';
+import { ORIGINAL_TITLE_NAMES, TYPE_NAMES } from './film-names.js';
+
+/** `other` covers seasons, episodes, games and people. */
+export type Kind = 'film' | 'series' | 'other';
+export type ExternalIds = Readonly<Record<string, string>>;
+
+export const ID_SYSTEMS = ['imdb', 'tmdb', 'trakt', 'letterboxd', 'netflix'] as const;
+
+const KINDS: readonly (readonly [RegExp, Kind])[] = [
+  [/episode|season|game|podcast|person/, 'other'],
+  [/series|show|^tv$|^serie$/, 'series'],
+  [/movie|film|feature|short|video|special|documentary/, 'film'],
+];
+
+/** Reads a type such as `Movie`, `tvMiniSeries` or `TV Episode`. Returns null if it is unknown. */
+export function kindOf(type: string): Kind | null {
+  const name = plainName(type);
+  return KINDS.find(([pattern]) => pattern.test(name))?.[1] ?? null;
+}
+
+const namesIn = (names: string): ReadonlySet<string> => new Set(names.split(/[ >]+/));
+const [ORIGINAL_TITLES, TYPES] = [namesIn(ORIGINAL_TITLE_NAMES), namesIn(TYPE_NAMES)];
+
+/** A catalog keeps the kind and the original title of a film in custom fields. Without a known type, it is a film. */
+export function traitsOf({ custom = {} }: Pick<Film, 'custom'>): { readonly kind: Kind; readonly originalTitles: string[] } {
+  let kind: Kind | null = null;
+  const originalTitles: string[] = [];
+  for (const [name, value] of Object.entries(custom)) {
+    if (typeof value !== 'string' || !/type|kind|original/i.test(name)) continue;
+    if (TYPES.has(plainName(name))) kind ??= kindOf(value);
+    if (ORIGINAL_TITLES.has(plainName(name))) originalTitles.push(value);
+  }
+  return { kind: kind ?? 'film', originalTitles };
+}
+
+const TRAILING_ARTICLE = /^(.+), ?(the|an?|l[ae]s?|l'|los|el|il|lo|gli|der|die|das|une?|una|eine?|de|het|o|os)$/;
+const LETTERS: Readonly<Record<string, string>> = {
+  ß: 'ss',
+  æ: 'ae',
+  œ: 'oe',
+  ø: 'o',
+  ł: 'l',
+  đ: 'd',
+  ð: 'd',
+  þ: 'th',
+  ı: 'i',
+  '&': ' and ',
+  '’': "'",
+};
+const WORDS: ReadonlyMap<string, string> = new Map(
+  Object.entries({ ep: 'episode', vol: 'volume', pt: 'part', ii: '2', iii: '3', iv: '4', vi: '6', vii: '7', viii: '8', ix: '9' }),
+);
+
+/** Returns the words of a title, without case, accents or punctuation. "Matrix, The" becomes `the` and `matrix`. */
+export function wordsOf(title: string, movesArticle = true): string[] {
+  const plain = title
+    .normalize('NFKD')
+    .toLowerCase()
+    .replaceAll(/[\u0300-\u036f]/g, '')
+    .replaceAll(/[ßæœøłđðþı&’]/g, (letter) => LETTERS[letter]!)
+    .trim();
+  const words = (movesArticle ? plain.replace(TRAILING_ARTICLE, '$2 $1') : plain)
+    .replaceAll("'", '')
+    .match(/[\p{L}\p{M}\p{N}]+/gu);
+  // A title such as "$" has only punctuation.
+  return words?.map((word) => WORDS.get(word) ?? word) ?? [plain];
+}
+
+/** Two titles are the same if their keys are equal. */
+export const titleKey = (title: string, movesArticle = true): string => wordsOf(title, movesArticle).join('');
+
+/** Splits "Heat (1995)". The year is null if the title does not end with one. */
+export function splitYear(text: string): { readonly title: string; readonly year: number | null } {
+  const match = /\(((?:1[89]|2[01])\d\d)(?:[-–]\d{0,4} ?)?\)$/.exec(text);
+  const title = text.slice(0, match?.index).trimEnd();
+  return match === null || title === '' ? { title: text, year: null } : { title, year: Number(match[1]) };
+}
+
+const URLS: Readonly<Record<(typeof ID_SYSTEMS)[number], RegExp>> = {
+  imdb: /\bimdb\.com\/(?:[a-z-]{2,5}\/)?title\/(tt\d+)/i,
+  tmdb: /\bthemoviedb\.org\/movie\/(\d+)/i,
+  trakt: /\btrakt\.tv\/movies\/(\d+)(?![\w-])/i,
+  letterboxd: /\b(?:boxd\.it|letterboxd\.com\/(?:[\w-]+\/)?film)\/([\w-]+)/i,
+  netflix: /\bnetflix\.com\/(?:[a-z-]{2,5}\/)?(?:title|watch)\/(\d+)/i,
+};
+
+/** Returns the id in a link to a film's page, as an entry of `ExternalIds`. Returns null for any other text. */
+export function idInUrl(url: string): [system: string, id: string] | null {
+  if (!url.includes('/')) return null;
+  const system = ID_SYSTEMS.find((name) => URLS[name].test(url));
+  return system === undefined ? null : [system, URLS[system].exec(url)![1]!];
+}
+
+/** Returns the usual form of an id: `tt0113277` for IMDb's `113277`, `949` for `949.0`, and the id within a link. */
+export function usualId(system: string, text: string): string {
+  const [linked, inUrl] = idInUrl(text) ?? [];
+  const id = linked === system ? inUrl! : text.replace(/^(\d+)\.0+$/, '$1');
+  const digits = system === 'imdb' ? /^(?:tt)?(\d{1,12})$/i.exec(id)?.[1] : undefined;
+  return digits === undefined ? id : `tt${String(Number(digits)).padStart(7, '0')}`;
+}
+
+/** Returns one key for each id. TMDB and Trakt number films and series separately, so the kind is part of their keys. */
+export const idKeys = (ids: ExternalIds | undefined, kind: Kind): string[] =>
+  Object.entries(ids ?? {}).map(
+    ([system, id]) => `${system} ${system === 'tmdb' || system === 'trakt' ? kind : ''} ${usualId(system, id)}`,
+  );
+
+/**
+ * Returns whether two films have different ids in the same system. Letterboxd and Netflix do not count, because they have several
+ * ids for one film.
+ */
+export const haveOtherIds = (a: ExternalIds | undefined, b: ExternalIds | undefined): boolean =>
+  Object.entries(a ?? {}).some(
+    ([system, id]) =>
+      system !== 'letterboxd' &&
+      system !== 'netflix' &&
+      b !== undefined &&
+      Object.hasOwn(b, system) &&
+      usualId(system, id) !== usualId(system, b[system]!),
+  );
+
+/** Groups values under every key that `keysOf` returns. */
+export function indexBy<T>(values: Iterable<T>, keysOf: (value: T) => readonly string[]): Map<string, T[]> {
+  const index = new Map<string, T[]>();
+  for (const value of values) {
+    for (const key of new Set(keysOf(value))) {
+      const group = index.get(key);
+      if (group === undefined) index.set(key, [value]);
+      else group.push(value);
+    }
+  }
+  return index;
+}

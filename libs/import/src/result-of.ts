@@ -1,0 +1,12 @@
+import { lastUnlessAborted } from '@app/migration-control';
+import type { Observable } from 'rxjs';
+
+/**
+ * Returns the last value of `work$`. Aborting unsubscribes, which stops any further writes.
+ * @throws the error of `work$`; the abort reason of the signal
+ */
+export async function resultOf<T>(work$: Observable<T>, signal: AbortSignal): Promise<T> {
+  const result = await lastUnlessAborted(work$, signal);
+  signal.throwIfAborted();
+  return result!;
+}
