@@ -65,6 +65,9 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
         count: 1,
         coverage: 1,
       });
+      const sorted = await cluster.at('a').get('/v1/users/ann/favorites?sort=added&order=desc').expect(200);
+      expect(sorted.body).toEqual({ items: [added.body], nextCursor: null, total: 1 });
+      await cluster.at('b').get('/v1/users/ann/favorites').set('If-None-Match', sorted.headers['etag']!).expect(304);
       await cluster.at('b').delete(film).expect(204);
       expect(await cluster.films('a', 'ann', 'one')).toEqual([]);
       // This batch exceeds batch_size_fail_threshold (50 KiB), which does not apply to a single partition.

@@ -40,6 +40,12 @@ describe('a cluster of three zones', () => {
       );
     });
     for (const zone of ZONES) expect((await cluster.films(zone, 'crowd')).toSorted()).toEqual(films);
+    const list = '/v1/users/crowd/favorites?order=desc&limit=500';
+    const first = await cluster.at('a').get(list).expect(200);
+    const rest = await cluster.at('b').get(`${list}&cursor=${first.body.nextCursor}`).expect(200);
+    const backwards = [...first.body.items, ...rest.body.items].map(({ filmId }) => filmId);
+    expect([backwards, rest.body.total]).toEqual([(await cluster.films('a', 'crowd')).toReversed(), 1_000]);
+    await cluster.at('c').get(list).set('If-None-Match', first.headers['etag']!).expect(304);
   });
 
   it('removes and moves through one zone what was added through another', async () => {

@@ -155,6 +155,15 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     expect([...items, ...rest.body.items]).toEqual(whole.body.items);
   }
 
+  /** Pages backwards through today's gateway, on store nodes of both releases. The former release rejects such a cursor. */
+  async function readSorted(list: string, zoneOfToday: string, formerZone: string): Promise<void> {
+    const { items } = (await at(formerZone).get(list).expect(200)).body;
+    const first = (await at(zoneOfToday).get(`${list}?order=desc&limit=2`).expect(200)).body;
+    const rest = (await at(zoneOfToday).get(`${list}?order=desc&cursor=${first.nextCursor}`).expect(200)).body;
+    expect([[...first.items, ...rest.items], rest.total]).toEqual([items.toReversed(), items.length]);
+    expect((await at(formerZone).get(`${list}?cursor=${first.nextCursor}`)).body.code).toBe('CURSOR_INVALID');
+  }
+
   async function replaceAll(programs: string, zones = ZONES): Promise<void> {
     for (const zone of zones) {
       for (const { name } of processesOf(zone)) expect(await running.get(name)!.stop(15_000), name).toBe('stopped');
@@ -195,7 +204,9 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     const unfinished = await begin(list);
     devices.start();
     await devices.answered(30);
-    await replaceAll(to());
+    await replaceAll(to(), ZONES.slice(0, 1));
+    await (to() === today ? readSorted(list, 'a', 'b') : readSorted(list, 'b', 'a'));
+    await replaceAll(to(), ZONES.slice(1));
     await devices.answered(30);
     await devices.stop();
     expect(devices.givenUp, `seed ${seed}`).toEqual([]);
