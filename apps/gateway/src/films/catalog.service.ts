@@ -52,6 +52,7 @@ export class CatalogService {
   genres(context: RequestContext): Observable<Genres> {
     return defer(() => {
       requireAccess(this.accessPolicy, 'read', ALL_FILMS, context);
+      context.scope.isDegraded = this.catalog.fresh === null;
       return this.catalog.films(context).pipe(map((films) => ({ items: [...films.genres()], version: films.version })));
     });
   }

@@ -1,5 +1,5 @@
 /** Reads of a user's lists. test/engines/list-reads.spec.ts walks changing lists on each engine. */
-import { map } from 'rxjs';
+import { map, throwError } from 'rxjs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { serviceContext, TriptychError } from '@app/contracts';
 import { defineList } from '@app/services';
@@ -145,10 +145,19 @@ it('reports a page as linearizable only if it was one read', async () => {
   expect(await outcomeOf(`${LONG}?sort=added`, 'quorum, one')).toBe('one fallback=yes 1200');
 });
 
-it('fails to sort by title if the catalog has not been read', async () => {
-  const starting = await testGateway({ store: gateway.store });
+it('fails to sort by title unless the catalog has been read within the last minute', async () => {
+  const starting = await testGateway({ store: gateway.store, clock: gateway.clock });
   onTestFinished(() => starting.close());
   expect((await get(`${LIST}?sort=title`, {}, starting)).body.code).toBe('DEADLINE_EXCEEDED');
+  const reader = starting.app.get(CatalogReader);
+  const following = reader.following$.subscribe();
+  onTestFinished(() => following.unsubscribe());
+  expect(idsOf(await get(`${LIST}?sort=title`, {}, starting))).toEqual(BY_TITLE);
+  vi.spyOn(reader.source, 'refresh').mockReturnValue(throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few')));
+  gateway.clock.advance(61_000);
+  expect((await get(`${LIST}?sort=title`, {}, starting)).body.code).toBe('SERVICE_UNREACHABLE');
+  expect((await get(`${LIST}?sort=added`, {}, starting)).status).toBe(200);
+  expect((await get('/v1/genres', {}, starting)).headers['cache-control']).toBe('no-store');
 });
 
 it.each([

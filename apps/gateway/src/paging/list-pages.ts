@@ -71,7 +71,7 @@ export class ListPages {
 
   /**
    * Reads one page. Cold; unsubscribing cancels the read. Errors: those of the source, CURSOR_INVALID, REQUEST_INVALID,
-   * LEVEL_NOT_ALLOWED (see `scanList`), and DEADLINE_EXCEEDED if titles are needed and the catalog has not been read.
+   * LEVEL_NOT_ALLOWED (see `scanList`), and SERVICE_UNREACHABLE or DEADLINE_EXCEEDED if titles are needed but not available.
    */
   read<T, V>(source: ListSource<T, V>, query: ListQuery, context: RequestContext): Observable<CountedPage<V>> {
     const { ids, cursor, limit, sort = 'position', order = 'asc' } = query;
@@ -117,12 +117,19 @@ export class ListPages {
     );
   }
 
-  /** Takes the titles from the gateway's copy of the catalog. An incomplete copy is never used, because the order would be wrong. */
+  /** Takes the titles from the gateway's copy of the catalog. An incomplete or outdated copy could give a wrong order. */
   #byTitle<T>(source: ListSource<T, unknown>, wanted: Wanted, context: RequestContext): Observable<Found<T>> {
     this.layer.requireAccess('read', ALL_FILMS, context);
-    return this.catalog.whenRead(context.deadlineMs).pipe(
-      concatMap((index) => {
-        const titleOf = (entry: T): string | null => index.titleOf(source.idOf(entry))?.slice(0, TITLE_KEY_LENGTH) ?? null;
+    if (this.catalog.isUnreadable) throw noTitles();
+    return this.catalog.films(context).pipe(
+      concatMap(() => {
+        const films = this.catalog.fresh;
+        if (films === null) throw noTitles();
+        const titleOf = (entry: T): string | null => {
+          const film = films.entry(source.idOf(entry))?.film;
+          // A custom films service may omit the title.
+          return film === undefined ? null : String(film.title ?? '').slice(0, TITLE_KEY_LENGTH);
+        };
         return this.#scan(source, wanted, titleOf, context);
       }),
     );
@@ -151,6 +158,11 @@ export class ListPages {
     });
   }
 }
+
+const noTitles = (): TriptychError =>
+  new TriptychError('SERVICE_UNREACHABLE', 'cannot sort by title, because this gateway cannot read the catalog', {
+    service: 'films',
+  });
 
 const placeOf = ({ position, item }: SortKey): PageEnd => ({ position, item });
 
