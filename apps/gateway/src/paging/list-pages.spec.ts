@@ -178,7 +178,7 @@ it('yields to other requests while it sorts a list that arrived in one reply', a
   }));
   const page: typeof favorites.page = (request, call) =>
     favorites.page(request, call).pipe(map((reply) => ({ ...reply, items })));
-  const other = await testGateway({ services: { ...gateway.services, favorites: { ...favorites, page } } });
+  const other = await testGateway({ clock: gateway.clock, services: { ...gateway.services, favorites: { ...favorites, page } } });
   onTestFinished(() => other.close());
   const after = vi.spyOn(other.clock, 'after');
   expect((await get(`${LIST}?sort=added&order=desc&limit=1`, {}, other)).body).toMatchObject({
@@ -194,7 +194,7 @@ it('serves what it can from a service that knows only forward pages', async () =
     favorites
       .page({ user, limit, after, device }, call)
       .pipe(map((reply) => (user === 'endless' ? { ...reply, next: { position: 'a', item: 'a' } } : reply)));
-  const other = await testGateway({ services: { ...gateway.services, favorites: { ...favorites, page } } });
+  const other = await testGateway({ clock: gateway.clock, services: { ...gateway.services, favorites: { ...favorites, page } } });
   onTestFinished(() => other.close());
   expect((await get(`${LIST}?limit=1`, {}, other)).body).toMatchObject({ items: [{ filmId: 'a' }], total: null });
   expect((await get(`${LIST}?limit=1&device=tv`, {}, other)).body).toMatchObject({ items: [{ filmId: 'z' }], total: null });
