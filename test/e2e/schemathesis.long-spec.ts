@@ -3,6 +3,8 @@
  * description. For a longer search, set TRIPTYCH_SCHEMATHESIS to further arguments, such as `--seed 7 --max-examples 200`.
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { plainOutput } from '@app/terminal';
+import { loadCatalog } from '../../libs/cluster-admin/src/catalog-loader.js';
 import { lacks } from '../support/capability.js';
 import { localCluster } from '../support/local-cluster.js';
 import { NO_SCHEMATHESIS, runSchemathesis } from '../support/schemathesis.js';
@@ -22,6 +24,11 @@ describe.skipIf(lacks('schemathesis', NO_SCHEMATHESIS))('Schemathesis', () => {
   it('finds no response that breaks the description', async () => {
     const cluster = await localCluster({ nodesPerZone: 1, auth: true });
     onTestFinished(() => cluster.end());
+    await loadCatalog(
+      cluster.connection,
+      plainOutput(() => {}),
+      new AbortController().signal,
+    );
     const url = cluster.gateway('a');
     const description = JSON.parse(await (await fetch(`${url}/docs/json`)).text(), forFuzzing);
     const token = await cluster.tokenFor({ user: 'fuzzer', role: 'service' });

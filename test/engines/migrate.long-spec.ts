@@ -202,9 +202,19 @@ describe.skipIf(!isSelected('test/engines/migrate.long-spec.ts') || lacks('cassa
         expect(await run('check', '--repair', '--report', report)).toBe('all lists are repaired');
         // A write in flight may have reached only one store.
         await eventually(async () => (await begin('check', '--report', report).ended) === 0, SOON_MS, 'all are equal');
+        // Batches and clears from just before a cutover are in the store that serves after it.
+        const change = (body: object) => cluster.at('a').post('/v1/users/cy/favorites').send(body).expect(200);
+        const many = Array.from({ length: 250 }, (_, at) => `film-${999 - at}`);
+        await change({ add: ['cleared'] });
+        await change({ clear: true });
+        await change({ add: ['removed', ...many] });
+        await change({ remove: ['removed'] });
         await cluster.kill('zone-b');
         await run('serve', 'new');
         await cluster.start('zone-b');
+        expect(await cluster.films('a', 'cy')).toEqual(many);
+        await change({ clear: true });
+        await change({ add: many.toReversed() });
         await run('both', 'off');
 
         await copyAndKill(random);
@@ -214,6 +224,7 @@ describe.skipIf(!isSelected('test/engines/migrate.long-spec.ts') || lacks('cassa
         await run('both', 'off');
         await devices.stop();
         await devices.readAll('at the end', 'QUORUM');
+        expect(await cluster.films('a', 'cy')).toEqual(many.toReversed());
         expect(devices.givenUp).toEqual([]);
         expect(devices.operations.length).toBeGreaterThan(200);
         expect(checkHistory(devices.operations)).toEqual([]);

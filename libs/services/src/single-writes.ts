@@ -55,7 +55,7 @@ export function writeAllSingly(
     const resumed = progressOf(key);
     const chunks = Array.from({ length: Math.ceil(films.length / LOOKUP_MAX) }, (_, at) => at * LOOKUP_MAX);
     const begun$ = from(chunks).pipe(
-      concatMap((at) => service.lookup({ user, seen, films: films.slice(at, at + LOOKUP_MAX) }, context)),
+      concatMap((at) => service.lookup({ user, level, fallback, seen, films: films.slice(at, at + LOOKUP_MAX) }, context)),
       concatMap(({ found }) => found),
       map((favorite, at) => predicted(films[at]!, at < add.length, favorite)),
       toArray(),
