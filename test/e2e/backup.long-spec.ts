@@ -63,6 +63,13 @@ async function run(...args: string[]): Promise<string[]> {
 
 const backUp = (): Promise<string[]> => run('backup', '--to', backup);
 
+const savedErasures = (): string => path.join(scratch, 'erasures.json');
+
+async function expectErased(): Promise<void> {
+  const { body } = await cluster!.at('a').get('/v1/users/cy/export').expect(200);
+  expect(body).toMatchObject({ erasedAt: expect.any(String), favorites: [] });
+}
+
 /** A bad deployment removes the first films of a list, while the user adds another one. */
 async function undoRemovals(user: string): Promise<void> {
   const before = await cluster!.films('a', user);
@@ -81,7 +88,7 @@ async function undoRemovals(user: string): Promise<void> {
 
 async function restoredDirectory(): Promise<LocalCluster> {
   const dataDirectory = path.join(scratch, 'restored');
-  await run('restore', '--from', backup, '--data', dataDirectory, '--nodes-per-zone', '1');
+  await run('restore', '--from', backup, '--data', dataDirectory, '--nodes-per-zone', '1', '--erasures', savedErasures());
   return localCluster({ dataDirectory, nodesPerZone: 1 });
 }
 
@@ -112,6 +119,7 @@ it(
   { timeout: 240_000 },
   async () => {
     cluster = await localCluster();
+    await cluster.at('a').put('/v1/users/cy/favorites/erased-later').expect(200);
     const writers = ['ann', 'bob'].map((user) => new Writer(user));
     const [ann] = writers as [Writer];
     await ann.writtenFor(500);
@@ -124,9 +132,13 @@ it(
     await undoRemovals('bob');
     await backUp();
     const lists = await Promise.all(['ann', 'bob'].map((user) => cluster!.films('a', user)));
+    // No backup has this erasure, so the restores below depend on the saved record.
+    await cluster.at('b').post('/v1/users/cy/erase').expect(200);
+    await run('users', 'erasures', '--save', savedErasures());
     await cluster.end();
 
     cluster = await restoredDirectory();
+    await expectErased();
     expect(await Promise.all(['ann', 'bob'].map((user) => cluster!.films('b', user)))).toEqual(lists);
     // Devices continue with the tokens that they have.
     const { status, headers } = await cluster
@@ -149,7 +161,8 @@ it(
     await cluster.end();
 
     cluster = await localCluster();
-    await run('restore', '--from', backup, '--at', new Date(then.wallMs).toISOString());
+    await run('restore', '--from', backup, '--at', new Date(then.wallMs).toISOString(), '--erasures', savedErasures());
+    await expectErased();
     await cluster.at('b').get('/v1/users/ann/favorites?limit=1').set('Session-Token', ann.token).expect(200);
     for (const [index, user] of ['ann', 'bob'].entries()) {
       const found = await cluster.films('a', user);
@@ -166,6 +179,7 @@ it(
     await run('restore', '--from', backup, '--table', 'favorites');
     expect(await cluster.films('b', 'ann')).toEqual(lists[0]!.filter((film) => film !== 'film-0001'));
     expect(await cluster.films('c', 'bob')).toEqual(lists[1]);
+    await expectErased();
 
     // Backups continue while a membership change waits for a node that hangs.
     const store = cluster.processes.find(({ name }) => name === 'a1')!;

@@ -70,6 +70,10 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       await cluster.at('b').get('/v1/users/ann/favorites').set('If-None-Match', sorted.headers['etag']!).expect(304);
       await cluster.at('b').delete(film).expect(204);
       expect(await cluster.films('a', 'ann', 'one')).toEqual([]);
+      await cluster.at('a').put('/v1/users/cy/ratings/heat-1995').send({ stars: 4 }).expect(200);
+      expect((await cluster.at('b').get('/v1/users/cy/export').expect(200)).body.ratings).toMatchObject([{ stars: 4 }]);
+      const { erasedAt } = (await cluster.at('b').post('/v1/users/cy/erase').expect(200)).body;
+      expect((await cluster.at('a').get('/v1/users/cy/export').expect(200)).body).toMatchObject({ erasedAt, ratings: [] });
       // This batch exceeds batch_size_fail_threshold (50 KiB), which does not apply to a single partition.
       const add = ['heat-1995', ...Array.from({ length: 499 }, (_, at) => `film-${999 - at}`.padEnd(128, 'x'))];
       await cluster

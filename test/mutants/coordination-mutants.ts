@@ -254,8 +254,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'remove-by-the-draft',
     breaks: 'F4, F12: a remove names what a quorum shows, whatever its coordinator is still writing to disk',
     file: PREPARATION,
-    find: '    const removed = atQuorum?.dots ?? [];',
-    replace: '    const removed: readonly Dot[] = [];',
+    find: 'atQuorum?.dots ?? []);',
+    replace: '[]);',
     foundBy: 'test/simulation/found-schedules.spec.ts',
   },
 ];

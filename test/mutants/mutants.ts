@@ -1,5 +1,6 @@
 import { BACKUP_MUTANTS } from './backup-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
+import { ERASURE_MUTANTS } from './erasure-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';
 import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
 import type { Mutant } from './mutant.js';
@@ -23,4 +24,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SCRUB_MUTANTS,
   ...WATCH_MUTANTS,
   ...BACKUP_MUTANTS,
+  ...ERASURE_MUTANTS,
 ];

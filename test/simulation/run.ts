@@ -5,6 +5,7 @@
  *     --backups    ends every seed with a restore from a backup, instead of only a few
  *     --many-adds  makes devices also add many films in one request
  *     --batches    makes devices also send batches and clears
+ *     --erasures   adds users who erase their data, and ends every seed with a restore
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to the docs
  */
@@ -14,10 +15,10 @@ import { isMainThread } from 'node:worker_threads';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { BATCHES, MANY_ADDS } from './simulation.js';
+import { BATCHES, ERASURES, MANY_ADDS } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -28,6 +29,7 @@ interface Options {
   readonly withBackups: boolean;
   readonly withManyAdds: boolean;
   readonly withBatches: boolean;
+  readonly withErasures: boolean;
   readonly withHistory: boolean;
   readonly isRecorded: boolean;
 }
@@ -44,6 +46,7 @@ function parseOptions(): Options {
         backups: { type: 'boolean', default: false },
         'many-adds': { type: 'boolean', default: false },
         batches: { type: 'boolean', default: false },
+        erasures: { type: 'boolean', default: false },
         history: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
       },
@@ -59,6 +62,7 @@ function parseOptions(): Options {
       withBackups: values.backups,
       withManyAdds: values['many-adds'],
       withBatches: values.batches,
+      withErasures: values.erasures,
       withHistory: values.history,
       isRecorded: values.record,
     };
@@ -75,11 +79,20 @@ async function main({
   withBackups,
   withManyAdds,
   withBatches,
+  withErasures,
   withHistory,
   isRecorded,
 }: Options): Promise<void> {
-  const options = { ...(withManyAdds && MANY_ADDS), ...(withBackups && { hasBackups: true }), ...(withBatches && BATCHES) };
-  const flag = (withManyAdds ? ' --many-adds' : withBackups ? ' --backups' : '') + (withBatches ? ' --batches' : '');
+  const options = {
+    ...(withManyAdds && MANY_ADDS),
+    ...(withBackups && { hasBackups: true }),
+    ...(withBatches && BATCHES),
+    ...(withErasures && ERASURES),
+  };
+  const flag =
+    (withManyAdds ? ' --many-adds' : withBackups ? ' --backups' : '') +
+    (withBatches ? ' --batches' : '') +
+    (withErasures ? ' --erasures' : '');
   const tally = new RunTally();
   const progress = new Progress(count);
   await runSeeds({

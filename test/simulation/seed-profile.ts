@@ -43,6 +43,8 @@ export interface SeedProfile {
   readonly addsMany: boolean;
   /** Devices also send batches and clears (batches.ts). */
   readonly writesBatches: boolean;
+  /** Further users erase their data (leavers.ts). */
+  readonly erases?: boolean;
   readonly repair: keyof typeof REPAIR;
   /**
    * Whether the cluster starts on an old release and goes through a rolling upgrade with occasional rollbacks. The old release

@@ -18,6 +18,7 @@ it.each([
   { from: 21, count: 20, flags: ['--many-adds'] },
   { from: 13, count: 28, flags: ['--batches'] },
   { from: 41, count: 6, flags: ['--backups', '--batches'] },
+  { from: 5, count: 16, flags: ['--erasures'] },
   { ...ROTATING, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',

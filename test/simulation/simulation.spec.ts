@@ -9,7 +9,15 @@ import { ORDINARY } from './habits.js';
 import { PAST_SEEDS } from './past-seeds.js';
 import { RunTally } from './run-figures.js';
 import { runSeeds, type SeedReport, type SeedRun } from './seed-pool.js';
-import { BATCHES, MANY_ADDS, MIN_FAULTS, MIN_OPERATIONS, MIN_VIRTUAL_MS, type SimulationOptions } from './simulation.js';
+import {
+  BATCHES,
+  ERASURES,
+  MANY_ADDS,
+  MIN_FAULTS,
+  MIN_OPERATIONS,
+  MIN_VIRTUAL_MS,
+  type SimulationOptions,
+} from './simulation.js';
 
 /** Mechanisms that run in any few dozen seeds. A counter that was renamed fails the test too. */
 const MECHANISMS = [
@@ -60,6 +68,7 @@ const firstSeeds = (count: number, options: SimulationOptions): SeedRun[] =>
 const PLAIN_RUNS = firstSeeds(60, {});
 const MANY_ADDS_RUNS = firstSeeds(20, MANY_ADDS);
 const BATCH_RUNS = firstSeeds(12, BATCHES);
+const ERASURE_RUNS = firstSeeds(4, ERASURES);
 /** Few plain seeds take backups. */
 const BACKUP_RUNS = firstSeeds(4, { hasBackups: true });
 const PAST_RUNS = PAST_SEEDS.map(({ seed, found, isErratic }) => ({
@@ -72,7 +81,7 @@ const reports = new Map<SeedRun, SeedReport>();
 beforeAll(async () => {
   await requireCurrentBuild('sim');
   await runSeeds({
-    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...BACKUP_RUNS, ...PAST_RUNS],
+    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...ERASURE_RUNS, ...BACKUP_RUNS, ...PAST_RUNS],
     workerCount: 1,
     script: new URL('../../dist/apps/sim/run.js', import.meta.url),
     onSeed: (report, run) => reports.set(run, report),
@@ -126,6 +135,12 @@ describe('simulated clusters', () => {
     ];
     const expected = ['batch', 'clear'].flatMap((kind) => events.map((event) => kind + event));
     expect(expected.filter((name) => !(coverage[name]! > 0))).toEqual([]);
+  });
+
+  it('never bring back the data of an erased user, and keep what the same id adds afterwards', () => {
+    const coverage = expectClean(ERASURE_RUNS, ' --erasures');
+    const events = ['acknowledged', 'interrupted', 'import', 'retry rejected', 'sweep failed', 'checked after a restore'];
+    expect(events.filter((event) => !(coverage[`erasure: ${event}`]! > 0))).toEqual([]);
   });
 
   it('keep their guarantees when they are restored from a backup', () => {

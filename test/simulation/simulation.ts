@@ -18,6 +18,7 @@ import { FaultLimits } from './fault-limits.js';
 import { healAll } from './faults.js';
 import { FinalChecks, IDLE_FILM, REQUEST_TIMEOUT_MS, type CheckedRun } from './final-checks.js';
 import { gatewayIn, type Gateway } from './gateway.js';
+import { Leavers } from './leavers.js';
 import { ReleaseChanges } from './release-changes.js';
 import { historyUntil } from './restored-history.js';
 import { profileOf, restoredProfile, type SeedProfile } from './seed-profile.js';
@@ -36,13 +37,18 @@ const ZONES = ['a', 'b', 'c'];
 const MAX_HARM_MS = 10 * 60_000;
 const LATE_ROUNDS = 5;
 
-export type SimulationOptions = Partial<Pick<SeedProfile, 'addsMany' | 'writesBatches' | 'hasBackups' | 'habits'>>;
+export type SimulationOptions = Partial<
+  Pick<SeedProfile, 'addsMany' | 'writesBatches' | 'hasBackups' | 'habits' | 'erases' | 'olderRelease'>
+>;
 
 /** Devices also add many films in one request. */
 export const MANY_ADDS: SimulationOptions = { addsMany: true, hasBackups: false };
 
 /** Devices also send batches and clears. It is a series of its own, so that the plain seeds keep their schedules. */
 export const BATCHES: SimulationOptions = { writesBatches: true };
+
+/** Further users erase their data, and the run ends with a restore. */
+export const ERASURES: SimulationOptions = { erases: true, hasBackups: true, olderRelease: 'none' };
 
 /** @param options overrides for the seed's profile */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
@@ -85,6 +91,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   readonly #checks = new FinalChecks(this);
   readonly #releases: ReleaseChanges;
   readonly #backups: Backups;
+  readonly #leavers = new Leavers(this);
 
   /** @param restored null for a new cluster */
   constructor(
@@ -113,7 +120,8 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     });
     if (restored !== null) {
       this.cluster.sleep(restored.former.cluster.clock.monotonicMs());
-      restoreInto(this.cluster, restored.chains);
+      const atMs = this.cluster.clock.wallMs();
+      restoreInto(this.cluster, restored.chains, this.#erases ? restored.former.#leavers.editOfBackup(atMs) : undefined);
     }
     this.cluster.onEnd = (name) => {
       this.#endedProcesses++;
@@ -136,6 +144,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     try {
       if (this.restored === null) this.#begin();
       else this.#goOn(this.restored);
+      if (this.#erases) this.#leavers.begin();
       this.#faults.begin();
       this.#releases.begin(this);
       if (this.profile.hasBackups) this.#backups.begin();
@@ -252,6 +261,11 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
 
   // ---- internal
 
+  /** Erasures need the guarantees of quorums, which a sloppy table does not give. */
+  get #erases(): boolean {
+    return this.profile.erases === true && !this.profile.isSloppy;
+  }
+
   #begin(): void {
     for (const user of this.idleUsers) this.cluster.add(user, IDLE_FILM);
     const lastWriter = new Map<string, Gateway>();
@@ -263,8 +277,9 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   }
 
   /** Reads the lists, which must match the restore point, and moves the original cluster's devices to this one. */
-  #goOn({ former }: Restored): void {
+  #goOn({ former, span }: Restored): void {
     this.history.operations.push(...this.#checks.readBack('restored'));
+    if (this.#erases) this.#leavers.resume(former.#leavers, span);
     this.devices = former.devices;
     const lastWriter = new Map<string, Gateway>();
     for (const device of this.devices) device.moveTo(this, lastWriter);
@@ -279,6 +294,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     // Wait for the devices' last requests. A write that arrives during the comparison would look like a divergence.
     clock.advance(REQUEST_TIMEOUT_MS);
     if (this.restored !== null) this.#repeatUnfinished();
+    if (this.#erases) this.#leavers.finish();
     this.#checks.checkAll();
   }
 

@@ -25,6 +25,7 @@ import { migrate } from './commands/migrate.js';
 import { exportCommand } from './commands/export.js';
 import { rotate } from './commands/rotate.js';
 import { restore } from './commands/restore.js';
+import { users } from './commands/users.js';
 import type { Context } from './context.js';
 
 type CommandFactory = (context: Context) => CommandUnknownOpts;
@@ -42,6 +43,8 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
   'Backup and restore': [backup, restore, exportCommand],
 
   'Import and migration': [catalog, importCommand, migrate],
+
+  Privacy: [users],
 
   'Testing and development': [generate, dev, drill, node, completion],
 };

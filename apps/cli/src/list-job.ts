@@ -1,11 +1,11 @@
 /** What `migrate` and `import` share: the pacing options, the connection to the stores, and stopping on a signal. */
 import { Command, type CommandUnknownOpts } from '@commander-js/extra-typings';
-import { dataDirectoryOf } from '@app/cluster-admin';
+import { type ClusterConnection, dataDirectoryOf } from '@app/cluster-admin';
 import { TriptychError } from '@app/contracts';
 import { GatewaysBehind } from '@app/migration';
 import { type Connection, type JobPorts, type Pace, withConnection } from '@app/migration-control';
 import { onStopSignals } from '@app/runtime';
-import { CommandError, UsageError } from '@app/terminal';
+import { CommandError, type Output, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { Context } from './context.js';
 import { connect, withClusterOptions } from './options.js';
@@ -43,17 +43,20 @@ export interface JobOptions extends Pace {
   readonly json?: boolean;
   /** See `ConnectOptions`. */
   readonly reportsAs?: string;
+  /** An entry for the audit log, which is recorded before the job begins. */
+  readonly audit?: object;
 }
 
 /** Connects to the stores, runs the job, and sets the exit code. The job returns whether it succeeded. */
 export async function runJob(
   context: Context,
-  { data, context: contextName, json, reportsAs, ...pace }: JobOptions,
+  { data, context: contextName, json, reportsAs, audit, ...pace }: JobOptions,
   job: (connection: Connection, ports: JobPorts) => Promise<boolean>,
 ): Promise<void> {
   const { environment, build } = context;
   const output = json ? { ...context.output, print: context.output.warn } : context.output;
   const cluster = await connect({ data, context: contextName }, context, { wire: true });
+  if (audit !== undefined) await recordInAuditLog(cluster, audit, output);
   const target = { cluster, directory: dataDirectoryOf(data, environment) };
   const stop = new AbortController();
   const { signal } = stop;
@@ -79,6 +82,14 @@ export async function runJob(
   // Exit explicitly, because abandoned connections would keep the process alive.
   if (hasSucceeded) process.exit(0);
   exitStopped();
+}
+
+/** A cluster without store nodes, a connection without a credential, and older releases have no such call. */
+async function recordInAuditLog(cluster: ClusterConnection, body: object, output: Output): Promise<void> {
+  if (cluster.origin.kind === 'seeds') return;
+  await cluster.call({ method: 'POST', path: 'audit', body, timeoutMs: 5_000 }).catch((error: Error) => {
+    if (cluster.origin.kind !== 'local') output.warn(`the audit log may not show this command: ${error.message}`);
+  });
 }
 
 function readRate(text: string): number {

@@ -8,15 +8,16 @@ import { FilmsModule } from './films/films.module.js';
 import { HealthModule } from './health/health.module.js';
 import { HomeModule } from './home/home.module.js';
 import { HttpLayerModule } from './http/http-layer.module.js';
+import { PrivacyModule } from './privacy/privacy.module.js';
 import { RatingsModule } from './ratings/ratings.module.js';
 import { TriptychModule } from './store/triptych.module.js';
 
 export interface GatewayFeatures {
-  /** The built-in feature modules to serve. Default: all five. Health checks are always served. */
+  /** The built-in feature modules to serve. Default: all six. Health checks are always served. */
   readonly features?: readonly (Type | DynamicModule)[];
 }
 
-const FEATURES = [FavoritesModule, FilmsModule, BookmarksModule, RatingsModule, HomeModule];
+const FEATURES = [FavoritesModule, FilmsModule, BookmarksModule, RatingsModule, HomeModule, PrivacyModule];
 
 const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<GatewayModuleOptions>({
   optionsInjectionToken: GATEWAY_OPTIONS,

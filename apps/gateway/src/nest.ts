@@ -44,6 +44,8 @@ export { type GatewayFeatures, GatewayModule } from './gateway.module.js';
 export { HomeModule } from './home/home.module.js';
 export { Id, NextCursor, Page } from './http/schemas.js';
 export { type ListFeature, ListsModule } from './lists/lists.module.js';
+export { PrivacyModule } from './privacy/privacy.module.js';
+export { UserData, type UserDataSource } from './privacy/user-data.js';
 export { createGateway } from './process/create-gateway.js';
 export { runGateway } from './process/run-gateway.js';
 export { RatingsModule } from './ratings/ratings.module.js';

@@ -4,8 +4,9 @@ export { endSchedule, readSchedule, scheduleLines, setSchedule } from './create/
 export { probeLocation } from './create/probe-location.js';
 export { runBackup } from './create/run-backup.js';
 export { Backup, readSecret } from './format/backup.js';
-export { type BackupSource, openBackup } from './restore/choose-restore-point.js';
+export { type BackupSource, type ErasureSource, openBackup } from './restore/choose-restore-point.js';
 export { exportTable } from './restore/export.js';
+export { erasuresOfStoppedCluster } from './restore/live-erasures.js';
 export { restoreInto, RESTORING, withBackup } from './restore/read-backup.js';
 export { cancelRestore, restoreRunningCluster } from './restore/restore-cluster.js';
 export { restoreLists, type RestoreScope } from './restore/restore-lists.js';

@@ -15,6 +15,7 @@ import {
   type GetRequest,
   type ListRequest,
   type RowKey,
+  SHARED_TABLE,
   TriptychError,
   type WatchRequest,
 } from '@app/contracts';
@@ -55,7 +56,7 @@ import { cqlLevelOf } from './levels.js';
 import type { ListTable } from './list-table.js';
 import { requireDistinct, requireValidPage } from './page.js';
 import { planBatch, planClear, type PlannedBatch, type PlannedClear } from './plan-batch.js';
-import { needsPlaces, planAddAll, planWrite, type PlannedWrite, type WriteInputs } from './plan-write.js';
+import { needsPlaces, planAddAll, planWrite, type PlannedWrite, timeAfter, type WriteInputs } from './plan-write.js';
 import { writerMark } from './position.js';
 import { readCovering } from './read-covering.js';
 import { readPage } from './read-page.js';
@@ -321,7 +322,9 @@ export class CassandraListStore implements ListStore, TableScan {
     const { cells, clock } = this.#options;
     const inputsOf = (headStamp: number): Omit<WriteInputs, 'places'> => {
       const first = this.#stamps.next(Math.max(headStamp, overrides, seen.stamp), count);
-      return { table, overrides, stamp: first + count - 1, nowMs: clock.wallMs(), mark: this.#mark };
+      // The time of an erasure is a date in the shared table. It must not be ahead of the clear that follows it.
+      const nowMs = timeAfter(key.table === SHARED_TABLE ? 0 : headStamp, clock.wallMs());
+      return { table, overrides, stamp: first + count - 1, nowMs, mark: this.#mark };
     };
     if (!isWhole) return of({ ...inputsOf(read.head.stamp), places: null });
     const timeoutMs = this.#leftMs(context);

@@ -57,6 +57,12 @@ export function planWrite(item: string, operation: Operation, read: RowCells, in
   const found = read.items.find((stored) => stored.item === item) ?? null;
   const { stamp, places } = inputs;
   const itemCount = places?.length ?? read.head.itemCount;
+  if (operation.kind === 'remove' && operation.writtenBeforeMs !== undefined) {
+    if (found === null || found.writtenAtMs >= operation.writtenBeforeMs) return { mutation: null, result: null };
+    // A tombstone wins a tie. With the lowest stamp that covers the old cells, it loses to a concurrent write.
+    const removal = mutationOf(stamp, Math.max(0, itemCount - 1), [{ kind: 'remove', item }]);
+    return { mutation: { ...removal, stamp: Math.max(found.stamp, 1_000 * operation.writtenBeforeMs - 1) }, result: null };
+  }
   if (operation.kind === 'remove') {
     // Write the tombstone even if the item is absent, because an add that missed its quorum may still arrive.
     const left = Math.max(0, itemCount - (found === null ? 0 : 1));
@@ -145,6 +151,15 @@ const mutationOf = (stamp: number, itemCount: number, changes: readonly Change[]
   head: { stamp, itemCount },
   changes,
 });
+
+/**
+ * Returns the current time, or the time of the row's last write if that is slightly later. An item that is added after an erasure
+ * is then dated after it, even by a gateway whose clock is behind.
+ */
+export function timeAfter(headStamp: number, nowMs: number): number {
+  const headMs = Math.floor(headStamp / 1_000);
+  return headMs > nowMs && headMs <= nowMs + AHEAD_MAX_MS ? headMs : nowMs;
+}
 
 /** Replaces a date that is more than a minute in the future with the current time. */
 const dateOf = (writtenAtMs: number | undefined, nowMs: number): number =>

@@ -17,7 +17,7 @@ import type { AgentLog } from './agent-options.js';
 import { auditEntryOf } from './audit-entry.js';
 import type { ClusterAgent } from './cluster-agent.js';
 import { callerWith, isRemoved } from './principals.js';
-import { auditRoute, clusterRoutes, FORWARDED_FOR } from './routes/cluster-routes.js';
+import { auditNoteRoute, auditRoute, clusterRoutes, FORWARDED_FOR } from './routes/cluster-routes.js';
 import { enrollRoute } from './routes/enroll-route.js';
 import { invitationRoutes } from './routes/invitation-routes.js';
 import { operatorRoutes } from './routes/operator-routes.js';
@@ -39,6 +39,7 @@ export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
     ...operatorRoutes(agent),
     ...rotationRoutes(agent),
     auditRoute(agent),
+    auditNoteRoute(),
     enrollRoute(agent),
     ...syncRoutes(agent),
   ];

@@ -2,6 +2,7 @@
 import type { Address, GatewayConfiguration } from '@app/environment';
 import type { ListStore } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
+import { guardedStore } from '@app/privacy';
 import type { LiveSettings } from '@app/settings';
 import { systemClock, systemRandom } from '@app/time';
 import type { ListStoreConnectionOptions } from '@app/store-client';
@@ -41,17 +42,15 @@ export function configuredEngine(
   const overCassandra = (nodes: readonly Address[], access: NonNullable<typeof cassandra>): ListEngine =>
     cassandraEngine({ ...access, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor });
   const old = cassandra === null ? triptych(seeds) : overCassandra(seeds, cassandra);
-  if (migration === null) return { ...old, migration: null, sides: { old } };
+  if (migration === null) return { ...old, store: guardedStore(old, systemClock), migration: null, sides: { old } };
   const next = migration.cassandra === null ? triptych(migration.seeds) : overCassandra(migration.seeds, migration.cassandra);
   const sides = { old, new: next };
-  return {
-    ...migratingEngine(sides, {
-      gateway: reportsAs ?? nodeId,
-      settings,
-      clock: systemClock,
-      random: systemRandom,
-      isReporting: reportsAs !== null,
-    }),
-    sides,
-  };
+  const engine = migratingEngine(sides, {
+    gateway: reportsAs ?? nodeId,
+    settings,
+    clock: systemClock,
+    random: systemRandom,
+    isReporting: reportsAs !== null,
+  });
+  return { ...engine, store: guardedStore(engine, systemClock), sides };
 }

@@ -9,6 +9,8 @@ export type Rule =
   | 'add-lost'
   | 'removed-came-back'
   | 'read-went-back'
+  // Erasures
+  | 'erased-came-back'
   // All reads
   | 'from-nowhere'
   | 'shown-twice'

@@ -10,9 +10,10 @@ import { commandTo, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { readUser, withClusterOptions } from '../options.js';
 import { atOption, clusterOf, fromOption, keyFileOf, keyFileOption, readTable, timeOf } from './backup-options.js';
+import { erasuresOfOrigin, erasuresOption, savedErasures } from './erasure-sources.js';
 
 const NOT_WITH_UNDO = ['user', 'table', 'at'];
-const NOT_WITH_CANCEL = [...NOT_WITH_UNDO, 'from', 'undoRemovals', 'withRemoved', 'dryRun', 'zones', 'nodesPerZone'];
+const NOT_WITH_CANCEL = [...NOT_WITH_UNDO, 'from', 'erasures', 'undoRemovals', 'withRemoved', 'dryRun', 'zones', 'nodesPerZone'];
 
 export const restore = (context: Context) =>
   withClusterOptions(new Command('restore'))
@@ -25,6 +26,7 @@ export const restore = (context: Context) =>
     .addOption(fromOption().makeOptionMandatory(false))
     .addOption(atOption())
     .addOption(keyFileOption())
+    .addOption(erasuresOption())
     .addOption(new Option('--user <user>', "put back the items of this user's lists").argParser(readUser).conflicts('table'))
     .option('--table <table>', 'replay the adds and removals that this table has lost', readTable)
     .option('--with-removed', 'with --table: put back every item that the table had, even if it was removed since')
@@ -38,7 +40,13 @@ export const restore = (context: Context) =>
       const { environment, output } = context;
       if (options.cancel) return cancelRestore(await clusterOf(options, context), output);
       if (from === undefined) throw new UsageError('--from <dir> is required');
-      const source = { backup: from, atMs: at, keyFile: keyFileOf(keyFile, context) };
+      const source = {
+        backup: from,
+        atMs: at,
+        keyFile: keyFileOf(keyFile, context),
+        erasures: savedErasures(options.erasures),
+        erasuresOfOrigin: erasuresOfOrigin(context),
+      };
       if (withRemoved && table === undefined) throw new UsageError('--with-removed needs --table');
       let scope: RestoreScope | undefined = undoRemovals && removalsBetween(undoRemovals);
       if (user !== undefined) scope = { kind: 'user', user };

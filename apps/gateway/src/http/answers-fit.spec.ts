@@ -75,6 +75,8 @@ const SUCCESSES: Readonly<Record<string, readonly Request[]>> = {
   getFilm: FILMS.map(({ id }) => ['GET', `/v1/films/${id}`]),
   getSimilarFilms: [['GET', `/v1/films/${FILM}/similar`]],
   countFavorites: [['GET', `/v1/films/${FILM}/favorites-count`]],
+  exportUser: [['GET', `${USER}/export`]],
+  eraseUser: [['POST', '/v1/users/bob/erase']],
   removeFavorite: [['DELETE', `${USER}/favorites/${FILM}`]],
   removeBookmark: [['DELETE', `${USER}/bookmarks/${FILM}`]],
   removeRating: [['DELETE', `${USER}/ratings/${FILM}`]],

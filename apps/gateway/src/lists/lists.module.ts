@@ -36,7 +36,7 @@ const requireGateway: Provider = {
 class ListRoutesModule {}
 
 /** All `forFeature` calls share this module, so the tables are activated once. */
-@Module({ providers: [TableActivation, CutoverCheck] })
+@Module({ providers: [TableActivation, CutoverCheck], exports: [TableActivation] })
 class ListTablesModule {}
 
 @Module({})
@@ -58,7 +58,13 @@ export class ListsModule {
     const routes = controllers.length === 0 ? [] : [{ module: ListRoutesModule, controllers }];
     // Activating the tables prevents a rollback of the store nodes, so do it only if a list is registered.
     const tables = lists.length === 0 ? [] : [ListTablesModule];
-    return { module: ListsModule, imports: [...services, ...routes, ...tables] };
+    const registration: Provider = {
+      provide: Symbol('the registration of lists'),
+      inject: [TableActivation],
+      useFactory: (activation: TableActivation) => activation.include(features.map(({ service }) => service.declaration)),
+    };
+    const providers = lists.length === 0 ? [] : [registration];
+    return { module: ListsModule, imports: [...services, ...routes, ...tables], providers };
   }
 }
 

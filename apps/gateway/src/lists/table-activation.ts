@@ -2,12 +2,17 @@
  * Activates the tables of declared lists at startup, by reading an unused row until the read succeeds. The built-in engine
  * activates these tables on first use, which requires every store node to be up. A zone might be down when the first user request
  * arrives. During a migration, both stores need the tables, because dual writes and the cutover use both.
+ *
+ * It then registers the lists for export and erasure. A list's first write would do that too, but would then need a quorum of the
+ * shared table, whatever its own consistency level.
  */
 import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
-import { defer, retry, Subscription } from 'rxjs';
+import { concatMap, defer, retry, Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
 import { DECLARED_LIST_TABLES, serviceContext } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
+import { registryOf } from '@app/privacy';
+import { type ListDeclaration, listRow } from '@app/services';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
@@ -24,12 +29,18 @@ const REMEDIES = {
 @Injectable()
 export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #reading = new Subscription();
+  readonly #lists: ListDeclaration[] = [];
 
   constructor(
     @Inject(StoreConnection) private readonly connection: StoreConnection,
     @Inject(CLOCK) private readonly clock: Clock,
     @Inject(LOG) private readonly log: Log,
   ) {}
+
+  /** Call this before the application starts. */
+  include(lists: readonly ListDeclaration[]): void {
+    this.#lists.push(...lists);
+  }
 
   onApplicationBootstrap(): void {
     const { store, migration } = this.connection;
@@ -50,9 +61,15 @@ export class TableActivation implements OnApplicationBootstrap, OnModuleDestroy 
       if (failures === WARN_AFTER_FAILURES) log.warn({ err }, warning);
       return pause(clock, RETRY_MS);
     };
-    const read$ = defer(() =>
-      store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, serviceContext('lists', clock.monotonicMs() + TIMEOUT_MS)),
+    const context = () => serviceContext('lists', clock.monotonicMs() + TIMEOUT_MS);
+    const registry = registryOf(this.connection.store);
+    const activated$ = defer(() => store.list({ ...UNUSED_ROW, limit: 1, level: 'ONE' }, context())).pipe(
+      retry({ delay }),
+      concatMap(() => this.#lists),
+      concatMap((list) =>
+        registry.register(listRow(list, UNUSED_ROW.row), context).pipe(retry({ delay: () => pause(clock, RETRY_MS) })),
+      ),
     );
-    this.#reading.add(read$.pipe(retry({ delay })).subscribe());
+    this.#reading.add(activated$.subscribe());
   }
 }

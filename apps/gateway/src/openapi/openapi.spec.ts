@@ -24,6 +24,8 @@ describe('the OpenAPI description', () => {
   it('has exactly the routes and methods that exist', () => {
     const routes = Object.entries(document.paths).map(([path, methods]) => [path, Object.keys(methods as object).sort()]);
     expect(Object.fromEntries(routes)).toEqual({
+      '/v1/users/{userId}/erase': ['post'],
+      '/v1/users/{userId}/export': ['get'],
       '/v1/users/{userId}/favorites': ['get', 'post'],
       '/v1/users/{userId}/favorites/{filmId}': ['delete', 'get', 'patch', 'put'],
       '/v1/users/{userId}/favorites/events': ['get'],

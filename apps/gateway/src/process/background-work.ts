@@ -2,6 +2,7 @@ import { Inject, Injectable, type OnApplicationBootstrap, type OnModuleDestroy, 
 import type { Logger } from 'pino';
 import { Subscription } from 'rxjs';
 import type { GatewayConfiguration } from '@app/environment';
+import { sweepContinuously } from '@app/privacy';
 import type { LocalNode } from '@app/store-client';
 import type { Clock } from '@app/time';
 import { CatalogReader } from '../catalog/catalog-reader.js';
@@ -14,7 +15,7 @@ import { CLOCK, LOCAL_NODE } from '../tokens.js';
 import { rehearse, ROUNDS } from './rehearsal.js';
 import { WarmUp } from './warm-up.js';
 
-/** Warms up the gateway, keeps the search index current, and measures the event loop's lag. */
+/** Warms up the gateway, keeps the search index current, sweeps erasures, and measures the event loop's lag. */
 @Injectable()
 export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #running = new Subscription();
@@ -44,6 +45,10 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
     const rounds = this.localNode === undefined ? ROUNDS : ROUNDS / 2;
     this.#running.add(warmUp.begin(configuration.warmsUp ? rehearse(configuration, connection, log, rounds) : undefined));
     this.#running.add(this.catalog.following$.subscribe());
+    const onFailure = (count: number, err: unknown): void => log.warn({ count, err }, 'could not finish erasures; will retry');
+    this.#running.add(
+      sweepContinuously({ store: connection.store, migration: connection.migration, clock, onFailure }).subscribe(),
+    );
     this.admission.eventLoopLag.start();
   }
 

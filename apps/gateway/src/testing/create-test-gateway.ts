@@ -4,6 +4,7 @@ import type { TestingModuleBuilder } from '@nestjs/testing';
 import type { FastifyInstance } from 'fastify';
 import { gatewayConfiguration } from '@app/environment';
 import { countingSessionMemory, MemoryListStore } from '@app/list-store/testing';
+import { guardedStore } from '@app/privacy';
 import type { FakeServices } from '@app/services/testing';
 import { processIdentity } from '@app/store';
 import { type Clock, systemClock, systemRandom } from '@app/time';
@@ -51,7 +52,7 @@ export function createTestGateway(
 ): Promise<NestFastifyApplication> {
   builder.overrideProvider(SECRETS).useValue(TEST_SECRETS);
   const connection = memoryConnection({
-    store: fakes?.store ?? new MemoryListStore(systemClock),
+    store: guardedStore({ store: fakes?.store ?? new MemoryListStore(systemClock) }, systemClock),
     replacements: fakes?.services ?? {},
   });
   return start(inMemory(builder, connection, environment), configure);

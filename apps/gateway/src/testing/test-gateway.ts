@@ -9,6 +9,7 @@ import { of } from 'rxjs';
 import { type AccessPolicy, type Tracing, type TriptychError, zoneId } from '@app/contracts';
 import type { SealSecret, SessionMemory } from '@app/list-store';
 import { countingSessionMemory, MemoryListStore } from '@app/list-store/testing';
+import { guardedStore } from '@app/privacy';
 import type { GenreOf, Services } from '@app/services';
 import { LiveSettings } from '@app/settings';
 import { type Clock, SeededRandom, SimClock } from '@app/time';
@@ -91,7 +92,9 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
   const { imports = [], controllers = [], providers = [], sessionMemory = countingSessionMemory } = options;
   const clock = options.clock instanceof SimClock ? options.clock : new SimClock();
   const store = options.store ?? new MemoryListStore(clock);
-  const services = options.services ?? storedServices(store, zoneId(environment?.['TRIPTYCH_ZONE'] ?? 'zone-a'), clock, genreOf);
+  const guarded = guardedStore({ store }, options.clock ?? clock);
+  const services =
+    options.services ?? storedServices(guarded, zoneId(environment?.['TRIPTYCH_ZONE'] ?? 'zone-a'), clock, genreOf);
   const logged: Record<string, any>[] = [];
   const rejections: typeof logged = [];
   const write = (line: string): void => void (line.includes('"request rejected"') ? rejections : logged).push(JSON.parse(line));
@@ -122,7 +125,7 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
   const app = await start(
     inMemory(
       builder,
-      memoryConnection({ store, replacements: options.replacements ?? services, obstacle, sessionMemory }),
+      memoryConnection({ store: guarded, replacements: options.replacements ?? services, obstacle, sessionMemory }),
       environment,
     ),
   );

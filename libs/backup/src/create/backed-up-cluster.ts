@@ -21,7 +21,7 @@ export interface BackedUpCluster {
   /** Recorded in each restore point. */
   readonly settings: Pick<
     RestorePoint,
-    'clusterId' | 'release' | 'zones' | 'nodesPerZone' | 'replicationFactor' | 'tls' | 'authKey'
+    'clusterId' | 'release' | 'zones' | 'nodesPerZone' | 'replicationFactor' | 'tls' | 'authKey' | 'dataDirectory'
   >;
   /** The keys that sign session tokens; null if the backup has no access to them. */
   readonly secret: Uint8Array | null;
@@ -106,7 +106,7 @@ async function readLocalCluster(
     return tlsNetwork({ mode: tls, directory: certificateDirectory(directory, self), clock: systemClock });
   };
   return {
-    settings: { clusterId, release: builds?.release ?? null, zones, nodesPerZone, replicationFactor, ...security },
+    settings: { clusterId, release: builds?.release ?? null, zones, nodesPerZone, replicationFactor, dataDirectory, ...security },
     members: stores.map(({ name, host, port }) => ({ node: nodeId(name), host, port })),
     stopped: stores.filter(({ state }) => state !== 'running').map(({ name }) => name),
     network: await orFail(directory, network),

@@ -59,6 +59,8 @@ const restorePointSchema = z.object({
   tls: z.enum(TLS_MODES).optional(),
   /** The content of auth.key (local-issuer.ts), so that access control remains enabled after a restore. */
   authKey: z.string().optional(),
+  /** The data directory of a local cluster, where a restore looks for later erasures. */
+  dataDirectory: z.string().optional(),
   /** Set if this run had no access to the keys that sign session tokens. An earlier run may have stored the keys. */
   withoutKeys: z.boolean().optional(),
   /** The `--every` of the continuous backup that added this restore point. */

@@ -5,6 +5,7 @@
  */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
+import type { Erasure } from '@app/privacy';
 import type { ArchiveCipher, ArchivedChain } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
 import { readKey } from '../format/backup-key.js';
@@ -39,6 +40,18 @@ export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
   readonly cipher: ArchiveCipher | null;
   /** All restore points, oldest first. */
   readonly points: readonly RestorePoint[];
+  /** Opens another of the restore points. Throws like `openBackup`. */
+  readonly at: (point: RestorePoint) => Promise<OpenedBackup>;
+  /** The erasure records from outside the restored state. */
+  readonly erasures: readonly ErasureSource[];
+}
+
+export interface ErasureSource {
+  /** Describes the source in the output, such as "the running cluster". */
+  readonly name: string;
+  readonly erasures: readonly Erasure[];
+  /** Set if the source is the backup's latest restore point, which then need not be read again. */
+  readonly isLatestPoint?: true;
 }
 
 export interface BackupSource {
@@ -53,6 +66,10 @@ export interface BackupSource {
    * truncated at exactly that time, where possible.
    */
   readonly isExact?: boolean;
+  /** Erasure records to apply, in addition to those in the backup. */
+  readonly erasures?: readonly ErasureSource[];
+  /** Reads the erasure records of the cluster that was backed up, if that cluster still exists. */
+  readonly erasuresOfOrigin?: (origin: Pick<RestorePoint, 'clusterId' | 'dataDirectory'>) => Promise<readonly ErasureSource[]>;
 }
 
 /**
@@ -76,7 +93,17 @@ export async function openBackup(source: BackupSource, warn: (line: string) => v
     }
     warn(`${damage.message}; skipping this restore point`);
   }
-  const { canLack, chains, ...chosen } = chooseRestorePoint(points, atMs, backup, source);
+  const choice = chooseRestorePoint(points, atMs, backup, source);
+  const erasures = [...((await source.erasuresOfOrigin?.(points.at(-1)!)) ?? []), ...(source.erasures ?? [])];
+  return opened(choice, { files, cipher, points, erasures }, warn);
+}
+
+async function opened(
+  { canLack, chains, ...chosen }: Choice,
+  backup: Pick<OpenedBackup, 'files' | 'cipher' | 'points' | 'erasures'>,
+  warn: (line: string) => void,
+): Promise<OpenedBackup> {
+  const { files, cipher, points } = backup;
   const lost = new Set<string>();
   const leaveOut = (chain: Pick<ArchivedChain, 'folder'>, damage: Error): void => {
     const folder = path.basename(chain.folder);
@@ -88,7 +115,9 @@ export async function openBackup(source: BackupSource, warn: (line: string) => v
   const place: OpenedBackup['place'] = (chain, scratch) => ({ ...placed(files, chain, scratch), cipher });
   const chainsIn = (scratch: string): ArchivedChain[] =>
     chains.filter(({ folder }) => !lost.has(folder)).map((chain) => place(chain, scratch));
-  return { ...chosen, chainsIn, place, leaveOut, files, cipher, points };
+  // Damage in another restore point matters only if it makes that point unreadable.
+  const at: OpenedBackup['at'] = (point) => opened(whole(points, point), backup, () => {});
+  return { ...chosen, ...backup, chainsIn, place, leaveOut, at };
 }
 
 function placed<Chain extends ChainFiles>(files: BackupReader, chain: Chain, scratch: string): Chain {
@@ -227,7 +256,10 @@ export function chainsAt(points: readonly RestorePoint[], at: RestorePoint): Arc
 }
 
 /** Detects missing and truncated files before a long restore starts. Their content is verified when they are read. */
-async function checkFiles(chains: readonly ArchivedChain[], backup: Omit<OpenedBackup, keyof Choice | 'chainsIn' | 'place'>) {
+async function checkFiles(
+  chains: readonly ArchivedChain[],
+  backup: Pick<OpenedBackup, 'files' | 'points' | 'cipher' | 'leaveOut'>,
+) {
   const { files, points, cipher, leaveOut } = backup;
   const storedBytes = (sizeBytes: number): number => cipher?.storedBytes(sizeBytes) ?? sizeBytes;
   const sizes = new Map(

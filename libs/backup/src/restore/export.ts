@@ -1,4 +1,5 @@
 import type { Item } from '@app/contracts';
+import { storedValue } from '@app/privacy';
 import type { Output } from '@app/terminal';
 import type { BackupSource } from './choose-restore-point.js';
 import { countRows, inTurns, withBackup } from './read-backup.js';
@@ -9,7 +10,8 @@ import { countRows, inTurns, withBackup } from './read-backup.js';
  *     {"row":"ann","item":"alien-1979","writtenAt":"2026-12-24T18:00:00.000Z","value":{"zone":"zone-a","device":null}}
  */
 export function exportTable(table: string, source: BackupSource, output: Output): Promise<void> {
-  return withBackup(source, output, async (rows) => {
+  return withBackup(source, output, async (rows, { applied }) => {
+    for (const line of applied.lines()) output.warn(line);
     const progress = output.progress({ label: 'exporting', unit: 'lists', total: await countRows(rows, table) });
     let done = 0;
     try {
@@ -24,14 +26,4 @@ export function exportTable(table: string, source: BackupSource, output: Output)
 }
 
 const lineOf = (row: string, { item, writtenAtMs, value }: Item): string =>
-  JSON.stringify({ row, item, writtenAt: new Date(writtenAtMs).toISOString(), value: valueOf(Buffer.from(value)) });
-
-/** Values are JSON, which most tables prefix with a version byte. Any other value is returned as base64. */
-function valueOf(bytes: Buffer): unknown {
-  if (bytes.length === 0) return null;
-  try {
-    return JSON.parse((bytes[0]! < 0x20 ? bytes.subarray(1) : bytes).toString()) as unknown;
-  } catch {
-    return { base64: bytes.toString('base64') };
-  }
-}
+  JSON.stringify({ row, item, writtenAt: new Date(writtenAtMs).toISOString(), value: storedValue(value) });

@@ -6,16 +6,9 @@
  * former position among the items that are present.
  */
 import { lastValueFrom } from 'rxjs';
-import {
-  BUILT_IN_LIST_TABLES,
-  DECLARED_LIST_TABLES,
-  listRowPrefix,
-  TriptychError,
-  type Item,
-  type Placement,
-  type RowKey,
-} from '@app/contracts';
+import { TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
+import { backupRowsOfUser } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { callContext, readList, type ChangeOptions } from './list-changes.js';
 
@@ -28,9 +21,7 @@ export interface RowToFill {
 }
 
 export function* rowsOfUser(rows: RestoredRows, user: string): Generator<RowToFill> {
-  const builtIn = BUILT_IN_LIST_TABLES.map((table) => ({ table, row: user }));
-  const declared = Object.values(DECLARED_LIST_TABLES).flatMap((table) => [...rows.rowsOf(table, listRowPrefix(user))]);
-  for (const key of [...builtIn, ...declared]) {
+  for (const key of backupRowsOfUser(rows, user)) {
     const row = wholeRow(rows, key);
     if (row.items.length > 0) yield row;
   }

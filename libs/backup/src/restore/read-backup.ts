@@ -8,21 +8,25 @@ import { RestoredRows, type restoreNodes } from '@app/store/adapters';
 import { CommandError, counted, type Output } from '@app/terminal';
 import { timeOf } from '../format/restore-point.js';
 import { whenStopped, withCleanUp } from '../stopping.js';
+import { BackupErasures } from './backup-erasures.js';
 import { openBackup, type BackupSource, type OpenedBackup } from './choose-restore-point.js';
 
 /** The name of a restore's work folder. A node does not start while this folder exists in its data directory. */
 export const RESTORING = 'restoring';
 const ROWS_PER_TURN = 100;
 
-type MergeOptions = Required<Pick<Parameters<typeof restoreNodes>[0], 'tables' | 'onMerged' | 'onDamaged'>>;
+type RestoreOptions = Required<Parameters<typeof restoreNodes>[0]>;
+type MergeOptions = Pick<RestoreOptions, 'tables' | 'onMerged' | 'onDamaged'>;
 
 export interface ReadBackup extends OpenedBackup {
   /** A temporary directory for downloaded files. It is removed afterwards. */
   readonly scratch: string;
+  /** The erasures that have been applied to the rows. */
+  readonly applied: BackupErasures;
 }
 
 /**
- * Merges the rows of all nodes into a temporary directory (TMPDIR), and passes them to `use`.
+ * Merges the rows of all nodes into a temporary directory (TMPDIR), leaves out erased users, and passes the rows to `use`.
  * @throws CommandError if the backup cannot be read at the requested time; any error from `use`
  */
 export async function withBackup<T>(
@@ -47,7 +51,8 @@ export async function withRows<T>(
     const open = (options: MergeOptions) => RestoredRows.open({ ...options, chains: opened.chainsIn(scratch), directory });
     const rows = await merge(opened, directory, { ...output, print: () => {} }, open);
     try {
-      return await use(rows, { ...opened, scratch });
+      const applied = await BackupErasures.apply(rows, opened, path.join(directory, 'erasures'), output.warn);
+      return await use(rows, { ...opened, scratch, applied });
     } finally {
       await rows.close();
     }
@@ -64,7 +69,7 @@ export async function restoreInto(
   directory: string,
   opened: OpenedBackup,
   output: Output,
-  restore: (options: MergeOptions) => Promise<void>,
+  restore: (options: MergeOptions & Pick<RestoreOptions, 'edit'>) => Promise<void>,
 ): Promise<void> {
   output.print(`Restoring the lists as of ${timeOf(opened.atMs)} from ${opened.files.location} into ${directory} ...`);
   const folder = path.join(directory, RESTORING);
@@ -72,7 +77,11 @@ export async function restoreInto(
     for (const name of existsSync(folder) ? readdirSync(folder) : [])
       rmSync(path.join(folder, name), { recursive: true, force: true, maxRetries: 3 });
   };
-  await whenStopped(empty, () => merge(opened, directory, output, restore));
+  const edit = async (rows: RestoredRows): Promise<void> => {
+    const applied = await BackupErasures.apply(rows, opened, path.join(folder, 'erasures'), output.warn);
+    for (const line of applied.lines()) output.print(line);
+  };
+  await whenStopped(empty, () => merge(opened, directory, output, (options) => restore({ ...options, edit })));
 }
 
 /** Runs `work`, which merges the chains into a directory, and reports its progress and errors. */

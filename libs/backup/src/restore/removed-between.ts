@@ -4,6 +4,7 @@ import { type Item, type RowKey, USER_TABLES } from '@app/contracts';
 import type { Output } from '@app/terminal';
 import { RemovedItems, type RestoredRows } from '@app/store/adapters';
 import { readKey } from '../format/backup-key.js';
+import type { BackupErasures } from './backup-erasures.js';
 import type { BackupSource } from './choose-restore-point.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart, type RestorePoint } from '../format/restore-point.js';
 import { pointNumbersOf } from '../format/restore-point-files.js';
@@ -12,7 +13,7 @@ import { inTurns, withBackup, type ReadBackup } from './read-backup.js';
 import { readNumbered } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
 
-export interface RemovalWindow extends Pick<BackupSource, 'backup' | 'keyFile'> {
+export interface RemovalWindow extends Pick<BackupSource, 'backup' | 'keyFile' | 'erasures' | 'erasuresOfOrigin'> {
   /** In ms since 1970. */
   readonly fromMs: number;
   readonly toMs: number;
@@ -25,6 +26,9 @@ export interface Removals {
    * that period are not found.
    */
   readonly gap: string | null;
+  readonly applied: BackupErasures;
+  /** The erased users whose items are not put back. Complete once `rows` has been read. */
+  readonly leftOut: ReadonlySet<string>;
 }
 
 /** The longest wait for the next run of a continuous backup. Beyond this, running `backup` by hand is quicker. */
@@ -38,13 +42,18 @@ export async function withRemovals(
   use: (removals: Removals) => Promise<void>,
 ): Promise<void> {
   await awaitContinuousBackup(window, output);
-  await withBackup({ ...window, isExact: true, atMs: window.toMs }, output, (after, later) =>
-    withBackup({ ...window, isExact: true, atMs: window.fromMs }, output, async (before, earlier) => {
+  await withBackup({ ...window, isExact: true, atMs: window.toMs }, output, (after, later) => {
+    const { backup, keyFile, fromMs: atMs } = window;
+    const erasures = later.applied.sources.map((source) => ({ ...source, isLatestPoint: true as const }));
+    return withBackup({ backup, keyFile, erasures, isExact: true, atMs }, output, async (before, earlier) => {
       const written = new RemovedItems(before, after, USER_TABLES);
       const gap = await searchLogs(written, earlier.point, later, output.warn);
-      await use({ rows: removedBetween(before, after, written), gap });
-    }),
-  );
+      const { erased } = earlier.applied;
+      const { leftOut } = erased;
+      const found = { rows: written.rows, items: (key: RowKey) => erased.without(key, written.items(key), later.applied.erased) };
+      await use({ rows: removedBetween(before, after, found), gap, applied: later.applied, leftOut });
+    });
+  });
 }
 
 /**
@@ -115,7 +124,11 @@ function firstGap(points: readonly RestorePoint[], from: number, to: number, unr
   return null;
 }
 
-async function* removedBetween(before: RestoredRows, after: RestoredRows, written: RemovedItems): AsyncGenerator<RowToFill> {
+async function* removedBetween(
+  before: RestoredRows,
+  after: RestoredRows,
+  written: Pick<RemovedItems, 'rows' | 'items'>,
+): AsyncGenerator<RowToFill> {
   const keys = function* (): Generator<RowKey> {
     for (const table of USER_TABLES) for (const key of before.rowsOf(table)) if (written.items(key).length === 0) yield key;
     for (const key of written.rows) if (written.items(key).length > 0) yield key;

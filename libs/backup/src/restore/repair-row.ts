@@ -9,7 +9,7 @@ import type { connectListStore } from '@app/store-client';
 import { lastValueFrom } from 'rxjs';
 import { callContext, readList, type ChangeOptions } from './list-changes.js';
 
-export type RepairedStore = Pick<ReturnType<typeof connectListStore>['store'], 'list' | 'write' | 'prepare'>;
+export type RepairedStore = Pick<ReturnType<typeof connectListStore>['store'], 'list' | 'get' | 'write' | 'prepare'>;
 
 const REMOVE: Operation = { kind: 'remove' };
 

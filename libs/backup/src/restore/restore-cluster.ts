@@ -17,7 +17,8 @@ import { CommandError, commandTo, counted, type Output } from '@app/terminal';
 import { tcpNetwork } from '@app/wire';
 import { readSecret } from '../format/backup.js';
 import { timeOf } from '../format/restore-point.js';
-import { openBackup, type BackupSource, type OpenedBackup } from './choose-restore-point.js';
+import { openBackup, type BackupSource, type ErasureSource, type OpenedBackup } from './choose-restore-point.js';
+import { erasuresOfCluster } from './live-erasures.js';
 import { withRows } from './read-backup.js';
 import { RestoreControl } from './restore-control.js';
 import { storeOptionsOf } from './restore-lists.js';
@@ -30,10 +31,12 @@ const POLL_MS = 200;
 /** @throws CommandError if the backup cannot be read, the cluster has other data, or the restore is incomplete */
 export async function restoreRunningCluster(connection: ClusterConnection, source: BackupSource, output: Output): Promise<void> {
   const opened = await openBackup(source, output.warn);
-  const { seeds, clusterId, nodeName: name, network = tcpNetwork() } = await storeOptionsOf(connection);
+  const cluster = await storeOptionsOf(connection);
+  const { seeds, clusterId, nodeName: name, network = tcpNetwork() } = cluster;
   const target = new TargetCluster({ seeds, network, identity: processIdentity({ clusterId, name, role: 'gateway' }) }, output);
   try {
-    await restore(opened, target, await RestoreControl.open(connection, await target.members()), output);
+    const control = await RestoreControl.open(connection, await target.members());
+    await restore(opened, target, control, () => erasuresOfCluster(cluster), output);
   } finally {
     target.close();
   }
@@ -51,7 +54,13 @@ export async function cancelRestore(connection: AdminConnection, output: Output)
   await untilServing(connection, output);
 }
 
-async function restore(opened: OpenedBackup, target: TargetCluster, control: RestoreControl, output: Output): Promise<void> {
+async function restore(
+  opened: OpenedBackup,
+  target: TargetCluster,
+  control: RestoreControl,
+  ownErasures: () => Promise<ErasureSource>,
+  output: Output,
+): Promise<void> {
   const secret = await readSecret(opened.files, opened.cipher, opened.point);
   const point = `cluster ${opened.point.clusterId} at ${timeOf(opened.atMs)}`;
   const { found } = control;
@@ -65,7 +74,10 @@ async function restore(opened: OpenedBackup, target: TargetCluster, control: Res
       await control.change({ state: 'awaited' });
       await target.requireEmpty(true);
     }
-    const count = await withRows(opened, output, async (rows) => {
+    // No erasure can complete while the cluster serves no lists, so these records stay current.
+    const erasures = [...opened.erasures, { ...(await ownErasures()), name: 'the new cluster' }];
+    const count = await withRows({ ...opened, erasures }, output, async (rows, { applied }) => {
+      for (const line of applied.lines()) output.print(line);
       await control.change({ state: 'running', point });
       hasRows = true;
       return target.fill(rows);

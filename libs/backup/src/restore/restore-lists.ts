@@ -1,14 +1,17 @@
 /** Restores lists from a backup into a running cluster. */
+import { lastValueFrom } from 'rxjs';
 import type { ClusterConnection } from '@app/cluster-admin';
 import { zoneId, type RowKey } from '@app/contracts';
 import { backupConfiguration } from '@app/environment';
+import { isOpenErasureRow, registryOf } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { connectListStore, whenReady, type ListStoreConnectionOptions } from '@app/store-client';
 import { CommandError, counted, type Output } from '@app/terminal';
 import { timeOf } from '../format/restore-point.js';
 import { orFail } from '../storage/backup-storage.js';
 import type { BackupSource } from './choose-restore-point.js';
-import { ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
+import { erasuresOfCluster, unlessErasedSince } from './live-erasures.js';
+import { callContext, ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
 import { putBack, rowsOfUser, wholeRow } from './put-back.js';
 import { countRows, inTurns, withBackup } from './read-backup.js';
 import { withRemovals } from './removed-between.js';
@@ -29,10 +32,12 @@ export interface ListRestoreRequest extends BackupSource {
 /** @throws CommandError if the backup cannot be read, or any change could not be made */
 export async function restoreLists(connection: ClusterConnection, request: ListRestoreRequest, output: Output): Promise<void> {
   const { scope, isDryRun } = request;
-  const target = { cluster: await storeOptionsOf(connection), isDryRun, output };
+  const cluster = await storeOptionsOf(connection);
+  const source = { ...request, erasuresOfOrigin: async () => [await erasuresOfCluster(cluster)] };
   if (scope.kind === 'removals') {
-    return withRemovals({ ...request, ...scope }, output, async ({ rows, gap }) => {
-      await change(target, rows, putBack);
+    return withRemovals({ ...source, ...scope }, output, async ({ rows, gap, applied, leftOut }) => {
+      await change({ cluster, isDryRun, output, erased: applied.erased.latest }, rows, putBack);
+      for (const line of applied.lines(leftOut)) output.print(line);
       if (gap === null) return;
       throw new CommandError(
         `the backup lacks part of the logs ${gap}, so items that were both added and removed in that period ` +
@@ -40,7 +45,11 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
       );
     });
   }
-  await withBackup(request, output, async (rows, { atMs }) => {
+  await withBackup(source, output, async (rows, { atMs, applied }) => {
+    const { latest: erased, leftOut } = applied.erased;
+    const target = { cluster, isDryRun, output, erased };
+    const inScope = scope.kind === 'user' ? new Set([scope.user].filter((user) => leftOut.has(user))) : leftOut;
+    for (const line of applied.lines(inScope)) output.print(line);
     const asOf = `as of ${timeOf(atMs)}`;
     if (scope.kind === 'user') {
       if (rowsOfUser(rows, scope.user).next().done === true) output.print(`the backup has no items for ${scope.user} ${asOf}`);
@@ -56,10 +65,10 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
 
 /**
  * Yields the key of every row. Rows that are empty in the backup are included, because the cluster may have lost the removals
- * that emptied them.
+ * that emptied them. Open erasures are skipped, because one that is reopened would remove data that was imported since.
  */
 async function* keysOf(rows: RestoredRows, table: string): AsyncGenerator<{ readonly key: RowKey }> {
-  for await (const key of inTurns(rows.rowsOf(table))) yield { key };
+  for await (const key of inTurns(rows.rowsOf(table))) if (!isOpenErasureRow(key)) yield { key };
 }
 
 export async function storeOptionsOf(connection: ClusterConnection): Promise<ListStoreConnectionOptions> {
@@ -75,6 +84,8 @@ interface Target {
   readonly cluster: ListStoreConnectionOptions;
   readonly isDryRun: boolean;
   readonly output: Output;
+  /** The time of each user's latest erasure, as far as it has been applied to the backup. */
+  readonly erased: ReadonlyMap<string, number>;
   /** The number of lists, if it is known. */
   readonly total?: number;
   /** Printed if the restore completes without any change. */
@@ -82,7 +93,7 @@ interface Target {
 }
 
 async function change<Row extends { readonly key: RowKey }>(
-  { cluster, isDryRun, output, total, ifUnchanged }: Target,
+  { cluster, isDryRun, output, erased, total, ifUnchanged }: Target,
   rows: Rows<Row>,
   changeRow: (store: RepairedStore, row: Row, options: ChangeOptions) => Promise<void>,
 ): Promise<void> {
@@ -92,9 +103,12 @@ async function change<Row extends { readonly key: RowKey }>(
   let done = 0;
   try {
     await whenReady(connection);
-    await changes.apply(rows, (row, options) => {
+    const { store } = connection;
+    await changes.apply(rows, async (row, options) => {
       progress.update({ done: done++, detail: changes.summary });
-      return changeRow(connection.store, row, options);
+      if (isDryRun) return changeRow(store, row, options);
+      await lastValueFrom(registryOf(store).register(row.key, callContext));
+      await unlessErasedSince(store, row.key, erased, () => changeRow(store, row, options));
     });
     if (ifUnchanged !== undefined && changes.isEmpty) output.print(ifUnchanged);
   } catch (error) {

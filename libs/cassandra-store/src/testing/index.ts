@@ -1,4 +1,5 @@
 /** Test support, including what is needed to run the ListStore contract suite on a real Cassandra. */
+export { CassandraListStore } from '../cassandra-list-store.js';
 export { CqlCells } from '../cql-cells.js';
 export { translateError } from '../driver-errors.js';
 export { createSchema } from '../prepare-keyspace.js';

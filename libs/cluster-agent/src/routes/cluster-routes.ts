@@ -1,5 +1,6 @@
 /** Admin calls that make any store node an entry point to the whole cluster. */
-import type { AdminRoute, Caller } from '@app/admin-api';
+import { z } from 'zod';
+import { adminRoute, type AdminRoute, type Caller } from '@app/admin-api';
 import { authorityNameOf } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import type { TlsMode } from '@app/environment';
@@ -86,6 +87,18 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
     },
   ];
 }
+
+/** The admin port audits every call that may change something, so the handler has nothing to do. */
+export const auditNoteRoute = (): AdminRoute =>
+  adminRoute({
+    method: 'POST',
+    path: 'audit',
+    description:
+      'Adds an entry to the audit log for a command that reads or changes lists directly. The body has the `action`, and ' +
+      'optionally a `user` or a `count`. Returns `{}`.',
+    body: z.strictObject({ action: z.string().min(1).max(100), user: z.string().max(128).optional(), count: z.int().optional() }),
+    handle: () => ({}),
+  });
 
 export function auditRoute(agent: ClusterAgent): AdminRoute {
   return {

@@ -10,7 +10,7 @@ import { isCell, isPlace, type LiveDelta } from '../core/row/delta.js';
 import { visitWrittenVersions } from '../node/backup/written-versions.js';
 import { rowId } from '../node/rows/row-records.js';
 import { ArchiveFolder } from './archive-folder.js';
-import { runToEnd, type ArchivedChain } from './restore-nodes.js';
+import { runToEnd, type ArchivedChain } from './merge-chains.js';
 import type { RestoredRows } from './restored-rows.js';
 import { zstdCompressor } from './zstd-compressor.js';
 

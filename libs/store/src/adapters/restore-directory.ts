@@ -9,11 +9,12 @@ import { isSystemFile, TriptychError, type RingMember } from '@app/contracts';
 import { IDENTITY_FILE, RESTORING } from '../node/storage/data-directory.js';
 import { lockDirectory, LOCK_FILE } from './directory-lock.js';
 import { syncPath } from './node-disk.js';
-import { restoreNodes, type ArchivedChain, type RestoreOptions } from './restore-nodes.js';
+import type { ArchivedChain } from './merge-chains.js';
+import { restoreNodes, type RestoreOptions } from './restore-nodes.js';
 
 export interface RestoreDirectoryOptions extends Pick<
   RestoreOptions,
-  'clusterId' | 'replicationFactor' | 'tables' | 'restorePoint' | 'onMerged' | 'onDamaged'
+  'clusterId' | 'replicationFactor' | 'tables' | 'restorePoint' | 'onMerged' | 'onDamaged' | 'edit'
 > {
   /** Must be empty, apart from the leftovers of an interrupted restore. Created if it does not exist. */
   readonly directory: string;

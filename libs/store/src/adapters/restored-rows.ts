@@ -1,24 +1,28 @@
 /** Reads the rows of a backup without a cluster, by merging all replicas into a single copy in a working directory. */
 import type { Item, RowKey } from '@app/contracts';
-import { systemClock } from '@app/time';
+import { systemClock, systemRandom } from '@app/time';
 import { LostWrites } from '../core/backup/lost-writes.js';
 import type { RowPart } from '../core/backup/restore-messages.js';
+import { actorIdFrom } from '../core/causality/dot.js';
 import { knowledgeOfIntact, mergeKnowledge, NOTHING_KNOWN, type RowKnowledge } from '../core/row/causal-map.js';
 import type { LiveDelta } from '../core/row/delta.js';
 import { encodeDifference } from '../core/row/row-difference.js';
 import type { TableSchema } from '../core/row/table-schema.js';
-import { rowsIn } from '../node/backup/merge-rows.js';
+import { editRows, type RowEdit } from '../node/backup/edit-rows.js';
+import { mergeRecords, rowsIn } from '../node/backup/merge-rows.js';
 import type { RowStore } from '../node/rows/row-store.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
 import { openLmdbEngine } from './lmdb-engine.js';
-import { closed, mergeChains, rowsToFill, type MergeOptions } from './restore-nodes.js';
+import { closed, mergeChains, rowsToFill, runToEnd, type MergeOptions } from './merge-chains.js';
 
 const OWNER = { clusterId: 'restored', nodeId: 'reader' };
 
-export interface RestoredRowsOptions extends Pick<MergeOptions, 'chains' | 'onMerged' | 'onDamaged'> {
+export interface RestoredRowsOptions extends Pick<MergeOptions, 'chains' | 'only' | 'onMerged' | 'onDamaged'> {
   readonly tables: readonly TableSchema[];
   /** An empty or new working directory. The caller removes it afterwards. */
   readonly directory: string;
+  /** Selects the rows to keep. Unlike with `only`, all rows are read and counted. */
+  readonly keeps?: (key: RowKey) => boolean;
 }
 
 export class RestoredRows {
@@ -28,12 +32,13 @@ export class RestoredRows {
   ) {}
 
   /** @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete, or a system error */
-  static async open({ tables, directory, ...merge }: RestoredRowsOptions): Promise<RestoredRows> {
+  static async open({ tables, directory, keeps, ...merge }: RestoredRowsOptions): Promise<RestoredRows> {
     const { engine } = openLmdbEngine({ directory: `${directory}/rows`, ...OWNER, clock: systemClock });
     const store = rowsToFill(engine, OWNER.clusterId, tables);
     const rows = new RestoredRows(engine, store);
     try {
-      await mergeChains({ ...merge, scratch: `${directory}/scratch` }, () => [store]);
+      const isKept = keeps ?? merge.only ?? (() => true);
+      await mergeChains({ ...merge, scratch: `${directory}/scratch` }, (key) => (isKept(key) ? [store] : []));
       return rows;
     } catch (error) {
       await rows.close();
@@ -76,6 +81,16 @@ export class RestoredRows {
   /** Finds the writes to a row that a running cluster has lost. `seen` comes from a quorum read in that cluster. */
   lostWrites(key: RowKey, seen: Uint8Array): LostWrites {
     return new LostWrites(this.knowledge(key), (item) => this.versions(key, item), seen);
+  }
+
+  /** Changes this copy, but not the backup. */
+  edit(edits: Iterable<RowEdit>): Promise<void> {
+    return runToEnd(editRows(this.engine, this.store, edits, actorIdFrom(systemRandom.bytes(8))));
+  }
+
+  /** Merges every row into its replicas in a new cluster. */
+  async mergeInto(replicasOf: (key: RowKey) => readonly RowStore[]): Promise<void> {
+    await runToEnd(mergeRecords(this.engine, replicasOf));
   }
 
   close(): Promise<void> {

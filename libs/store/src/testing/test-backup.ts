@@ -1,15 +1,17 @@
 /** In-memory backup and restore of simulated clusters, mirroring what the commands do with real files and processes. */
-import { TriptychError, type RowKey } from '@app/contracts';
+import { type Item, TriptychError, type RowKey } from '@app/contracts';
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { planCopy, type ChainState, type CopyPlan, type OfferedCheckpoint } from '../core/backup/copy-plan.js';
 import { missingFor } from '../core/backup/mark-coverage.js';
 import type { Mark } from '../core/backup/mark.js';
 import { TimeCut } from '../core/backup/time-cut.js';
+import { actorIdFrom } from '../core/causality/dot.js';
 import { replicaSets } from '../core/ring/replica-sets.js';
 import { tokenOf } from '../core/ring/token.js';
 import { RowHasher } from '../core/row/row-header.js';
 import { copyFiles, isCheckpoint, offeredCheckpoints, type CopiedLog } from '../node/backup/copy-files.js';
-import { mergeRows } from '../node/backup/merge-rows.js';
+import { editRows, type RowEdit } from '../node/backup/edit-rows.js';
+import { mergeRecords, mergeRows, rowsIn } from '../node/backup/merge-rows.js';
 import { placeMark } from '../node/backup/place-mark.js';
 import { replayToMark } from '../node/backup/replay-to-mark.js';
 import { RowStore } from '../node/rows/row-store.js';
@@ -17,6 +19,7 @@ import { listSegments } from '../node/storage/log-recovery.js';
 import type { Archive, ArchiveFile } from '../ports/archive.js';
 import type { ReadableFiles } from '../ports/disk.js';
 import type { OrderedTable } from '../ports/ordered-table.js';
+import type { StorageEngine } from '../ports/storage-engine.js';
 import { openMemoryEngine } from './memory-engine.js';
 import { MemoryTables } from './memory-table.js';
 import { SimDisk } from './sim-disk.js';
@@ -187,30 +190,49 @@ export class TestBackup {
 
 const numberOf = (mark: string): number => Number(mark.slice('mark-'.length));
 
+/** Returns the changes to make to the merged rows of a backup before they reach the new cluster. */
+export type EditBackup = (rows: {
+  rowsOf(table: string, prefix: string): Iterable<RowKey>;
+  items(key: RowKey): readonly Item[];
+}) => Iterable<RowEdit>;
+
+const storeOver = (engine: StorageEngine): RowStore =>
+  new RowStore(
+    engine,
+    new RowHasher(DIGEST_KEY),
+    () => 'latest',
+    () => {},
+    () => {},
+    () => 'periodic',
+  );
+
 /** Stops an empty cluster, fills it from the chains, and restarts it. If `replayToMark` throws, it stays stopped. */
-export function restoreInto(into: TestCluster, chains: readonly MemoryChain[]): void {
+export function restoreInto(into: TestCluster, chains: readonly MemoryChain[], edit?: EditBackup): void {
   const { clock } = into;
   for (const name of into.nodes) into.shutDown(name);
   clock.advance(1_000);
   const engines = new Map(
     into.nodes.map((name) => [name, openMemoryEngine({ disk: into.disk(name), clusterId: CLUSTER_ID, nodeId: name }).engine]),
   );
-  const stores = new Map(
-    [...engines].map(([name, engine]) => [
-      name,
-      new RowStore(
-        engine,
-        new RowHasher(DIGEST_KEY),
-        () => 'latest',
-        () => {},
-        () => {},
-        () => 'periodic',
-      ),
-    ]),
-  );
+  const stores = new Map([...engines].map(([name, engine]) => [name, storeOver(engine)]));
   const replicasOf = ({ table, row }: RowKey): RowStore[] =>
     into.ring.replicas(tokenOf(table, row)).map(({ node }) => stores.get(node)!);
-  for (const chain of chains) for (const _ of mergeRows(replayed(chain, into), replicasOf)) clock.advance(1);
+  const run = (steps: Iterable<unknown>): void => {
+    for (const _ of steps) clock.advance(1);
+  };
+  if (edit === undefined) for (const chain of chains) run(mergeRows(replayed(chain, into), replicasOf));
+  else {
+    const { engine } = openMemoryEngine({ disk: new SimDisk(clock, into.random), clusterId: CLUSTER_ID, nodeId: 'copy' });
+    engines.set('copy', engine);
+    const copy = storeOver(engine);
+    for (const chain of chains) run(mergeRows(replayed(chain, into), () => [copy]));
+    const edits = edit({
+      rowsOf: (table, prefix) => rowsIn(engine, table, prefix),
+      items: (key) => copy.page(key, Infinity).items,
+    });
+    run(editRows(engine, copy, edits, actorIdFrom(into.random.bytes(8))));
+    run(mergeRecords(engine, replicasOf));
+  }
   let open = engines.size;
   for (const engine of engines.values()) engine.close(() => open--);
   clock.runUntil(() => open === 0, 60_000);

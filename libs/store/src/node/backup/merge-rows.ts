@@ -24,9 +24,8 @@ import type { OrderedTable } from '../../ports/ordered-table.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import { isCorruption, keysOf, RowRecords, type RecordReader } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
+import { WritesInFlight } from './writes-in-flight.js';
 
-/** Limits memory use. RowStore's own limit on pending writes is far higher. */
-const WRITES_AT_ONCE = 1_000;
 /** Yield to the caller after this many rows, even if none of them needed a write. */
 const ROWS_A_TURN = 1_000;
 const HINTS_AT_ONCE = 100;
@@ -44,8 +43,15 @@ export interface MergeCounts {
  * @param replicasOf returns a row's replicas in the new cluster
  * @throws the first write error
  */
-export function* mergeRows(table: OrderedTable, replicasOf: (key: RowKey) => readonly RowStore[]): Generator<void, MergeCounts> {
-  const reader = readerOf(table);
+export function mergeRows(table: OrderedTable, replicasOf: (key: RowKey) => readonly RowStore[]): Generator<void, MergeCounts> {
+  return mergeRecords(readerOf(table), replicasOf);
+}
+
+/** Like `mergeRows`, for the records of a storage engine. */
+export function* mergeRecords(
+  reader: RecordReader,
+  replicasOf: (key: RowKey) => readonly RowStore[],
+): Generator<void, MergeCounts> {
   // The sibling rule is irrelevant here, because all concurrent versions are merged.
   const records = new RowRecords(
     reader,
@@ -53,36 +59,24 @@ export function* mergeRows(table: OrderedTable, replicasOf: (key: RowKey) => rea
     () => undefined,
   );
   const counts: MergeCounts = { rows: 0, damagedRows: 0 };
-  let writesInFlight = 0;
-  let failure: Error | null = null;
-  const settle = (error?: Error): void => {
-    writesInFlight--;
-    failure ??= error ?? null;
-  };
-  const untilAtMost = function* (count: number): Generator<void> {
-    while (writesInFlight > count && failure === null) yield;
-    if (failure !== null) throw failure;
-  };
-
-  for (const key of rowsIn(table)) {
+  const writes = new WritesInFlight();
+  for (const key of rowsIn(reader)) {
     const { snapshot, isDamaged } = wholeRow(records, key);
     if (++counts.rows % ROWS_A_TURN === 0) yield;
     if (isDamaged) counts.damagedRows++;
     for (const replica of replicasOf(key)) {
       if (coversKnowledge(replica.latestHeader(key), snapshot)) continue;
-      writesInFlight++;
-      replica.merge(key, snapshot, settle);
+      replica.merge(key, snapshot, writes.begin());
     }
-    yield* untilAtMost(WRITES_AT_ONCE);
+    yield* writes.untilFew();
   }
   for (const { key, delta } of hintsIn(reader)) {
     for (const replica of replicasOf(key)) {
-      writesInFlight++;
-      replica.apply(key, decodeDelta(delta), settle);
+      replica.apply(key, decodeDelta(delta), writes.begin());
     }
-    yield* untilAtMost(WRITES_AT_ONCE);
+    yield* writes.untilFew();
   }
-  yield* untilAtMost(0);
+  yield* writes.untilNone();
   return counts;
 }
 

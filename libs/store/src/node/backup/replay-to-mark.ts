@@ -26,7 +26,7 @@ export function* replayToMark(
   files: CheckpointFiles,
   names: readonly string[],
   mark: string,
-  table: OrderedTable,
+  table: Pick<OrderedTable, 'apply'>,
   cut?: TimeCut,
 ): Generator<unknown, void> {
   let nextLsn = 1;

@@ -1,0 +1,96 @@
+/** Finds the erasure records that `restore` and `export` take from outside the backup: saved files, and the backup's own cluster. */
+import { readFileSync } from 'node:fs';
+import { Option } from '@commander-js/extra-typings';
+import { lastValueFrom } from 'rxjs';
+import { type BackupSource, type ErasureSource, erasuresOfStoppedCluster } from '@app/backup';
+import { type ClusterChoice, Contexts, dataDirectoryOf, readClusterFile } from '@app/cluster-admin';
+import { serviceContext } from '@app/contracts';
+import { type Environment, localPath } from '@app/environment';
+import { withConnection } from '@app/migration-control';
+import { listErasures, parseErasures } from '@app/privacy';
+import { CommandError } from '@app/terminal';
+import { systemClock } from '@app/time';
+import type { Context } from '../context.js';
+import { clusterOf } from './backup-options.js';
+
+/** The cluster may be the one that was lost. */
+const CONNECT_TIMEOUT_MS = 5_000;
+const CALL_TIMEOUT_MS = 10_000;
+
+export const erasuresOption = () =>
+  new Option(
+    '--erasures <file>',
+    'also leave out the users in this file from `triptych users erasures --save`; repeatable',
+  ).argParser((file, files: string[] | undefined) => [...(files ?? []), localPath(file, '--erasures')]);
+
+/** @throws CommandError if a file cannot be read or is invalid */
+export function savedErasures(files: readonly string[] = []): ErasureSource[] {
+  return files.map((name) => {
+    try {
+      return { name, erasures: parseErasures(readFileSync(name)) };
+    } catch (error) {
+      throw new CommandError(`${name} cannot be used: ${(error as Error).message}`, { cause: error });
+    }
+  });
+}
+
+/**
+ * Returns a function that reads the erasures of the cluster that was backed up, if this machine can reach it. Another cluster's
+ * records are used only if it is `chosen`, because the same user id may belong to a different person there.
+ */
+export function erasuresOfOrigin(context: Context, chosen: ClusterChoice = {}): NonNullable<BackupSource['erasuresOfOrigin']> {
+  return async ({ clusterId, dataDirectory }) => {
+    const isChosen = (chosen.data ?? chosen.context) !== undefined;
+    const origins = choicesOf(clusterId, dataDirectory, context.environment);
+    for (const choice of isChosen ? [chosen, ...origins] : origins) {
+      try {
+        return [await readErasures(choice, context)];
+      } catch (error) {
+        const name = choice.context ?? choice.data ?? clusterId;
+        context.output.warn(`cannot read the erasure records of the cluster ${name}: ${(error as Error).message}`);
+      }
+    }
+    return [];
+  };
+}
+
+/** Finds the ways to reach the cluster with this id, without contacting any cluster. */
+function choicesOf(clusterId: string, dataDirectory: string | undefined, environment: Environment): ClusterChoice[] {
+  const directories = new Set([dataDirectory, orNull(() => dataDirectoryOf(undefined, environment))]);
+  const local = [...directories].flatMap((data) =>
+    data && orNull(() => readClusterFile(data)?.clusterId) === clusterId ? [{ data }] : [],
+  );
+  const contexts = new Contexts(environment);
+  const names = (orNull(() => contexts.names()) ?? []).filter(
+    (name) => orNull(() => contexts.read(name).clusterId) === clusterId,
+  );
+  // With TRIPTYCH_DATA_DIR, the variables describe a store node that is being restored.
+  const { TRIPTYCH_CLUSTER_ID, TRIPTYCH_SEEDS, TRIPTYCH_DATA_DIR } = environment;
+  const byVariables = TRIPTYCH_CLUSTER_ID === clusterId && TRIPTYCH_SEEDS && !TRIPTYCH_DATA_DIR ? [{}] : [];
+  return [...local, ...names.slice(0, 1).map((name) => ({ context: name })), ...byVariables];
+}
+
+async function readErasures({ data, context: name }: ClusterChoice, context: Context): Promise<ErasureSource> {
+  // The variables of a backup need no zone, but a connection does.
+  const environment = { TRIPTYCH_ZONE: 'any', ...context.environment };
+  const cluster = await clusterOf({ data, context: name }, { ...context, environment }, { wire: true });
+  const { dataDirectory } = cluster;
+  const record = dataDirectory === null ? null : readClusterFile(dataDirectory);
+  if (dataDirectory !== null && record !== null && (await cluster.status().catch(() => null)) === null) {
+    if (record.engine === 'cassandra') throw new CommandError('it is not running');
+    return { name: `the stopped cluster in ${dataDirectory}`, erasures: await erasuresOfStoppedCluster(dataDirectory, record) };
+  }
+  const signal = AbortSignal.timeout(CONNECT_TIMEOUT_MS);
+  const options = { cluster, directory: dataDirectory ?? '', build: context.build, reportsAs: null, signal };
+  const call = () => serviceContext('restore', systemClock.monotonicMs() + CALL_TIMEOUT_MS);
+  const erasures = await withConnection(options, ({ engine }) => lastValueFrom(listErasures(engine.store, call)));
+  return { name: 'the running cluster', erasures };
+}
+
+function orNull<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch {
+    return null;
+  }
+}

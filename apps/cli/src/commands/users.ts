@@ -1,0 +1,119 @@
+import { readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { createInterface } from 'node:readline/promises';
+import { buffer } from 'node:stream/consumers';
+import { Command } from '@commander-js/extra-typings';
+import { lastValueFrom } from 'rxjs';
+import { type CallContext, ID_PATTERN, serviceContext } from '@app/contracts';
+import { localPath } from '@app/environment';
+import { replaceFile } from '@app/files';
+import type { Connection, JobPorts } from '@app/migration-control';
+import { erasureView, eraseUsers, exportUser, listErasures, parseUserIds } from '@app/privacy';
+import { CommandError, counted, tableOf, UsageError } from '@app/terminal';
+import { systemClock, systemRandom } from '@app/time';
+import type { Context } from '../context.js';
+import { type JobOptions, runJob } from '../list-job.js';
+import { jsonOption, report, withClusterOptions } from '../options.js';
+
+const CALL_TIMEOUT_MS = 30_000;
+const callContext = (): CallContext => serviceContext('users', systemClock.monotonicMs() + CALL_TIMEOUT_MS);
+
+export function users(context: Context): Command {
+  const run = (options: Omit<JobOptions, 'workers'>, job: (connection: Connection, ports: JobPorts) => Promise<boolean>) =>
+    runJob(context, { ...options, workers: 1 }, job);
+  const group = new Command('users')
+    .summary("export or erase a user's data")
+    .description('Exports or erases everything that a running cluster stores about a user, including all declared lists.');
+  withClusterOptions(group.command('export'))
+    .description('print everything that is stored about a user, as JSON')
+    .argument('<user>', 'the user id', readUser)
+    .action((user, options) => {
+      context.failOnOutputError?.('the export is incomplete');
+      return run({ ...options, audit: { action: 'export user', user } }, async ({ engine: { store } }) => {
+        for await (const line of exportUser({ store, clock: systemClock, context: callContext }, user))
+          context.output.print(line);
+        return true;
+      });
+    });
+  withClusterOptions(group.command('erase'))
+    .description('erase users for good, so that not even a restore brings their data back')
+    .argument('[users...]', 'user ids')
+    .option('--file <file>', 'also erase the ids in this file, one per line; - reads standard input')
+    .option('--yes', 'do not ask for confirmation')
+    .addOption(jsonOption())
+    .action(async (given, { file, yes, ...options }) => {
+      const ids = [...new Set([...given.map(readUser), ...(file === undefined ? [] : await readIds(file))])];
+      if (ids.length === 0) throw new UsageError(file === undefined ? 'name a user, or pass --file' : `${file} has no user ids`);
+      if (!yes) await confirm(ids);
+      const terms = { reportsAs: `users-${hostname()}-${process.pid}`, audit: { action: 'erase users', count: ids.length } };
+      return run({ ...options, ...terms }, async ({ engine }, { output, signal }) => {
+        const progress = output.progress({ label: 'erasing', unit: 'users', total: ids.length });
+        const ports = { ...engine, clock: systemClock, random: systemRandom };
+        const onProgress = (done: number): void => progress.update({ done });
+        const { erased, failed } = await lastValueFrom(eraseUsers(ports, ids, callContext, { signal, onProgress })).finally(
+          progress.end,
+        );
+        for (const { user, error } of failed) output.warn(`could not erase ${user}: ${error.message}`);
+        const left = ids.length - erased.length;
+        const result = {
+          erased: erased.map(erasureView),
+          failed: failed.map(({ user, error }) => ({ userId: user, error: error.message })),
+          left,
+        };
+        const remedy = left === 0 ? '' : ` ${left} ${left === 1 ? 'is' : 'are'} not completely erased: run the command again.`;
+        report(context, options.json, result, [`Erased ${counted(erased.length, 'user')}.${remedy}`]);
+        return left === 0;
+      });
+    });
+  withClusterOptions(group.command('erasures'))
+    .description('list the records of erased users, or save them for a restore')
+    .option('--save <file>', 'write the records to this file, for `triptych restore --erasures`')
+    .addOption(jsonOption())
+    .action(({ save, ...options }) =>
+      run(options, async ({ engine }) => {
+        const all = await lastValueFrom(listErasures(engine.store, callContext));
+        const views = all.map((one) => ({ ...erasureView(one), state: one.isOpen ? 'sweeping' : 'complete' }));
+        const rows = views.map(({ userId, erasedAt, state }) => [userId, erasedAt, state]);
+        let lines = all.length === 0 ? ['No user has been erased.'] : tableOf([['user', 'erased at', 'state'], ...rows]);
+        if (save !== undefined) {
+          saveTo(localPath(save, '--save'), `[${all.map((one) => `\n${JSON.stringify(erasureView(one))}`).join()}\n]\n`);
+          lines = [`Saved ${counted(all.length, 'erasure record')} to ${save}.`];
+        }
+        report(context, options.json, views, lines);
+        return true;
+      }),
+    );
+  return group;
+}
+
+function readUser(text: string): string {
+  if (ID_PATTERN.test(text)) return text;
+  throw new UsageError(`${JSON.stringify(text)} is not a user id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+}
+
+async function readIds(file: string): Promise<string[]> {
+  try {
+    return parseUserIds(file === '-' ? await buffer(process.stdin) : readFileSync(localPath(file, '--file')));
+  } catch (error) {
+    throw new CommandError(`${file} cannot be used: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+function saveTo(file: string, text: string): void {
+  try {
+    replaceFile(file, text);
+  } catch (error) {
+    throw new CommandError(`cannot write ${file}: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+async function confirm(ids: readonly string[]): Promise<void> {
+  const who = ids.length <= 5 ? ids.join(', ') : counted(ids.length, 'user');
+  if (!process.stdin.isTTY) throw new UsageError(`erasing ${who} cannot be undone: confirm with --yes`);
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  const answer = await terminal
+    .question(`Erase all data of ${who}? This cannot be undone. Type yes to continue: `)
+    .catch(() => '');
+  terminal.close();
+  if (answer.trim().toLowerCase() !== 'yes') throw new CommandError('nothing was erased');
+}

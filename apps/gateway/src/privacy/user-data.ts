@@ -1,0 +1,83 @@
+import { Inject, Injectable } from '@nestjs/common';
+import { concatMap, defer, from, last, map, mergeMap, type Observable, type ObservableInput, toArray } from 'rxjs';
+import { type AccessPolicy, assert, BUILT_IN_LIST_TABLES, type CallContext } from '@app/contracts';
+import { type Erasure, eraseUser, exportUser } from '@app/privacy';
+import type { Clock, Random } from '@app/time';
+import { requireAccess } from '../access/policy.js';
+import { StoreConnection } from '../store/store-connection.js';
+import { ACCESS_POLICY, CLOCK, RANDOM } from '../tokens.js';
+
+/** Data about users that an application keeps outside Triptych. Each method returns a Promise or an Observable. */
+export interface UserDataSource {
+  /** Produces any JSON value. If it fails, the export fails. */
+  export(user: string, context: CallContext): ObservableInput<unknown>;
+  /** Must be idempotent. If it fails, the erase request fails, and the caller has to repeat it. */
+  erase(user: string, context: CallContext): ObservableInput<unknown>;
+}
+
+const CALL_TIMEOUT_MS = 10_000;
+
+/** Exports and erases users. Import `PrivacyModule` to inject it. */
+@Injectable()
+export class UserData {
+  readonly #sources = new Map<string, UserDataSource>();
+
+  constructor(
+    @Inject(StoreConnection) private readonly connection: StoreConnection,
+    @Inject(ACCESS_POLICY) private readonly policy: AccessPolicy,
+    @Inject(CLOCK) private readonly clock: Clock,
+    @Inject(RANDOM) private readonly random: Random,
+  ) {}
+
+  /**
+   * Includes a source in every export, as `external[name]`, and in every erasure that this process performs.
+   * @throws InvariantViolation if the name is taken
+   */
+  register(name: string, source: UserDataSource): void {
+    assert(!this.#sources.has(name), `there is already a source of user data named ${name}`);
+    this.#sources.set(name, source);
+  }
+
+  /** Emits the pieces of the user's export, which are read as they are consumed. Fails with ACCESS_DENIED, or as a source does. */
+  export(user: string, context: CallContext, level: 'QUORUM' | 'ALL' = 'QUORUM'): Observable<AsyncGenerator<string>> {
+    const { connection, clock } = this;
+    return defer(() => {
+      this.#requireAccess('read', user, context);
+      return this.#fromSources((source) => source.export(user, context));
+    }).pipe(
+      map((external) => exportUser({ store: connection.store, clock, context: this.#calls(context), level, external }, user)),
+    );
+  }
+
+  /** Emits once the store and all sources have erased the user. Fails with ACCESS_DENIED, or as the store or a source does. */
+  erase(user: string, context: CallContext): Observable<Erasure> {
+    const { connection, clock, random } = this;
+    const { store, migration } = connection;
+    return defer(() => {
+      this.#requireAccess('write', user, context);
+      return eraseUser({ store, migration, clock, random }, user, this.#calls(context));
+    }).pipe(concatMap((erasure) => this.#fromSources((source) => source.erase(user, context)).pipe(map(() => erasure))));
+  }
+
+  #requireAccess(action: 'read' | 'write', user: string, context: CallContext): void {
+    for (const table of BUILT_IN_LIST_TABLES) requireAccess(this.policy, action, { table, row: user }, context);
+  }
+
+  #fromSources(call: (source: UserDataSource) => ObservableInput<unknown>): Observable<Record<string, unknown>> {
+    return from(this.#sources).pipe(
+      mergeMap(([name, source]) =>
+        from(call(source)).pipe(
+          last(null, null),
+          map((value) => [name, value ?? null] as const),
+        ),
+      ),
+      toArray(),
+      map((entries) => Object.fromEntries(entries)),
+    );
+  }
+
+  /** Each call has its own deadline, because a long export is read only as fast as the client receives it. */
+  #calls({ traceId, span, priority, principal }: CallContext): () => CallContext {
+    return () => ({ traceId, span, priority, principal, deadlineMs: this.clock.monotonicMs() + CALL_TIMEOUT_MS });
+  }
+}

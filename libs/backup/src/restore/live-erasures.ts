@@ -1,0 +1,64 @@
+/** The erasures that a cluster knows of, as opposed to a backup. */
+import { readdirSync } from 'node:fs';
+import path from 'node:path';
+import { lastValueFrom } from 'rxjs';
+import { FILM_TABLES, ownerOfRow, type RowKey } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import { type Erasure, erasedAt, erasuresIn, listErasures } from '@app/privacy';
+import { readStoppedNode } from '@app/store/adapters';
+import type { ClusterRecord } from '@app/cluster-admin';
+import { connectListStore, type ListStoreConnectionOptions, whenReady } from '@app/store-client';
+import { CommandError } from '@app/terminal';
+import type { ErasureSource } from './choose-restore-point.js';
+import { callContext, readList } from './list-changes.js';
+
+/** @throws CommandError */
+export async function erasuresOfCluster(cluster: ListStoreConnectionOptions): Promise<ErasureSource> {
+  const connection = connectListStore(cluster);
+  try {
+    await whenReady(connection);
+    return { name: 'the running cluster', erasures: await lastValueFrom(listErasures(connection.store, callContext)) };
+  } catch (error) {
+    throw new CommandError(`cannot read the erasure records of the cluster: ${(error as Error).message}`, { cause: error });
+  } finally {
+    connection.close();
+  }
+}
+
+/**
+ * Reads the records from the store nodes of a local cluster that is not running.
+ * @throws if the directory of a node cannot be read
+ */
+export async function erasuresOfStoppedCluster(directory: string, { clusterId, processes }: ClusterRecord): Promise<Erasure[]> {
+  const found: Erasure[][] = [];
+  const present = readdirSync(directory);
+  for (const { name } of processes.filter(({ role, name }) => role === 'store' && present.includes(name)))
+    found.push(await readStoppedNode(path.join(directory, name), { clusterId, nodeId: name }, FILM_TABLES, erasuresIn));
+  return found.flat();
+}
+
+/**
+ * Runs `change` unless the row's user has been erased since the restore read the records. If the user is erased while `change`
+ * runs, the erase may have missed the restored items, so they are removed again.
+ * @param known the time of each user's latest erasure when the restore began
+ */
+export async function unlessErasedSince(
+  store: Pick<ListStore, 'list' | 'get' | 'write'>,
+  key: RowKey,
+  known: ReadonlyMap<string, number>,
+  change: () => Promise<void>,
+): Promise<void> {
+  const user = ownerOfRow(key);
+  if (user === null) return change();
+  const newErasure = async (): Promise<number | null> => {
+    const erasedAtMs = await lastValueFrom(erasedAt(store, user, callContext));
+    return erasedAtMs !== null && erasedAtMs > (known.get(user) ?? 0) ? erasedAtMs : null;
+  };
+  if ((await newErasure()) !== null) return;
+  await change();
+  const writtenBeforeMs = await newErasure();
+  if (writtenBeforeMs === null) return;
+  const operation = { kind: 'remove', writtenBeforeMs } as const;
+  for (const item of (await readList(store, key)).items.keys())
+    await lastValueFrom(store.write({ ...key, item, operation, level: 'QUORUM' }, callContext()));
+}

@@ -1,0 +1,124 @@
+/**
+ * Erases a user. The erasure is recorded before anything is removed, so that no state of the cluster lacks data without the
+ * record that keeps a restore from putting the data back. A retry is a new erasure, which needs no token.
+ */
+import {
+  catchError,
+  concatMap,
+  defer,
+  EMPTY,
+  from,
+  map,
+  mergeMap,
+  type Observable,
+  of,
+  range,
+  reduce,
+  throwError,
+  toArray,
+} from 'rxjs';
+import { type CallContext, TriptychError } from '@app/contracts';
+import type { Clock, Random } from '@app/time';
+import { closeErasure, openErasure, recordErasure } from './erasure-records.js';
+import type { Erasure, OpenErasure } from './erasure-rows.js';
+import { rowsOfUser } from './list-registry.js';
+import type { NextContext } from './read-row.js';
+import { sweepEngine } from './sweep.js';
+import { enginesOf, type UserStores } from './user-stores.js';
+
+export interface ErasePorts extends UserStores {
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+const ROWS_AT_ONCE = 4;
+/** How long to spend on the store that is not serving during a migration. It may have failed, and a sweep does the rest. */
+const STANDBY_MS = 2_000;
+
+/**
+ * Emits once a quorum has the record and has cleared every row. Fails with the errors of the store, or with LIST_FULL if the
+ * cluster has no room for the record. After any other failure, or after unsubscribing, a sweep may still finish the erasure.
+ */
+export function eraseUser(ports: ErasePorts, user: string, context: NextContext): Observable<Erasure> {
+  const { store } = ports;
+  const clear$ = rowsOfUser(store, user, context).pipe(
+    concatMap((keys) => keys),
+    mergeMap((key) => store.clear({ ...key, level: 'QUORUM' }, context()), ROWS_AT_ONCE),
+    toArray(),
+  );
+  return defer(() => openErasure(store, user, ports, context)).pipe(
+    concatMap((erasure) =>
+      record(ports, erasure, context).pipe(
+        concatMap(() => clear$),
+        concatMap(() => sweepStandby(ports, erasure, context)),
+        map(() => ({ user, erasedAtMs: erasure.erasedAtMs })),
+      ),
+    ),
+    catchError((error: unknown) => throwError(() => withoutPending(error))),
+  );
+}
+
+export interface ErasedUsers {
+  readonly erased: Erasure[];
+  readonly failed: { readonly user: string; readonly error: Error }[];
+}
+
+const USERS_AT_ONCE = 8;
+const BATCH_USERS = 200;
+/** After this many failures, the cluster is taken to be unavailable. */
+const FAILURES_MAX = 20;
+
+/** Erases several users, and emits the results. Starts no further erasure once the signal is aborted, or after 20 failures. */
+export function eraseUsers(
+  ports: ErasePorts,
+  users: readonly string[],
+  context: NextContext,
+  { signal, onProgress }: { readonly signal: AbortSignal; readonly onProgress: (done: number) => void },
+): Observable<ErasedUsers> {
+  return defer(() => {
+    const results: ErasedUsers = { erased: [], failed: [] };
+    const erase = (user: string): Observable<unknown> =>
+      signal.aborted || results.failed.length >= FAILURES_MAX
+        ? EMPTY
+        : eraseUser(ports, user, context).pipe(
+            map((erasure) => onProgress(results.erased.push(erasure))),
+            catchError((error: Error) => of(results.failed.push({ user, error }))),
+          );
+    // `mergeMap` recurses if inner Observables complete at once, so a long queue is split into batches.
+    return range(0, Math.ceil(users.length / BATCH_USERS)).pipe(
+      concatMap((at) => from(users.slice(at * BATCH_USERS, (at + 1) * BATCH_USERS)).pipe(mergeMap(erase, USERS_AT_ONCE))),
+      reduce(() => results, results),
+    );
+  });
+}
+
+function record({ store }: ErasePorts, erasure: OpenErasure, context: NextContext): Observable<unknown> {
+  return recordErasure(store, erasure, context).pipe(
+    catchError((error: unknown) =>
+      isFull(error)
+        ? closeErasure(store, erasure, context).pipe(concatMap(() => throwError(() => error)))
+        : throwError(() => error),
+    ),
+  );
+}
+
+function sweepStandby(ports: ErasePorts, erasure: OpenErasure, context: NextContext): Observable<unknown> {
+  const deadlineMs = ports.clock.monotonicMs() + STANDBY_MS;
+  const briefly = (): CallContext => {
+    const next = context();
+    return { ...next, deadlineMs: Math.min(deadlineMs, next.deadlineMs) };
+  };
+  return from(ports.migration ? enginesOf(ports) : []).pipe(
+    mergeMap((engine) => sweepEngine(ports, engine, erasure, 'QUORUM', briefly).pipe(catchError(() => EMPTY))),
+    toArray(),
+  );
+}
+
+const isFull = (error: unknown): boolean => error instanceof TriptychError && error.code === 'LIST_FULL';
+
+/** Drops the `pending` of an inner write, which the caller cannot use. */
+function withoutPending(error: unknown): unknown {
+  if (!(error instanceof TriptychError)) return error;
+  const message = isFull(error) ? 'the cluster has no room to record another erasure, so nothing was erased' : error.message;
+  return new TriptychError(error.code, message, error.details, { cause: error });
+}

@@ -1,0 +1,114 @@
+/**
+ * Decides which items of a backup belong to erased users. The backup's own records tell where it stands in relation to an erasure:
+ *
+ *     the backup lacks the erasure        it is older, so all of the user's items are left out
+ *     the erasure is open in the backup   the items dated before the erasure are left out, as a sweep would remove them
+ *     the erasure is closed there         the user's items are newer than the erasure, whatever their dates, and are kept
+ */
+import {
+  BUILT_IN_LIST_TABLES,
+  DECLARED_LIST_TABLES,
+  type Item,
+  listRowPrefix,
+  type NewItem,
+  ownerOfRow,
+  type RowKey,
+} from '@app/contracts';
+import {
+  type Erasure,
+  latestErasures,
+  OPEN_ROWS,
+  openErasureIn,
+  RECORD_ROWS,
+  recordIn,
+  recordRowOf,
+  recordValue,
+} from './erasure-rows.js';
+
+export interface BackupRows {
+  rowsOf(table: string, prefix: string): Iterable<RowKey>;
+  items(key: RowKey): readonly Item[];
+}
+
+/** A change to one row of a backup's working copy; see edit-rows.ts in libs/store. */
+interface RowEdit {
+  readonly key: RowKey;
+  /** Removes the versions that are dated before this time, in ms since 1970. */
+  readonly removeBeforeMs?: number;
+  readonly put?: readonly Required<NewItem>[];
+}
+
+/** The backup's time comes from another clock than the erasure's, so the margin is generous. */
+const MUCH_LATER_MS = 24 * 3_600_000;
+
+const recordsIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => RECORD_ROWS.flatMap((key) => rows.items(key).map(recordIn));
+const openIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => OPEN_ROWS.flatMap((key) => rows.items(key).map(openErasureIn));
+
+/** Returns the erasures that a backup has, open or closed. A user can appear more than once. */
+export const erasuresIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => [...recordsIn(rows), ...openIn(rows)];
+
+export class ErasedInBackup {
+  /** The time of each user's latest erasure, according to the backup and to all other sources. */
+  readonly latest: ReadonlyMap<string, number>;
+  /** The users who had items that were left out. */
+  readonly leftOut = new Set<string>();
+  readonly #recorded: ReadonlyMap<string, number>;
+  readonly #open: ReadonlyMap<string, number>;
+
+  /**
+   * @param atMs the time of the backup's state
+   * @param known the erasures from other sources
+   */
+  constructor(
+    private readonly rows: BackupRows,
+    private readonly atMs: number,
+    known: Iterable<Erasure>,
+  ) {
+    const [recorded, open] = [recordsIn(rows), openIn(rows)];
+    this.#recorded = latestErasures(recorded);
+    this.#open = latestErasures(open);
+    this.latest = latestErasures(known, recorded, open);
+  }
+
+  /** Returns the date before which the user's items in the backup are erased: 0 for none, and Infinity for all of them. */
+  cutoffOf(user: string): number {
+    const [erasedAtMs = 0, openMs = 0] = [this.latest.get(user), this.#open.get(user)];
+    if (erasedAtMs <= Math.max(openMs, this.#recorded.get(user) ?? 0)) return openMs;
+    // A much later backup that lacks the record comes from a cluster that had lost it, and may have new data of the user.
+    return this.atMs > erasedAtMs + MUCH_LATER_MS ? erasedAtMs : Infinity;
+  }
+
+  /**
+   * Leaves out the erased ones among items that were written after this state of the backup, and removed before a later one.
+   * @param later the erasures in that later state
+   */
+  without(key: RowKey, written: readonly Item[], later: ErasedInBackup): Item[] {
+    const user = ownerOfRow(key);
+    if (user === null || this.cutoffOf(user) === 0) return [...written];
+    const kept =
+      later.cutoffOf(user) === Infinity ? [] : written.filter(({ writtenAtMs }) => writtenAtMs > this.latest.get(user)!);
+    if (kept.length < written.length) this.leftOut.add(user);
+    return kept;
+  }
+
+  /** Yields the edits that remove the erased items, and then those that add the records which the backup lacks. */
+  *edits(): Generator<RowEdit> {
+    const unrecorded: Erasure[] = [];
+    for (const [user, erasedAtMs] of this.latest) {
+      if (erasedAtMs > (this.#recorded.get(user) ?? 0)) unrecorded.push({ user, erasedAtMs });
+      const removeBeforeMs = this.cutoffOf(user);
+      for (const key of removeBeforeMs === 0 ? [] : backupRowsOfUser(this.rows, user)) {
+        if (this.rows.items(key).some(({ writtenAtMs }) => writtenAtMs < removeBeforeMs)) this.leftOut.add(user);
+        yield { key, removeBeforeMs };
+      }
+    }
+    for (const [key, erasures] of Map.groupBy(unrecorded, ({ user }) => recordRowOf(user)))
+      yield { key, put: erasures.map((one) => ({ item: one.user, value: recordValue(one), writtenAtMs: one.erasedAtMs })) };
+  }
+}
+
+/** Returns the keys of the user's built-in lists, and of the declared lists that the backup has for the user. */
+export const backupRowsOfUser = (rows: Pick<BackupRows, 'rowsOf'>, user: string): RowKey[] => [
+  ...BUILT_IN_LIST_TABLES.map((table) => ({ table, row: user })),
+  ...Object.values(DECLARED_LIST_TABLES).flatMap((table) => [...rows.rowsOf(table, listRowPrefix(user))]),
+];

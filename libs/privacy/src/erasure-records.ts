@@ -1,0 +1,113 @@
+/** Reads and writes the items that erasure-rows.ts describes. Everything here fails with the errors of the store. */
+import { concatMap, defer, from, map, mergeMap, type Observable, of, toArray } from 'rxjs';
+import type { ListStore, ListStoreRequest } from '@app/list-store';
+import type { Clock, Random } from '@app/time';
+import {
+  type Erasure,
+  latestErasures,
+  OPEN_ROWS,
+  type OpenErasure,
+  openErasureIn,
+  openRowOf,
+  openValue,
+  RECORD_ROWS,
+  recordIn,
+  recordRowOf,
+  recordValue,
+} from './erasure-rows.js';
+import { type NextContext, readRow, type RowReader } from './read-row.js';
+
+const ROWS_AT_ONCE = 8;
+
+/** Emits the time of the user's latest recorded erasure, or null if there is none. */
+export function erasedAt(
+  store: Pick<ListStore, 'get'>,
+  user: string,
+  context: NextContext,
+  levels: Pick<ListStoreRequest, 'level' | 'fallback'> = { level: 'QUORUM' },
+): Observable<number | null> {
+  return defer(() => store.get({ ...recordRowOf(user), ...levels, items: [user] }, context())).pipe(
+    map(({ items: [item] }) => (item ? recordIn(item).erasedAtMs : null)),
+  );
+}
+
+/** Records an erasure, unless the store has the same or a later one. */
+export function recordErasure(
+  store: Pick<ListStore, 'get' | 'write'>,
+  erasure: Erasure,
+  context: NextContext,
+): Observable<unknown> {
+  const { user, erasedAtMs } = erasure;
+  const operation = { kind: 'add', value: recordValue(erasure) } as const;
+  return erasedAt(store, user, context).pipe(
+    concatMap((knownMs) =>
+      knownMs !== null && knownMs >= erasedAtMs
+        ? of(null)
+        : store.write({ ...recordRowOf(user), item: user, operation, level: 'QUORUM' }, context()),
+    ),
+  );
+}
+
+export function openErasure(
+  store: Pick<ListStore, 'write'>,
+  user: string,
+  { clock, random }: { readonly clock: Clock; readonly random: Random },
+  context: NextContext,
+): Observable<OpenErasure> {
+  const operation = { kind: 'add', value: openValue(user, Math.floor(clock.wallMs())) } as const;
+  const id = Buffer.from(random.bytes(12)).toString('hex');
+  return defer(() => store.write({ ...openRowOf(user), item: id, operation, level: 'QUORUM' }, context())).pipe(
+    map(({ item }) => openErasureIn(item!)),
+  );
+}
+
+export const closeErasure = (
+  store: Pick<ListStore, 'write'>,
+  { user, id }: OpenErasure,
+  context: NextContext,
+): Observable<unknown> =>
+  defer(() => store.write({ ...openRowOf(user), item: id, operation: { kind: 'remove' }, level: 'QUORUM' }, context()));
+
+export const isOpen = (store: Pick<ListStore, 'get'>, { user, id }: OpenErasure, context: NextContext): Observable<boolean> =>
+  defer(() => store.get({ ...openRowOf(user), items: [id], level: 'QUORUM' }, context())).pipe(
+    map(({ items: [item] }) => item !== null),
+  );
+
+/** Emits the open erasures of one user, or by default of all users. */
+export function openErasures(store: RowReader, context: NextContext, user?: string): Observable<OpenErasure[]> {
+  return from(user === undefined ? OPEN_ROWS : [openRowOf(user)]).pipe(
+    concatMap((key) => readRow(store, key, context)),
+    concatMap((items) => items.map(openErasureIn).filter((open) => user === undefined || open.user === user)),
+    toArray(),
+  );
+}
+
+export interface ListedErasure extends Erasure {
+  /** Whether the erasure has yet to be swept. */
+  readonly isOpen: boolean;
+}
+
+/** Emits the latest erasure of every erased user, oldest first. */
+export function listErasures(store: RowReader, context: NextContext): Observable<ListedErasure[]> {
+  const recorded$ = from(RECORD_ROWS).pipe(
+    mergeMap((key) => readRow(store, key, context), ROWS_AT_ONCE),
+    concatMap((items) => items.map(recordIn)),
+    toArray(),
+  );
+  // Read the open erasures first. An erasure that is closed in the meantime then has its record.
+  return openErasures(store, context).pipe(
+    concatMap((open) =>
+      recorded$.pipe(
+        map((recorded) => {
+          const unswept = latestErasures(open);
+          return Array.from(latestErasures(recorded, open), ([user, erasedAtMs]) => ({
+            user,
+            erasedAtMs,
+            isOpen: unswept.has(user),
+          }));
+        }),
+      ),
+    ),
+    map((all) => all.sort((a, b) => a.erasedAtMs - b.erasedAtMs || (a.user < b.user ? -1 : 1))),
+  );
+}

@@ -1,0 +1,84 @@
+/**
+ * Exports everything that the store holds about a user, as one JSON document. Values are exported as they are stored, without the
+ * schema of their list, so the export also has fields and lists that no gateway declares any longer.
+ */
+import { lastValueFrom } from 'rxjs';
+import { BUILT_IN_LIST_TABLES, declaredListOf, type Item, type RowKey } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import type { Clock } from '@app/time';
+import { erasedAt } from './erasure-records.js';
+import { rowsOfUser } from './list-registry.js';
+import { type NextContext, readStableRow } from './read-row.js';
+
+export interface ExportPorts {
+  readonly store: Pick<ListStore, 'list' | 'get'>;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly context: NextContext;
+  /** Default: QUORUM. */
+  readonly level?: 'QUORUM' | 'ALL';
+  /** Data from outside the store, by the name of its source. */
+  readonly external?: Readonly<Record<string, unknown>>;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const ENTRIES: Readonly<Record<(typeof BUILT_IN_LIST_TABLES)[number], (fields: Fields, at: string) => Fields>> = {
+  favorites: ({ zone = null, device = null, genre = null, ...rest }, addedAt) => ({
+    addedAt,
+    addedFrom: { zone, device },
+    genre,
+    ...rest,
+  }),
+  // `last` marks the format of the value, and says nothing about the user.
+  bookmarks: (fields, at) => ({ ...fields, last: undefined, at }),
+  ratings: (fields, at) => ({ ...fields, at }),
+};
+
+/**
+ * Yields the document in pieces that may be joined by line breaks, and holds one list in memory at a time. The last piece closes the document, so an export that
+ * fails is never valid JSON.
+ * @throws any error from the store
+ */
+export async function* exportUser(ports: ExportPorts, user: string): AsyncGenerator<string> {
+  const { store, clock, context, level = 'QUORUM', external = {} } = ports;
+  const read = (key: RowKey): Promise<Item[]> => lastValueFrom(readStableRow(store, key, context, level));
+  const erasedAtMs = await lastValueFrom(erasedAt(store, user, context, { level }));
+  const keys = await lastValueFrom(rowsOfUser(store, user, context));
+  const head = { userId: user, exportedAt: isoOf(clock.wallMs()), erasedAt: erasedAtMs === null ? null : isoOf(erasedAtMs) };
+  yield `${JSON.stringify(head).slice(0, -1)},`;
+  for (const table of BUILT_IN_LIST_TABLES) {
+    const entryOf = ({ item, value, writtenAtMs }: Item): Fields => {
+      const stored = storedValue(value);
+      const fields = typeof stored === 'object' && !Array.isArray(stored) ? { ...stored } : { value: stored };
+      return { filmId: item, ...ENTRIES[table](fields, isoOf(writtenAtMs)) };
+    };
+    yield `"${table}":${JSON.stringify((await read({ table, row: user })).map(entryOf))},`;
+  }
+  yield '"lists":{';
+  let separator = '';
+  // A name that was declared first as a set and later as a map has a row in each table.
+  for (const [name, rows] of Map.groupBy(keys.filter(declaredListOf), (key) => declaredListOf(key)!.list)) {
+    const items = (await Promise.all(rows.map(read))).flat();
+    const entries = items.map(({ item, value, writtenAtMs }) => ({
+      itemId: item,
+      value: storedValue(value),
+      writtenAt: isoOf(writtenAtMs),
+    }));
+    yield `${separator}${JSON.stringify(name)}:${JSON.stringify(entries)}`;
+    separator = ',';
+  }
+  yield `},"external":${JSON.stringify(external)}}`;
+}
+
+const isoOf = (ms: number): string => new Date(ms).toISOString();
+
+/** Decodes a stored value. Values are JSON, which most tables prefix with a version byte. Any other value is returned as base64. */
+export function storedValue(value: Uint8Array): unknown {
+  const bytes = Buffer.from(value);
+  if (bytes.length === 0) return null;
+  try {
+    return JSON.parse((bytes[0]! < 0x20 ? bytes.subarray(1) : bytes).toString()) as unknown;
+  } catch {
+    return { base64: bytes.toString('base64') };
+  }
+}

@@ -1,0 +1,151 @@
+/**
+ * Applies the rules that export and erasure need from every writer. An ordinary write passes straight through. Three kinds of
+ * write do something first:
+ *
+ * - The first write to a declared list in this process registers the list (list-registry.ts).
+ * - The retry of an add is rejected if its user has been erased since the first attempt.
+ * - An add with a date of its own, such as an import's, closes its user's open erasures. A sweep would take it for old data.
+ */
+import { catchError, concatMap, defer, map, type Observable, of, throwError, toArray } from 'rxjs';
+import { type CallContext, type NewItem, ownerOfRow, type RowKey, TriptychError } from '@app/contracts';
+import {
+  type ListStore,
+  type ListStoreRequest,
+  sameOperation,
+  UncertainBatch,
+  UncertainWrite,
+  type WriteAllReply,
+  type WriteAllRequest,
+  type WriteReply,
+  type WriteRequest,
+} from '@app/list-store';
+import type { Clock } from '@app/time';
+import { closeErasure, erasedAt, openErasures } from './erasure-records.js';
+import { CLOCK_SKEW_MAX_MS } from './erasure-rows.js';
+import { registryOf } from './list-registry.js';
+import { sweepErasure } from './sweep.js';
+import type { UserStores } from './user-stores.js';
+
+/** The state of a pending batch is prefixed with the time of the first attempt. */
+const TIME_BYTES = 6;
+
+export function guardedStore(stores: UserStores, clock: Pick<Clock, 'wallMs'>): ListStore {
+  const { store } = stores;
+
+  /** Fails without a `pending`, because the caller's own write has not been sent. */
+  const prepare = (key: RowKey, isDated: boolean, context: CallContext): Observable<unknown> =>
+    registry
+      .register(key, () => context)
+      .pipe(
+        concatMap(() => (isDated ? closeErasuresOf(stores, key, context) : of(null))),
+        catchError((error: unknown) => throwError(() => notSent(error))),
+      );
+
+  const write = (request: WriteRequest, context: CallContext): Observable<WriteReply> => {
+    const { pending, operation, writtenAtMs, seen } = request;
+    const isDated = writtenAtMs !== undefined;
+    const firstAttempt =
+      operation.kind === 'add' && !isDated && pending && sameOperation(pending.operation, operation) && pending.result;
+    const ready$ = firstAttempt
+      ? rejectIfErased(store, request, firstAttempt.writtenAtMs, context).pipe(
+          stillUnknown((error) => new UncertainWrite('STORE_WRITE_UNCERTAIN', error.message, error.details, pending, seen)),
+        )
+      : prepare(request, isDated, context);
+    return ready$.pipe(concatMap(() => store.write(request, context)));
+  };
+
+  const writeAll = (request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> => {
+    const { pending, add = [], seen } = request;
+    if (pending !== undefined && pending.state.length < TIME_BYTES) throw retryInvalid('the retry token is invalid');
+    const time = pending === undefined ? timeBytes(clock.wallMs()) : Buffer.from(pending.state.subarray(0, TIME_BYTES));
+    const own =
+      pending === undefined ? request : { ...request, pending: { ...pending, state: pending.state.subarray(TIME_BYTES) } };
+    let ready$: Observable<unknown> = of(null);
+    if (add.length > 0 && pending === undefined) ready$ = prepare(request, hasDates(add), context);
+    if (add.length > 0 && pending !== undefined) {
+      ready$ = rejectIfErased(store, request, time.readUIntBE(0, TIME_BYTES), context).pipe(
+        stillUnknown((error) => new UncertainBatch('STORE_WRITE_UNCERTAIN', error.message, error.details, pending, seen)),
+      );
+    }
+    const written$ = defer(() => store.writeAll(own, context)).pipe(catchError((error) => throwError(() => dated(error, time))));
+    return ready$.pipe(concatMap(() => written$));
+  };
+
+  const guarded: ListStore = {
+    write: (request, context) =>
+      request.pending === undefined && request.writtenAtMs === undefined && !registry.lacks(request)
+        ? store.write(request, context)
+        : write(request, context),
+    writeAll: (request, context) => defer(() => writeAll(request, context)),
+    addAll: (request, context) =>
+      prepare(request, hasDates(request.items), context).pipe(concatMap(() => store.addAll(request, context))),
+    clear: (request, context) => store.clear(request, context),
+    list: (request, context) => store.list(request, context),
+    get: (request, context) => store.get(request, context),
+    count: (request, context) => store.count(request, context),
+    watch: (request, context) => store.watch(request, context),
+  };
+  const registry = registryOf(guarded);
+  return guarded;
+}
+
+const hasDates = (items: readonly NewItem[]): boolean => items.some(({ writtenAtMs }) => writtenAtMs !== undefined);
+
+function closeErasuresOf(stores: UserStores, key: RowKey, context: CallContext): Observable<unknown> {
+  const user = ownerOfRow(key);
+  if (user === null) return of(null);
+  const next = (): CallContext => context;
+  return openErasures(stores.store, next, user).pipe(
+    concatMap((open) => open),
+    concatMap((erasure) =>
+      sweepErasure(stores, erasure, next).pipe(
+        concatMap(() => closeErasure(stores.store, erasure, next)),
+        catchError((cause: Error) => {
+          const message = `${user} was erased recently, and all replicas must confirm that before an import: ${cause.message}`;
+          throw new TriptychError('STORE_QUORUM_UNAVAILABLE', message, {}, { cause });
+        }),
+      ),
+    ),
+    toArray(),
+  );
+}
+
+/** The two times may come from different clocks, so a write that began shortly after the erasure is rejected too. */
+function rejectIfErased(store: ListStore, request: ListStoreRequest, beganMs: number, context: CallContext): Observable<unknown> {
+  const user = ownerOfRow(request);
+  if (user === null) return of(null);
+  // A write that does not need a quorum must not fail for the lack of one.
+  const needsQuorum = request.fallback === undefined && request.level !== 'ONE' && request.level !== 'ANY';
+  return erasedAt(store, user, () => context, { level: 'QUORUM', ...(!needsQuorum && { fallback: 'ONE' }) }).pipe(
+    map((erasedAtMs) => {
+      if (erasedAtMs === null || beganMs > erasedAtMs + CLOCK_SKEW_MAX_MS) return null;
+      throw retryInvalid('the user was erased, so this write cannot be retried: read the list to see whether it took effect');
+    }),
+  );
+}
+
+const retryInvalid = (message: string): TriptychError => new TriptychError('RETRY_TOKEN_INVALID', message);
+
+/** If the check of a retry fails, the outcome of the earlier attempt remains unknown. */
+const stillUnknown = (uncertain: (error: TriptychError) => TriptychError) =>
+  catchError((error: unknown) =>
+    throwError(() => (error instanceof TriptychError && error.code !== 'RETRY_TOKEN_INVALID' ? uncertain(error) : error)),
+  );
+
+function notSent(error: unknown): unknown {
+  if (!(error instanceof TriptychError) || error.applied === 'no') return error;
+  return new TriptychError('STORE_QUORUM_UNAVAILABLE', error.message, error.details, { cause: error });
+}
+
+function timeBytes(ms: number): Buffer {
+  const bytes = Buffer.alloc(TIME_BYTES);
+  bytes.writeUIntBE(Math.floor(ms), 0, TIME_BYTES);
+  return bytes;
+}
+
+function dated(error: unknown, time: Buffer): unknown {
+  if (!(error instanceof UncertainBatch)) return error;
+  const { code, message, details, pending, seen } = error;
+  const state = Buffer.concat([time, pending.state]);
+  return new UncertainBatch(code as 'STORE_WRITE_UNCERTAIN', message, details, { ...pending, state }, seen, { cause: error });
+}

@@ -1,0 +1,10 @@
+/** Export and erasure of a user's data, over any ListStore. See docs/internals/erasure.md. */
+export { eraseUser, eraseUsers } from './erase-user.js';
+export { backupRowsOfUser, ErasedInBackup, erasuresIn } from './erased-in-backup.js';
+export { erasedAt, listErasures } from './erasure-records.js';
+export { type Erasure, isErasureRow, isOpenErasureRow } from './erasure-rows.js';
+export { exportUser, storedValue } from './export-user.js';
+export { guardedStore } from './guarded-store.js';
+export { registryOf } from './list-registry.js';
+export { erasureView, parseErasures, parseUserIds } from './saved-files.js';
+export { sweepContinuously } from './sweep.js';

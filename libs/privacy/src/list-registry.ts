@@ -1,0 +1,64 @@
+/**
+ * The names of all declared lists that the cluster has ever stored. Rows are partitioned by a hash, so a user's declared lists
+ * cannot be found by a scan, and a process knows only the lists that it declares itself. A list is therefore registered before its
+ * first write, and never unregistered. The registry is one row of the shared table, with an item `TABLE.LIST` for each list.
+ */
+import { defer, map, type Observable, of, tap } from 'rxjs';
+import { BUILT_IN_LIST_TABLES, declaredListOf, listRowPrefix, type RowKey, SHARED_TABLE } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import { type NextContext, readRow, type RowReader } from './read-row.js';
+
+const REGISTRY: RowKey = { table: SHARED_TABLE, row: 'declared-lists' };
+const REGISTER = { kind: 'add', value: new Uint8Array(0) } as const;
+
+const registries = new WeakMap<object, ListRegistry>();
+
+/** Returns the registry that writes through this store. It remembers what it has registered. */
+export function registryOf(store: Pick<ListStore, 'write'>): ListRegistry {
+  if (!registries.has(store)) registries.set(store, new ListRegistry(store));
+  return registries.get(store)!;
+}
+
+class ListRegistry {
+  readonly #registered = new Set<string>();
+
+  constructor(private readonly store: Pick<ListStore, 'write'>) {}
+
+  /** Whether the row belongs to a declared list that this process has not registered yet. */
+  lacks(key: RowKey): boolean {
+    const name = nameOf(key);
+    return name !== null && !this.#registered.has(name);
+  }
+
+  /** Emits once the row's list is registered at a quorum. Fails with the errors of a write, without a `pending` to retry. */
+  register(key: RowKey, context: NextContext): Observable<unknown> {
+    return defer(() => {
+      if (!this.lacks(key)) return of(null);
+      const item = nameOf(key)!;
+      return this.store
+        .write({ ...REGISTRY, item, operation: REGISTER, level: 'QUORUM' }, context())
+        .pipe(tap(() => this.#registered.add(item)));
+    });
+  }
+}
+
+function nameOf(key: RowKey): string | null {
+  const declared = declaredListOf(key);
+  return declared && `${key.table}.${declared.list}`;
+}
+
+/** Emits the keys of all rows that may hold data of the user: the built-in lists, and then the declared lists by name. */
+export function rowsOfUser(store: RowReader, user: string, context: NextContext): Observable<RowKey[]> {
+  return readRow(store, REGISTRY, context).pipe(
+    map((items) =>
+      items.map(({ item }) => {
+        const dot = item.indexOf('.');
+        return { table: item.slice(0, dot), row: listRowPrefix(user) + item.slice(dot + 1) };
+      }),
+    ),
+    map((declared) => [
+      ...BUILT_IN_LIST_TABLES.map((table) => ({ table, row: user })),
+      ...declared.sort((a, b) => Number(a.row > b.row) - Number(a.row < b.row)),
+    ]),
+  );
+}

@@ -1,0 +1,66 @@
+/** The two files that operators supply: saved erasure records, and the ids of users to erase. */
+import { ID_PATTERN } from '@app/contracts';
+import type { Erasure } from './erasure-rows.js';
+
+/** An erasure as the REST API, `--json` and a saved file show it. */
+export const erasureView = ({ user, erasedAtMs }: Erasure): { userId: string; erasedAt: string } => ({
+  userId: user,
+  erasedAt: new Date(erasedAtMs).toISOString(),
+});
+
+const ID_EXPECTED = 'expected a user id of 1 to 128 characters from A-Z a-z 0-9 . _ ~ -';
+const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
+
+/**
+ * Parses erasures in the form of `erasureView`, given as a JSON array or as one object per line.
+ * @throws Error that names the first invalid record
+ */
+export function parseErasures(bytes: Uint8Array): Erasure[] {
+  const text = textOf(bytes).trim();
+  // A failed command leaves an empty file, which must not pass for a cluster without erasures.
+  if (text === '') throw new Error('the file is empty; a file without records contains []');
+  const records = text.startsWith('[')
+    ? (jsonOf(text, 'the file') as unknown[])
+    : linesOf(text).map(({ line, number }) => jsonOf(line, `line ${number}`));
+  return records.map((record, index) => {
+    const { userId: user, erasedAt } = (record ?? {}) as Record<string, unknown>;
+    if (typeof user !== 'string' || !ID_PATTERN.test(user)) throw new Error(`userId of record ${index + 1}: ${ID_EXPECTED}`);
+    const erasedAtMs = typeof erasedAt === 'string' && TIME.test(erasedAt) ? Date.parse(erasedAt) : NaN;
+    if (erasedAtMs > 0) return { user, erasedAtMs };
+    throw new Error(`erasedAt of record ${index + 1}: expected a time such as 2026-12-24T18:00:00.000Z`);
+  });
+}
+
+/**
+ * Parses one user id per line, which may be in double quotes. Empty lines and lines that start with # are skipped.
+ * @throws Error that names the first invalid line
+ */
+export function parseUserIds(bytes: Uint8Array): string[] {
+  return linesOf(textOf(bytes))
+    .filter(({ line }) => !line.startsWith('#'))
+    .map(({ line, number }) => {
+      const id = line.replace(/^"(.*)"$/, '$1');
+      if (ID_PATTERN.test(id)) return id;
+      throw new Error(`line ${number} is ${JSON.stringify(line.slice(0, 140))}: ${ID_EXPECTED}`);
+    });
+}
+
+/** Decodes UTF-8, or UTF-16 with a byte order mark, which Windows PowerShell writes. */
+function textOf(bytes: Uint8Array): string {
+  const encoding = { 0xff: 'utf-16le', 0xfe: 'utf-16be' }[bytes[0] ?? 0] ?? 'utf-8';
+  return new TextDecoder(encoding).decode(bytes);
+}
+
+const linesOf = (text: string): { line: string; number: number }[] =>
+  text
+    .split(/\r\n|\r|\n/)
+    .map((line, index) => ({ line: line.trim(), number: index + 1 }))
+    .filter(({ line }) => line !== '');
+
+function jsonOf(text: string, where: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    throw new Error(`${where} is not valid JSON`, { cause });
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Finishes erasures. A clear removes only what a quorum has, so an unacknowledged add in a cut-off zone can surface later. An erase
+ * can also be interrupted, or miss the store that is not serving during a migration. An erasure therefore stays open until a sweep
+ * has found nothing on all replicas of all of the user's rows.
+ *
+ * The user id may be in use again by then, so a sweep removes only the versions that are dated before the erasure. A write with
+ * a date of its own closes the user's erasures first (guarded-store.ts).
+ */
+import {
+  catchError,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  from,
+  ignoreElements,
+  map,
+  mergeMap,
+  type Observable,
+  of,
+  reduce,
+  throwError,
+} from 'rxjs';
+import { pause } from '@app/circuit';
+import { type CallContext, type RowKey, serviceContext } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import type { Clock } from '@app/time';
+import { closeErasure, isOpen, openErasures, recordErasure } from './erasure-records.js';
+import type { OpenErasure } from './erasure-rows.js';
+import { rowsOfUser } from './list-registry.js';
+import { type NextContext, readRow } from './read-row.js';
+import { enginesOf, type UserStores } from './user-stores.js';
+
+/** Longer than a request may take, and than a backup waits for the marks of its nodes. */
+export const SWEEP_EVERY_MS = 15_000;
+const CALL_TIMEOUT_MS = 5_000;
+const CALLS_AT_ONCE = 8;
+
+const sum = reduce((total: number, count: number) => total + count, 0);
+
+/**
+ * Removes the user's items from before the erasure in one engine, and then records the erasure there. Emits the number of items.
+ * Fails with the errors of the stores.
+ */
+export function sweepEngine(
+  { store }: UserStores,
+  engine: ListStore,
+  erasure: OpenErasure,
+  level: 'QUORUM' | 'ALL',
+  context: NextContext,
+): Observable<number> {
+  const operation = { kind: 'remove', writtenBeforeMs: erasure.erasedAtMs } as const;
+  const sweepRow = (key: RowKey): Observable<number> =>
+    readRow(engine, key, context, level).pipe(
+      map((items) => items.filter(({ writtenAtMs }) => writtenAtMs < erasure.erasedAtMs)),
+      // Check after the read. If the erasure is still open then, the read cannot have seen a later import.
+      concatMap((old) => (old.length === 0 ? EMPTY : isOpen(store, erasure, context).pipe(concatMap((is) => (is ? old : []))))),
+      mergeMap(({ item }) => engine.write({ ...key, item, operation, level }, context()).pipe(map(() => 1)), CALLS_AT_ONCE),
+    );
+  return rowsOfUser(store, erasure.user, context).pipe(
+    concatMap((keys) => keys),
+    concatMap(sweepRow),
+    sum,
+    concatMap((count) => recordErasure(engine, erasure, context).pipe(map(() => count))),
+  );
+}
+
+/** Sweeps all replicas in all engines, and emits the number of items removed. Fails if any replica is unreachable. */
+export const sweepErasure = (stores: UserStores, erasure: OpenErasure, context: NextContext): Observable<number> =>
+  from(enginesOf(stores)).pipe(
+    concatMap((engine) => sweepEngine(stores, engine, erasure, 'ALL', context)),
+    sum,
+  );
+
+/** Sweeps an erasure, and closes it if nothing was left. While a replica is unreachable, it sweeps what quorums have, and fails. */
+function advance(stores: UserStores, erasure: OpenErasure, context: NextContext): Observable<unknown> {
+  return sweepErasure(stores, erasure, context).pipe(
+    // Leave the erasure open for another round after a removal. A backup that sees it closed then also has the removal.
+    concatMap((count) => (count === 0 ? closeErasure(stores.store, erasure, context) : of(null))),
+    catchError((error: unknown) =>
+      from(enginesOf(stores)).pipe(
+        concatMap((engine) => sweepEngine(stores, engine, erasure, 'QUORUM', context).pipe(catchError(() => EMPTY))),
+        sum,
+        concatMap(() => throwError(() => error)),
+      ),
+    ),
+  );
+}
+
+export interface SweepPorts extends UserStores {
+  readonly clock: Clock;
+  /** Called at most once a round, with the number of erasures that could not be swept and one of the errors. */
+  readonly onFailure: (count: number, error: unknown) => void;
+}
+
+/**
+ * Sweeps open erasures in rounds until unsubscribed, and never fails. An erasure is first swept one round after it was found.
+ * Several processes may sweep at the same time.
+ */
+export function sweepContinuously(ports: SweepPorts): Observable<never> {
+  const { store, clock, onFailure } = ports;
+  const context = (): CallContext => serviceContext('erasures', clock.monotonicMs() + CALL_TIMEOUT_MS);
+  const round = (known: ReadonlySet<string>): Observable<ReadonlySet<string>> =>
+    openErasures(store, context).pipe(
+      concatMap((open) => {
+        const errors: unknown[] = [];
+        const attempt = (erasure: OpenErasure) =>
+          advance(ports, erasure, context).pipe(catchError((error) => of(errors.push(error))));
+        return from(open.filter(({ id }) => known.has(id))).pipe(
+          mergeMap(attempt, CALLS_AT_ONCE),
+          reduce(() => null, null),
+          map(() => {
+            if (errors.length > 0) onFailure(errors.length, errors[0]);
+            return new Set(open.map(({ id }) => id));
+          }),
+        );
+      }),
+      // The gateway's readiness already reports that the store is unreachable.
+      catchError(() => of(known)),
+    );
+  return defer(() => of<ReadonlySet<string>>(new Set())).pipe(
+    expand((known) => pause(clock, SWEEP_EVERY_MS).pipe(concatMap(() => round(known)))),
+    ignoreElements(),
+  );
+}

@@ -1,0 +1,35 @@
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import type { Item, RowKey } from '@app/contracts';
+import { systemClock } from '@app/time';
+import type { TableSchema } from '../core/row/table-schema.js';
+import type { DirectoryOwner } from '../node/storage/data-directory.js';
+import { LOCK_FILE } from './directory-lock.js';
+import { openLmdbEngine } from './lmdb-engine.js';
+import { closed, rowsToFill } from './merge-chains.js';
+
+/**
+ * Reads rows of a node that is not running. It works on a copy in TMPDIR, because opening a data directory changes it.
+ * @throws the errors of `openLmdbEngine`; STORE_ROW_DAMAGED
+ */
+export async function readStoppedNode<T>(
+  directory: string,
+  owner: DirectoryOwner,
+  tables: readonly TableSchema[],
+  read: (rows: { items(key: RowKey): readonly Item[] }) => T,
+): Promise<T> {
+  const copy = mkdtempSync(path.join(tmpdir(), 'triptych-node-'));
+  try {
+    cpSync(directory, copy, { recursive: true, filter: (file) => path.basename(file) !== LOCK_FILE });
+    const { engine } = openLmdbEngine({ ...owner, directory: copy, clock: systemClock });
+    try {
+      const store = rowsToFill(engine, owner.clusterId, tables);
+      return read({ items: (key) => store.page(key, Infinity).items });
+    } finally {
+      await closed(engine);
+    }
+  } finally {
+    rmSync(copy, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Edits the working copy of a backup before it is read or restored. Each edit is an ordinary operation with a new dot (row model,
+ * F1). Nodes that were restored separately therefore converge, even if they were given different edits.
+ */
+import type { NewItem, RowKey } from '@app/contracts';
+import type { ActorId, Dot } from '../../core/causality/dot.js';
+import { physicalMs, readingAt } from '../../core/causality/hybrid-logical-clock.js';
+import type { Delta } from '../../core/row/delta.js';
+import { lastPosition } from '../../core/row/position.js';
+import { type RecordReader, RowRecords } from '../rows/row-records.js';
+import type { RowStore } from '../rows/row-store.js';
+import { WritesInFlight } from './writes-in-flight.js';
+
+export interface RowEdit {
+  readonly key: RowKey;
+  /** Removes the versions that are dated before this time, in ms since 1970. */
+  readonly removeBeforeMs?: number;
+  /** Adds these items, or replaces their values. */
+  readonly put?: readonly Required<NewItem>[];
+}
+
+/**
+ * Yields while waiting for writes, and returns once all writes have settled.
+ * @param reader the records behind `store`
+ * @param edits at most one for each row
+ * @param actor must never have been used
+ * @throws the first write error
+ */
+export function* editRows(reader: RecordReader, store: RowStore, edits: Iterable<RowEdit>, actor: ActorId): Generator<void> {
+  const records = new RowRecords(
+    reader,
+    () => 'latest',
+    () => undefined,
+  );
+  const writes = new WritesInFlight();
+  for (const { key, removeBeforeMs = 0, put = [] } of edits) {
+    const held = records.items(key);
+    const deltas: Delta[] = [];
+    const nextDot = (): Dot => ({ actor, counter: deltas.length + 1 });
+    for (const [item, versions] of held) {
+      const supersedes = versions.filter(({ hlc }) => physicalMs(hlc) < removeBeforeMs).map(({ dot }) => dot);
+      if (supersedes.length > 0) deltas.push({ item, dot: nextDot(), hlc: 0, supersedes, version: null });
+    }
+    for (const { item, value, writtenAtMs } of put) {
+      const [dot, hlc] = [nextDot(), readingAt(writtenAtMs)];
+      const supersedes = (held.get(item) ?? []).map((version) => version.dot);
+      deltas.push({ item, dot, hlc, supersedes, version: { facet: 'cell', position: lastPosition(hlc, dot), value } });
+    }
+    if (deltas.length > 0) store.applyAll(key, deltas, writes.begin());
+    yield* writes.untilFew();
+  }
+  yield* writes.untilNone();
+}
