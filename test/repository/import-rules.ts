@@ -95,6 +95,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   http: ['contracts', 'time'],
   import: [
     'cassandra-store',
+    'circuit',
     'contracts',
     'engines',
     'environment',

@@ -1,10 +1,11 @@
+import { setImmediate } from 'node:timers/promises';
 import { checkFilm, editCatalog, type Film } from '@app/films';
 import { TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { callContext } from '@app/migration-control';
 import { parse } from 'csv-parse/sync';
 import fc from 'fast-check';
-import { lastValueFrom, throwError } from 'rxjs';
+import { defer, lastValueFrom, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { SourceError } from '../sources/source-error.js';
 import { FilmBench } from '../testing/film-bench.js';
@@ -220,6 +221,27 @@ describe('an import', () => {
     expect(known((await bench.films())[0]!)).toEqual({ id: 'a', title: 'A', year: 1990, custom: { box: '2' } });
     expect(await bench.importCatalog(update, '--replace')).toMatchObject({ changed: 2, ids: { removed: ['c'] } });
     expect((await bench.films()).map(known)).toEqual(['a', 'b', 'd'].map((id) => ({ id, title: id.toUpperCase() })));
+  });
+
+  it.each(['list', 'writeAll'] as const)('waits while the client reconnects before a call of %s', async (method) => {
+    const bench = new FilmBench();
+    const { clock, store } = bench;
+    let reconnectedMs: number | undefined;
+    const call = (request: never, context: never) =>
+      defer(() =>
+        clock.monotonicMs() < (reconnectedMs ??= clock.monotonicMs() + 1_000)
+          ? throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'disconnected'))
+          : store[method](request, context),
+      );
+    const target = new Proxy(store, { get: (_, name: keyof ListStore) => (name === method ? call : store[name]?.bind(store)) });
+    bench.ports = { ...bench.ports, target };
+    let isOver = false;
+    const outcome = bench
+      .importCatalog('title\nRan\n')
+      .catch(String)
+      .finally(() => (isOver = true));
+    for (; !isOver; await setImmediate()) if (reconnectedMs !== undefined) clock.advance(100);
+    expect(await outcome).toMatchObject({ added: 1 });
   });
 
   it('that fails at any write is completed by running it again', async () => {

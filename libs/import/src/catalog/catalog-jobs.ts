@@ -1,10 +1,11 @@
 /** The work behind `triptych catalog`. Each job validates its input before it writes, and repeating an interrupted job completes it. */
-import { TriptychError } from '@app/contracts';
+import { type CallContext, TriptychError } from '@app/contracts';
 import { type CatalogChanges, type CatalogEdit, editCatalog, type Film, loadSampleFilms, readCatalog } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import { callContext, type JobPorts } from '@app/migration-control';
 import { CommandError, counted } from '@app/terminal';
 import type { Observable } from 'rxjs';
+import { type PatientStore, patientStore } from '../patient-store.js';
 import { BYTE_ORDER_MARK } from '../records/spreadsheet-text.js';
 import { writeText } from '../records/write-text.js';
 import { resultOf } from '../result-of.js';
@@ -49,7 +50,7 @@ const IDS_SHOWN = 10;
 
 /** @throws SourceError; CommandError if the store fails or the catalog would exceed its limit; the abort reason of the signal */
 export async function importCatalog(name: string, options: CatalogImport, ports: CatalogPorts): Promise<CatalogSummary> {
-  const { target, clock, output, signal } = ports;
+  const { output, signal } = ports;
   const progress = output.progress({ label: 'reading the file' });
   const file = await readCatalogFile(name, options, signal).finally(progress.end);
   if (file.rows.length === 0) {
@@ -59,7 +60,7 @@ export async function importCatalog(name: string, options: CatalogImport, ports:
   }
   file.reading.forEach(output.print);
   const put = filmsToPut(file, await catalogOf(ports), options);
-  return edit((job) => editCatalog(target, { ...job, put }, () => callContext(clock)), options, ports);
+  return edit((store, job, context) => editCatalog(store, { ...job, put }, context), options, ports);
 }
 
 function filmsToPut(file: CatalogFile, catalog: readonly Film[], { replace, namesakes }: CatalogImport): Film[] {
@@ -80,7 +81,7 @@ function filmsToPut(file: CatalogFile, catalog: readonly Film[], { replace, name
 
 /** @throws like `importCatalog` */
 export const loadSamples = (options: EditOptions, ports: CatalogPorts): Promise<CatalogSummary> =>
-  edit((job) => loadSampleFilms(ports.target, job, () => callContext(ports.clock)), options, ports);
+  edit(loadSampleFilms, options, ports);
 
 export type Removal = { readonly ids: readonly string[]; readonly file?: string | undefined } | 'all';
 
@@ -92,13 +93,13 @@ export async function removeFilms(
 ): Promise<CatalogSummary> {
   const listed = removal === 'all' || removal.file === undefined ? [] : await readIds(removal.file, ports.signal);
   const remove = removal === 'all' ? 'others' : [...new Set([...removal.ids, ...listed])];
-  return edit((job) => editCatalog(ports.target, { ...job, remove }, () => callContext(ports.clock)), { dryRun }, ports);
+  return edit((store, job, context) => editCatalog(store, { ...job, remove }, context), { dryRun }, ports);
 }
 
 async function edit(
-  apply: (job: Omit<CatalogEdit, 'put'>) => Observable<CatalogChanges>,
+  apply: (store: PatientStore, job: Omit<CatalogEdit, 'put'>, context: () => CallContext) => Observable<CatalogChanges>,
   { dryRun = false, replace }: EditOptions,
-  { output, signal }: CatalogPorts,
+  { target, clock, output, signal }: CatalogPorts,
 ): Promise<CatalogSummary> {
   const progress = output.progress({ label: dryRun ? 'comparing films' : 'writing films', unit: 'films' });
   let hasWritten = false;
@@ -107,7 +108,7 @@ async function edit(
     progress.update({ done, total });
   };
   const { added, changed, unchanged, removed, absent, total } = await resultOf(
-    apply({ dryRun, onProgress, ...(replace && { remove: 'others' }) }),
+    apply(patientStore(target, clock), { dryRun, onProgress, ...(replace && { remove: 'others' }) }, () => callContext(clock)),
     signal,
   )
     .catch((error: unknown) => {
@@ -174,7 +175,7 @@ function* textOf(lines: Iterable<string>, start: string, lineEnd: string): Gener
 function catalogOf({ target, clock, output, signal }: CatalogPorts): Promise<Film[]> {
   const progress = output.progress({ label: 'reading the catalog' });
   return resultOf(
-    readCatalog(target, () => callContext(clock)),
+    readCatalog(patientStore(target, clock), () => callContext(clock)),
     signal,
   ).finally(progress.end);
 }

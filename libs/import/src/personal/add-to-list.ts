@@ -29,7 +29,7 @@ const hasNoPlace = (error: unknown): boolean =>
 
 /** Emits once, when everything is written at QUORUM. Fails with the errors of the store. */
 export function addToList(
-  store: ListStore,
+  store: Pick<ListStore, 'write' | 'addAll'>,
   key: RowKey,
   additions: readonly Addition[],
   context: () => CallContext,

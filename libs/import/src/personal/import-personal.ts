@@ -5,6 +5,7 @@ import type { ListStore } from '@app/list-store';
 import { readList } from '@app/migration';
 import { callContext, type JobPorts } from '@app/migration-control';
 import { CommandError, counted, UsageError } from '@app/terminal';
+import { patientStore } from '../patient-store.js';
 import { haveOtherIds } from '../records/film-identity.js';
 import { writeText } from '../records/write-text.js';
 import { resultOf } from '../result-of.js';
@@ -54,7 +55,8 @@ export async function importPersonal(
   options: PersonalImport,
   ports: Omit<JobPorts, 'pace'> & { readonly target: ListStore },
 ): Promise<PersonalSummary> {
-  const { target, clock, output, signal } = ports;
+  const { clock, output, signal } = ports;
+  const target = patientStore(ports.target, clock);
   const { user, dryRun = false, report } = options;
   const context = () => callContext(clock);
   const { table, entries, reading } = await readPersonalList(from, options, clock.wallMs(), signal);
