@@ -31,6 +31,8 @@ beforeAll(async () => {
     ),
   ).toBe(FILMS.length);
   connection.close();
+  // A read at quorum waits until the gateway has the whole catalog.
+  for (const zone of ['a', 'b', 'c']) await cluster.at(zone).get('/v1/films?limit=1').expect(200);
 });
 afterAll(() => cluster.end());
 
@@ -145,7 +147,7 @@ describe('the home page', () => {
     let [before, page, after] = [await lookups(), await home('b'), await lookups()];
     // A page that is late also looks up films that it does not show.
     while (!isWhole(page)) [before, page, after] = [await lookups(), await home('b'), await lookups()];
-    // Films that the gateway has cached within the last minute are not looked up.
+    // Films that the gateway has in memory are not looked up.
     expect(after.callers - before.callers).toBeLessThanOrEqual(page.cells.length);
     expect(after.batches - before.batches).toBeLessThanOrEqual(6);
   });
@@ -174,7 +176,7 @@ describe('the home page', () => {
     expect(page.cells).toHaveLength(150);
     for (const cell of page.cells) {
       expect(cell).toMatchObject({ film: { id: cell.filmId }, bookmark: null, rating: null, isFavorite: null });
-      // Films are missing too once they have been cached for more than a minute.
+      // Films are missing too once the catalog has been unreachable for a minute.
       expect(cell.degraded.filter((part: string) => part !== 'film')).toEqual(['bookmark', 'rating', 'isFavorite']);
     }
     const openCircuit = async () => {
