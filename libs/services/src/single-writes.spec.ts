@@ -25,7 +25,7 @@ function hosted() {
     ...gatewayEnvironment(wire.network, clock),
     name: 'gateway-a',
     settings: { current: DEFAULT_SETTINGS },
-    log: { debug: ignore, info: ignore, warn: ignore, error: ignore },
+    log: { error: ignore },
     tracing: null,
     makeCircuit: (name, policy) => ownCircuit(name, policy, clock),
     requireAccess: ignore,
@@ -35,7 +35,7 @@ function hosted() {
   const run = <T>(call$: Observable<T>) => {
     const seen = wire.see(call$);
     clock.advance(500);
-    return { reply: seen.values[0], error: seen.error as UncertainBatch };
+    return { reply: seen.values[0] as T | undefined, error: seen.error as UncertainBatch };
   };
   const films = () => run(favorites.page({ user: 'ann', limit: 10 })).reply!.items.map(({ film }) => film);
   return { favorites, store, run, films };
