@@ -69,8 +69,15 @@ export class CallerLimits {
     const use = this.#useOf(caller, nowMs);
     const requestMs = 1_000 / this.limit.requestsPerSecond;
     if (waitMsOf(use, nowMs + requestMs) > 0) return waitMsOf(use, nowMs);
-    use.busyUntilMs = Math.max(use.busyUntilMs, nowMs) + extra * requestMs;
+    this.charge(caller, extra);
     return 0;
+  }
+
+  /** Counts work that has already been done as `requests` further requests, even if the caller goes into debt. */
+  charge(caller: string, requests: number): void {
+    const nowMs = this.clock.monotonicMs();
+    const use = this.#useOf(caller, nowMs);
+    use.busyUntilMs = Math.max(use.busyUntilMs, nowMs) + (requests * 1_000) / this.limit.requestsPerSecond;
   }
 
   /** Returns the time until the caller's next request is allowed, in ms, without counting a request. */

@@ -10,7 +10,7 @@ import { type Principal, TriptychError } from '@app/contracts';
 import type { Settings } from '@app/settings';
 import type { Clock } from '@app/time';
 import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, refusalOf, sendRefusal } from '../http/refusal.js';
-import { ANYONE } from './caller.js';
+import { ANONYMOUS, ANYONE } from './caller.js';
 import { CallerLimits } from './caller-limits.js';
 
 export interface FairUsePorts {
@@ -77,6 +77,11 @@ export class FairUse {
       else sendRefusal(request, reply, refusal);
     };
     route.preValidation = [...[route.preValidation ?? []].flat(), atBody];
+  }
+
+  /** Counts work whose size was not known in advance toward the user's limit. It delays only the user's later requests. */
+  chargeUser({ kind, name }: Principal, requests: number): void {
+    if (name !== ANONYMOUS && this.#isLimited(kind)) this.#users.charge(name, requests);
   }
 
   /** The user is checked first, so that one user's rejected requests do not use up the limit of a shared address. */

@@ -116,10 +116,11 @@ export class Admission {
         if (!request.raw.socket.destroyed) done();
       });
       const { raw } = reply;
-      const isHeavy = weight !== undefined && weight(request.body) > 1;
-      raw.on('close', () =>
-        visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, patienceMs < timeMs, isHeavy) : 'left'),
-      );
+      const isWeighty = weight !== undefined && weight(request.body) > 1;
+      raw.on('close', () => {
+        const isHeavy = isWeighty || request.requestContext?.scope.isHeavy === true;
+        visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, patienceMs < timeMs, isHeavy) : 'left');
+      });
       if (isStream || acceptsEvents(request.headers)) this.#followStream(reply, visit);
     };
     route.preValidation = [...[route.preValidation ?? []].flat(), atBody];

@@ -4,8 +4,10 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, 
 import { serviceContext, TriptychError } from '@app/contracts';
 import { defineList } from '@app/services';
 import { aFilm, catalogWrites } from '@app/services/testing';
+import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { ListsModule } from '../lists/lists.module.js';
+import { IdentityProvider } from '../testing/identity-provider.js';
 import { askOverTime, type Reply, testGateway, type TestGateway } from '../testing/test-gateway.js';
 
 const TITLES = { z: 'Zulu', r10: 'Rocky 10', e2: 'élite', r2: 'rocky 2', e1: 'Elite', a: 'Amélie' };
@@ -124,6 +126,27 @@ it('reads a page in list order with one call, and any other page with one call f
   for (const query of ['', 'order=desc', `order=desc&cursor=${nextCursor}`]) expect(await readsFor(`${LONG}?${query}`)).toBe(1);
   for (const query of ['sort=added', 'sort=title', 'device=tv']) expect(await readsFor(`${LONG}?${query}`)).toBe(3);
   expect(await readsFor(`${LIST}?sort=title&device=tv`, 'ann')).toBe(1);
+});
+
+it("counts the scan of a long list toward the user's rate limit", async () => {
+  const provider = await IdentityProvider.withKey(gateway.clock);
+  const { authenticator } = await provider.lock();
+  const limited = await testGateway({
+    store: gateway.store,
+    clock: gateway.clock,
+    authenticator,
+    settings: new LiveSettings({ ...DEFAULT_SETTINGS, userLimit: 4 }),
+  });
+  onTestFinished(() => limited.close());
+  const headers = { authorization: `Bearer ${await provider.tokenFor('long')}` };
+  const servedOf = async (url: string): Promise<number> => {
+    gateway.clock.advance(10_000);
+    let served = 0;
+    while ((await limited.ask('GET', url, { headers })).status === 200) served++;
+    return served;
+  };
+  const plain = await servedOf(LONG);
+  expect(await servedOf(`${LONG}?sort=added`)).toBe(Math.ceil(plain / 2));
 });
 
 it('keeps the order of films that were added in the same millisecond', async () => {

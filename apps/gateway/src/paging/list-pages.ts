@@ -11,6 +11,7 @@ import { ALL_FILMS } from '@app/films';
 import type { SealSecret } from '@app/list-store';
 import type { LookupReply, PageEnd, PageReply, PageRequest } from '@app/services';
 import type { Clock } from '@app/time';
+import { FairUse } from '../access/fair-use.js';
 import { openFor } from '../access/owners.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { SECRETS } from '../configuration/gateway-options.js';
@@ -42,6 +43,9 @@ export interface CountedPage<T> extends RowPage<T> {
   readonly total: number | null;
 }
 
+/** What each further part of a scan counts as in the user's rate limit. The default burst then covers a walk of a full list. */
+const REQUESTS_PER_PART = 0.5;
+
 interface Wanted extends ListOrder {
   readonly limit: number;
   readonly after: SortKey | undefined;
@@ -67,6 +71,7 @@ export class ListPages {
     @Inject(CLOCK) private readonly clock: Clock,
     private readonly catalog: CatalogReader,
     private readonly layer: ServiceLayer,
+    private readonly fairUse: FairUse,
   ) {}
 
   /**
@@ -139,7 +144,7 @@ export class ListPages {
     { row, page, idOf }: ListSource<T, unknown>,
     wanted: Wanted,
     valueOf: (entry: T) => SortKey['value'],
-    { scope }: RequestContext,
+    { scope, principal }: RequestContext,
   ): Observable<Found<T>> {
     const { sort, limit, after } = wanted;
     const keyed = (entry: T) => {
@@ -151,7 +156,12 @@ export class ListPages {
     return defer(() => {
       const selection = new PageSelection<T>(wanted, limit, after);
       return scanList({ row, page, anchor, hasCursor: after !== undefined }, scope, this.clock).pipe(
-        map(({ items, translated }) => selection.add(items.map(keyed), translated)),
+        map(({ items, translated }, part) => {
+          selection.add(items.map(keyed), translated);
+          if (part === 0) return;
+          scope.isHeavy = true;
+          this.fairUse.chargeUser(principal, REQUESTS_PER_PART);
+        }),
         last(),
         map(() => selection.result()),
       );
