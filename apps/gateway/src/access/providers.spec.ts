@@ -339,6 +339,22 @@ describe('profiles', () => {
     expect(await outcomes(await tokenWith(naming([])))).toEqual(['ACCESS_DENIED', 'ACCESS_DENIED', 'ACCESS_DENIED']);
   });
 
+  it('can be exported and erased, without touching the user of the token', async () => {
+    await start(PROFILES);
+    const token = await tokenWith(naming(['kid']));
+    for (const user of ['ann', 'kid']) await ask(token, `${user}/favorites/heat-1995`, 'PUT');
+    const inTime = async (url: string, method?: string): Promise<Reply> => {
+      let reply: Reply | undefined;
+      void ask(token, url, method).then((got) => (reply = got));
+      await until(() => (clock.advance(10), reply !== undefined));
+      return reply!;
+    };
+    expect((await inTime('kid/export')).body.favorites).toHaveLength(1);
+    expect([(await inTime('bob/export')).status, (await inTime('bob/erase', 'POST')).status]).toEqual([403, 403]);
+    expect((await inTime('kid/erase', 'POST')).status).toBe(200);
+    expect([(await inTime('kid/favorites')).body.total, (await inTime('ann/favorites')).body.total]).toEqual([0, 1]);
+  });
+
   it("share the rate limit of the token's user", async () => {
     await start(PROFILES, { settings: new LiveSettings({ ...DEFAULT_SETTINGS, userLimit: 1 }) });
     const token = await tokenWith(naming(['kid']));
