@@ -1,4 +1,5 @@
 import { BACKUP_MUTANTS } from './backup-mutants.js';
+import { BATCH_MUTANTS } from './batch-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
 import { ERASURE_MUTANTS } from './erasure-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';
@@ -25,4 +26,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...WATCH_MUTANTS,
   ...BACKUP_MUTANTS,
   ...ERASURE_MUTANTS,
+  ...BATCH_MUTANTS,
 ];

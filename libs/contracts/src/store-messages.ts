@@ -3,8 +3,8 @@
  * row in the `favorites` table, and each film is an item in that row.
  *
  * A write takes two calls. PREPARE has no effect and returns a delta that fully describes the operation; COMMIT applies the
- * delta. COMMIT is idempotent on every replica, so after a timeout, resend the same delta instead of preparing a new one. Clients
- * treat `delta`, `seen` and `position` as opaque.
+ * delta. COMMIT is idempotent on every replica, so after a timeout, resend the same delta instead of preparing a new one. Callers
+ * of the store client treat `delta`, `seen` and `position` as opaque.
  */
 import type { NodeId, ZoneId } from './ids.js';
 

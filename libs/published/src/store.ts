@@ -1,9 +1,11 @@
 /** `@triptych-queue/triptych/store`: embed a store node in your process, or connect to store nodes to read and write rows. */
+import type { ListStore as WholeListStore } from '@app/list-store';
 import { requireRecentNode } from '@app/runtime';
 import { type RunningNode, startNode as startUnchecked, type StartNodeOptions } from '@app/store/server';
 
 export { type CallContext, type ConsistencyLevel, type NodeId, nodeId, TriptychError, type ZoneId, zoneId } from '@app/contracts';
-export type { ListStore, RowReply, WriteRequest } from '@app/list-store';
+export type { ClearReply, ClearRequest, RowReply, WriteAllReply, WriteAllRequest, WriteRequest } from '@app/list-store';
+export { UncertainBatch } from '@app/list-store';
 export type { StoreNode, StoreNodeStats, Survival, TableSchema } from '@app/store';
 export {
   connectListStore,
@@ -15,6 +17,14 @@ export {
 export type { ClusterMember, RunningNode, StartNodeOptions } from '@app/store/server';
 export { type Clock, systemClock } from '@app/time';
 export { type TlsNetwork, tlsNetwork, type TlsNetworkOptions } from '@app/wire';
+
+type BatchMethod = 'writeAll' | 'clear';
+
+/**
+ * The operations on rows. The store of a connection always has `writeAll` and `clear`. They are optional here, so that an
+ * implementation of this type for an earlier release remains valid.
+ */
+export type ListStore = Omit<WholeListStore, BatchMethod> & Partial<Pick<WholeListStore, BatchMethod>>;
 
 /**
  * Starts a store node in this process, and resolves once the node is listening.
