@@ -187,6 +187,30 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     expect((await at('c').get(`/v1/films?cursor=${nextCursor}`).expect(400)).body.code).toBe('CURSOR_INVALID');
   }
 
+  /** Zone c must run the former release. Its node is the coordinator for zone c, and otherwise a replica. */
+  async function writeBatchesBesideFormerNode(zone: string): Promise<void> {
+    const seeds = plan.processes.filter(({ role }) => role === 'store');
+    const connection = connectListStore({ seeds, clusterId: identity.clusterId, nodeName: 'test', zone: zoneId(`zone-${zone}`) });
+    const context = () => serviceContext('test', systemClock.monotonicMs() + 10_000);
+    const row = { table: 'favorites', row: `batches-${zone}`, level: 'ALL' } as const;
+    const films = Array.from({ length: 250 }, (_, index) => `film-${250 - index}`);
+    const { store } = connection;
+    try {
+      await whenReady(connection);
+      const add = films.map((item) => ({ item, value: Uint8Array.of(1) }));
+      expect((await firstValueFrom(store.writeAll({ ...row, add }, context()))).results).toHaveLength(250);
+      const removal = await firstValueFrom(store.writeAll({ ...row, remove: [films[0]!, 'unknown'] }, context()));
+      expect(removal.results.map(({ result }) => result)).toEqual(['removed', 'absent']);
+      const page = await firstValueFrom(store.list({ ...row, limit: 240, withTotal: true }, context()));
+      expect([page.achieved.node, page.total]).toEqual([`${zone}1`, 249]);
+      expect(page.items.map(({ item }) => item)).toEqual(films.slice(1, 241));
+      expect((await firstValueFrom(store.clear(row, context()))).removed).toBe(249);
+      expect((await at('c').get(`/v1/users/${row.row}/favorites`).expect(200)).body.items).toEqual([]);
+    } finally {
+      connection.close();
+    }
+  }
+
   it.each([
     { what: 'upgrade zone after zone', to: () => today, users: ['ann', 'bob'] },
     { what: 'go back zone after zone', to: () => former, users: ['cay', 'dan'] },
@@ -241,6 +265,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
       await expect(add()).rejects.toMatchObject({ applied: 'no' });
       await at('c').put(`/v1/users/eve/favorites/${FILMS[0]}`).set('Consistency', 'all').expect(200);
       await editCatalogBesideFormerGateway(connection.store);
+      for (const zone of ['a', 'c']) await writeBatchesBesideFormerNode(zone);
       await replaceAll(today, ['c']);
       await eventually(() => add().then(Boolean, () => false), START_TIMEOUT_MS, 'the table is active');
     } finally {
