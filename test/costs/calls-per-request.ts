@@ -56,8 +56,8 @@ async function counter(debuggers: readonly Debugger[]): Promise<() => Promise<nu
   };
 }
 
-/** Sample size for the rate of background work, such as heartbeats, gossip and anti-entropy. */
-const OWN_CALLS = 20_000;
+/** Sample size for the rate of background work, such as gossip and anti-entropy. It spans several checks of the catalog. */
+const OWN_CALLS = 100_000;
 const OWN_CALLS_WITHIN_MS = 30_000;
 
 /** Measures the background rate of the idle processes, in calls per millisecond. */
