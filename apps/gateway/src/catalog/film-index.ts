@@ -60,12 +60,6 @@ export class FilmIndex {
     return this.#slots.keys();
   }
 
-  /** Returns undefined if the film is not indexed. */
-  titleOf(film: string): string | undefined {
-    const slot = this.#slots.get(film);
-    return slot === undefined ? undefined : titleOf(this.#films[slot]!);
-  }
-
   /**
    * Adds or updates a film, and returns whether its title had to be indexed.
    * @param order the film's place in the catalog, which decides between equally good matches
