@@ -78,7 +78,7 @@ async function readErasures({ data, context: name }: ClusterChoice, context: Con
   const record = dataDirectory === null ? null : readClusterFile(dataDirectory);
   if (dataDirectory !== null && record !== null && (await cluster.status().catch(() => null)) === null) {
     if (record.engine === 'cassandra') throw new CommandError('it is not running');
-    return { name: `the stopped cluster in ${dataDirectory}`, erasures: await erasuresOfStoppedCluster(dataDirectory, record) };
+    return { name: `the stopped cluster in ${dataDirectory}`, erasures: await erasuresOfStoppedCluster(record) };
   }
   const signal = AbortSignal.timeout(CONNECT_TIMEOUT_MS);
   const options = { cluster, directory: dataDirectory ?? '', build: context.build, reportsAs: null, signal };

@@ -3,7 +3,8 @@ import fs from 'node:fs';
 import { expect, vi } from 'vitest';
 import { triptych } from '../../../../apps/cli/src/testing/triptych.js';
 import { it } from '../testing/cluster-test.js';
-import { WireCluster } from '../testing/wire-cluster.js';
+import { CLUSTER_ID, WireCluster } from '../testing/wire-cluster.js';
+import { erasuresOfStoppedCluster } from './live-erasures.js';
 
 const ADD = { kind: 'add', value: new Uint8Array(0) } as const;
 const BOB = { table: 'favorites', row: 'bob' };
@@ -131,4 +132,11 @@ it.concurrent('triptych users exports a user, and erases only with valid ids and
   const result = JSON.parse((await users('erase', 'ann', '--file', file, '--yes', '--json')).lines.join('\n'));
   expect(result.erased.map(({ userId }: { userId: string }) => userId).toSorted()).toEqual(['ann', 'bob']);
   expect(await favorites()).toEqual([]);
+
+  // The records can also be read from the directories of a stopped cluster.
+  for (const { node } of cluster.members) await cluster.stopNode(node);
+  const recordsIn = (dataDirectory: string) =>
+    erasuresOfStoppedCluster({ clusterId: CLUSTER_ID, processes: [{ name: 'a1', role: 'store', dataDirectory }] });
+  expect(new Set((await recordsIn(cluster.in('a1'))).map(({ user }) => user))).toEqual(new Set(['ann', 'bob']));
+  await expect(recordsIn(cluster.in())).rejects.toThrow('identity.json');
 });

@@ -1,12 +1,10 @@
 /** The erasures that a cluster knows of, as opposed to a backup. */
-import { readdirSync } from 'node:fs';
-import path from 'node:path';
 import { lastValueFrom } from 'rxjs';
+import type { ClusterRecord, ProcessRecord } from '@app/cluster-admin';
 import { FILM_TABLES, ownerOfRow, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { type Erasure, erasedAt, erasuresIn, listErasures } from '@app/privacy';
 import { readStoppedNode } from '@app/store/adapters';
-import type { ClusterRecord } from '@app/cluster-admin';
 import { connectListStore, type ListStoreConnectionOptions, whenReady } from '@app/store-client';
 import { CommandError } from '@app/terminal';
 import type { ErasureSource } from './choose-restore-point.js';
@@ -29,11 +27,17 @@ export async function erasuresOfCluster(cluster: ListStoreConnectionOptions): Pr
  * Reads the records from the store nodes of a local cluster that is not running.
  * @throws if the directory of a node cannot be read
  */
-export async function erasuresOfStoppedCluster(directory: string, { clusterId, processes }: ClusterRecord): Promise<Erasure[]> {
+export async function erasuresOfStoppedCluster({
+  clusterId,
+  processes,
+}: Pick<ClusterRecord, 'clusterId'> & {
+  readonly processes: readonly Pick<ProcessRecord, 'name' | 'role' | 'dataDirectory'>[];
+}): Promise<Erasure[]> {
   const found: Erasure[][] = [];
-  const present = readdirSync(directory);
-  for (const { name } of processes.filter(({ role, name }) => role === 'store' && present.includes(name)))
-    found.push(await readStoppedNode(path.join(directory, name), { clusterId, nodeId: name }, FILM_TABLES, erasuresIn));
+  for (const { name, role, dataDirectory } of processes) {
+    if (role !== 'store' || dataDirectory === null) continue;
+    found.push(await readStoppedNode(dataDirectory, { clusterId, nodeId: name }, FILM_TABLES, erasuresIn));
+  }
   return found.flat();
 }
 

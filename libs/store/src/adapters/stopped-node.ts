@@ -1,17 +1,17 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Item, RowKey } from '@app/contracts';
 import { systemClock } from '@app/time';
 import type { TableSchema } from '../core/row/table-schema.js';
-import type { DirectoryOwner } from '../node/storage/data-directory.js';
+import { type DirectoryOwner, IDENTITY_FILE } from '../node/storage/data-directory.js';
 import { LOCK_FILE } from './directory-lock.js';
 import { openLmdbEngine } from './lmdb-engine.js';
 import { closed, rowsToFill } from './merge-chains.js';
 
 /**
  * Reads rows of a node that is not running. It works on a copy in TMPDIR, because opening a data directory changes it.
- * @throws the errors of `openLmdbEngine`; STORE_ROW_DAMAGED
+ * @throws the errors of `openLmdbEngine`; STORE_ROW_DAMAGED; ENOENT if it is not a data directory
  */
 export async function readStoppedNode<T>(
   directory: string,
@@ -22,6 +22,8 @@ export async function readStoppedNode<T>(
   const copy = mkdtempSync(path.join(tmpdir(), 'triptych-node-'));
   try {
     cpSync(directory, copy, { recursive: true, filter: (file) => path.basename(file) !== LOCK_FILE });
+    // Without its identity, the copy would be opened as a new and empty directory.
+    statSync(path.join(directory, IDENTITY_FILE));
     const { engine } = openLmdbEngine({ ...owner, directory: copy, clock: systemClock });
     try {
       const store = rowsToFill(engine, owner.clusterId, tables);
