@@ -52,6 +52,16 @@ describe('a backup of a release', () => {
     expect(fs.readFileSync(path.join(scratch, 'new/cluster.secret'), 'utf8')).toBe(`${'ab'.repeat(32)}\n`);
   });
 
+  it.each(releases)('lacks a user who was erased later: %s', async (release) => {
+    const erasures = [{ name: 'a file', erasures: [{ user: 'ann', erasedAtMs: Date.UTC(2100, 0) }] }];
+    const found: unknown[] = [];
+    const output = { ...plainOutput((line) => found.push(JSON.parse(line))), warn: () => {} };
+    await exportTable('favorites', { backup: path.join(RELEASES, release, 'backup'), atMs: null, erasures }, output);
+    const all = expectedOf(release)['last favorites']!;
+    expect(found).toEqual(all.filter(({ row }) => row !== 'ann'));
+    expect(found.length).toBeLessThan(all.length);
+  });
+
   it.each(releases)('opens at each of its restore points, and can be restored: %s', async (release) => {
     const backup = path.join(RELEASES, release, 'backup');
     const expected = expectedOf(release);

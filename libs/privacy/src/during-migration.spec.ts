@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { MigrationPlan } from '@app/migration';
-import { copyRound, partsOf } from '@app/migration';
-import { of } from 'rxjs';
+import { copyRound, type MigrationPlan, partsOf } from '@app/migration';
+import { map, type Observable, of, tap } from 'rxjs';
 import { context, SimulatedMigration } from '../../migration/src/testing/simulated-migration.js';
 import { eraseUser } from './erase-user.js';
+import { readRow } from './read-row.js';
+import { SWEEP_EVERY_MS, sweepContinuously } from './sweep.js';
 import { FAVORITES, TestUser } from './testing/test-user.js';
 
 function backfilled(seed = 1) {
@@ -53,6 +54,50 @@ describe('an erasure during a migration', () => {
     else migration.serve('new');
     expect(inEach()).toEqual([[], []]);
     expect(user.erasures(migration.sides.new.store)).toMatchObject([{ user: 'ann' }]);
+  });
+
+  it.each([1, 2, 3, 4])('keeps exactly the new data of a user who is erased all the time, there and back (seed %d)', (seed) => {
+    const { migration, user, inEach, apply } = backfilled(seed);
+    const { clock, random } = migration;
+    const gateways = migration.gateways.map(({ migrating }) => ({ store: migrating.store, migration: migrating, clock, random }));
+    const sweeping = sweepContinuously({ ...gateways[0]!, onFailure: () => {} }).subscribe();
+    let [expected, count, erasures, isOver] = [['alien', 'brazil'], 0, 0, false];
+    const faults: unknown[] = [];
+    const act = (): Observable<unknown> => {
+      const ports = random.pick(gateways);
+      const [chance, item] = [random.fraction(), `film-${count++}`];
+      if (chance < 0.15)
+        return eraseUser(ports, 'ann', user.context).pipe(tap(() => ([expected, erasures] = [[], erasures + 1])));
+      const add = { ...FAVORITES, item, operation: { kind: 'add', value: Buffer.of() } } as const;
+      if (chance < 0.7) return ports.store.write(add, user.context()).pipe(tap(() => expected.push(item)));
+      const shown$ = readRow(ports.store, FAVORITES, user.context).pipe(map((items) => items.map((one) => one.item)));
+      return shown$.pipe(
+        tap((shown) => shown.toSorted().join() === expected.toSorted().join() || faults.push({ shown, expected })),
+      );
+    };
+    const next = (): unknown =>
+      isOver ||
+      act().subscribe({ error: (error) => faults.push(error), complete: () => clock.after(1 + random.below(60), next) });
+    next();
+    for (const [from, to] of [
+      ['old', 'new'],
+      ['new', 'old'],
+    ] as const) {
+      apply({ shadowWrites: 1 });
+      migration.copy(from);
+      migration.serve(to);
+      clock.advance(1_000);
+      apply({ writesBoth: false, shadowWrites: 0 });
+      clock.advance(1_000);
+    }
+    isOver = true;
+    clock.advance(4 * SWEEP_EVERY_MS);
+    sweeping.unsubscribe();
+    expect(faults).toEqual([]);
+    expect(erasures).toBeGreaterThan(3);
+    const [serving, standby] = inEach();
+    expect(serving!.toSorted()).toEqual(expected.toSorted());
+    expect(expected).toEqual(expect.arrayContaining(standby!));
   });
 
   it('leaves nothing behind if a copy races with it, even if the copy is killed at any point', () => {

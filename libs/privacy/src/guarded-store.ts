@@ -50,7 +50,7 @@ export function guardedStore(stores: UserStores, clock: Pick<Clock, 'wallMs'>): 
       ? rejectIfErased(store, request, firstAttempt.writtenAtMs, context).pipe(
           stillUnknown((error) => new UncertainWrite('STORE_WRITE_UNCERTAIN', error.message, error.details, pending, seen)),
         )
-      : prepare(request, isDated, context);
+      : prepare(request, isDated && pending === undefined, context);
     return ready$.pipe(concatMap(() => store.write(request, context)));
   };
 

@@ -33,7 +33,11 @@ export interface ListRestoreRequest extends BackupSource {
 export async function restoreLists(connection: ClusterConnection, request: ListRestoreRequest, output: Output): Promise<void> {
   const { scope, isDryRun } = request;
   const cluster = await storeOptionsOf(connection);
-  const source = { ...request, erasuresOfOrigin: async () => [await erasuresOfCluster(cluster)] };
+  const erasuresOfOrigin: BackupSource['erasuresOfOrigin'] = async (origin) => {
+    const ofAnother = origin.clusterId === cluster.clusterId ? [] : await request.erasuresOfOrigin?.(origin);
+    return [await erasuresOfCluster(cluster), ...(ofAnother ?? [])];
+  };
+  const source = { ...request, erasuresOfOrigin };
   if (scope.kind === 'removals') {
     return withRemovals({ ...source, ...scope }, output, async ({ rows, gap, applied, leftOut }) => {
       await change({ cluster, isDryRun, output, erased: applied.erased.latest }, rows, putBack);
