@@ -7,7 +7,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../../apps/gateway/src/testing/test-gateway.js';
 import { createRoundRobin } from '../../apps/round-robin/src/round-robin-server.js';
 
-const ROUTES = [{ name: 'favorites', body: '{"clear":true}' }];
+const ROUTES = [
+  { name: 'erase', body: '' },
+  { name: 'favorites', body: '{"clear":true}' },
+];
 /** Includes the names that a shifted segment would turn into a user id. */
 const USERS = ['ann', 'a~n', 'users', 'favorites', 'erase'];
 

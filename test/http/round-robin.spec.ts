@@ -89,3 +89,9 @@ it('headers as long as the largest tokens reach the gateway', async () => {
   await until(() => received.includes('\r\n'));
   expect(received).toMatch(/^HTTP\/1.1 200 /);
 });
+
+it('a batch that is too large gets 413 before its body is sent', async () => {
+  client.write(`POST ${LIST} HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 230000\r\n\r\n{`);
+  await until(() => received.endsWith('}'));
+  expect(received).toMatch(/^HTTP\/1\.1 413 [^]*"code":"BODY_TOO_LARGE"/);
+});
