@@ -196,7 +196,10 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     expect(anonymous.status).toBe(401);
   });
 
-  it('imports lists, admits devices, and schedules backups', async () => {
+  it('imports films and lists, admits devices, and schedules backups', async () => {
+    writeFileSync(path.join(laptop.directory, 'films.csv'), 'title,year\nAlien,1979\nHeat,1995\n');
+    const films = await guide.task('Import the catalog', () => guide.run(laptop, 'triptych catalog import films.csv'));
+    expect(films.output).toContain('the catalog has 2 films');
     writeFileSync(
       path.join(laptop.directory, 'lists.csv'),
       'user,film,date\neve,alien-1979,2024-01-05\neve,heat-1995,2024-01-06\n',

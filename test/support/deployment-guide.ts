@@ -40,7 +40,7 @@ export class DeploymentGuide {
   /** @param command a line of one of the guide's code blocks */
   start(host: Host, command: string, values: Values = {}): RunningCommand {
     expect(COMMANDS, 'the commands of the guide').toContain(command);
-    const name = /^triptych ((?:members|context|backup) [a-z]+|[a-z-]+)/.exec(command)![1]!;
+    const name = /^triptych ((?:members|context|backup|catalog) [a-z]+|[a-z-]+)/.exec(command)![1]!;
     this.#names.push(name);
     const all = { ...this.valuesOf(host), ...values };
     const args = command.slice(`triptych ${name}`.length).split(' ').slice(1);

@@ -3,6 +3,7 @@ import { Command, Option } from '@commander-js/extra-typings';
 import { ID_PATTERN } from '@app/contracts';
 import { CATALOG_FIELDS, type CatalogPorts, exportCatalog, importCatalog, loadSamples, removeFilms } from '@app/import';
 import { counted, UsageError } from '@app/terminal';
+import { confirm } from '../confirm.js';
 import type { Context } from '../context.js';
 import { type JobOptions, rejectConflicts, runJob } from '../list-job.js';
 import { jsonOption, report, withClusterOptions } from '../options.js';
@@ -21,6 +22,12 @@ const editCommand = (name: string) =>
   withClusterOptions(new Command(name))
     .option('--dry-run', 'report what would change, and change nothing')
     .addOption(jsonOption());
+
+/** Adds the entry for the audit log, unless the command changes nothing. */
+const audited = <T extends { readonly dryRun?: boolean; readonly replace?: boolean }>(command: string, options: T) => ({
+  ...options,
+  ...(!options.dryRun && { audit: { action: `catalog ${command}${options.replace ? ' --replace' : ''}` } }),
+});
 
 const repeatable = (text: string, earlier: readonly string[] = []): string[] => [...earlier, text];
 
@@ -58,12 +65,12 @@ export const catalogImportSyntax = () =>
 export function catalog(context: Context): Command {
   /** Runs a job, and prints its result with `--json`. */
   const run = (
-    { data, context: name, json }: Pick<JobOptions, 'data' | 'context' | 'json'>,
+    { data, context: name, json, audit }: Pick<JobOptions, 'data' | 'context' | 'json' | 'audit'>,
     job: (ports: CatalogPorts) => Promise<unknown>,
   ): Promise<void> =>
     runJob(
       context,
-      { data, context: name, json, workers: 1, reportsAs: `catalog-${hostname()}-${process.pid}` },
+      { data, context: name, json, audit, workers: 1, reportsAs: `catalog-${hostname()}-${process.pid}` },
       async ({ engine }, ports) => {
         report(context, json, await job({ ...ports, target: engine.store }), []);
         return true;
@@ -71,7 +78,7 @@ export function catalog(context: Context): Command {
     );
 
   const importFile = catalogImportSyntax().action((file, options) =>
-    run(options, (ports) => importCatalog(file, options, ports)),
+    run(audited('import', options), (ports) => importCatalog(file, options, ports)),
   );
 
   const exportFile = withClusterOptions(new Command('export'))
@@ -104,8 +111,8 @@ export function catalog(context: Context): Command {
     .argument('[ids...]', 'the ids of films')
     .option('--file <file>', 'a file with one id on each line, or with an id column')
     .addOption(new Option('--all', 'remove every film').conflicts('file'))
-    .option('--yes', 'confirm --all')
-    .action((ids, { file, all, yes, ...options }) => {
+    .option('--yes', 'do not ask for confirmation of --all')
+    .action(async (ids, { file, all, yes, ...options }) => {
       const invalid = ids.find((id) => !ID_PATTERN.test(id));
       if (invalid !== undefined)
         throw new UsageError(`${JSON.stringify(invalid)} is not a film id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
@@ -113,15 +120,21 @@ export function catalog(context: Context): Command {
       if (!all && ids.length === 0 && file === undefined)
         throw new UsageError('name the films to remove: give their ids, --file FILE or --all');
       if (all && !yes && !options.dryRun)
-        throw new UsageError('--all removes every film from the catalog: confirm with --yes, or preview with --dry-run');
-      return run(options, (ports) => removeFilms(all ? 'all' : { ids, file }, options, ports));
+        await confirm({
+          question: 'Remove every film from the catalog?',
+          risk: '--all removes every film from the catalog',
+          declined: 'nothing was removed',
+        });
+      return run(audited(all ? 'remove --all' : 'remove', options), (ports) =>
+        removeFilms(all ? 'all' : { ids, file }, options, ports),
+      );
     });
 
   const samples = editCommand('samples')
     .summary('add the sample films')
     .description('Adds the sample films to the catalog. They overwrite films with the same ids.')
     .option('--replace', 'remove all other films')
-    .action((options) => run(options, (ports) => loadSamples(options, ports)));
+    .action((options) => run(audited('samples', options), (ports) => loadSamples(options, ports)));
 
   const group = new Command('catalog')
     .summary('import, export and remove films')

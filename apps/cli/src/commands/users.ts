@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { createInterface } from 'node:readline/promises';
 import { buffer } from 'node:stream/consumers';
 import { Command } from '@commander-js/extra-typings';
 import { lastValueFrom } from 'rxjs';
@@ -11,6 +10,7 @@ import type { Connection, JobPorts } from '@app/migration-control';
 import { erasureView, eraseUsers, exportUser, listErasures, parseUserIds } from '@app/privacy';
 import { CommandError, counted, tableOf, UsageError } from '@app/terminal';
 import { systemClock, systemRandom } from '@app/time';
+import { confirm } from '../confirm.js';
 import type { Context } from '../context.js';
 import { type JobOptions, runJob } from '../list-job.js';
 import { jsonOption, report, withClusterOptions } from '../options.js';
@@ -44,7 +44,7 @@ export function users(context: Context): Command {
     .action(async (given, { file, yes, ...options }) => {
       const ids = [...new Set([...given.map(readUser), ...(file === undefined ? [] : await readIds(file))])];
       if (ids.length === 0) throw new UsageError(file === undefined ? 'name a user, or pass --file' : `${file} has no user ids`);
-      if (!yes) await confirm(ids);
+      if (!yes) await confirmErasure(ids);
       const terms = { reportsAs: `users-${hostname()}-${process.pid}`, audit: { action: 'erase users', count: ids.length } };
       return run({ ...options, ...terms }, async ({ engine }, { output, signal }) => {
         const progress = output.progress({ label: 'erasing', unit: 'users', total: ids.length });
@@ -107,13 +107,11 @@ function saveTo(file: string, text: string): void {
   }
 }
 
-async function confirm(ids: readonly string[]): Promise<void> {
+function confirmErasure(ids: readonly string[]): Promise<void> {
   const who = ids.length <= 5 ? ids.join(', ') : counted(ids.length, 'user');
-  if (!process.stdin.isTTY) throw new UsageError(`erasing ${who} cannot be undone: confirm with --yes`);
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const answer = await terminal
-    .question(`Erase all data of ${who}? This cannot be undone. Type yes to continue: `)
-    .catch(() => '');
-  terminal.close();
-  if (answer.trim().toLowerCase() !== 'yes') throw new CommandError('nothing was erased');
+  return confirm({
+    question: `Erase all data of ${who}? This cannot be undone.`,
+    risk: `erasing ${who} cannot be undone`,
+    declined: 'nothing was erased',
+  });
 }
