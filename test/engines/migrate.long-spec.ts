@@ -54,7 +54,8 @@ describe.skipIf(!isSelected('test/engines/migrate.long-spec.ts') || lacks('cassa
       );
       await session.close();
       const environment = { ...process.env, TRIPTYCH_USER_LIMIT: '100000', TRIPTYCH_CASSANDRA_DATACENTER: DATACENTER };
-      cluster = await localCluster({ nodesPerZone: 1, migration: { from: 'cassandra', contactPoints }, environment });
+      const load = () => Promise.reject(new Error('the sample films must not be loaded into the target of a migration'));
+      cluster = await localCluster({ nodesPerZone: 1, migration: { from: 'cassandra', contactPoints }, environment, load });
     }, 300_000);
     afterAll(async () => {
       await devices?.stop();
