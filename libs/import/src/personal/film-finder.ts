@@ -39,17 +39,19 @@ export class FilmFinder {
   }
 
   find(given: Description): Finding {
-    const named = this.#byId.get(given.film);
-    if (named !== undefined) return { status: 'found', film: named, by: 'id' };
-    const hasTitle = given.title !== '' || given.originalTitle !== '';
-    // A column named "film" can hold titles instead of ids. A number, however, is an id that the catalog lacks.
-    if (!hasTitle && /\p{L}/u.test(given.film))
-      return this.#find({ ...given, ...(given.year === null ? splitYear(given.film) : { title: given.film }) });
+    const { film, title, year } = given;
+    const named = this.#byId.get(film);
+    if (title === '' && film !== '') {
+      if (named !== undefined && (year ?? named.year) === named.year) return { status: 'found', film: named, by: 'id' };
+      // A column named "film" can hold titles. A number without a year, however, is an id that the catalog lacks.
+      const asTitle = year !== null ? { title: film } : /\p{L}/u.test(film) ? splitYear(film) : {};
+      return this.#find({ ...given, ...asTitle });
+    }
     const finding = this.#find(given);
-    // The person has named a film, so no other film may take its place.
-    return given.film === ''
-      ? finding
-      : { status: 'missing', candidates: finding.status === 'found' ? [finding.film] : finding.candidates };
+    const candidates = finding.status === 'found' ? [finding.film] : finding.candidates;
+    // A column such as "movieId" may hold the ids of another catalog, so its id counts only if the rest of the row agrees.
+    if (named !== undefined && (given.isChosen || candidates.includes(named))) return { status: 'found', film: named, by: 'id' };
+    return given.isChosen ? { status: 'missing', candidates } : finding;
   }
 
   #find({ title, originalTitle, year, kind, externalIds }: Description): Finding {

@@ -179,7 +179,16 @@ it('half stars and scales of ten also convert in a file of many users', async ()
 describe('among the sample films', () => {
   const finder = new FilmFinder(readFilms());
   const find = (title: string, year: number | null, rest: Partial<Description> = {}): string => {
-    const finding = finder.find({ film: '', title, originalTitle: '', year, kind: null, externalIds: {}, ...rest });
+    const finding = finder.find({
+      film: '',
+      isChosen: false,
+      title,
+      originalTitle: '',
+      year,
+      kind: null,
+      externalIds: {},
+      ...rest,
+    });
     return finding.status === 'found' ? finding.film.id : [finding.status, ...finding.candidates.map(({ id }) => id)].join(' ');
   };
 
@@ -206,6 +215,14 @@ describe('among the sample films', () => {
     for (const { id, title, year } of others) expect(find(title, year)).toMatch(new RegExp(`^ambiguous.* ${id}( |$)`));
     expect(others.length).toBeLessThan(5);
   });
+});
+
+it("never takes another catalog's id, or a title, for an id of this catalog", async () => {
+  const bench = new FilmBench();
+  await bench.importCatalog('id,title,year\n1,Ran,1985\n300,Brazil,1985\n7,300,2007\n8,Solaris,1972\n9,Solaris,2002\n');
+  await bench.importList('movie_id,title\n300,Ran (1985)\n9,Solaris\n1,Heat\n', '--undated 2023-01-01');
+  await bench.importList('film,year\n300,2007\n', '--undated 2023-01-01');
+  expect(await bench.list()).toEqual(['1 2023-01-01', '9 2023-01-01', '7 2023-01-01']);
 });
 
 describe('films that are not found', () => {

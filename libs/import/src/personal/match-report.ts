@@ -21,13 +21,16 @@ export interface Unmatched extends Pick<Entry, 'line' | 'title' | 'year' | 'kind
 
 const CANDIDATES_SHOWN = 10;
 
+const namedFilm = ({ film, isChosen, title }: Entry): string => (isChosen || title === '' ? film : '');
+
 export function unmatchedOf(matches: readonly Match[], status: 'missing' | 'ambiguous'): Unmatched[] {
-  return matches.flatMap(({ entry: { line, film, title, originalTitle, year, kind, externalIds }, finding }) => {
+  return matches.flatMap(({ entry, finding }) => {
+    const { line, title, originalTitle, year, kind, externalIds } = entry;
     if (finding.status !== status) return [];
     const candidates = finding.candidates
       .slice(0, CANDIDATES_SHOWN)
       .map(({ id, title, year, director }) => ({ id, title, year, director }));
-    return [{ line, film: film || null, title: title || originalTitle, year, kind, externalIds, candidates }];
+    return [{ line, film: namedFilm(entry) || null, title: title || originalTitle, year, kind, externalIds, candidates }];
   });
 }
 
@@ -59,7 +62,7 @@ export function reportOf(table: PersonalList['table'], matches: readonly Match[]
     const isFound = finding.status === 'found';
     const candidates = isFound ? [] : finding.candidates.slice(0, CANDIDATES_SHOWN);
     const texts = [
-      isFound ? finding.film.id : entry.film,
+      isFound ? finding.film.id : namedFilm(entry),
       finding.status,
       candidates.map(({ id, title, year, director }) => id + details(title, year, director)).join(' | '),
       entry.title,

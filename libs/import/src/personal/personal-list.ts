@@ -30,6 +30,8 @@ export interface PersonalOptions
 export interface Description {
   /** An id in the catalog. */
   readonly film: string;
+  /** Whether the person has chosen `film`, so that it overrides the rest of the description. */
+  readonly isChosen: boolean;
   readonly title: string;
   readonly originalTitle: string;
   readonly year: number | null;
@@ -96,7 +98,7 @@ export async function readPersonalList(
   const described = rows.flatMap(
     (row) =>
       errors.collect(() =>
-        within(file, row.line, () => ({ description: descriptionOf(row), ...fieldRowOf(row, table, options) })),
+        within(file, row.line, () => ({ description: descriptionOf(row, options), ...fieldRowOf(row, table, options) })),
       ) ?? [],
   );
   const fieldRows = {
@@ -196,7 +198,7 @@ function ofProfile(
 const hasValue = (row: Row, field: PersonalField): boolean => !/^(?:|0+(?:[.,]0+)?|-[12])$/.test(row.text(field));
 const isRated = (row: Row): boolean => hasValue(row, 'stars') || hasValue(row, 'thumbs');
 
-function descriptionOf(row: Row): Description {
+function descriptionOf(row: Row, { column }: PersonalOptions): Description {
   const written = row.verbatim('title');
   const year = yearIn(row.text('year') || row.text('released'));
   const ids = ID_SYSTEMS.filter((system) => row.text(system) !== '').map(
@@ -205,6 +207,7 @@ function descriptionOf(row: Row): Description {
   const linked = idInUrl(row.text('url'));
   const description = {
     film: row.verbatim('film'),
+    isChosen: row.verbatim('film') !== '' && (column?.film !== undefined || plainName(row.nameOf('film')) === 'film'),
     ...(year === null ? splitYear(written) : { title: written, year }),
     originalTitle: row.verbatim('original-title'),
     // Letterboxd does not state the type, because it lists only films.
