@@ -178,14 +178,15 @@ const clientMinimizer = {
 /**
  * The device client as one module, compiled for Chromium 68, which many TVs run.
  * @param {string} outputPath the folder of client.js
+ * @param {'client' | 'offline'} name `offline` includes the offline queue
  */
-export function clientConfigurationOf(outputPath = path.join(root, 'dist/client')) {
+export function clientConfigurationOf(outputPath = path.join(root, 'dist/client'), name = 'client') {
   return {
     context: root,
     mode: 'production',
     target: ['web', 'es2018'],
     devtool: false,
-    entry: { client: path.join(root, 'libs/client/src/index.ts') },
+    entry: { [name]: path.join(root, 'libs/client/src', name === 'client' ? '' : name, 'index.ts') },
     output: { path: outputPath, filename: '[name].js', module: true, library: { type: 'modern-module' } },
     resolve: { extensions: ['.ts'], extensionAlias: { '.js': ['.ts'] } },
     module: {

@@ -53,14 +53,14 @@ async function compile(groups, output) {
   const { rspack } = await import('@rspack/core');
   const { clientConfigurationOf, configurationOf, pageConfigurationOf, tvConfigurationOf } = await import('../rspack.config.mjs');
   const programs = Object.assign({}, ...groups.map((group) => PROGRAMS[group]));
-  const forBrowsers = { console: pageConfigurationOf, tv: tvConfigurationOf, client: clientConfigurationOf };
+  const forBrowsers = { console: pageConfigurationOf, tv: tvConfigurationOf };
+  for (const name of Object.keys(PROGRAMS.client))
+    forBrowsers[name] = () => clientConfigurationOf(path.join(output, 'client'), name);
   // One compilation per program: in a shared compilation, the imports of one program would change the other bundles.
   const configurations = Object.entries(programs)
     .filter(([, source]) => source === null || existsSync(path.join(root, source)))
     .map(
-      ([name, source]) =>
-        forBrowsers[name]?.(name === 'client' ? path.join(output, name) : output) ??
-        configurationOf({ [`apps/${name}`]: path.join(root, source) }, output),
+      ([name, source]) => forBrowsers[name]?.(output) ?? configurationOf({ [`apps/${name}`]: path.join(root, source) }, output),
     );
   const stats = await new Promise((resolve, reject) => {
     rspack(configurations, (error, result) => (error ? reject(error) : resolve(result)));

@@ -11,6 +11,7 @@ const folder = path.join(root, 'dist/libraries');
 const readJson = (file) => JSON.parse(readFileSync(path.join(root, file), 'utf8'));
 const { dependencies, peerDependencies, peerDependenciesMeta } = readJson('package.json');
 const ALWAYS_INSTALLED = Object.keys({ ...dependencies, ...peerDependencies }).filter((name) => !peerDependenciesMeta[name]);
+const isClient = (name) => name.split('/')[0] === 'client';
 const importPath = (from, to) => path.relative(path.dirname(from), to).replace(/^(?!\.)/, './');
 
 function write(file, text) {
@@ -28,7 +29,7 @@ async function writeCode() {
     const code = importPath(at, path.join(folder, 'bundle', chunks[0].fileName));
     write(`${at}.cjs`, `module.exports = require('${code}');\n`);
     // Browsers need a real ES module, so the client has a separate build in dist/client.
-    if (name === 'client') continue;
+    if (isClient(name)) continue;
     const nest = new Set(externals.map(packageOf).filter((external) => external.startsWith('@nestjs/')));
     const load = nest.size === 0 ? `import library from '${code}';` : loadAfter(nest, code);
     write(`${at}.js`, `${load}\nexport const { ${chunks[0].exports.join(', ')} } = library;\n`);
@@ -100,7 +101,7 @@ function writeTypes() {
   write(path.join(types, 'package.json'), '{ "type": "commonjs" }\n');
   for (const [name, source] of Object.entries(LIBRARY_SOURCES)) {
     const at = path.join(folder, name);
-    for (const extension of name === 'client' ? ['d.cts'] : ['d.cts', 'd.ts'])
+    for (const extension of isClient(name) ? ['d.cts'] : ['d.cts', 'd.ts'])
       write(`${at}.${extension}`, `export * from '${importPath(at, path.join(types, moduleOf(source)))}';\n`);
   }
 }

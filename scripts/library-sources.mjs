@@ -1,6 +1,7 @@
 /** The source file of each library, by its import path below the package's name. package.json exports the same paths. */
 export const LIBRARY_SOURCES = {
   client: 'libs/client/src/index.ts',
+  'client/offline': 'libs/client/src/offline/index.ts',
   store: 'libs/published/src/store.ts',
   circuit: 'libs/published/src/circuit.ts',
   services: 'libs/published/src/services.ts',

@@ -28,7 +28,7 @@ export const PROGRAMS = {
     'drill/generator': 'apps/drill/src/generator.ts',
     'drill/undo-guard': 'apps/drill/src/undo-guard.ts',
   },
-  client: { client: BROWSER },
+  client: { client: BROWSER, offline: BROWSER },
   sim: { 'sim/run': 'test/simulation/run.ts' },
   examples: Object.fromEntries(EXAMPLES.map((file) => [`examples/${file.slice(0, -'.ts'.length)}`, `examples/${file}`])),
   bench: Object.fromEntries(

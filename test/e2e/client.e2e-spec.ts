@@ -10,6 +10,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createClient, type Client } from '@app/client';
+import { type Conflict, createOfflineClient } from '@app/client/offline';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ZoneFaults } from '../../libs/console-server/src/zone-faults.js';
@@ -24,6 +25,8 @@ const NO_BROWSER = existsSync(EXECUTABLE)
 const BUNDLE = path.resolve('dist/client/client.js');
 /** The default deadline of a call. */
 const CALL_MS = 10_000;
+const KNOWN = 'triptych.known.offline-node';
+const FIFTY = Array.from({ length: 50 }, (_, at) => `film-${at}`);
 
 let cluster: LocalCluster;
 let gateways: string[];
@@ -55,6 +58,82 @@ it('the first example of docs/use/client.md adds a film and shows the list', asy
   }
 });
 
+it('an offline queue tells an unchanged list from one that only looks unchanged, on any gateway', async () => {
+  const stored = new Map<string, string>();
+  const conflicts: Conflict[] = [];
+  const start = (gateway: string, isOnline: boolean) =>
+    createOfflineClient({
+      gateways: [gateway],
+      user: 'offline-node',
+      fetch: (url, init) => (isOnline ? fetch(url, init) : Promise.reject(new Error('offline'))),
+      queueStorage: { getItem: (key) => stored.get(key), setItem: (key, value) => stored.set(key, value), removeItem() {} },
+      onConflict: (conflict) => conflicts.push(conflict),
+    });
+  const phone = createClient({ gateways, user: 'offline-node' });
+  await phone.favorites.add('first', { consistency: 'all' });
+  const addOffline = async (film: string, meanwhile: () => Promise<unknown>): Promise<string[]> => {
+    let shown: readonly unknown[] = [];
+    const { length } = await phone.favorites.all({ consistency: 'all' });
+    const before = start(gateways[0]!, true);
+    before.favorites.follow(({ items }) => (shown = items));
+    await eventually(
+      () => before.status.following === 'live' && shown.length === length && stored.has(KNOWN),
+      CALL_MS,
+      'the list is stored',
+    );
+    before.close();
+    const offline = start(gateways[0]!, false);
+    await offline.favorites.add(film);
+    await offline.queue.flush().catch(() => {});
+    offline.close();
+    await meanwhile();
+    const after = start(gateways[1]!, true);
+    await eventually(
+      () =>
+        after.queue.flush().then(
+          () => true,
+          () => false,
+        ),
+      CALL_MS,
+      'the queue is sent',
+    );
+    after.close();
+    stored.delete(KNOWN);
+    return (await phone.favorites.all()).map(({ filmId }) => filmId);
+  };
+  expect([await addOffline('kept', async () => {}), conflicts]).toEqual([['first', 'kept'], []]);
+  const addAndRemove = () => phone.favorites.add('gone').then(() => phone.favorites.remove('gone'));
+  expect([await addOffline('gone', addAndRemove), conflicts]).toMatchObject([
+    ['first', 'kept'],
+    [{ reason: 'unknown', isApplied: false }],
+  ]);
+});
+
+it('every route of a list and an account works through the client', async () => {
+  const statuses: number[] = [];
+  const counting: typeof fetch = async (url, init) => {
+    const response = await fetch(url, init);
+    statuses.push(response.status);
+    return response;
+  };
+  const client = createClient({ gateways, user: 'every-route', fetch: counting });
+  const { favorites } = client;
+  const results = await favorites.batch({ add: ['heat-1995', 'events', 'alien-1979'], remove: ['none'] });
+  expect(results.map(({ result }) => result)).toEqual(['added', 'added', 'added', 'absent']);
+  expect([await favorites.has('events'), await favorites.has('none')]).toEqual([true, false]);
+  const page = () => favorites.list({ order: 'desc', sort: 'position', limit: 1 });
+  expect([await page(), await page()]).toMatchObject([1, 2].map(() => ({ total: 3, items: [{ filmId: 'alien-1979' }] })));
+  expect(statuses).toContain(304);
+  expect(await client.request('PUT', '/v1/users/every-route/ratings/heat-1995', { body: { stars: 4 } })).toMatchObject({
+    stars: 4,
+  });
+  expect(await client.ratings.getMany(['none', 'heat-1995'])).toMatchObject([{ stars: 4 }]);
+  expect(await favorites.clear()).toBe(3);
+  expect(await client.exportUser()).toMatchObject({ favorites: [], ratings: [{ stars: 4 }] });
+  const { erasedAt } = await client.eraseUser();
+  expect(await client.exportUser()).toMatchObject({ ratings: [], erasedAt });
+});
+
 /** A page as a TV has it: a list that follows, a field and a button. */
 const pageFor = (urls: readonly string[]): string => `<!doctype html><meta charset=utf-8><title>TV</title>
 <input><button>Add</button><p id=outcome></p><p id=zone></p><p id=list></p>
@@ -84,6 +163,15 @@ const pageFor = (urls: readonly string[]): string => `<!doctype html><meta chars
   };
 </script>`;
 
+const offlinePageFor = (urls: readonly string[]): string => `<!doctype html><meta charset=utf-8><title>TV</title>
+<p id=list></p><p id=conflicts></p>
+<script type=module>
+  import { createOfflineClient } from '/offline.js';
+  const onConflict = ({ change, isApplied }) => isApplied || (document.getElementById('conflicts').textContent += change.filmId);
+  self.client = createOfflineClient({ gateways: ${JSON.stringify(urls)}, user: 'offline-page', device: 'TV', onConflict });
+  client.favorites.follow(({ items }) => (document.getElementById('list').textContent = items.map(({ filmId }) => filmId).join(' ')));
+</script>`;
+
 describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
   let server: Server;
   let browser: Browser;
@@ -97,6 +185,9 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
     const files: Record<string, readonly [type: string, body: string]> = {
       '/': ['text/html', pageFor(gateways)],
       '/client.js': ['text/javascript', readFileSync(BUNDLE, 'utf8')],
+      '/blank': ['text/html', '<!doctype html><title>TV</title>'],
+      '/offline': ['text/html', offlinePageFor(gateways)],
+      '/offline.js': ['text/javascript', readFileSync('dist/client/offline.js', 'utf8')],
     };
     server = createServer(({ url = '' }, response) => {
       const [type, body] = files[url] ?? ['text/plain', ''];
@@ -132,6 +223,69 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
       `everybody sees ${film}`,
     );
 
+  /**
+   * Makes fifty adds and fifty ratings at once, with the given gateway tried first.
+   * @returns the list, the number of requests that served the adds, and the largest number of ratings in flight
+   */
+  const fiftyAtOnce = async (user: string, first: string) => {
+    const blank = await browser.newPage();
+    await blank.goto(`${page.url()}blank`);
+    const result = await blank.evaluate<{ films: string[]; adds: number; ratings: number }>(`(async () => {
+      const { createClient } = await import('/client.js');
+      const [adds, inFlight, films] = [new Set(), [], ${JSON.stringify(FIFTY)}];
+      let client, ratings = 0;
+      const counting = (url, init) => {
+        if (url.includes('/ratings/') && url.startsWith('${first}')) inFlight.push(init.signal);
+        ratings = Math.max(ratings, inFlight.filter(({ aborted }) => !aborted).length);
+        return fetch(url, init).finally(() => inFlight.includes(init.signal) && inFlight.splice(inFlight.indexOf(init.signal), 1));
+      };
+      do client = createClient({ gateways: ${JSON.stringify(gateways)}, user: '${user}', fetch: counting, deadlineMs: 30000 });
+      while (client.status.gateway !== '${first}');
+      client.onStatus((_, activity) => activity && /^P.*favorites/.test(activity.request) && adds.add(activity.call));
+      await Promise.all(films.map((film) => Promise.all([client.favorites.add(film), client.ratings.set(film, 3)])));
+      return { films: (await client.favorites.all()).map(({ filmId }) => filmId), adds: adds.size, ratings };
+    })()`);
+    await blank.close();
+    return result;
+  };
+
+  it("keeps the order of fifty adds, and leaves no request in the browser's queue", async () => {
+    expect(await fiftyAtOnce('fifty', gateways[0]!)).toEqual({ films: FIFTY, adds: 2, ratings: 4 });
+  });
+
+  it('shows changes made offline in two windows and after a reload, and sends them except for a conflict', async () => {
+    const phone = createClient({ gateways, user: 'offline-page' });
+    await phone.favorites.batch({ add: ['a', 'b', 'c'] });
+    const context = await browser.newContext();
+    context.on('weberror', (error) => void pageErrors.push(error.error().message));
+    const [tv, second] = [await context.newPage(), await context.newPage()];
+    const shows = (window: Page, films: string) =>
+      eventually(async () => (await window.locator('#list').textContent()) === films, 3 * CALL_MS, `the page shows ${films}`);
+    await tv.goto(`${page.url()}offline`);
+    await shows(tv, 'a b c');
+    await tv.waitForFunction("localStorage.getItem('triptych.known.offline-page')");
+
+    // The page itself stays available, as an installed application does.
+    await context.route('**/v1/**', (route) => route.abort('internetdisconnected'));
+    await Promise.all([tv.reload(), second.goto(tv.url())]);
+    await shows(tv, 'a b c');
+    await tv.evaluate("Promise.all([client.favorites.add('x'), client.favorites.remove('a'), client.favorites.remove('b')])");
+    await shows(second, 'c x');
+    await second.evaluate("client.favorites.move('x', 'first')");
+    await shows(tv, 'x c');
+    await tv.reload();
+    await shows(tv, 'x c');
+
+    await phone.favorites.remove('b');
+    await phone.favorites.add('b');
+    await context.unrouteAll();
+    await Promise.all([shows(tv, 'x c b'), shows(second, 'x c b')]);
+    await tv.evaluate('client.queue.flush()');
+    expect((await phone.favorites.all()).map(({ filmId }) => filmId)).toEqual(['x', 'c', 'b']);
+    expect([await tv.locator('#conflicts').textContent(), pageErrors]).toEqual(['b', []]);
+    await context.close();
+  });
+
   it.each([
     ['killed', (zone: string) => cluster.kill(zone), (zone: string) => cluster.start(zone)],
     ['cut off', (zone: string) => wire().inject(zone, 'cut'), (zone: string) => wire().heal(zone)],
@@ -151,6 +305,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
       await node.favorites.add(`node-${film}`);
       await everybodySees(film);
       await everybodySees(`node-${film}`);
+      if (what === 'killed') expect((await fiftyAtOnce('fifty-killed', cluster.gateway(zone.at(-1)!))).films).toEqual(FIFTY);
       console.log(`${zone} ${what}: the page added a film in ${tookMs.toFixed(0)} ms`);
     } finally {
       await undo(zone);

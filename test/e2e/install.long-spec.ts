@@ -14,7 +14,9 @@ import { eventually } from '../support/local-cluster.js';
 const INSTALL_MS = 60_000;
 const START_MS = 90_000;
 const NAME = '@triptych-queue/triptych';
-const WITHOUT_NEST = ['client', 'store', 'circuit', 'services', 'gateway', 'gateway/testing'].map((name) => `${NAME}/${name}`);
+const WITHOUT_NEST = ['client', 'client/offline', 'store', 'circuit', 'services', 'gateway', 'gateway/testing'].map(
+  (name) => `${NAME}/${name}`,
+);
 
 /** The first example of a library in docs/extend/libraries.md. */
 const exampleOf = (library: string): string =>
@@ -82,7 +84,7 @@ it('has libraries that need no Nest, with the same objects in CommonJS and ESM',
     for (const name of ${JSON.stringify(WITHOUT_NEST)}) {
       const [imported, required] = [await import(name), createRequire(import.meta.url)(name)];
       assert.deepEqual(Object.keys(imported).sort(), Object.keys(required).sort());
-      if (!name.endsWith('/client')) for (const key in required) assert.strictEqual(imported[key], required[key]);
+      if (!name.includes('/client')) for (const key in required) assert.strictEqual(imported[key], required[key]);
     }`,
   );
   expect(await installed.run('node', 'both.js')).toBe('');

@@ -10,6 +10,7 @@ import { readSource, ROOT } from './source-tree.js';
 await requireCurrentBuild('client');
 
 const MAX_BYTES = 10_000;
+const OFFLINE_MAX_BYTES = 20_000;
 
 describe('the bundle of the device client', () => {
   const folder = path.join(ROOT, 'dist/client');
@@ -23,6 +24,13 @@ describe('the bundle of the device client', () => {
   it('has only syntax of Chromium 68, and reaches the platform through one global', () => {
     expect(isEs2018(code)).toBe(true);
     expect(platformGlobals(code)).toEqual(['self']);
+  });
+
+  it('has a second form with the offline queue, of at most 20 kB, for the same platforms', () => {
+    const offline = readFileSync(path.join(folder, 'offline.js'), 'utf8');
+    expect([code, offline].map((each) => each.includes('createOfflineClient'))).toEqual([false, true]);
+    expect(gzipSync(offline, { level: 9 }).length).toBeLessThanOrEqual(OFFLINE_MAX_BYTES);
+    expect([isEs2018(offline), platformGlobals(offline)]).toEqual([true, ['self']]);
   });
 
   it('shortens no property name that an application, the API or the platform uses', () => {
@@ -41,10 +49,13 @@ describe('the bundle of the device client', () => {
 
   it('calls only methods of Chromium 68, and needs no types of browsers or Node', () => {
     const newer = path.join(ROOT, 'libs/client/src/newer.ts');
-    const errors = errorsInEs2018([path.join(ROOT, 'libs/client/src/index.ts')], {
-      [newer]:
-        "import { platform } from './platform.js'; export const x = [[1].at(-1), Object.fromEntries([]), platform.structuredClone(1), setTimeout];",
-    });
+    const errors = errorsInEs2018(
+      ['index.ts', 'offline/index.ts'].map((name) => path.join(ROOT, 'libs/client/src', name)),
+      {
+        [newer]:
+          "import { platform } from './platform.js'; export const x = [[1].at(-1), Object.fromEntries([]), platform.structuredClone(1), setTimeout];",
+      },
+    );
     expect(errors.filter((error) => !error.startsWith('newer.ts'))).toEqual([]);
     // What it is to find.
     expect(errors.map((error) => /'(\w+)'/.exec(error)?.[1])).toEqual(['at', 'fromEntries', 'structuredClone', 'setTimeout']);
@@ -52,6 +63,8 @@ describe('the bundle of the device client', () => {
 
   it('has types that an app for browsers can use, and that find its mistakes', () => {
     const app = `import { createClient, type Favorite, type ListUpdate } from './client.js';
+      import { createOfflineClient } from './offline.js';
+      createOfflineClient({ gateways: ['/'], user: 'ann', queueStorage: localStorage, onConflict: ({ change }) => change.filmId });
       const client = createClient({ gateways: ['/'], user: 'ann', fetch, storage: localStorage, token: async () => 'token' });
       export const stop: () => void = client.favorites.follow(({ items }: ListUpdate) => console.log(items[0]?.filmId));
       export const added: Promise<Favorite> = client.favorites.add('heat-1995', { signal: new AbortController().signal, position: 'first' });
@@ -61,8 +74,8 @@ describe('the bundle of the device client', () => {
   });
 });
 
-it('the examples of docs/use/client.md run in Chromium 68 as they are', () => {
-  const examples = [...readSource('docs/use/client.md').text.matchAll(/```js\n([^]*?)```/g)].map(([, code]) => code!);
+it.each(['client.md', 'offline.md'])('the examples of docs/use/%s run in Chromium 68 as they are', (page) => {
+  const examples = [...readSource(`docs/use/${page}`).text.matchAll(/```js\n([^]*?)```/g)].map(([, code]) => code!);
   expect(examples.length).toBeGreaterThanOrEqual(2);
   // A module may use `await` outside of functions since version 89.
   for (const code of examples) expect([code, isEs2018(code), /\bawait\b/.test(code)]).toEqual([code, true, false]);

@@ -8,6 +8,7 @@ const SMALL = ['rxjs', 'zod', 'msgpackr', 'opossum', '@noble/hashes'];
 const NEST = [...SMALL, 'jose', 'pino', '@nestjs/common', '@nestjs/core', 'reflect-metadata'];
 const ALLOWED: Readonly<Record<keyof typeof LIBRARY_SOURCES, readonly string[]>> = {
   client: [],
+  'client/offline': [],
   store: [...SMALL, 'lmdb'],
   circuit: ['rxjs', 'opossum'],
   services: SMALL,

@@ -62,6 +62,14 @@ export interface ContinueWatching {
   readonly degraded: boolean;
 }
 
+export interface EraseUser {
+}
+
+export interface Erasure {
+  readonly userId: string;
+  readonly erasedAt: string;
+}
+
 export interface Favorite {
   readonly filmId: string;
   readonly addedAt: string;
@@ -270,6 +278,42 @@ export interface SimilarFilms {
   readonly items: readonly Film[];
   /** The list may be out of date. */
   readonly degraded: boolean;
+}
+
+export interface UserExport {
+  readonly userId: string;
+  readonly exportedAt: string;
+  /** When this user id was last erased, or null if it never was. */
+  readonly erasedAt: string | null;
+  readonly favorites: readonly {
+    readonly filmId: string;
+    readonly addedAt: string;
+    readonly addedFrom: {
+      readonly zone: string | null;
+      readonly device: string | null;
+    };
+    /** The genre that the film had when it was added. */
+    readonly genre: string | null;
+  }[];
+  readonly bookmarks: readonly {
+    readonly filmId: string;
+    readonly secondsWatched?: number;
+    readonly at: string;
+  }[];
+  readonly ratings: readonly {
+    readonly filmId: string;
+    readonly stars?: number;
+    readonly at: string;
+  }[];
+  /** Every list that was ever declared in this cluster, by name. */
+  readonly lists: Readonly<Record<string, readonly {
+    readonly itemId: string;
+    /** The stored value, or null if there is none. */
+    readonly value: unknown;
+    readonly writtenAt: string;
+  }[]>>;
+  /** Data from sources that the gateway registers, by name. */
+  readonly external: Readonly<Record<string, unknown>>;
 }
 
 /** docs/use/errors.md describes each of them. */

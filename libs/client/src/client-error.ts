@@ -9,7 +9,11 @@ export type ClientErrorCode =
   /** The response did not come from a gateway, for example because of a wrong URL, a proxy or a captive portal. */
   | 'NOT_A_GATEWAY'
   /** The call was aborted by its signal or by `close()`. The error's name is `AbortError`. */
-  | 'ABORTED';
+  | 'ABORTED'
+  /** The offline queue has reached its limit. */
+  | 'QUEUE_FULL'
+  /** The offline queue's storage is full, unavailable or damaged. */
+  | 'STORAGE_FAILED';
 
 /**
  * - `correct`: the call is invalid and would fail again.

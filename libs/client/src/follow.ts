@@ -40,7 +40,7 @@ export interface FollowOptions {
 /** An option that only the offline queue sets. */
 export interface StepOptions extends FollowOptions {
   /** Called before the listeners after every step of the stream, even if the list looks unchanged. */
-  readonly onStep?: (list: FollowedList) => void;
+  readonly onStep?: (list: FollowedList, update: ListUpdate) => void;
 }
 
 interface Follower extends StepOptions {
@@ -121,7 +121,7 @@ export function makeFollow(
     const showStep = (): void => {
       const update = list.update();
       (update.changes || []).forEach(({ filmId }) => endWait(filmId));
-      followers.forEach(({ onStep }) => onStep && onStep(list));
+      followers.forEach(({ onStep }) => onStep && onStep(list, update));
       show(update);
     };
 

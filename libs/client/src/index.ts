@@ -34,6 +34,7 @@ export type {
   Bookmark,
   BookmarksPage,
   ContinueWatching,
+  Erasure,
   ErrorCode,
   Favorite,
   FavoritesCount,
@@ -47,4 +48,5 @@ export type {
   Rating,
   RatingsPage,
   SimilarFilms,
+  UserExport,
 } from './api-types.js';

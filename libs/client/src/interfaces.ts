@@ -5,6 +5,7 @@ import type {
   Bookmark,
   BookmarksPage,
   ContinueWatching,
+  Erasure,
   Favorite,
   FavoritesCount,
   FavoritesPage,
@@ -15,6 +16,7 @@ import type {
   Rating,
   RatingsPage,
   SimilarFilms,
+  UserExport,
 } from './api-types.js';
 import type { CallOptions } from './calls.js';
 import type { TokenSource } from './fetch-http.js';
@@ -155,9 +157,9 @@ export interface Client {
   /** Returns the films that the user has started, most recent first. */
   continueWatching(options?: CallOptions & { readonly limit?: number }): Promise<ContinueWatching>;
   /** Returns everything that is stored about the user. */
-  exportUser(options?: CallOptions): Promise<Readonly<Record<string, unknown>>>;
+  exportUser(options?: CallOptions): Promise<UserExport>;
   /** Permanently removes everything that is stored about the user. */
-  eraseUser(options?: CallOptions): Promise<{ readonly userId: string; readonly erasedAt: string }>;
+  eraseUser(options?: CallOptions): Promise<Erasure>;
   /**
    * Calls any route of the gateways, with failover, the session, retry tokens and the bearer token. Redirects are not followed.
    * @param path starts with `/`, is URL-encoded, and has no empty, `.` or `..` segment

@@ -1,7 +1,11 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkPath } from './check.js';
 import type { ClientError } from './client-error.js';
+import { createClient } from './index.js';
 import { answer, lost, problem, refused, type Reply, ScriptedGateways } from './testing/scripted-gateways.js';
 
 const NOTES = '/v1/users/ann/notes';
@@ -61,6 +65,20 @@ describe('a request to a custom route', () => {
     const gateways = failingOnce(reply);
     await gateways.settle(gateways.client.request('POST', NOTES));
     expect(gateways.sent.map(({ gateway }) => gateway)).toEqual([0, 1]);
+  });
+
+  it('sends its bearer token to the gateway, and not to the target of a redirect', async () => {
+    const seen: string[] = [];
+    const server = createServer(({ url, headers }, response) => {
+      seen.push(`${url} ${headers.authorization}`);
+      response.writeHead(307, { location: '/elsewhere', connection: 'close' }).end();
+    }).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const gateways = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`];
+    const request = createClient({ gateways, user: 'ann', token: () => 'secret' }).request('POST', NOTES);
+    await expect(request).rejects.toMatchObject({ code: 'NOT_A_GATEWAY', status: 307 });
+    server.close();
+    expect(seen).toEqual([`${NOTES} Bearer secret`]);
   });
 
   it('can be resumed with its retry token', async () => {

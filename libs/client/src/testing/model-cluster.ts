@@ -23,6 +23,7 @@ export class ModelCluster {
   hasBatches = true;
   capacity = Infinity;
   #entries: { readonly favorite: Favorite; readonly place: number }[] = [];
+  #erasedAt: string | null = null;
   #ticks = 0;
   #version = 1;
   readonly #resumable = new Map<string, Result>();
@@ -85,8 +86,9 @@ export class ModelCluster {
     if (list === 'erase') {
       for (const film of this.films) this.#remove(film, by);
       for (const [name, each] of Object.entries(this.marks)) for (const film of each.keys()) this.#mark(name, film, null, by);
-      return [200, { userId: 'ann', erasedAt: this.#now() }];
+      this.#erasedAt = this.#now();
     }
+    if (list === 'erase' || list === 'export') return [200, { userId: 'ann', erasedAt: this.#erasedAt }];
     if (marks) {
       if (filmId === undefined) return pageOf([...marks.values()]);
       if (method !== 'GET') this.#mark(list, filmId, method === 'PUT' ? body : null, by);

@@ -1,0 +1,109 @@
+/**
+ * Decides whether a delayed change may be sent. Clocks cannot order it against the changes of other devices, so each change
+ * records what this device had seen when the user made it. Whatever differs on the server counts as a later change.
+ */
+import type { Bookmark, Favorite, Rating } from '../api-types.js';
+import type { QueuedChange } from './interfaces.js';
+
+/** A favorite has a `position` only if it came from the event stream. */
+export type Placed = Favorite & { readonly position?: string | undefined };
+export type Item = Placed | Bookmark | Rating;
+
+export interface ListState {
+  readonly items: readonly Placed[];
+  /** The stream's event id, which changes with every write to the list. Null if it is unknown. */
+  readonly version: string | null;
+}
+
+/** Identifies one version of a film's entry. */
+export interface Stamp {
+  readonly written: string;
+  readonly position?: string | undefined;
+}
+
+/** Summarizes a list, so that a change need not store all of it. */
+export interface ListStamp {
+  readonly version: string | null;
+  readonly hash: number;
+  /** The latest `addedAt`, or '' if the list is empty. */
+  readonly newest: string;
+}
+
+/** How likely it is that another device made a change that the film's entry does not show, such as an add and a removal. */
+export type Doubt = typeof NONE | typeof POSSIBLE | typeof LIKELY;
+export const NONE = 0;
+export const POSSIBLE = 1;
+export const LIKELY = 2;
+
+export interface Entry extends QueuedChange {
+  /** The film's entry that the user saw, or null if there was none or it was not known. */
+  readonly base: Stamp | null;
+  /** The list of favorites that the user saw. Null if it was not known, or if this device has changed it since. */
+  readonly listBase: ListStamp | null;
+  readonly doubt: Doubt;
+  /** Whether an attempt to send the change may have taken effect. */
+  readonly wasSent: boolean;
+  /** Whether the application must be told, once the change has taken effect, that it may have undone another change. */
+  readonly isUnsure: boolean;
+}
+
+export const valueOf = (item: Item): number | undefined =>
+  'stars' in item ? item.stars : 'secondsWatched' in item ? item.secondsWatched : undefined;
+
+export function stampOf(item: Item | null | undefined): Stamp | null {
+  if (!item) return null;
+  return 'addedAt' in item ? { written: item.addedAt, position: item.position } : { written: `${item.at} ${valueOf(item)}` };
+}
+
+export function listStampOf({ items, version }: ListState): ListStamp {
+  let hash = 0;
+  let newest = '';
+  for (const { filmId, addedAt } of items) {
+    const text = filmId + addedAt;
+    for (let at = 0; at < text.length; at++) hash = (Math.imul(hash, 31) + text.charCodeAt(at)) | 0;
+    if (addedAt > newest) newest = addedAt;
+  }
+  return { version, hash, newest };
+}
+
+/** Whether the list may have been emptied since `base`, because none of its earlier entries remains. */
+export const mayBeEmptied = (base: ListStamp | null, { items }: ListState): boolean =>
+  items.every(({ addedAt }) => !!base && addedAt > base.newest);
+
+/** @param stamp the stamp of `now` */
+export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListStamp): Doubt {
+  if (!listBase) return POSSIBLE;
+  // Bookmarks and ratings have no version, so the favorites can only reveal an erasure.
+  if (listBase.version && listBase.version === now.version) return list === 'favorites' ? NONE : POSSIBLE;
+  if (listBase.newest && mayBeEmptied(listBase, now)) return LIKELY;
+  const isUnexplained = !!listBase.version && !!now.version && listBase.hash === stamp.hash;
+  return isUnexplained && list === 'favorites' ? LIKELY : POSSIBLE;
+}
+
+/**
+ * - `send`: nobody else has changed the film.
+ * - `unsure`: nothing shows that somebody has, but nothing proves the opposite.
+ * - `done`: the server already has the result.
+ * - `changed` and `unknown`: hold the change back, for that reason.
+ */
+export type Decision = 'send' | 'unsure' | 'done' | 'changed' | 'unknown';
+
+/**
+ * @param theirs the film's entry on the server
+ * @param isInPlace for a move, whether the film is already at the requested position
+ */
+export function decide({ type, value, base, doubt }: Entry, theirs: Item | null, isInPlace: boolean): Decision {
+  const now = stampOf(theirs);
+  if (!theirs || !now) {
+    if (type === 'remove') return 'done';
+    if (base || type === 'move') return 'changed';
+    return doubt === NONE ? 'send' : doubt === LIKELY ? 'unknown' : 'unsure';
+  }
+  const isSame = !!base && base.written === now.written;
+  if (type === 'add' && !isSame) return 'done';
+  if (type === 'set' ? valueOf(theirs) === value && !isSame : type !== 'remove' && isInPlace) return 'done';
+  if (!isSame) return 'changed';
+  if (base.position && now.position) return base.position === now.position ? 'send' : 'changed';
+  // Without both positions, a move by another device cannot be seen.
+  return doubt === NONE || !('addedAt' in theirs) ? 'send' : 'unsure';
+}

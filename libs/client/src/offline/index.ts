@@ -1,0 +1,26 @@
+/** The device client with an offline queue. It is a separate bundle, which has its own copy of the client. See docs/use/offline.md. */
+import { clientOver } from '../client.js';
+import { platformPorts } from '../platform-ports.js';
+import type { OfflineClient, OfflineOptions } from './interfaces.js';
+import { offlineClientOver } from './offline-client.js';
+import { platformOfflinePorts } from './ports.js';
+
+/**
+ * The client follows the list of favorites until it is closed.
+ * @throws ClientError if an option is invalid, or there is no storage
+ */
+export function createOfflineClient(options: OfflineOptions): OfflineClient {
+  const parts = clientOver(options, (urls) => platformPorts(urls, options));
+  return offlineClientOver(parts, platformOfflinePorts(parts.ports, options), options);
+}
+
+export { ClientError } from '../client-error.js';
+export type {
+  Conflict,
+  OfflineClient,
+  OfflineOptions,
+  OfflineQueue,
+  QueuedChange,
+  QueueStatus,
+  QueueStorage,
+} from './interfaces.js';

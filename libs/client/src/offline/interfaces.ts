@@ -1,0 +1,90 @@
+/** The public interface of the offline client. See docs/use/offline.md. */
+import type { AddFavorite, Bookmark, Favorite, Rating } from '../api-types.js';
+import type { ClientError } from '../client-error.js';
+import type { Client, ClientOptions } from '../interfaces.js';
+
+/** A key-value store such as `localStorage`. Its methods may return promises. */
+export interface QueueStorage {
+  getItem(key: string): string | null | undefined | Promise<string | null | undefined>;
+  setItem(key: string, value: string): unknown;
+  removeItem(key: string): unknown;
+}
+
+/** A change that the user has made on this device. */
+export interface QueuedChange {
+  readonly id: string;
+  readonly list: 'favorites' | 'bookmarks' | 'ratings';
+  /** `add` and `move` apply to favorites, and `set` to bookmarks and ratings. */
+  readonly type: 'add' | 'move' | 'set' | 'remove';
+  readonly filmId: string;
+  readonly position?: AddFavorite['position'];
+  /** The seconds watched, or the stars. */
+  readonly value?: number;
+  /** When the change was made, by the device's clock. It is only displayed, and never decides a conflict. */
+  readonly madeAt: string;
+}
+
+export interface Conflict {
+  readonly change: QueuedChange;
+  /**
+   * - `changed`: another device has changed the film since this device last saw it.
+   * - `unknown`: the client cannot rule that out.
+   * - `rejected`: the gateway rejected the change; see `code`.
+   */
+  readonly reason: 'changed' | 'unknown' | 'rejected';
+  /** False if the change is held back until `resolve` is called. True if it has taken effect, and this is only a notice. */
+  readonly isApplied: boolean;
+  /** The film's entry that the client found on the server, or null if there was none. */
+  readonly theirs: Favorite | Bookmark | Rating | null;
+  /** The error code of a rejected change. */
+  readonly code?: ClientError['code'];
+}
+
+export interface OfflineOptions extends ClientOptions {
+  /** Called once for each new conflict, and at startup for each unresolved one. Doing nothing keeps the other device's change. */
+  readonly onConflict: (conflict: Conflict) => void;
+  /**
+   * Called when a change has taken effect. `mayHaveRaced` is true if the change was delayed, and the response does not show
+   * whether another device changed the film in the moment between the client's check and its write.
+   */
+  readonly onSent?: (change: QueuedChange, mayHaveRaced: boolean) => void;
+  /** Called if the stored queue is damaged, or if sending fails for a reason that needs attention, such as denied access. */
+  readonly onError?: (error: ClientError) => void;
+  /** Whether to send a delayed change when there is no sign of a conflict, but no proof against one. Default: `send`. */
+  readonly whenUnsure?: 'send' | 'hold';
+  /** Holds the queue and the last known lists. Default: `storage`. */
+  readonly queueStorage?: QueueStorage;
+  /** A stable id of the signed-in person, which keeps people's queues apart. Default: `user`. Required if `user` is `me`. */
+  readonly account?: string;
+  /** Maximum number of queued changes. Default: 1,000. */
+  readonly changesMax?: number;
+}
+
+export interface QueueStatus {
+  /** The changes that have not been acknowledged, oldest first. */
+  readonly changes: readonly QueuedChange[];
+  /** The conflicts whose changes are held back. */
+  readonly conflicts: readonly Conflict[];
+  /** Whether the last attempt to send the changes failed. */
+  readonly isDelayed: boolean;
+}
+
+export interface OfflineQueue {
+  readonly status: QueueStatus;
+  /**
+   * Calls `listener` with the status immediately, and again after every change.
+   * @returns a function that unsubscribes
+   */
+  onStatus(listener: (status: QueueStatus) => void): () => void;
+  /** Sends the queue now. Resolves once the earlier changes are acknowledged or held back, and rejects if sending fails. */
+  flush(): Promise<void>;
+  /** Ends a conflict. `mine` queues the change again as a new one, and `theirs` discards it. */
+  resolve(conflict: Conflict, keep: 'mine' | 'theirs'): Promise<void>;
+  /** Deletes the queue, the conflicts and the last known lists from the device, for example when the user signs out. */
+  discard(): Promise<void>;
+}
+
+/** Writes of single films resolve once they are stored on the device, and reads include them. */
+export interface OfflineClient extends Client {
+  readonly queue: OfflineQueue;
+}

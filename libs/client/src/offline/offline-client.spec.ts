@@ -1,0 +1,373 @@
+import { describe, expect, it } from 'vitest';
+import { Device, World } from '../testing/offline-devices.js';
+import { createOfflineClient, type OfflineClient, type QueueStorage } from './index.js';
+
+const KEY = 'triptych.queue.ann';
+
+/** A device that has seen the list `abc` and a rating of `a`, and has then lost its network. */
+async function offline(options: Device['options'] = {}, films = 'abc') {
+  const world = new World();
+  for (const film of films) world.other('PUT', `favorites/${film}`);
+  world.other('PUT', 'ratings/a', { stars: 1 });
+  const tv = new Device(world, options);
+  await world.settle(tv.client.ratings.get('a'));
+  await world.advance(500);
+  tv.setOnline(false);
+  const reconnect = async (): Promise<void> => {
+    await world.advance(500);
+    tv.setOnline(true);
+    await world.advance(8_000);
+  };
+  const list = (): string => world.cluster.films.join('');
+  const told = (): string[] => tv.conflicts.map(({ reason, isApplied }) => `${reason} ${isApplied ? 'applied' : 'held'}`);
+  return { world, tv, reconnect, list, told };
+}
+
+describe('changes made offline', () => {
+  it('show at once in `follow` and in every read, survive a restart, and are sent in order', async () => {
+    const { world, tv, reconnect, list, told } = await offline();
+    const { favorites, ratings, bookmarks } = tv.client;
+    const calls = [favorites.add('x'), favorites.add('y'), favorites.remove('b'), favorites.move('c', 'first')];
+    expect(tv.shown).toBe('caxy');
+    await world.settle(Promise.all([...calls, ratings.set('a', 5), ratings.remove('b'), bookmarks.set('x', 60)]));
+    tv.restart();
+    const { client } = tv;
+    const first = await world.settle(client.favorites.list({ limit: 3 }));
+    expect([tv.shown, client.queue.status.changes.length, first.total]).toEqual(['caxy', 7, 4]);
+    const reads = Promise.all([
+      client.favorites.list({ cursor: first.nextCursor }),
+      client.favorites.list({ order: 'desc', limit: 1 }),
+      client.favorites.getMany(['y', 'b', 'a']),
+      client.favorites.has('b'),
+      client.ratings.get('a'),
+      client.ratings.get('b'),
+      client.bookmarks.list(),
+    ]);
+    expect(await world.settle(reads)).toMatchObject([
+      { items: [{ filmId: 'y' }], nextCursor: null },
+      { items: [{ filmId: 'y' }] },
+      [{ filmId: 'y' }, { filmId: 'a' }],
+      false,
+      { stars: 5 },
+      null,
+      { items: [{ filmId: 'x', secondsWatched: 60 }], degraded: true },
+    ]);
+    await expect(world.settle(client.ratings.get('never-seen'))).rejects.toMatchObject({ code: 'UNREACHABLE' });
+
+    const shown = new Set<string>();
+    client.favorites.follow(({ items }) => shown.add(items.map(({ filmId }) => filmId).join('')));
+    await reconnect();
+    expect([list(), [...shown], world.cluster.marks['ratings']!.get('a')]).toMatchObject(['caxy', ['caxy'], { stars: 5 }]);
+    expect(tv.writes.map(({ method }) => method)).toEqual(['POST', 'PATCH', 'PUT', 'PUT']);
+    // Nothing can prove that the new bookmark was not set and removed elsewhere.
+    expect([told(), tv.conflicts[0]!.change.list]).toEqual([['unknown applied'], 'bookmarks']);
+    expect(client.queue.status).toEqual({ changes: [], conflicts: [], isDelayed: false });
+    client.close();
+    await world.advance(300);
+    expect(world.clock.pending).toBe(0);
+  });
+
+  it('show in the home page and in continue watching', async () => {
+    const { world, tv } = await offline();
+    await world.settle(
+      Promise.all([tv.client.favorites.add('x'), tv.client.bookmarks.set('x', 60), tv.client.ratings.remove('x')]),
+    );
+    const cell = { filmId: 'x', film: null, isFavorite: false, bookmark: null, rating: { stars: 1, at: '' }, degraded: [] };
+    const body = JSON.stringify({ rows: [{ cells: [cell] }], items: [{ filmId: 'y' }] });
+    const failed = { kind: 'answer', status: 503, headers: {}, body: '' } as const;
+    world.cluster.respond = ({ path }) => (/home|continue/.test(path) ? { ...failed, status: 200, body } : failed);
+    tv.setOnline(true);
+    expect(await world.settle(Promise.all([tv.client.home(), tv.client.continueWatching()]))).toMatchObject([
+      { rows: [{ cells: [{ isFavorite: true, bookmark: { secondsWatched: 60 }, rating: null }] }] },
+      { items: [{ filmId: 'x', secondsWatched: 60 }, { filmId: 'y' }] },
+    ]);
+  });
+
+  it('can build on each other', async () => {
+    const { world, tv, reconnect, list, told } = await offline();
+    const { favorites, ratings } = tv.client;
+    await Promise.all([favorites.remove('a'), favorites.add('a'), favorites.add('x'), favorites.move('x', 'first')]);
+    await Promise.all([favorites.add('y', { position: { after: 'x' } }), favorites.remove('x')]);
+    await world.advance(100);
+    for (const stars of [2, 3, 4]) await ratings.set('a', stars);
+    expect(tv.client.queue.status.changes).toHaveLength(7);
+    await reconnect();
+    expect([list(), tv.shown, told(), world.cluster.marks['ratings']!.get('a')]).toMatchObject([
+      'ybca',
+      'ybca',
+      [],
+      { stars: 4 },
+    ]);
+  });
+
+  it('reach gateways of earlier releases, also without an event stream', async () => {
+    const { world, tv, reconnect, list, told } = await offline();
+    world.cluster.hasBatches = tv.canStream = false;
+    await Promise.all([tv.client.favorites.add('x'), tv.client.favorites.remove('a')]);
+    await reconnect();
+    expect([list(), told()]).toEqual(['bcx', ['unknown applied', 'unknown applied']]);
+  });
+
+  it('are sent before a clear, and dropped by an erasure', async () => {
+    const { world, tv, list } = await offline();
+    await tv.client.favorites.add('x');
+    await expect(world.settle(tv.client.favorites.clear())).rejects.toMatchObject({ code: 'UNREACHABLE', applied: 'no' });
+    tv.setOnline(true);
+    expect(await world.settle(tv.client.favorites.clear())).toBe(4);
+    tv.setOnline(false);
+    await tv.client.favorites.add('secret');
+    await world.advance(300);
+    const erased = tv.client.eraseUser();
+    await world.advance(50);
+    tv.setOnline(true);
+    await world.settle(erased);
+    await world.advance(20_000);
+    expect([list(), tv.shown, [...tv.stored.values()].join()]).toEqual(['', '', expect.not.stringMatching(/secret|stars/)]);
+  });
+});
+
+it('online, changes are ordinary writes: unchecked, in order, and combined', async () => {
+  const { world, tv, reconnect, list, told } = await offline({}, '');
+  await reconnect();
+  await Promise.all('0123456789'.split('').map((film) => tv.client.favorites.add(film)));
+  await world.settle(tv.client.queue.flush());
+  await tv.client.ratings.set('b', 2);
+  await world.settle(tv.client.queue.flush());
+  expect([list(), tv.writes.length, told()]).toEqual(['0123456789', 2, []]);
+  expect(tv.acknowledged.map(({ mayHaveRaced }) => mayHaveRaced)).toEqual(Array(11).fill(false));
+});
+
+describe('a later change by another device', () => {
+  type Case = [string, (client: OfflineClient) => Promise<unknown>, string, string, string];
+  const add = ({ favorites }: OfflineClient) => favorites.add('x');
+  const move = ({ favorites }: OfflineClient) => favorites.move('b', 'first');
+  const remove = ({ favorites }: OfflineClient) => favorites.remove('a');
+  const BODIES: Record<string, object> = { PATCH: { position: 'last' }, POST: { clear: true } };
+  const play = (world: World, requests: string): void => {
+    for (const [method, path] of requests.split(', ').map((request) => request.split(' ') as ['PUT', string]))
+      world.other(method, path, path.startsWith('ratings') ? { stars: 3 } : BODIES[method]);
+  };
+
+  it.each<Case>([
+    ['a removal after a new add', remove, 'DELETE favorites/a, PUT favorites/a', 'bca', 'changed held'],
+    ['a removal after a move', remove, 'PATCH favorites/a', 'bca', 'changed held'],
+    ['a removal after a removal', remove, 'DELETE favorites/a', 'bc', ''],
+    ['a removal after other changes', remove, 'PUT favorites/y', 'bcy', ''],
+    ['an add after an add', add, 'PUT favorites/x', 'abcx', ''],
+    ['an add after a removal', ({ favorites }) => favorites.add('a'), 'DELETE favorites/a', 'bc', 'changed held'],
+    ['an add after an add and a removal', add, 'PUT favorites/x, DELETE favorites/x', 'abc', 'unknown held'],
+    ['an add after a clear', add, 'POST favorites, PUT favorites/y', 'y', 'unknown held'],
+    ['an add after an erasure', add, 'POST erase', '', 'unknown held'],
+    ['an add after other changes', add, 'PUT favorites/y', 'abcyx', 'unknown applied'],
+    [
+      'an add next to a removed film',
+      ({ favorites }) => favorites.add('x', { position: { after: 'a' } }),
+      'DELETE favorites/a',
+      'bcx',
+      'unknown applied',
+    ],
+    ['a move after a move', move, 'PATCH favorites/b', 'acb', 'changed held'],
+    ['a move after a removal', move, 'DELETE favorites/b', 'ac', 'changed held'],
+    ['a move after other changes', move, 'PATCH favorites/a, PATCH favorites/c, PUT favorites/y', 'bacy', ''],
+    [
+      'a move next to a removed film',
+      ({ favorites }) => favorites.move('a', { after: 'c' }),
+      'DELETE favorites/c',
+      'ab',
+      'rejected held',
+    ],
+    ['a rating after a rating', ({ ratings }) => ratings.set('a', 5), 'PUT ratings/a', 'abc', 'changed held'],
+    ['a rating after its removal', ({ ratings }) => ratings.set('a', 5), 'DELETE ratings/a', 'abc', 'changed held'],
+    ['a first rating after a rating', ({ ratings }) => ratings.set('b', 5), 'PUT ratings/b', 'abc', 'changed held'],
+    ['a first rating after an erasure', ({ ratings }) => ratings.set('b', 5), 'POST erase', '', 'unknown held'],
+    ['the removal of a rating after a rating', ({ ratings }) => ratings.remove('a'), 'PUT ratings/a', 'abc', 'changed held'],
+  ])('%s', async (_, change, requests, films, conflict) => {
+    const { world, tv, reconnect, list, told } = await offline();
+    await change(tv.client);
+    play(world, requests);
+    await reconnect();
+    expect([list(), tv.shown, told().join()]).toEqual([films, films, conflict]);
+    if (conflict.endsWith('held')) expect(world.cluster.effects.filter(({ by }) => by === 'TV')).toEqual([]);
+  });
+
+  it('is noticed if it erases a user whose list was empty, but only once', async () => {
+    const { world, tv, reconnect, list, told } = await offline({}, '');
+    await add(tv.client);
+    play(world, 'POST erase');
+    await reconnect();
+    expect([list(), told()]).toEqual(['', ['unknown held']]);
+    tv.setOnline(false);
+    await tv.client.favorites.add('y');
+    await reconnect();
+    expect([list(), told()]).toEqual(['y', ['unknown held']]);
+  });
+
+  it('is assumed whenever it cannot be ruled out, with `whenUnsure: hold`', async () => {
+    const { world, tv, reconnect, list, told } = await offline({ whenUnsure: 'hold' });
+    await add(tv.client);
+    play(world, 'PUT favorites/y');
+    await reconnect();
+    expect([list(), told()]).toEqual(['abcy', ['unknown held']]);
+  });
+
+  it('is reported with its entry if it lands between the check and a removal', async () => {
+    const { world, tv, reconnect, told } = await offline();
+    await remove(tv.client);
+    tv.onWrite = () => play(world, 'DELETE favorites/a, PUT favorites/a');
+    await reconnect();
+    expect([told(), tv.conflicts[0]!.theirs, tv.acknowledged]).toMatchObject([
+      ['changed applied'],
+      { filmId: 'a' },
+      [{ mayHaveRaced: true }],
+    ]);
+  });
+
+  it('stays a conflict across restarts, until the application resolves it', async () => {
+    const { world, tv, reconnect, list } = await offline();
+    await Promise.all([remove(tv.client), move(tv.client)]);
+    play(world, 'PATCH favorites/a, PATCH favorites/b');
+    await reconnect();
+    tv.restart();
+    await world.advance(100);
+    const { queue } = tv.client;
+    expect([tv.conflicts.length, queue.status.conflicts]).toEqual([4, tv.conflicts.slice(0, 2)]);
+    await Promise.all([queue.resolve(tv.conflicts[0]!, 'mine'), queue.resolve(tv.conflicts[1]!, 'theirs')]);
+    await queue.resolve(tv.conflicts[1]!, 'mine');
+    await world.settle(queue.flush());
+    expect([list(), queue.status.conflicts]).toEqual(['cb', []]);
+  });
+});
+
+describe('a restart in the middle of sending', () => {
+  it.each([['x'], ['xy']])('resumes %s with the stored retry token, and brings no removed film back', async (films) => {
+    const { world, tv, reconnect, list } = await offline();
+    await reconnect();
+    tv.onWrite = () => 'uncertain';
+    await Promise.all(films.split('').map((film) => tv.client.favorites.add(film)));
+    await world.advance(25);
+    tv.onWrite = () => {};
+    tv.restart();
+    world.other('DELETE', 'favorites/x');
+    await world.advance(8_000);
+    expect(tv.writes.map((request) => JSON.stringify(request).includes('retry-0'))).toEqual([false, true]);
+    expect([list(), tv.shown, tv.client.queue.status.changes]).toEqual([`abc${films.slice(1)}`, list(), []]);
+  });
+
+  it('checks a change whose response was lost, instead of repeating it', async () => {
+    const { world, tv, reconnect, list, told } = await offline();
+    await reconnect();
+    tv.onWrite = () => 'response-lost';
+    await tv.client.favorites.add('x');
+    await world.advance(25);
+    tv.restart();
+    world.other('DELETE', 'favorites/x');
+    await reconnect();
+    expect([list(), tv.writes.length, told()]).toEqual(['abc', 1, ['unknown held']]);
+  });
+});
+
+describe('a change that a gateway rejects', () => {
+  it('is held back without blocking the others', async () => {
+    const { world, tv, reconnect, list } = await offline();
+    world.cluster.capacity = 3;
+    await Promise.all([tv.client.favorites.add('x'), tv.client.favorites.move('c', 'first')]);
+    await reconnect();
+    expect([list(), tv.shown, tv.conflicts]).toMatchObject(['cab', 'cab', [{ reason: 'rejected', code: 'LIST_FULL' }]]);
+  });
+
+  it('stays queued if access is denied', async () => {
+    const { world, tv, reconnect } = await offline();
+    await tv.client.favorites.add('x');
+    world.cluster.respond = () => ({ kind: 'answer', status: 403, headers: {}, body: '{"code":"ACCESS_DENIED"}' });
+    await reconnect();
+    expect([tv.errors[0], tv.client.queue.status]).toMatchObject([{ advice: 'sign-in' }, { changes: [{}], isDelayed: true }]);
+  });
+});
+
+describe('the storage', () => {
+  it.each([false, true])(
+    'is shared by two windows, which lose nothing and send each change once (locks: %s)',
+    async (hasLocks) => {
+      const { world, tv, reconnect, list, told } = await offline({ hasLocks });
+      const second = new Device(world, { hasLocks }, tv.stored);
+      second.setOnline(false);
+      for (const [at, film] of ['w', 'x', 'y', 'z'].entries())
+        await [tv, second][at % 2]!.client.favorites.add(film, { position: 'last' });
+      await second.client.favorites.remove('w');
+      expect(await world.settle(tv.client.favorites.has('z'))).toBe(true);
+      await world.advance(500);
+      second.setOnline(true);
+      await reconnect();
+      expect([list(), tv.shown, second.shown, told()]).toEqual(['abcxyz', 'abcxyz', 'abcxyz', []]);
+      expect(tv.writes.length + second.writes.length).toBe(5);
+    },
+  );
+
+  it('keeps the queues of different people apart', async () => {
+    const { world, tv, list } = await offline({ user: 'me', account: 'ann' });
+    await tv.client.favorites.add('x');
+    tv.client.close();
+    const others = [{ user: 'me', account: 'bob' }, { user: 'bob' }].map((options) => new Device(world, options, tv.stored));
+    await world.advance(8_000);
+    expect([list(), ...others.map(({ shown }) => shown)]).toEqual(['abc', 'abc', 'abc']);
+    new Device(world, { user: 'me', account: 'ann' }, tv.stored);
+    await world.advance(8_000);
+    expect(list()).toBe('abcx');
+  });
+
+  it('may be asynchronous, and a change is undone if it is full', async () => {
+    const stored = new Map<string, string>();
+    let isFull = false;
+    const queueStorage: QueueStorage = {
+      getItem: async (key) => stored.get(key),
+      async setItem(key, value) {
+        await new Promise(setImmediate);
+        if (isFull && value.length > (stored.get(key)?.length ?? 0)) throw new Error('QuotaExceededError');
+        stored.set(key, value);
+      },
+      removeItem: async (key) => stored.delete(key),
+    };
+    const { world, tv, list } = await offline({ queueStorage });
+    await world.settle(Promise.all([tv.client.favorites.add('x'), tv.client.favorites.add('y')]));
+    await world.advance(500);
+    isFull = true;
+    await expect(world.settle(tv.client.favorites.add('z'))).rejects.toMatchObject({ code: 'STORAGE_FAILED', applied: 'no' });
+    expect([tv.shown, [...stored.keys()]]).toEqual(['abcxy', [KEY]]);
+    tv.setOnline(true);
+    await world.settle(tv.client.queue.flush());
+    expect([list(), stored.get(KEY)]).toEqual(['abcxy', expect.stringContaining('"changes":[]')]);
+  });
+
+  it.each<[string, (text: string) => string, string]>([
+    ['cut short', (text) => text.slice(0, 40), 'abc'],
+    ['of another kind', () => 'null', 'abc'],
+    ['partly invalid', (text) => text.replace('"x"', '".."'), 'abcy'],
+  ])('that is %s is reported and set aside, and its intact changes are sent', async (_, damage, films) => {
+    const { world, tv, reconnect, list } = await offline();
+    await Promise.all([tv.client.favorites.add('x'), tv.client.favorites.add('y')]);
+    await world.advance(100);
+    const damaged = damage(tv.stored.get(KEY)!);
+    tv.stored.set(KEY, damaged).set('triptych.known.ann', '{"favorites":{"items":[7]}}');
+    tv.restart();
+    await reconnect();
+    expect([list(), tv.errors, tv.stored.get(`${KEY}.damaged`)]).toMatchObject([films, [{ code: 'STORAGE_FAILED' }], damaged]);
+  });
+
+  it('holds a limited number of changes', async () => {
+    const { tv } = await offline({ changesMax: 2 });
+    const { favorites, bookmarks } = tv.client;
+    await favorites.add('x');
+    for (const seconds of [1, 2, 3]) await bookmarks.set('x', seconds);
+    await expect(favorites.add('y')).rejects.toMatchObject({ code: 'QUEUE_FULL' });
+    expect([tv.shown, tv.client.queue.status.changes]).toMatchObject(['abcx', [{ type: 'add' }, { value: 3 }]]);
+  });
+});
+
+it.each([
+  [{ queueStorage: undefined }, 'needs storage'],
+  [{ onConflict: undefined }, '`onConflict` must be a function'],
+  [{ user: 'me' }, '`account` must identify'],
+])('rejects the options %j', (wrong, message) => {
+  const options = { gateways: ['http://a'], user: 'ann', onConflict() {}, queueStorage: {}, ...wrong };
+  expect(() => createOfflineClient(options as never)).toThrow(message);
+});

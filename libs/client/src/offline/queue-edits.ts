@@ -1,0 +1,55 @@
+/** The transitions of the stored queue. */
+import { type Entry, type Stamp } from './conflict-rule.js';
+import type { Conflict } from './interfaces.js';
+import { changeOf, isSameFilm, type QueueState } from './queue-state.js';
+
+/** The application has been told of every conflict, so the oldest can be dropped if it never resolves them. */
+const CONFLICTS_MAX = 1_000;
+
+/** Appends a change. It replaces an unsent bookmark or rating, and any held change, of the same film. */
+export function withEntry(state: QueueState, entry: Entry, changesMax: number): QueueState {
+  const earlier = state.changes.filter((each) => isSameFilm(each, entry)).pop();
+  const changes = state.changes.filter((each) => each !== earlier || each.list === 'favorites' || each.wasSent);
+  if (changes.length >= changesMax) return state;
+  return {
+    ...state,
+    // The user saw the earlier change, not what the server has had since.
+    changes: [...changes, earlier ? { ...entry, base: earlier.base, isUnsure: earlier.isUnsure } : entry],
+    conflicts: state.conflicts.filter(({ change, isApplied }) => isApplied || !isSameFilm(change, entry)),
+  };
+}
+
+export const withEach = (state: QueueState, update: (entry: Entry) => Partial<Entry> | false): QueueState => ({
+  ...state,
+  changes: state.changes.map((entry) => ({ ...entry, ...update(entry) })),
+});
+
+export const withoutConflict = (state: QueueState, id: string): QueueState => ({
+  ...state,
+  conflicts: state.conflicts.filter(({ change }) => change.id !== id),
+});
+
+/** How a change leaves the queue. */
+export interface Ending {
+  readonly entry: Entry;
+  readonly conflict?: Omit<Conflict, 'change'> | undefined;
+  /** The film's entry after the change, if this device wrote it. Later changes to the film are then based on it. */
+  readonly written?: Stamp | null | undefined;
+  /** Whether another device may have written that entry. */
+  readonly isGuess?: boolean;
+}
+
+export function withEndings(state: QueueState, endings: readonly Ending[]): QueueState {
+  return endings.reduce((before, { entry, conflict, written, isGuess }): QueueState => {
+    const changes = before.changes.filter(({ id }) => id !== entry.id);
+    if (changes.length === before.changes.length) return before;
+    const conflicts = conflict ? [...before.conflicts, { change: changeOf(entry), ...conflict }] : before.conflicts;
+    const rest = { ...before, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable: null };
+    if (written === undefined) return rest;
+    return withEach(rest, (later) => ({
+      // This write has changed the list's version, which therefore no longer proves anything.
+      ...(entry.list === 'favorites' && { listBase: null }),
+      ...(isSameFilm(later, entry) && { base: written, isUnsure: later.isUnsure || !!isGuess }),
+    }));
+  }, state);
+}

@@ -1,0 +1,79 @@
+/** The stored queue, and how to read it back from text that may be damaged. */
+import { checkId, checkPosition } from '../check.js';
+import { parsed } from '../outcome.js';
+import type { Entry } from './conflict-rule.js';
+import type { Conflict, QueuedChange } from './interfaces.js';
+
+const FORMAT = 1;
+
+/** A request with an unknown outcome, which its token resumes as the same operation. */
+export interface Resumable {
+  readonly ids: readonly string[];
+  readonly isBatch: boolean;
+  /** The token is valid only with the same device name. */
+  readonly device?: string | undefined;
+  readonly retryToken: string;
+}
+
+export interface QueueState {
+  readonly changes: readonly Entry[];
+  readonly conflicts: readonly Conflict[];
+  readonly resumable: Resumable | null;
+  /** The window that is sending the queue, and a number that it increases with every step. */
+  readonly sender: readonly [window: string, step: number] | null;
+  /** The user's last erasure that this device has taken into account. */
+  readonly erasedAt: string | null;
+}
+
+export const EMPTY: QueueState = { changes: [], conflicts: [], resumable: null, sender: null, erasedAt: null };
+
+export const textOf = (state: QueueState): string => JSON.stringify({ format: FORMAT, ...state });
+
+/** Returns the parts of the queue that are intact. */
+export function readQueue(text: string | null | undefined): { readonly state: QueueState; readonly isDamaged: boolean } {
+  if (text === null || text === undefined) return { state: EMPTY, isDamaged: false };
+  const stored = Object(parsed(text));
+  if (stored.format !== FORMAT || !Array.isArray(stored.changes) || !Array.isArray(stored.conflicts)) {
+    return { state: EMPTY, isDamaged: true };
+  }
+  const changes = (stored.changes as any[]).filter((entry) => isChange(entry) && [0, 1, 2].includes(entry.doubt));
+  const conflicts = (stored.conflicts as any[]).filter((conflict) => isChange(Object(conflict).change));
+  const { ids, retryToken } = Object(stored.resumable);
+  const canResume =
+    typeof retryToken === 'string' &&
+    Array.isArray(ids) &&
+    ids.length > 0 &&
+    ids.every((id, at) => Object(changes[at]).id === id);
+  return {
+    state: {
+      changes,
+      conflicts,
+      resumable: canResume ? stored.resumable : null,
+      sender: Array.isArray(stored.sender) ? stored.sender : null,
+      erasedAt: typeof stored.erasedAt === 'string' ? stored.erasedAt : null,
+    },
+    isDamaged: changes.length < stored.changes.length || conflicts.length < stored.conflicts.length,
+  };
+}
+
+function isChange(change: unknown): boolean {
+  const { id, list, type, filmId, position, value, madeAt } = Object(change) as QueuedChange;
+  try {
+    checkId(filmId, 'film');
+    if (position !== undefined || type === 'move') checkPosition(position);
+  } catch {
+    return false;
+  }
+  const isKnown =
+    list === 'favorites'
+      ? ['add', 'move', 'remove'].includes(type)
+      : ['bookmarks', 'ratings'].includes(list) && ['set', 'remove'].includes(type);
+  return isKnown && typeof id === 'string' && typeof madeAt === 'string' && (type !== 'set' || typeof value === 'number');
+}
+
+/** Returns the public part of an entry. */
+export function changeOf({ id, list, type, filmId, position, value, madeAt }: QueuedChange): QueuedChange {
+  return { id, list, type, filmId, ...(position && { position }), ...(value !== undefined && { value }), madeAt };
+}
+
+export const isSameFilm = (a: QueuedChange, b: QueuedChange): boolean => a.list === b.list && a.filmId === b.filmId;

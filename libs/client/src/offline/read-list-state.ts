@@ -1,0 +1,47 @@
+/** Reads the current list with its version and positions, which only the event stream has. */
+import type { AskOptions } from '../calls.js';
+import type { ClientParts } from '../client.js';
+import { FollowedList } from '../core/followed-list.js';
+import { openEventStream } from '../event-stream.js';
+import type { ListState, Placed } from './conflict-rule.js';
+
+const STREAM_MS = 3_000;
+
+/** @param items the list in order */
+export const stateOf = (list: FollowedList, items: readonly Placed[]): ListState => ({
+  version: list.lastEventId,
+  items: items.map((item) => ({ ...item, position: list.placed.get(item.filmId)!.position })),
+});
+
+/** Falls back to a list without a version if the stream is not available. Rejects with a ClientError. */
+export async function readListState(parts: ClientParts, options: AskOptions): Promise<ListState> {
+  const { client, ports, board, session, listPath, running } = parts;
+  const atQuorum = { ...options, consistency: 'quorum' } as const;
+  // A stream may start from one stale replica, but never from a state older than its session.
+  await client.favorites.list({ ...atQuorum, limit: 1 });
+  const streamed = await new Promise<ListState | null>((resolve) => {
+    const list = new FollowedList();
+    const { token } = session;
+    const headers = { accept: 'text/event-stream', ...(token && { 'session-token': token }) };
+    const end = (state: ListState | null = null): void => {
+      running.delete(end);
+      cancelTimer();
+      close();
+      resolve(state);
+    };
+    const close = openEventStream(
+      ports,
+      board.order()[0]!,
+      { method: 'GET', path: `${listPath}/events`, headers },
+      {
+        opened() {},
+        received() {},
+        events: (events) => void (list.take(events) && end(stateOf(list, list.update().items))),
+        ended: () => end(),
+      },
+    );
+    const cancelTimer = ports.clock.after(STREAM_MS, end);
+    running.add(end);
+  });
+  return streamed || { items: await client.favorites.all(atQuorum), version: null };
+}

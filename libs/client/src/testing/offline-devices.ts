@@ -1,0 +1,177 @@
+/** Devices with an offline queue that share a model cluster, in virtual time. */
+import { SimClock } from '@app/time';
+import { clientOver } from '../client.js';
+import type { ClientError } from '../client-error.js';
+import type { Cancel, HttpRequest, HttpResult } from '../core/index.js';
+import type { Conflict, OfflineClient, OfflineOptions, QueuedChange, QueueStorage } from '../offline/interfaces.js';
+import { offlineClientOver } from '../offline/offline-client.js';
+import type { OfflinePorts } from '../offline/ports.js';
+import type { ClientPorts } from '../ports.js';
+import { ModelCluster } from './model-cluster.js';
+
+const LOST: HttpResult = { kind: 'lost', reason: 'Failed to fetch' };
+const LATENCY_MS = 10;
+
+/** `uncertain` applies a write and fails with a retry token. `response-lost` applies it and then takes the device offline. */
+export type Fault = 'uncertain' | 'response-lost' | undefined;
+
+export class World {
+  readonly clock = new SimClock();
+  readonly cluster = new ModelCluster();
+  #windows = 0;
+  readonly #locks = new Map<string, Promise<unknown>>();
+
+  readonly lock: NonNullable<OfflinePorts['lock']> = (name, task) => {
+    const result = (this.#locks.get(name) ?? Promise.resolve()).then(task);
+    this.#locks.set(
+      name,
+      result.catch(() => {}),
+    );
+    return result;
+  };
+
+  /** Returns a different number for each window, from which the window derives its id. */
+  draw(): number {
+    return ++this.#windows / 1e4;
+  }
+
+  /** Sends a request as a device without a queue. The path is relative to the user. */
+  other(method: HttpRequest['method'], path: string, body?: object): void {
+    this.cluster.respond({ method, path: `/v1/users/ann/${path}`, headers: {}, body: JSON.stringify(body) }, 'other');
+  }
+
+  async advance(durationMs: number): Promise<void> {
+    const untilMs = this.clock.monotonicMs() + durationMs;
+    do await new Promise(setImmediate);
+    while (this.clock.step(untilMs));
+    this.clock.advance(untilMs - this.clock.monotonicMs());
+  }
+
+  /** Runs virtual time until the promise settles. */
+  async settle<Value>(promise: Promise<Value>): Promise<Value> {
+    let isOver = false;
+    const end = (): void => void (isOver = true);
+    promise.then(end, end);
+    for (let waitedMs = 0; !isOver; waitedMs += LATENCY_MS) {
+      if (waitedMs > 60_000) throw new Error('not settled within a minute');
+      await this.advance(LATENCY_MS);
+    }
+    return promise;
+  }
+}
+
+export class Device {
+  readonly conflicts: Conflict[] = [];
+  readonly errors: ClientError[] = [];
+  readonly acknowledged: { readonly change: QueuedChange; readonly mayHaveRaced: boolean }[] = [];
+  /** The writes that reached the cluster. */
+  readonly writes: HttpRequest[] = [];
+  client!: OfflineClient;
+  /** The films that the application's listener last received. */
+  shown: string | null = null;
+  canStream = true;
+  /** Called when a write arrives at the cluster, before it takes effect. */
+  onWrite: (request: HttpRequest) => Fault | void = () => {};
+  #isOnline = true;
+  /** Increased by a crash, which cuts the previous client off from the network and the storage. */
+  #life = 0;
+  readonly #streams = new Set<Cancel>();
+  readonly #woken = new Set<() => void>();
+
+  constructor(
+    readonly world: World,
+    readonly options: Partial<OfflineOptions> & { readonly hasLocks?: boolean } = {},
+    readonly stored = new Map<string, string>(),
+  ) {
+    this.#start();
+  }
+
+  setOnline(isOnline: boolean): void {
+    this.#isOnline = isOnline;
+    for (const each of [...(isOnline ? this.#woken : this.#streams)]) each();
+  }
+
+  /** Ends the client without letting it save anything, and starts a new one. */
+  restart(): void {
+    this.#life++;
+    this.client.close();
+    this.shown = null;
+    this.#start();
+  }
+
+  #start(): void {
+    const { world, stored } = this;
+    const { clock, cluster } = world;
+    const life = this.#life;
+    const isAlive = (): boolean => life === this.#life;
+    const name = this.options.device ?? 'TV';
+    const storage: QueueStorage = {
+      getItem: (key) => stored.get(key),
+      setItem: (key, value) => isAlive() && stored.set(key, value),
+      removeItem: (key) => isAlive() && stored.delete(key),
+    };
+    const options: OfflineOptions = {
+      gateways: ['http://a', 'http://b'],
+      user: 'ann',
+      device: name,
+      onConflict: (conflict) => this.conflicts.push(conflict),
+      onSent: (change, mayHaveRaced) => this.acknowledged.push({ change, mayHaveRaced }),
+      onError: (error) => this.errors.push(error),
+      ...this.options,
+    };
+    const respond = (request: HttpRequest): HttpResult => {
+      if (!this.#isOnline) return LOST;
+      if (request.method === 'GET') return cluster.respond(request);
+      const fault = this.onWrite(request);
+      this.writes.push(request);
+      const result = cluster.respond(request, name, fault === 'uncertain');
+      if (fault === 'response-lost') this.setOnline(false);
+      return fault === 'response-lost' ? LOST : result;
+    };
+    const http: ClientPorts['http'] = {
+      send: (_gateway, request, done) => {
+        let cancel = clock.after(LATENCY_MS, () => {
+          const result = respond(request);
+          cancel = clock.after(LATENCY_MS, () => done(result));
+        });
+        return () => cancel();
+      },
+      open: (_gateway, _request, handlers) => {
+        let isOpen = true;
+        let unwatch: Cancel = () => {};
+        const close = (): void => {
+          isOpen = false;
+          unwatch();
+          this.#streams.delete(cut);
+        };
+        const cut = (): void => {
+          close();
+          handlers.ended(this.canStream ? LOST : 'unreadable');
+        };
+        clock.after(LATENCY_MS, () => {
+          if (!isOpen) return;
+          if (!this.#isOnline || !this.canStream) return cut();
+          this.#streams.add(cut);
+          handlers.opened({});
+          unwatch = cluster.stream((text) => clock.after(LATENCY_MS, () => isOpen && handlers.text(text)));
+        });
+        return close;
+      },
+    };
+    const draw = world.draw();
+    const onWake = (listener: () => void): Cancel => {
+      this.#woken.add(listener);
+      return () => this.#woken.delete(listener);
+    };
+    const parts = clientOver(options, () => ({ http, clock, random: () => draw, storage: null, isHidden: () => false, onWake }));
+    const lock = this.options.hasLocks ? world.lock : null;
+    // The device's clock is wrong, and stands still.
+    const now = (): string => '2099-01-01T00:00:00.000Z';
+    this.client = offlineClientOver(
+      parts,
+      { storage: options.queueStorage ?? storage, lock, onStored: () => () => {}, now },
+      options,
+    );
+    this.client.favorites.follow(({ items }) => (this.shown = items.map(({ filmId }) => filmId).join('')));
+  }
+}
