@@ -1,9 +1,12 @@
 /** The TV of `npm start` in a real browser: films are added with a remote control's keys while a zone dies, and another window shows them. */
-import { spawn, type ChildProcess } from 'node:child_process';
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isEs2018 } from '../repository/chromium-68.js';
@@ -11,9 +14,10 @@ import { lacks } from '../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../support/chromium.js';
 import { eventually } from '../support/local-cluster.js';
 
+const PROGRAM = path.resolve('dist/apps/cli/main.js');
 const START_TIMEOUT_MS = 240_000;
 const SHOWN_WITHIN_MS = 30_000;
-const PAGE_MAX_BYTES = 160_000;
+const PAGE_MAX_BYTES = 165_000;
 const PICTURE_MAX_BYTES = 150_000;
 /** What Chromium 68 did not have. */
 const NEWER = `for (const [owner, names] of [
@@ -42,9 +46,8 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
   }
 
   beforeAll(async () => {
-    const program = path.resolve('dist/apps/cli/main.js');
     const flags = ['--port', '0', '--nodes-per-zone', '1', '--data', path.join(directory, 'data'), '--faults'];
-    cluster = spawn(process.execPath, [program, 'start', ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
+    cluster = spawn(process.execPath, [PROGRAM, 'start', ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [cluster.stdout!, cluster.stderr!]) stream.on('data', (chunk: Buffer) => (output += String(chunk)));
     await eventually(() => /^ready$/m.test(output) || cluster.exitCode !== null, START_TIMEOUT_MS, 'the cluster is ready');
     url = /^TV +(\S+)$/m.exec(output)?.[1] ?? '';
@@ -136,6 +139,61 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
     await press('ArrowDown', 'Enter', 'Enter', 'Escape', 'ArrowDown');
     expect((await titles(tv, 'My list'))[0]).toBe('casablanca-1941');
     expect(pageErrors).toEqual([]);
+  });
+
+  const catalog = (...args: string[]) =>
+    promisify(execFile)(process.execPath, [PROGRAM, 'catalog', ...args, '--data', path.join(directory, 'data')]);
+
+  it('says so when the catalog becomes empty', async () => {
+    await otherTv.goto(url.replace(/(#.*)?$/, '?user=bob'));
+    await cards(otherTv, 'Top rated').first().waitFor();
+    await catalog('remove', '--all', '--yes');
+    await otherTv.getByRole('heading', { name: 'No films yet' }).waitFor();
+    expect(await otherTv.getByRole('rowheader').allTextContents()).toEqual(['My list']);
+  });
+
+  it('follows a new catalog in its rows and its search, and shows the posters that load', async () => {
+    const referrers: (string | undefined)[] = [];
+    const posters = createServer(({ url: file, headers }, response) => {
+      referrers.push(headers.referer);
+      if (file !== '/poster.svg') return void response.writeHead(404).end();
+      response.writeHead(200, { 'content-type': 'image/svg+xml' });
+      response.end(
+        '<svg xmlns="http://www.w3.org/2000/svg" width="200" height="300"><circle cx="100" cy="150" r="90" fill="gold"/></svg>',
+      );
+    }).listen(0, '127.0.0.1');
+    await once(posters, 'listening');
+    const at = `http://127.0.0.1:${(posters.address() as AddressInfo).port}`;
+    const films = [
+      { id: 'casablanca-1941', title: 'Casablanca restored', genre: 'Noir', posterUrl: `${at}/poster.svg` },
+      {
+        id: 'broken',
+        title: 'Harbour <img src=x>',
+        genre: 'Noir',
+        year: 2001,
+        posterUrl: `${at}/missing.png?"onerror="alert(1)`,
+      },
+      { id: 'plain', title: 'Harbour lights', genre: 'Noir', year: 1960 },
+    ];
+    writeFileSync(path.join(directory, 'films.json'), JSON.stringify(films));
+    await tv.getByRole('searchbox').fill('harbour');
+    await row(tv, 'No films match “harbour”').waitFor();
+    await catalog('import', path.join(directory, 'films.json'));
+
+    await row(tv, 'Results for “harbour”')
+      .getByRole('gridcell', { name: /^Harbour <img src=x>, / })
+      .waitFor();
+    await row(tv, 'My list')
+      .getByRole('gridcell', { name: /^Casablanca restored, / })
+      .locator('img.loaded')
+      .waitFor();
+    await cards(tv, 'Noir').nth(2).waitFor();
+    await eventually(() => referrers.length >= 2, SHOWN_WITHIN_MS, 'both posters are requested');
+    const opacities = await tv
+      .locator('[data-film=broken] img')
+      .evaluateAll((all: any[]) => all.map((image) => (globalThis as any).getComputedStyle(image).opacity as string));
+    expect([new Set(opacities), new Set(referrers), pageErrors]).toEqual([new Set(['0']), new Set([undefined]), []]);
+    posters.close();
   });
 
   /** To renew the picture of the README, set TRIPTYCH_PICTURES to docs/images. */

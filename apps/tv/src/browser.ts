@@ -1,6 +1,9 @@
 /** Types for the browser APIs that the page uses, limited to what Chromium 68 supports. */
+import type { ClientStorage } from '@app/client';
+
 export interface Element {
   readonly dataset: Readonly<Record<string, string | undefined>>;
+  readonly classList: { add(name: string): void };
   /** Present on input fields. */
   readonly value?: string;
   readonly offsetTop: number;
@@ -46,7 +49,7 @@ export interface Page {
   readonly location: { readonly hash: string; readonly pathname: string; readonly search: string; reload(): void };
   readonly history: { replaceState(data: unknown, unused: string, url: string): void };
   readonly sessionStorage: { getItem(key: string): string | null; setItem(key: string, value: string): void };
-  readonly localStorage: { getItem(key: string): string | null; setItem(key: string, value: string): void };
+  readonly localStorage: ClientStorage;
   readonly addEventListener: Listen;
   readonly matchMedia: (query: string) => { readonly matches: boolean };
 }

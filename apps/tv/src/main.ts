@@ -33,6 +33,8 @@ document.addEventListener('click', (event) => {
 document.addEventListener('input', ({ target }) => tv.searchFor(target.value || ''));
 /** The browser moves the focus on Tab, so the model has to follow. */
 document.addEventListener('focusin', ({ target }: BrowserEvent) => tv.focused(target.dataset));
+// The `load` event of a poster does not bubble, so it is captured.
+document.addEventListener('load', ({ target }) => target.classList.add('loaded'), true);
 page.addEventListener('resize', () => tv.resized());
 document.addEventListener('visibilitychange', () => {
   if (!document.hidden) tv.refresh();

@@ -1,9 +1,9 @@
-/** Renders a film as a card with a generated poster. */
+/** Renders a film as a card with its poster. A generated poster lies underneath, and shows until the image has loaded. */
 import { h, type JSX } from './preact.js';
 import { posterOf, type Poster } from './poster.js';
 import { factsOf, type TvFilm } from './tv-film.js';
 
-const posters = new Map<TvFilm, Poster>();
+const posters = new WeakMap<TvFilm, Poster>();
 
 export function posterFor(film: TvFilm): Poster {
   const known = posters.get(film);
@@ -47,12 +47,19 @@ export function cardView({ film, row, column, isChosen, isInList, isUnsure, watc
       drawing(film),
       h('span', { class: 'title' }, film.title),
       h('span', { class: 'year' }, film.year === null ? '' : String(film.year)),
+      imageOf(film),
       isInList && row !== 'my-list' ? h('span', { class: 'tick' }, '✓') : null,
       isUnsure ? h('span', { class: 'tick' }, '…') : null,
       watched === null ? null : h('span', { class: 'watched' }, h('i', { style: `width:${Math.round(watched * 100)}%` })),
     ],
   );
 }
+
+/** main.ts reveals the image once it has loaded, so an image that fails stays invisible. */
+const imageOf = ({ posterUrl = '' }: TvFilm): JSX.Element | null =>
+  /^https?:\/\//i.test(posterUrl)
+    ? h('img', { key: posterUrl, class: 'poster', alt: '', referrerpolicy: 'no-referrer', draggable: false, src: posterUrl })
+    : null;
 
 /** @param fills whether to crop the drawing so that it covers its whole box */
 export const drawing = (film: TvFilm, fills = false): JSX.Element =>

@@ -1,6 +1,6 @@
 import type { HomePage } from '@app/client';
 import { expect, it } from 'vitest';
-import { NO_HOME, withHome } from './rows.js';
+import { NO_HOME, withHome, withNewCatalog } from './rows.js';
 
 const film = (filmId: string, isLate = false, isGone = false) =>
   ({
@@ -30,6 +30,16 @@ it('fills rows that were late, and moves nothing that is on the screen', () => {
     ['comedy', 'xyz'],
   ]);
   expect(second.isPartial).toBe(false);
+});
+
+it('follows a new catalog, but keeps a row that failed to load', () => {
+  const before = withHome(NO_HOME, page({ top: 'abc', drama: 'def', comedy: 'xyz' }));
+  const after = withNewCatalog(before, page({ top: 'nb', drama: '', noir: 'q' }));
+  expect([Object.entries(shown(after)).join(' '), after.isPartial]).toEqual(['top,nb drama,def noir,q', true]);
+  const failed = { rows: [], degraded: [{ part: 'rows', cause: null, earlier: false, where: [] }] } as const;
+  expect(withNewCatalog(before, failed)).toEqual({ ...before, isPartial: true });
+  const empty = { degraded: [], rows: [{ id: 'top', title: '', degraded: false, cells: [] }] };
+  expect(withNewCatalog(before, empty)).toEqual({ rows: [], isPartial: false });
 });
 
 it('leaves out films that the catalog lacks, but not those whose data is late', () => {

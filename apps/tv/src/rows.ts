@@ -26,11 +26,9 @@ export const NO_HOME: HomeRows = { rows: [], isPartial: true };
  * moves while the user is browsing. A row that failed to load keeps its films for the same reason.
  */
 export function withHome(shown: HomeRows, page: HomePage): HomeRows {
-  const fresh = page.rows.map(({ id, title, cells }): Row => ({
-    id,
-    title,
-    films: cells.filter(isKnown).map(({ filmId }) => filmId),
-  }));
+  const fresh = page.rows
+    .filter(({ cells, degraded }) => degraded || cells.some(isKnown))
+    .map(({ id, title, cells }): Row => ({ id, title, films: cells.filter(isKnown).map(({ filmId }) => filmId) }));
   const kept = shown.rows.map((row): Row => {
     const more = fresh.filter(({ id }) => id === row.id)[0];
     const films = more ? more.films.filter((film) => row.films.indexOf(film) < 0) : [];
@@ -43,8 +41,17 @@ export function withHome(shown: HomeRows, page: HomePage): HomeRows {
     rows.splice(before + 1, 0, row);
   });
   const isLate = page.degraded.some(({ part, earlier }) => part === 'film' && !earlier);
-  return { rows, isPartial: isLate || rows.length === 0 || rows.some(({ films }) => films.length === 0) };
+  return { rows, isPartial: isLate || (rows.length === 0 && lacksRows(page)) || rows.some(({ films }) => films.length === 0) };
 }
+
+/** Replaces the rows after a change to the catalog. Whatever failed to load stays as it is, and must be read again. */
+export function withNewCatalog(shown: HomeRows, page: HomePage): HomeRows {
+  const failed = page.rows.filter(({ degraded }) => degraded).map(({ id }) => id);
+  const home = withHome({ ...shown, rows: shown.rows.filter(({ id }) => lacksRows(page) || failed.includes(id)) }, page);
+  return { ...home, isPartial: home.isPartial || lacksRows(page) || failed.length > 0 };
+}
+
+const lacksRows = ({ degraded }: HomePage): boolean => degraded.some(({ part }) => part === 'rows');
 
 /** Omits a film that is not in the catalog, but keeps a film whose details are only late. */
 const isKnown = ({ film, degraded }: HomePage['rows'][number]['cells'][number]): boolean =>

@@ -1,7 +1,10 @@
 /** Lists contain only film ids, so the TV derives the title and year from the id until the catalog responds. */
 import type { Film } from '@app/client';
 
-export interface TvFilm extends Pick<Film, 'id' | 'title' | 'genre' | 'director' | 'runtimeMinutes' | 'imdbRating'> {
+export interface TvFilm extends Pick<
+  Film,
+  'id' | 'title' | 'genre' | 'director' | 'runtimeMinutes' | 'imdbRating' | 'posterUrl'
+> {
   readonly year: number | null;
   /** True if the title and year were derived from the id. */
   readonly isGuess?: boolean;

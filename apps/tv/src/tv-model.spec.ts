@@ -1,11 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Direction } from './keys.js';
 import { CONTINUE, FOUND, MY_LIST } from './rows.js';
-import { withList, withEdit } from './shown-list.js';
 import { buttonsOf, moved, rowsOf, settled, START, type TvModel, wentBack, withChoice, withFound } from './tv-model.js';
 
-const favorites = (...films: string[]) =>
-  films.map((filmId) => ({ filmId, addedAt: '', addedFrom: { zone: null, device: null } }));
 const many = (name: string, count: number) => Array.from({ length: count }, (_, index) => `${name}${index}`);
 
 /** Two rows of ten films, of which four fit on the screen, below `list`. */
@@ -21,7 +18,7 @@ const tv = (...list: string[]): TvModel =>
         { id: 'drama', title: 'Drama', films: many('d', 10) },
       ],
     },
-    list: withList(START.list, favorites(...list), null),
+    list,
   });
 const go = (model: TvModel, ...ways: Direction[]) => ways.reduce(moved, model);
 const at = ({ area, row, film }: TvModel) => [area, row, film].join(' ');
@@ -69,19 +66,19 @@ describe('the choice', () => {
   it('follows its film when others are added, removed or moved, here or elsewhere', () => {
     const model = withChoice(tv('x', 'y', 'z'), MY_LIST, 'y');
     for (const list of [['new', 'x', 'y', 'z'], ['y'], ['z', 'y', 'x']]) {
-      expect(at(settled({ ...model, list: withList(model.list, favorites(...list), null) }))).toBe('films my-list y');
+      expect(at(settled({ ...model, list }))).toBe('films my-list y');
     }
   });
 
   it('goes to the film in its place when its own is removed elsewhere, and to the next row from an empty one', () => {
     const model = withChoice(tv('x', 'y', 'z'), MY_LIST, 'y');
-    const after = (...list: string[]) => at(settled({ ...model, list: withList(model.list, favorites(...list), null) }));
+    const after = (...list: string[]) => at(settled({ ...model, list }));
     expect([after('x', 'z'), after('x'), after()]).toEqual(['films my-list z', 'films my-list x', 'films top t0']);
   });
 
   it('stays with a film that is removed with its own button, so that it can be added again', () => {
     const model = { ...withChoice(tv('x', 'y', 'z'), MY_LIST, 'y'), area: 'buttons' as const };
-    const removed = settled({ ...model, list: withEdit(model.list, { id: 1, film: 'y', type: 'remove', to: 'first' }) });
+    const removed = settled({ ...model, list: ['x', 'z'] });
     expect([at(removed), buttonsOf(removed)]).toEqual(['buttons my-list y', ['list', 'play']]);
     expect(at(go(removed, 'down'))).toBe('films my-list z');
   });

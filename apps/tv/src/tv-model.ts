@@ -1,6 +1,5 @@
 /** The TV's state as one immutable value, and the transitions that key presses cause. */
 import { CONTINUE, FOUND, type HomeRows, MY_LIST, NO_HOME, type Row } from './rows.js';
-import { EMPTY, filmsOf, type ShownList } from './shown-list.js';
 import { filmFromId, type TvFilm } from './tv-film.js';
 import type { Direction } from './keys.js';
 
@@ -17,7 +16,12 @@ export interface Playing {
 export interface TvModel {
   readonly films: ReadonlyMap<string, TvFilm>;
   readonly home: HomeRows;
-  readonly list: ShownList;
+  /** The version of the catalog that the screen follows, or null until it is known. */
+  readonly catalogVersion: string | null;
+  /** The films of the user's list, including queued changes. Null until the list has loaded. */
+  readonly list: readonly string[] | null;
+  /** The films whose changes are waiting for a gateway. */
+  readonly unsaved: readonly string[];
   /** Seconds watched of each started film, most recent first. */
   readonly begun: ReadonlyMap<string, number>;
   /** The search text, or empty. `found` is null until results arrive. */
@@ -46,7 +50,9 @@ export interface TvModel {
 export const START: TvModel = {
   films: new Map(),
   home: NO_HOME,
-  list: EMPTY,
+  catalogVersion: null,
+  list: null,
+  unsaved: [],
   begun: new Map(),
   search: '',
   found: null,
@@ -64,6 +70,9 @@ export const START: TvModel = {
   notice: '',
 };
 
+const NO_FILMS: readonly string[] = [];
+
+export const filmsOf = (list: TvModel['list']): readonly string[] => list || NO_FILMS;
 export const filmOf = ({ films }: Pick<TvModel, 'films'>, id: string): TvFilm => films.get(id) || filmFromId(id);
 export const isInList = ({ list }: TvModel, film: string): boolean => filmsOf(list).indexOf(film) >= 0;
 

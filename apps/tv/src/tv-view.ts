@@ -2,9 +2,8 @@
 import { cardView, drawing, posterFor } from './poster-view.js';
 import { h, type JSX } from './preact.js';
 import { MY_LIST, type Row } from './rows.js';
-import { filmsOf, isUnsure } from './shown-list.js';
 import { factsOf, lengthOf, type TvFilm } from './tv-film.js';
-import { type Button, buttonsOf, filmOf, isInList, rowsOf, type TvModel } from './tv-model.js';
+import { type Button, buttonsOf, filmOf, filmsOf, isInList, rowsOf, type TvModel } from './tv-model.js';
 import { unlessChanged } from './unless-changed.js';
 import type { LastAnswer, ZoneLight } from './zone-lights.js';
 
@@ -55,7 +54,13 @@ export function tvView(model: TvModel, around: Surroundings): JSX.Element {
 }
 
 function stageView(model: TvModel, film: TvFilm | null): JSX.Element {
-  if (film === null) return h('section', { key: 'stage', class: 'stage' }, h('p', { class: 'facts' }, 'Loading films …'));
+  if (film === null) {
+    const isEmpty = !model.home.isPartial;
+    return h('section', { key: 'stage', class: 'stage' }, [
+      isEmpty ? h('h2', {}, 'No films yet') : null,
+      h('p', { class: 'facts' }, isEmpty ? 'Films appear here as soon as they are added to the catalog.' : 'Loading films …'),
+    ]);
+  }
   const seconds = model.begun.get(film.id);
   const names: Readonly<Record<Button, string>> = {
     list: isInList(model, film.id) ? 'Remove from my list' : 'Add to my list',
@@ -114,8 +119,19 @@ function rowView(
   const columns = isNear
     ? columnsToDraw(films.length, model.columns, [model.scrolled[id] || 0, seenColumns[id] || 0], chosen)
     : [];
-  const isWaiting = id === MY_LIST && model.list.items === null;
-  const from = [title, films, chosen, isChosen && model.film, columns.join(), isWaiting, model.films, model.begun, model.list];
+  const isWaiting = id === MY_LIST && model.list === null;
+  const from = [
+    title,
+    films,
+    chosen,
+    isChosen && model.film,
+    columns.join(),
+    isWaiting,
+    model.films,
+    model.begun,
+    model.list,
+    model.unsaved,
+  ];
   return unlessChanged(id, from, () =>
     h(
       'section',
@@ -156,7 +172,7 @@ function cardOf(
   const film = filmOf(model, id);
   const seconds = model.begun.get(id);
   const watched = seconds === undefined ? null : Math.min(1, seconds / 60 / (film.runtimeMinutes || 110));
-  const [isInList, isUnsaved] = [inList.has(id), isUnsure(model.list, id)];
+  const [isInList, isUnsaved] = [inList.has(id), model.unsaved.includes(id)];
   return unlessChanged(`${row} ${id}`, [film, column, isChosen, isInList, isUnsaved, watched], () =>
     cardView({ film, row, column, isChosen, isInList, isUnsure: isUnsaved, watched }),
   );

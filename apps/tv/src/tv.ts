@@ -1,5 +1,7 @@
 /** The TV's controller: turns key presses into model changes and requests, applies the responses, and schedules rendering. */
-import { type Activity, type Client, type ClientOptions, type ClientStatus, createClient } from '@app/client';
+import type { Activity, ClientError } from '@app/client';
+import { type Conflict, createOfflineClient, type OfflineClient } from '@app/client/offline';
+import { page } from './browser.js';
 import type { Press } from './keys.js';
 import { edgeRuler, Screen } from './screen.js';
 import type { Setup } from './setup.js';
@@ -7,6 +9,7 @@ import {
   type Button,
   buttonsOf,
   filmOf,
+  filmsOf,
   isInList,
   moved,
   rowsOf,
@@ -18,10 +21,8 @@ import {
   withFound,
 } from './tv-model.js';
 import { tvView } from './tv-view.js';
-import { filmsIn, NO_HOME, withHome } from './rows.js';
-import { filmsOf, type Place, type PendingEdit, withList, withOutcome, withoutForgotten, withEdit } from './shown-list.js';
-import { load, save } from './memory.js';
-import { EditSender } from './edit-sender.js';
+import { filmsIn, MY_LIST, NO_HOME, withHome, withNewCatalog } from './rows.js';
+import { load, save, storage } from './memory.js';
 import { answerOf, type LastAnswer, stateOf } from './zone-lights.js';
 import { userToken } from './user-token.js';
 import { switchZone, watchZones, type ZoneStates } from './zone-switches.js';
@@ -33,6 +34,9 @@ const HOMES = [
   { rows: 12, columns: 25 },
 ] as const;
 const HOME_AGAIN_MS = [300, 700, 1_500, 3_000, 6_000] as const;
+const CATALOG_POLL_MS = 2_000;
+/** A change to the catalog can reach the home page a little later than its version, so the screen is reloaded twice. */
+const CATALOG_RELOADS = 2;
 const LOOK_UP_AGAIN_MS = 2_000;
 /** Delay between the last keystroke and the search. */
 const SEARCH_AFTER_MS = 150;
@@ -45,49 +49,31 @@ const TICKS_PER_BOOKMARK = 10;
 
 export class Tv {
   private model: TvModel;
-  /** Used for writes and for reading pages. */
-  private readonly client: Client;
-  /** Follows the list, through a different gateway if possible, to demonstrate that a write in one zone appears in another. */
-  private readonly follower: Client;
-  private readonly sender: EditSender;
+  private readonly client: OfflineClient;
   private readonly screen: Screen;
   private lastAnswer: LastAnswer | null = null;
   /** The gateway that is streaming the list. */
   private source: Pick<Activity, 'gateway' | 'zone'> | null = null;
-  private following: ClientStatus['following'] = 'off';
-  /** Monotonic time. Infinity while the list is not being followed. */
-  private followedSinceMs = Infinity;
   private zones: ZoneStates = { canSwitch: false, of: {} };
   private isDrawDue = false;
-  private editCount = 0;
+  private reloadsDue = 0;
+  /** Number of times that the catalog has been reloaded. Responses to earlier requests are ignored. */
+  private reloads = 0;
   private ticks = 0;
   private searchStarts: ReturnType<typeof setTimeout> | undefined;
   private noticeEnds: ReturnType<typeof setTimeout> | undefined;
-  /** Ids of the films already requested from the catalog, so that each is requested only once. */
+  /** Ids of the films already requested from this version of the catalog, so that each is requested only once. */
   private readonly asked = new Set<string>();
 
   constructor(private readonly setup: Setup) {
     const { user, device, hasAuth } = setup;
     const gateways = setup.gateways.map(({ url }) => url);
-    const options: ClientOptions = { gateways, user, device, ...(hasAuth && { token: () => userToken(setup.token, user) }) };
-    this.client = createClient(options);
-    this.follower = createClient(options);
-    // Each client picks its first gateway at random, so retry until the two differ.
-    for (
-      let tries = 0;
-      tries < 20 && gateways.length > 1 && this.follower.status.gateway === this.client.status.gateway;
-      tries++
-    ) {
-      this.follower = createClient(options);
-    }
-    this.sender = new EditSender(
-      this.client.favorites,
-      (delayMs, task) => void setTimeout(task, delayMs),
-      ({ id, film }, state, error) => {
-        this.show({ ...this.model, list: withOutcome(this.model.list, id, state, performance.now()) });
-        if (error !== null) this.say(`${filmOf(this.model, film).title}: ${error.message}`);
-      },
-    );
+    this.client = createOfflineClient({
+      ...{ gateways, user, device, storage },
+      ...(hasAuth && { token: () => userToken(setup.token, user) }),
+      onConflict: (conflict) => this.conflicted(conflict),
+      onError: (error) => this.failed(error),
+    });
     this.model = settled({ ...START, ...load(user), zoneCount: 0 });
     this.screen = new Screen(
       () => this.draw(),
@@ -100,21 +86,17 @@ export class Tv {
     this.client.onStatus((_, activity) => {
       const answer = activity && answerOf(activity, (film) => filmOf(this.model, film).title);
       if (answer) this.lastAnswer = answer;
-      this.draw();
-    });
-    this.follower.onStatus(({ following }, activity) => {
-      if (following !== this.following) this.followedSinceMs = /live|polling/.test(following) ? performance.now() : Infinity;
-      this.following = following;
       if (activity && activity.type === 'following') this.source = activity;
       this.draw();
     });
-    this.follower.favorites.follow(
-      ({ items, changes }) => this.show({ ...this.model, list: withList(this.model.list, items, changes) }),
-      {
-        onError: ({ advice, message }) =>
-          this.say(advice === 'sign-in' ? 'Open this page with the URL that the cluster printed at startup.' : message),
-      },
-    );
+    this.client.favorites.follow(({ items }) => this.show({ ...this.model, list: items.map(({ filmId }) => filmId) }), {
+      onError: (error) => this.failed(error),
+    });
+    this.client.queue.onStatus(({ changes, isDelayed }) => {
+      const unsaved = changes.filter(({ list }) => isDelayed && list === 'favorites').map(({ filmId }) => filmId);
+      if (unsaved.join() !== this.model.unsaved.join()) this.show({ ...this.model, unsaved });
+    });
+    this.followCatalog();
     this.refresh();
     this.readHome();
     setInterval(() => this.tick(), TICK_MS);
@@ -152,13 +134,16 @@ export class Tv {
     const button = name as Button;
     this.show({ ...this.model, area: 'buttons', button, isByHand: true });
     if (button === 'play') return this.play();
+    const { favorites } = this.client;
     if (button === 'list') {
       const isIn = isInList(this.model, film);
-      return this.ask(film, isIn ? 'remove' : 'add', 'first');
+      this.say(`${filmOf(this.model, film).title} is ${isIn ? 'no longer ' : ''}in my list.`);
+      return this.change(isIn ? favorites.remove(film) : favorites.add(film, { position: 'first' }));
     }
     const films = filmsOf(this.model.list);
     const neighbour = films[films.indexOf(film) + (button === 'earlier' ? -1 : 1)];
-    if (neighbour !== undefined) this.ask(film, 'move', button === 'earlier' ? { before: neighbour } : { after: neighbour });
+    if (neighbour !== undefined)
+      this.change(favorites.move(film, button === 'earlier' ? { before: neighbour } : { after: neighbour }));
   }
 
   beginSearch(): void {
@@ -173,19 +158,20 @@ export class Tv {
     this.show({ ...this.model, area: 'search', search, found: search === '' ? null : this.model.found });
     clearTimeout(this.searchStarts);
     if (search === '') return;
-    this.searchStarts = setTimeout(() => {
-      this.client.films.search(search.trim(), { limit: 30 }).then(
-        (films) =>
-          this.show(
-            withFound(
-              this.knowing(films),
-              search,
-              films.map(({ id }) => id),
-            ),
-          ),
-        () => this.say('The search failed.'),
-      );
-    }, SEARCH_AFTER_MS);
+    this.searchStarts = setTimeout(() => this.search(), SEARCH_AFTER_MS);
+  }
+
+  /** @param isRefresh whether to keep the selection */
+  private search(isRefresh = false): void {
+    const { search } = this.model;
+    if (search === '') return;
+    this.client.films.search(search.trim(), { limit: 30 }).then(
+      (films) => {
+        const [model, found] = [this.knowing(films), films.map(({ id }) => id)];
+        this.show(isRefresh && search === model.search ? { ...model, found } : withFound(model, search, found));
+      },
+      () => isRefresh || this.say('The search failed.'),
+    );
   }
 
   focused(data: Readonly<Record<string, string | undefined>>): void {
@@ -222,15 +208,39 @@ export class Tv {
     );
   }
 
+  /** Polls the catalog's version, which a gateway serves from memory, and reloads the screen when it changes. */
+  private followCatalog(): void {
+    const again = (): void => void setTimeout(() => this.followCatalog(), CATALOG_POLL_MS);
+    if (page.document.hidden) return again();
+    this.client.request<{ readonly version?: string }>('GET', '/v1/genres').then(({ version = '' }) => {
+      const known = this.model.catalogVersion;
+      if (known !== null && known !== version) this.reloadsDue = CATALOG_RELOADS;
+      this.model = { ...this.model, catalogVersion: version };
+      again();
+      if (this.reloadsDue === 0) return;
+      this.reloadsDue--;
+      this.reloads++;
+      this.asked.clear();
+      this.readHome(1);
+      this.search(true);
+      this.refresh();
+    }, again);
+  }
+
   /**
    * @param size index into HOMES
    * @param tries number of failed or incomplete responses so far
    */
   private readHome(size: 0 | 1 = 0, tries = 0): void {
+    const { reloads } = this;
     const again = (): void =>
-      void setTimeout(() => this.readHome(size, tries + 1), HOME_AGAIN_MS[Math.min(tries, HOME_AGAIN_MS.length - 1)]);
+      void setTimeout(
+        () => reloads === this.reloads && this.readHome(size, tries + 1),
+        HOME_AGAIN_MS[Math.min(tries, HOME_AGAIN_MS.length - 1)],
+      );
     this.client.home(HOMES[size]).then((answer) => {
-      const home = withHome(this.model.home, answer);
+      if (reloads !== this.reloads) return;
+      const home = (reloads > 0 ? withNewCatalog : withHome)(this.model.home, answer);
       this.show({ ...this.knowing(filmsIn(answer)), home });
       if (size === 0) this.readHome(1);
       else if (home.isPartial) again();
@@ -241,17 +251,31 @@ export class Tv {
 
   private knowing(films: readonly TvFilm[]): TvModel {
     const known = new Map(this.model.films);
-    // Keep existing objects, because posters are cached by object identity.
-    for (const film of films) if (!known.has(film.id)) known.set(film.id, film);
+    for (const film of films) {
+      this.asked.add(film.id);
+      // Keep unchanged objects, because posters are cached by object identity.
+      if (JSON.stringify(known.get(film.id)) !== JSON.stringify(film)) known.set(film.id, film);
+    }
     return { ...this.model, films: known };
   }
 
-  private ask(film: string, type: PendingEdit['type'], to: Place): void {
-    const edit = { id: ++this.editCount, film, type, to };
-    const { title } = filmOf(this.model, film);
-    this.show({ ...this.model, list: withEdit(this.model.list, edit) });
-    this.say(type === 'add' ? `${title} is in my list.` : type === 'remove' ? `${title} is no longer in my list.` : '');
-    this.sender.send(edit);
+  /** The client shows the change in the followed list, and sends it when it can. */
+  private change(queued: Promise<unknown>): void {
+    queued.catch((error: ClientError) => this.failed(error));
+  }
+
+  /** Keeps the other device's change, and says so. */
+  private conflicted(conflict: Conflict): void {
+    const { change, reason, isApplied, code } = conflict;
+    const { title } = filmOf(this.model, change.filmId);
+    if (isApplied) return reason === 'changed' ? this.say(`${title} was also changed on another device.`) : undefined;
+    const why = reason === 'rejected' ? `it was rejected (${code})` : 'another device has made changes since';
+    this.say(`Your change to ${title} was not saved: ${why}.`);
+    this.change(this.client.queue.resolve(conflict, 'theirs'));
+  }
+
+  private failed({ advice, message }: ClientError): void {
+    this.say(advice === 'sign-in' ? 'Open this page with the URL that the cluster printed at startup.' : message);
   }
 
   private switchZone(index: number): void {
@@ -287,8 +311,6 @@ export class Tv {
   }
 
   private tick(): void {
-    const list = withoutForgotten(this.model.list, this.followedSinceMs, performance.now());
-    if (list !== this.model.list) this.show({ ...this.model, list });
     const { playing } = this.model;
     if (playing === null || playing.isPaused) return;
     this.watch(SECONDS_PER_TICK);
@@ -338,17 +360,13 @@ export class Tv {
   }
 
   private drawNow(): void {
-    const [{ status }, { status: following }] = [this.client, this.follower];
+    const { status } = this.client;
     const { rows, columns } = this.screen.seen;
-    const isOffline = status.state === 'offline' && following.following !== 'live';
-    const source = following.following === 'live' ? this.source : null;
+    const isOffline = status.state === 'offline' && status.following !== 'live';
+    const source = status.following === 'live' ? this.source : null;
     const lights = this.setup.gateways.map(({ url, zone }) => {
       const isSource = source !== null && source.zone === zone;
-      return {
-        zone,
-        url,
-        state: this.zones.of[zone] || (isOffline ? 'silent' : isSource ? 'well' : stateOf(url, [status, following])),
-      };
+      return { zone, url, state: this.zones.of[zone] || (isOffline ? 'silent' : isSource ? 'well' : stateOf(url, status)) };
     });
     const drawn = tvView(this.model, {
       lights,
@@ -367,10 +385,10 @@ export class Tv {
 
   /** Fetches the details of the list's films in and near the viewport, because a list contains only ids. */
   private lookUp(): void {
-    const { films, scrolled, columns } = this.model;
-    const list = rowsOf(this.model)[0]!;
+    const { scrolled, columns } = this.model;
+    const list = rowsOf(this.model).find(({ id }) => id === MY_LIST)!;
     const from = Math.max(0, (scrolled[list.id] || 0) - columns);
-    const wanted = list.films.slice(from, from + 3 * columns).filter((film) => !films.has(film) && !this.asked.has(film));
+    const wanted = list.films.slice(from, from + 3 * columns).filter((film) => !this.asked.has(film));
     if (wanted.length === 0) return;
     wanted.forEach((film) => this.asked.add(film));
     this.client.films.getMany(wanted).then(

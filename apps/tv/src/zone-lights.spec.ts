@@ -20,7 +20,7 @@ it('tells which zone took a change, and leaves reads out', () => {
   ]).toEqual([null, null, null]);
 });
 
-it('shows a gateway as silent while one of the clients avoids it', () => {
+it('shows a gateway as silent while the client avoids it', () => {
   const status = (state: string) =>
     ({
       gateways: [
@@ -28,8 +28,5 @@ it('shows a gateway as silent while one of the clients avoids it', () => {
         { url: 'http://b', state: 'well' },
       ],
     }) as unknown as ClientStatus;
-  expect([stateOf('http://a', [status('well'), status('avoided')]), stateOf('http://b', [status('avoided')])]).toEqual([
-    'silent',
-    'well',
-  ]);
+  expect([stateOf('http://a', status('avoided')), stateOf('http://b', status('avoided'))]).toEqual(['silent', 'well']);
 });

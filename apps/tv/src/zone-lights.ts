@@ -24,9 +24,6 @@ export function answerOf({ type, request, zone, tookMs }: Activity, titleOf: (fi
   return { text: `${title} ${done}`, zone, tookMs };
 }
 
-/** Derives a gateway's light from the status of this page's clients. */
-export function stateOf(url: string, statuses: readonly ClientStatus[]): 'well' | 'silent' {
-  const isAvoided = ({ gateways }: ClientStatus): boolean =>
-    gateways.some((gateway) => gateway.url === url && gateway.state === 'avoided');
-  return statuses.some(isAvoided) ? 'silent' : 'well';
-}
+/** Derives a gateway's light from the client's status. */
+export const stateOf = (url: string, { gateways }: ClientStatus): 'well' | 'silent' =>
+  gateways.some((gateway) => gateway.url === url && gateway.state === 'avoided') ? 'silent' : 'well';
