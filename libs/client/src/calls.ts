@@ -1,55 +1,18 @@
 /** The life of a call: its place in a queue, its deadline, its cancellation, and its result or error. */
-import { type Asked, type CallEnvironment, type Flight, fly } from './flight.js';
+import type { AskOptions } from './call-options.js';
 import { ClientError, mistake } from './client-error.js';
 import type { Cancel } from './core/index.js';
+import { type Asked, type CallEnvironment, fly, type Ticket } from './flight.js';
 import { listWrites } from './list-writes.js';
 import { type Outcome, outcomeOfFilm } from './outcome.js';
-import type { AbortSignalLike } from './platform.js';
 import { listIn } from './session.js';
 import { turns } from './turns.js';
-
-/** See docs/use/consistency.md. */
-export type ConsistencyLevel = 'one' | 'two' | 'quorum' | 'all' | 'session' | 'linearizable';
-
-/** Options that every call accepts. */
-export interface CallOptions {
-  /** Aborts the call. An aborted write may still take effect. */
-  readonly signal?: AbortSignalLike | undefined;
-  /** Timeout of the whole call, including retries, in ms. Default: the client's `deadlineMs`. */
-  readonly deadlineMs?: number;
-  /** The consistency level, optionally with a fallback, as in `quorum, one`. Default: `quorum`. */
-  readonly consistency?: ConsistencyLevel | `${ConsistencyLevel}, ${ConsistencyLevel}`;
-  /** Marks a read as a prefetch, which a busy gateway serves last. */
-  readonly prefetch?: boolean;
-}
-
-/** Options that only the offline queue sets. */
-export interface AskOptions extends CallOptions {
-  /** Maximum number of attempts per gateway. Default: no limit. */
-  readonly triesMax?: number;
-  /** Called with each retry token as soon as it arrives. */
-  readonly onToken?: ((retryToken: string) => void) | undefined;
-}
 
 /**
  * Resolves with the parsed response body, or undefined if there is none. Rejects with a ClientError.
  * @param retryToken the token of the earlier write that this call resumes
  */
 export type Ask = (asked: Asked, options?: AskOptions, retryToken?: string | null) => Promise<any>;
-
-/** A call that has not ended. */
-export interface Ticket {
-  readonly asked: Asked;
-  readonly options: AskOptions;
-  readonly retryToken: string | null;
-  readonly untilMs: number;
-  /** The request that serves this call, or null while the call is queued. */
-  flight: Flight | null;
-  /** Whether an earlier request for this call may have taken effect. */
-  mayHaveApplied: boolean;
-  /** Ends the call, unless it has already ended. */
-  readonly finish: (outcome: Outcome) => void;
-}
 
 /**
  * A browser opens six connections to a server, and queues further requests without telling the script. Time in that queue would

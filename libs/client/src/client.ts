@@ -1,6 +1,7 @@
 /** Maps the client's methods to the routes of the API. */
 import type { AddFavorite, Bookmark, BookmarksPage, Favorite, FavoritesPage, Rating, RatingsPage } from './api-types.js';
-import { type Ask, type CallOptions, makeAsk } from './calls.js';
+import type { CallOptions } from './call-options.js';
+import { type Ask, makeAsk } from './calls.js';
 import { checkGateways, checkId, checkNumber, checkPath, checkPosition, checkToken } from './check.js';
 import { type ClientError, mistake } from './client-error.js';
 import { conditionalReads } from './conditional-reads.js';

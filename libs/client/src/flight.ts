@@ -1,5 +1,5 @@
 /** Sends one request for one or more calls: adds the tokens, fails over, and reports each attempt. */
-import type { Ticket } from './calls.js';
+import type { AskOptions } from './call-options.js';
 import {
   type Attempt,
   Call,
@@ -33,6 +33,20 @@ export interface Asked {
   readonly isBatch?: boolean;
   /** The film of an add or a removal that a batch can serve. The call resolves with that film's result. */
   readonly filmId?: string | undefined;
+}
+
+/** A call that has not ended. */
+export interface Ticket {
+  readonly asked: Asked;
+  readonly options: AskOptions;
+  readonly retryToken: string | null;
+  readonly untilMs: number;
+  /** The request that serves this call, or null while the call is queued. */
+  flight: Flight | null;
+  /** Whether an earlier request for this call may have taken effect. */
+  mayHaveApplied: boolean;
+  /** Ends the call, unless it has already ended. */
+  readonly finish: (outcome: Outcome) => void;
 }
 
 /** A request in progress. */

@@ -7,7 +7,7 @@
  * only six connections per server, so all listeners share one stream, and a hidden page has none.
  */
 import type { Favorite } from './api-types.js';
-import type { CallOptions } from './calls.js';
+import type { CallOptions } from './call-options.js';
 import { type ClientError, mistake } from './client-error.js';
 import { type Cancel, verdictOn } from './core/index.js';
 import { FollowedList, isSameList, type ListUpdate } from './core/followed-list.js';

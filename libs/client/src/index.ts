@@ -9,7 +9,7 @@ export function createClient(options: ClientOptions): Client {
 }
 
 export { type Advice, ClientError, type ClientErrorCode } from './client-error.js';
-export type { CallOptions, ConsistencyLevel } from './calls.js';
+export type { CallOptions, ConsistencyLevel } from './call-options.js';
 export type {
   AddOptions,
   BatchChanges,

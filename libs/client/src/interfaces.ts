@@ -18,7 +18,7 @@ import type {
   SimilarFilms,
   UserExport,
 } from './api-types.js';
-import type { CallOptions } from './calls.js';
+import type { CallOptions } from './call-options.js';
 import type { TokenSource } from './fetch-http.js';
 import type { FollowOptions, ListListener } from './follow.js';
 import type { ClientStorage, FetchLike } from './platform.js';

@@ -5,9 +5,8 @@
  * A batch with an unknown outcome could take effect after a later write, and undo it. The batch is therefore resumed with its
  * retry token, and completed, before anything else is sent.
  */
-import type { Ticket } from './calls.js';
 import type { Cancel } from './core/index.js';
-import { type Asked, type CallEnvironment, type Flight, fly, SLOW_MS } from './flight.js';
+import { type Asked, type CallEnvironment, type Flight, fly, SLOW_MS, type Ticket } from './flight.js';
 import type { Outcome } from './outcome.js';
 
 /** Maximum number of calls in one batch. The API allows 500, but a smaller batch is sure to finish within its timeout. */

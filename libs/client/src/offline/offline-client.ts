@@ -1,6 +1,6 @@
 /** The client's methods with an offline queue: single writes are queued, and reads include the queued changes. */
 import type { Bookmark, Favorite, FavoritesPage, HomeCell, Rating } from '../api-types.js';
-import type { AskOptions, CallOptions } from '../calls.js';
+import type { AskOptions, CallOptions } from '../call-options.js';
 import { checkId, checkNumber, checkPosition } from '../check.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';

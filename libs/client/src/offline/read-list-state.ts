@@ -1,5 +1,5 @@
 /** Reads the current list with its version and positions, which only the event stream has. */
-import type { AskOptions } from '../calls.js';
+import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
 import { FollowedList } from '../core/followed-list.js';
 import { openEventStream } from '../event-stream.js';

@@ -3,7 +3,7 @@
  * delayed change is first checked against the server's state (conflict-rule.ts).
  */
 import type { FavoriteResult } from '../api-types.js';
-import type { AskOptions } from '../calls.js';
+import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
 import type { ClientError } from '../client-error.js';
 import type { Asked } from '../flight.js';

@@ -1,0 +1,25 @@
+/** The options of a call. */
+import type { AbortSignalLike } from './platform.js';
+
+/** See docs/use/consistency.md. */
+export type ConsistencyLevel = 'one' | 'two' | 'quorum' | 'all' | 'session' | 'linearizable';
+
+/** Options that every call accepts. */
+export interface CallOptions {
+  /** Aborts the call. An aborted write may still take effect. */
+  readonly signal?: AbortSignalLike | undefined;
+  /** Timeout of the whole call, including retries, in ms. Default: the client's `deadlineMs`. */
+  readonly deadlineMs?: number;
+  /** The consistency level, optionally with a fallback, as in `quorum, one`. Default: `quorum`. */
+  readonly consistency?: ConsistencyLevel | `${ConsistencyLevel}, ${ConsistencyLevel}`;
+  /** Marks a read as a prefetch, which a busy gateway serves last. */
+  readonly prefetch?: boolean;
+}
+
+/** Options that only the offline queue sets. */
+export interface AskOptions extends CallOptions {
+  /** Maximum number of attempts per gateway. Default: no limit. */
+  readonly triesMax?: number;
+  /** Called with each retry token as soon as it arrives. */
+  readonly onToken?: ((retryToken: string) => void) | undefined;
+}
