@@ -86,7 +86,10 @@ export class DeviceBatches {
 
   act(list: ListProfile): void {
     const { random, profile } = this.world;
-    if (random.fraction() < RETRY_SHARE && this.retry()) return;
+    // The search for a linear order grows exponentially with the number of open operations, so such a list gets few of them.
+    const isLinearizable = list.writes.includes('LINEARIZABLE');
+    const maxFilms = isLinearizable ? 2 : Infinity;
+    if ((random.fraction() < RETRY_SHARE || isLinearizable) && this.retry()) return;
     if (this.#repeatable.length > 0 && random.fraction() < REPEAT_SHARE) {
       const batch = random.pick(this.#repeatable);
       this.world.count(`${nameOf(batch)} repeated after its acknowledgement`);
@@ -94,8 +97,6 @@ export class DeviceBatches {
     }
     // A value that is never removed is checked as a register, which is stricter.
     const removable = profile.habits.removes === 'never' ? [] : profile.isSet ? profile.films.slice(0, 1) : profile.films;
-    // The search for a linear order grows exponentially with the number of concurrent operations.
-    const maxFilms = list.writes.includes('LINEARIZABLE') ? 2 : Infinity;
     if (removable.length === profile.films.length && removable.length <= maxFilms && random.fraction() < CLEAR_SHARE)
       return this.#begin(list, [], profile.films, true);
     const films = profile.films.map((film) => ({ film, rank: random.fraction() })).sort((a, b) => a.rank - b.rank);
