@@ -157,6 +157,11 @@ describe('a catalog file', () => {
     ['id,title\na,A\na,B\n', '', /line 3: line 2 also has the id "a", with different data/],
     ['title,imdb\nA,tt1\nB,1\n', '', /line 3: line 2 also has the imdb id "tt0000001"/],
     [`title,plot\nA,${'x'.repeat(9_000)}\n`, '', /line 2: the film takes \d+ bytes .* --ignore "plot"/],
+    [
+      `title,externalIds\nA,"{""a"":${'['.repeat(50_000)}${']'.repeat(50_000)}}"\n`,
+      '',
+      /line 2: "externalIds" must be a JSON object/,
+    ],
     ['title,year\nA, B,1999\n', '', /line 2: 3 values, but the header has 2 names/],
     ['A,1999\ntitle,year\nB,1999\n', '', /line 1: "A,1999" looks like a film, but is above the header/],
     ['title\nA\n', '--ignore plot', /has no column "plot", which --ignore names/],

@@ -1,7 +1,7 @@
 /** Reads the values of a film as catalogs write them. Ranges and lengths are left to `checkFilm`. */
 import type { Json } from '@app/films';
 import { bare, isPlaceholder, numberIn } from '../sources/film-record.js';
-import { JsonNumber } from '../sources/json-records.js';
+import { JsonNumber, objectIn } from '../sources/json-records.js';
 import { isNested } from '../sources/json-rows.js';
 import { type DecimalSign, numberOf } from '../sources/number-text.js';
 import { quoted, SourceError } from '../sources/source-error.js';
@@ -65,12 +65,14 @@ function nameIn(value: unknown): string[] {
   throw new SourceError(`${quoted(JSON.stringify(value))} is not a name`);
 }
 
-/** Returns undefined if the text is not JSON. */
+/** Parses the JSON in a cell. Returns undefined if it is malformed, or exceeds the limits of a record. */
 export function jsonIn(text: string): unknown {
   try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
+    const values = Object.values(objectIn(`{"":${text.replaceAll(/[\r\n]/g, ' ')}}`));
+    return values.length === 1 ? values[0] : undefined;
+  } catch (error) {
+    if (error instanceof SourceError) return undefined;
+    throw error;
   }
 }
 
