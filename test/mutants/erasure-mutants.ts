@@ -51,7 +51,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     name: 'sweep-removes-new-version',
     breaks: 'a sweep keeps a new version of an old item',
     file: 'libs/store/src/node/replication/delta-preparation.ts',
-    find: 'physicalMs(hlc) < operation.writtenBeforeMs!',
+    find: 'physicalMs(hlc) < writtenBeforeMs',
     replace: 'hlc >= 0',
     foundBy: ERASE_SPEC,
   },

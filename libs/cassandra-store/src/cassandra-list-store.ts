@@ -128,7 +128,11 @@ export class CassandraListStore implements ListStore, TableScan {
           return this.#inTurn(isWhole && newCount > 0, request, context, () =>
             this.#inputs(table, request, read, isWhole, overrides, seen, achieved.level, context).pipe(
               concatMap((inputs) => {
-                const planned = planWrite(item, operation, read, { ...inputs, writtenAtMs: request.writtenAtMs });
+                const planned = planWrite(item, operation, read, {
+                  ...inputs,
+                  writtenAtMs: request.writtenAtMs,
+                  writtenBeforeMs: request.writtenBeforeMs,
+                });
                 if (planned.mutation === null) return of({ item: planned.result, ...this.#unchanged(read, achieved, seen) });
                 return this.#commit(planned, request, afterReading(achieved, levels), seen, context);
               }),

@@ -26,6 +26,8 @@ export interface WriteInputs {
   readonly nowMs: number;
   /** The date for a new item. A migration sets it to keep the original date. Default: now. */
   readonly writtenAtMs?: number | undefined;
+  /** See `WriteRequest.writtenBeforeMs`. */
+  readonly writtenBeforeMs?: number | undefined;
   readonly mark: string;
   /** The positions of all items, if `needsPlaces` returned true. */
   readonly places: readonly Place[] | null;
@@ -57,11 +59,11 @@ export function planWrite(item: string, operation: Operation, read: RowCells, in
   const found = read.items.find((stored) => stored.item === item) ?? null;
   const { stamp, places } = inputs;
   const itemCount = places?.length ?? read.head.itemCount;
-  if (operation.kind === 'remove' && operation.writtenBeforeMs !== undefined) {
-    if (found === null || found.writtenAtMs >= operation.writtenBeforeMs) return { mutation: null, result: null };
+  if (operation.kind === 'remove' && inputs.writtenBeforeMs !== undefined) {
+    if (found === null || found.writtenAtMs >= inputs.writtenBeforeMs) return { mutation: null, result: null };
     // A tombstone wins a tie. With the lowest stamp that covers the old cells, it loses to a concurrent write.
     const removal = mutationOf(stamp, Math.max(0, itemCount - 1), [{ kind: 'remove', item }]);
-    return { mutation: { ...removal, stamp: Math.max(found.stamp, 1_000 * operation.writtenBeforeMs - 1) }, result: null };
+    return { mutation: { ...removal, stamp: Math.max(found.stamp, 1_000 * inputs.writtenBeforeMs - 1) }, result: null };
   }
   if (operation.kind === 'remove') {
     // Write the tombstone even if the item is absent, because an add that missed its quorum may still arrive.

@@ -76,14 +76,7 @@ export type Operation =
        */
       readonly placement?: Placement;
     }
-  | {
-      readonly kind: 'remove';
-      /**
-       * Removes only the versions of the item that are dated before this time, in ms since 1970, and keeps any later version. Nodes
-       * of older releases ignore this field. Such a removal is not retried with `pending`, because repeating it is harmless.
-       */
-      readonly writtenBeforeMs?: number;
-    }
+  | { readonly kind: 'remove' }
   | { readonly kind: 'move'; readonly placement: Placement };
 
 /** PREPARE creates an operation without applying it. It can go to any replica, and be retried until the first COMMIT is sent. */
@@ -97,6 +90,8 @@ export interface PrepareRequest extends RowRequest {
    * omitted or more than a minute in the future.
    */
   readonly writtenAtMs?: number;
+  /** Limits a remove to the versions that are dated before this time, in ms since 1970. Nodes of older releases ignore it. */
+  readonly writtenBeforeMs?: number;
 }
 
 export interface PrepareReply extends RowReply {

@@ -47,6 +47,11 @@ export interface WriteRequest extends ListStoreRequest {
    * omitted or more than a minute in the future.
    */
   readonly writtenAtMs?: number;
+  /**
+   * Limits a remove to the versions of the item that are dated before this time, in ms since 1970. Such a remove needs no
+   * `pending`, because repeating it is harmless. During a migration, send it to each of the two stores directly.
+   */
+  readonly writtenBeforeMs?: number;
 }
 
 /** Everything needed to retry a write, through any gateway and at any time. */

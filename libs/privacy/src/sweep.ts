@@ -49,13 +49,13 @@ export function sweepEngine(
   level: 'QUORUM' | 'ALL',
   context: NextContext,
 ): Observable<number> {
-  const operation = { kind: 'remove', writtenBeforeMs: erasure.erasedAtMs } as const;
+  const removal = { operation: { kind: 'remove' }, writtenBeforeMs: erasure.erasedAtMs, level } as const;
   const sweepRow = (key: RowKey): Observable<number> =>
     readRow(engine, key, context, level).pipe(
       map((items) => items.filter(({ writtenAtMs }) => writtenAtMs < erasure.erasedAtMs)),
       // Check after the read. If the erasure is still open then, the read cannot have seen a later import.
       concatMap((old) => (old.length === 0 ? EMPTY : isOpen(store, erasure, context).pipe(concatMap((is) => (is ? old : []))))),
-      mergeMap(({ item }) => engine.write({ ...key, item, operation, level }, context()).pipe(map(() => 1)), CALLS_AT_ONCE),
+      mergeMap(({ item }) => engine.write({ ...key, item, ...removal }, context()).pipe(map(() => 1)), CALLS_AT_ONCE),
     );
   return rowsOfUser(store, erasure.user, context).pipe(
     concatMap((keys) => keys),

@@ -290,7 +290,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 
   #write(
-    { table, row, item, operation, pending, seen, level: asked, fallback, writtenAtMs }: WriteRequest,
+    { table, row, item, operation, pending, seen, level: asked, fallback, writtenAtMs, writtenBeforeMs }: WriteRequest,
     context: CallContext,
   ): Observable<WriteReply> {
     if (pending !== undefined && !(pending.table === table && pending.row === row && pending.item === item)) {
@@ -302,7 +302,17 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return this.#atLevels<WriteReply>(asked, fallback, context, (level, until) => {
       const terms: RowRequest = { table, row, level, seen };
       const begin = (): Observable<WriteReply> => {
-        const payload: PrepareRequest = { table, row, level, seen, item, operation, pending: pending?.delta, writtenAtMs };
+        const payload: PrepareRequest = {
+          table,
+          row,
+          level,
+          seen,
+          item,
+          operation,
+          pending: pending?.delta,
+          writtenAtMs,
+          writtenBeforeMs,
+        };
         const prepare = () => this.#ask(this.#prepare, payload, until, (value: PrepareReply, node) => ({ value, node }));
         return deferThen(prepare, ({ value: { delta, item: result, achieved, seen: seenThen }, node }) => {
           if (delta === null) return of({ item: result, achieved, seen: seenThen });

@@ -62,7 +62,7 @@ export async function unlessErasedSince(
   await change();
   const writtenBeforeMs = await newErasure();
   if (writtenBeforeMs === null) return;
-  const operation = { kind: 'remove', writtenBeforeMs } as const;
+  const removal = { operation: { kind: 'remove' }, writtenBeforeMs, level: 'QUORUM' } as const;
   for (const item of (await readList(store, key)).items.keys())
-    await lastValueFrom(store.write({ ...key, item, operation, level: 'QUORUM' }, callContext()));
+    await lastValueFrom(store.write({ ...key, item, ...removal }, callContext()));
 }

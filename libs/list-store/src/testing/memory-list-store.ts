@@ -77,6 +77,7 @@ export class MemoryListStore implements ListStore, TableScan {
             item,
             operation,
             writtenAtMs,
+            writtenBeforeMs: request.writtenBeforeMs,
             ...(pending && { pending: pending.delta }),
             ...(seen && { seen }),
           });

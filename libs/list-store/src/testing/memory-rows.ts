@@ -65,6 +65,7 @@ interface PrepareRequest extends RowRequest {
   /** An earlier delta for the item with an unknown outcome. The new delta supersedes it. */
   readonly pending?: Uint8Array | undefined;
   readonly writtenAtMs?: number | undefined;
+  readonly writtenBeforeMs?: number | undefined;
 }
 
 /** `delta` is null if there is nothing to change. `item` is the item after the write. */
@@ -123,7 +124,7 @@ export class MemoryRows {
     const common = { id: ++this.#lastId, supersedes, item };
     const replaces = operation.kind === 'add' && REPLACED_BY_ADD.has(request.table);
     if (operation.kind === 'remove') {
-      if (present !== undefined && present.writtenAtMs >= (operation.writtenBeforeMs ?? Infinity))
+      if (present !== undefined && present.writtenAtMs >= (request.writtenBeforeMs ?? Infinity))
         return { delta: null, item: null };
       if (present === undefined && supersedes.length === 0) return { delta: null, item: null };
       return { delta: encode({ ...common, position: null, valueHex: '', writtenAtMs: 0, moves: false }), item: null };

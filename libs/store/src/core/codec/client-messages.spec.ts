@@ -81,6 +81,7 @@ const prepare: Case<PrepareRequest, PrepareReply> = {
     operation,
     pending: absent(bytes),
     writtenAtMs: fc.constant(undefined),
+    writtenBeforeMs: fc.constant(undefined),
   }),
   reply: messageOf<PrepareReply>({ ...rowReply, delta: fc.option(bytes), item: fc.option(item) }),
 };

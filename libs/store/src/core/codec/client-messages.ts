@@ -32,12 +32,19 @@ import { packItems, unpackItems } from './packed-list.js';
 
 /** Add new fields of these messages here, as described in optional-fields.ts. */
 export const LATER_FIELDS = {
-  prepareRequest: new OptionalFields<PrepareRequest>().add(
-    1,
-    'writtenAtMs',
-    (writer, dateMs) => writer.varint(dateMs),
-    (reader) => reader.varint(),
-  ),
+  prepareRequest: new OptionalFields<PrepareRequest>()
+    .add(
+      1,
+      'writtenAtMs',
+      (writer, dateMs) => writer.varint(dateMs),
+      (reader) => reader.varint(),
+    )
+    .add(
+      2,
+      'writtenBeforeMs',
+      (writer, dateMs) => writer.varint(dateMs),
+      (reader) => reader.varint(),
+    ),
   prepareReply: new OptionalFields<PrepareReply>(),
   commitRequest: new OptionalFields<CommitRequest>(),
   commitReply: new OptionalFields<CommitReply>(),
@@ -87,6 +94,7 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
         operation: readOperation(reader),
         pending: readOptionalBytes(reader),
         writtenAtMs: undefined,
+        writtenBeforeMs: undefined,
       }),
     ),
   encodeReply: (reply, version = null) => {

@@ -2,7 +2,7 @@
  * The part of PREPARE that follows the read. Builds the complete delta for an add, move or remove from the local row and the item
  * as read at a quorum.
  */
-import { TriptychError, type Item, type Operation, type Placement, type PrepareRequest, type RowKey } from '@app/contracts';
+import { TriptychError, type Item, type Placement, type PrepareRequest, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { Dot } from '../../core/causality/dot.js';
 import { physicalMs, readingAt, type HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
@@ -82,7 +82,7 @@ export class DeltaPreparation {
     const kept = operation.kind === 'add' && pending.dots.length === 0 && hasUnlistedRemovals(terms.seen) ? found : null;
     const isPending = pending.dots.length > 0 || kept !== null;
     const key = namesOf(request);
-    const { versions, removed } = affectedBy(operation, latest ?? rows.latestVersions(key, item), atQuorum?.dots ?? []);
+    const { versions, removed } = affectedBy(request, latest ?? rows.latestVersions(key, item), atQuorum?.dots ?? []);
     const header = rows.latestHeader(key);
     if (header.isDamaged) throw rowDamaged(request);
     const shown = showItem(versions, schema.siblings);
@@ -167,9 +167,9 @@ export const listFull = ({ maxItemsPerRow: max }: TableSchema): TriptychError =>
   new TriptychError('LIST_FULL', `a list holds at most ${max} items`, { max });
 
 /** Hides the versions that a removal with `writtenBeforeMs` must keep. */
-function affectedBy(operation: Operation, versions: readonly LiveDelta[], removed: readonly Dot[]) {
-  if (operation.kind !== 'remove' || operation.writtenBeforeMs === undefined) return { versions, removed };
-  const old = versions.filter(({ hlc }) => physicalMs(hlc) < operation.writtenBeforeMs!);
+function affectedBy({ operation, writtenBeforeMs }: PrepareRequest, versions: readonly LiveDelta[], removed: readonly Dot[]) {
+  if (operation.kind !== 'remove' || writtenBeforeMs === undefined) return { versions, removed };
+  const old = versions.filter(({ hlc }) => physicalMs(hlc) < writtenBeforeMs);
   return { versions: old, removed: old.map(({ dot }) => dot) };
 }
 
