@@ -273,7 +273,7 @@ export class Coordinator {
     this.ports.checkWritable(request);
     this.#replicate(
       call,
-      request,
+      namesOf(request),
       deltas.map((bytes) => decodeRequestDelta(bytes)),
       level,
       null,

@@ -93,7 +93,7 @@ export class Replica {
             knowledge: encodeKnowledge(header),
           });
         };
-        return this.rows.applyDifference(request, decodeDifference(request.difference), pushed);
+        return this.rows.applyDifference(namesOf(request), decodeDifference(request.difference), pushed);
       }
       case 'ping':
         return answer({ kind: 'pong' });
