@@ -15,7 +15,6 @@ import { builtinModules } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rspack } from '@rspack/core';
-import { CLIENT_INTERNAL_NAMES } from './scripts/client-internal-names.mjs';
 import { LAZY_IMPORTS } from './scripts/programs.mjs';
 
 export const root = path.dirname(fileURLToPath(import.meta.url));
@@ -155,26 +154,6 @@ export function pageConfigurationOf(outputPath = path.join(root, 'dist')) {
   };
 }
 
-/** SWC compresses better, but only Oxc shortens property names that also occur in the DOM. The client needs both to stay small. */
-const clientMinimizer = {
-  apply: ({ hooks }) =>
-    hooks.compilation.tap('client', (compilation) => {
-      const stage = rspack.Compilation.PROCESS_ASSETS_STAGE_OPTIMIZE_SIZE;
-      compilation.hooks.processAssets.tapPromise({ name: 'client', stage }, async (assets) => {
-        const { minify } = await import('rolldown/utils');
-        const mangleProps = { include: new RegExp(`^(${CLIENT_INTERNAL_NAMES.join('|')})$`) };
-        for (const [name, asset] of Object.entries(assets)) {
-          const options = { module: true, compress: { target: 'es2018' }, ...(name === 'client.js' && { mangleProps }) };
-          const compress = { passes: 3, inline: 0, reduce_funcs: false };
-          const first = await rspack.experiments.swc.minify(String(asset.source()), { ecma: 2018, module: true, compress });
-          const { code, errors } = await minify(name, first.code, options);
-          if (errors.length > 0) throw new Error(`cannot minify ${name}: ${errors[0].message}`);
-          compilation.updateAsset(name, new rspack.sources.RawSource(code));
-        }
-      });
-    }),
-};
-
 /**
  * The device client as one module, compiled for Chromium 68, which many TVs run.
  * @param {string} outputPath the folder of client.js
@@ -187,7 +166,7 @@ export function clientConfigurationOf(outputPath = path.join(root, 'dist/client'
     target: ['web', 'es2018'],
     devtool: false,
     entry: { [name]: path.join(root, 'libs/client/src', name === 'client' ? '' : name, 'index.ts') },
-    output: { path: outputPath, filename: '[name].js', module: true, library: { type: 'modern-module' } },
+    output: { path: outputPath, filename: '[name].js', module: true, library: { type: 'module' } },
     resolve: { extensions: ['.ts'], extensionAlias: { '.js': ['.ts'] } },
     module: {
       rules: [
@@ -199,7 +178,6 @@ export function clientConfigurationOf(outputPath = path.join(root, 'dist/client'
         },
       ],
     },
-    optimization: { avoidEntryIife: true, minimizer: [clientMinimizer] },
     plugins: [],
   };
 }

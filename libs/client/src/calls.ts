@@ -14,12 +14,6 @@ import { turns } from './turns.js';
  */
 export type Ask = (asked: Asked, options?: AskOptions, retryToken?: string | null) => Promise<any>;
 
-/**
- * A browser opens six connections to a server, and queues further requests without telling the script. Time in that queue would
- * count against the gateway, so the client queues calls itself. One connection is left for the event stream, and one for writes
- * to the list.
- */
-const SLOTS = 4;
 /** A call waits this much past its deadline for a request that is about to end, because the request has a more precise error. */
 const GRACE_MS = 100;
 
@@ -27,7 +21,7 @@ export function makeAsk(environment: CallEnvironment): Ask {
   const { ports, running } = environment;
   const { clock } = ports;
   const takeTurn = turns(1);
-  const takeSlot = turns(SLOTS);
+  const takeSlot = turns(ports.callsMax);
   const writeToList = listWrites(environment);
 
   /** Queues the call, and returns a function that takes it out of the queues. */
@@ -62,12 +56,12 @@ export function makeAsk(environment: CallEnvironment): Ask {
         const { flight } = ticket;
         cancelTimer();
         if (signal) signal.removeEventListener('abort', abort);
-        if (flight) flight.leave();
+        const mayHaveApplied = !!flight && flight.leave();
         dequeue();
         const sent = flight ? flight.asked : asked;
         if (outcome.code === null && sent.isBatch && filmId) outcome = outcomeOfFilm(outcome.value, filmId);
         if (outcome.code === null) return resolve(outcome.value);
-        const isUnknown = ticket.mayHaveApplied || (!!flight && flight.machine.mayHaveApplied);
+        const isUnknown = ticket.mayHaveApplied || mayHaveApplied;
         const token = isUnknown && (flight ? flight.machine : ticket).retryToken;
         const resume = token ? () => ask({ ...sent, filmId }, { ...options, signal: undefined }, token) : null;
         reject(new ClientError(outcome.code, outcome.message, { ...outcome, applied: isUnknown ? 'unknown' : 'no', resume }));

@@ -41,6 +41,30 @@ export function checkPath(path: unknown): string {
   throw mistake(`${shown(path)} is not a valid path: expected /, then URL-encoded segments that are not empty, . or ..`);
 }
 
+/** Returns the headers with lowercase names. `fetch` would report an invalid header like a network failure. */
+export function checkHeaders(given: Readonly<Record<string, string>>): Record<string, string> {
+  const headers: Record<string, string> = {};
+  for (const [name, value] of Object.entries(given)) {
+    if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name) || !/^[\t -~\xa0-\xff]*$/.test(value)) {
+      throw mistake(`${shown(name)} is not a valid header: expected a token as its name, and one line of Latin-1 as its value`);
+    }
+    if (/^if-none-match$/i.test(name)) throw mistake('the client sends If-None-Match itself');
+    headers[name.toLowerCase()] = value;
+  }
+  return headers;
+}
+
+/** Returns a copy of the body, which the caller may change while the call is queued or retried. */
+export function checkBody(body: unknown, method: string): unknown {
+  if (body === undefined) return body;
+  if (method === 'GET') throw mistake('a GET request cannot have a body');
+  try {
+    return JSON.parse(JSON.stringify(body));
+  } catch (error) {
+    throw mistake(`the body cannot be converted to JSON: ${(error as Error).message}`);
+  }
+}
+
 /** Requires a function rather than the token itself, because tokens expire. */
 export function checkToken(token: unknown): void {
   if (token && typeof token !== 'function') throw mistake('`token` must be a function that returns the bearer token');

@@ -58,11 +58,13 @@ export class ClientError extends Error {
   }
 }
 
-/** The patterns are short to keep the bundle small. A test lists the codes that they match. */
 function adviceOn(code: ClientErrorCode, status: number | null): Advice {
-  if (/^(AUTH|ACCESS)/.test(code)) return 'sign-in';
-  if (/CURSOR|RETRY|NOT_FOUND|ANSWER/.test(code)) return 'reload';
-  return /^(UNREACHABLE|ABORTED|TOO_MANY)/.test(code) || status! >= 500 ? 'retry' : 'correct';
+  if (/^(AUTHENTICATION_REQUIRED|ACCESS_DENIED)$/.test(code)) return 'sign-in';
+  if (/^(CURSOR_INVALID|RETRY_TOKEN_INVALID|ITEM_NOT_FOUND|NEIGHBOUR_NOT_FOUND|WIRE_ANSWER_TOO_LARGE)$/.test(code))
+    return 'reload';
+  return code === 'UNREACHABLE' || code === 'ABORTED' || code === 'TOO_MANY_REQUESTS' || (status !== null && status >= 500)
+    ? 'retry'
+    : 'correct';
 }
 
 /** Returns the error for an invalid argument, detected before anything is sent. */

@@ -2,7 +2,7 @@
 import type { AddFavorite, Bookmark, BookmarksPage, Favorite, FavoritesPage, Rating, RatingsPage } from './api-types.js';
 import type { CallOptions } from './call-options.js';
 import { type Ask, makeAsk } from './calls.js';
-import { checkGateways, checkId, checkNumber, checkPath, checkPosition, checkToken } from './check.js';
+import { checkBody, checkGateways, checkHeaders, checkId, checkNumber, checkPath, checkPosition, checkToken } from './check.js';
 import { type ClientError, mistake } from './client-error.js';
 import { conditionalReads } from './conditional-reads.js';
 import { isSameList } from './core/followed-list.js';
@@ -164,12 +164,10 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
     continueWatching: (options) => read(`${userPath}/continue-watching`, options, 'limit'),
     exportUser: (options) => ask({ method: 'GET', path: `${userPath}/export`, patienceMs: ACCOUNT_MS }, options),
     eraseUser: (options) => ask({ method: 'POST', path: `${userPath}/erase`, patienceMs: ACCOUNT_MS }, options),
-    async request(method, path, { query = {}, body, headers: given = {}, idempotent = !/^P[OA]/.test(method), ...options } = {}) {
+    async request(method, path, { query = {}, body, headers = {}, idempotent = !/^P[OA]/.test(method), ...options } = {}) {
       if (!/^(GET|POST|PUT|PATCH|DELETE)$/.test(method)) throw mistake(`${method} is not GET, POST, PUT, PATCH or DELETE`);
-      const headers: Record<string, string> = {};
-      Object.keys(given).forEach((name) => (headers[name.toLowerCase()] = given[name]!));
-      const full = withQuery(checkPath(path), query);
-      return ask({ method, path: full, body, headers, redirect: 'manual', patienceMs: SLOW_MS, isOnce: !idempotent }, options);
+      const checked = { path: withQuery(checkPath(path), query), body: checkBody(body, method), headers: checkHeaders(headers) };
+      return ask({ ...checked, method, redirect: 'manual', patienceMs: SLOW_MS, isOnce: !idempotent }, options);
     },
     get status() {
       return board.status();

@@ -57,15 +57,18 @@ export function fetchHttp(
     read: (response: FetchResponse) => Promise<StreamResult>,
     done: Ended,
   ): Cancel => {
-    const controller = new platform.AbortController();
-    const { signal } = controller;
+    const controller = platform.AbortController && new platform.AbortController();
+    let isOver = false;
     const end: Ended = (result) => {
-      if (!signal.aborted) done(result);
+      if (!isOver) done(result);
     };
-    ask(gateway, request, signal, false)
+    ask(gateway, request, controller && controller.signal, false)
       .then(read)
       .then(end, (error) => end({ kind: isNotSent(error) ? 'not-sent' : 'lost', reason: String(error && error.message) }));
-    return () => controller.abort();
+    return () => {
+      isOver = true;
+      if (controller) controller.abort();
+    };
   };
 
   return {

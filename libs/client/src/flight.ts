@@ -53,8 +53,11 @@ export interface Ticket {
 export interface Flight {
   readonly asked: Asked;
   readonly machine: Call;
-  /** Records that one of the calls has ended. The request is cancelled when no call is left. */
-  leave(): void;
+  /**
+   * Records that one of the calls has ended. The request is cancelled when no call is left.
+   * @returns whether the call's write may have taken effect, or may still do so
+   */
+  leave(): boolean;
 }
 
 /**
@@ -124,9 +127,9 @@ export function fly(
   let left = tickets.length;
   let isEnded = false;
   let cancel: Cancel = () => {};
-  const leave = (): void => {
-    if (!isEnded) call.abandon();
+  const leave = (): boolean => {
     if (--left === 0) cancel();
+    return call.mayHaveApplied || (isWrite && !isEnded && call.attempts.length > 0);
   };
   const flight: Flight = { asked, machine: call, leave };
   tickets.forEach((ticket) => (ticket.flight = flight));

@@ -14,7 +14,8 @@ import { FollowedList, isSameList, type ListUpdate } from './core/followed-list.
 import { noteFailure, noteSuccess } from './core/gateways.js';
 import { openEventStream } from './event-stream.js';
 import { type CallEnvironment, POLICY } from './flight.js';
-import { type AbortSignalLike, platform } from './platform.js';
+import type { AbortSignalLike } from './platform.js';
+import { newSignal } from './signal.js';
 import { callSafely } from './status-board.js';
 
 /** How long to wait for the rest of a step, which arrives with its first event or in the next packet. */
@@ -179,9 +180,8 @@ export function makeFollow(
   };
 
   const poll = (): void => {
-    const controller = new platform.AbortController();
-    const { signal } = controller;
-    cancel = () => controller.abort();
+    const { signal, abort } = newSignal();
+    cancel = abort;
     const writesBefore = writes;
     const then = (use: () => void): void => {
       if (signal.aborted) return;

@@ -129,6 +129,29 @@ describe('adds and removals', () => {
     expect([cluster.films, gateways.clock.pending]).toEqual([['a', 'sent', 'hurried', 'b'], 0]);
   });
 
+  it('are not made uncertain by the cancellation of another call in their batch', async () => {
+    const { gateways, favorites } = setUp(({ method }) => (method === 'POST' ? problem(403, 'ACCESS_DENIED') : undefined));
+    const controller = new AbortController();
+    const first = favorites.add('a');
+    const calls = Promise.all([errorOf(favorites.add('b', { signal: controller.signal })), errorOf(favorites.add('c'))]);
+    await gateways.settle(first);
+    controller.abort();
+    expect(await gateways.settle(calls)).toMatchObject([{ applied: 'unknown' }, { code: 'ACCESS_DENIED', applied: 'no' }]);
+  });
+
+  it('are sent alone, with the session token of an unknown write that they supersede', async () => {
+    const { gateways, favorites, requests } = setUp(({ method, path }) =>
+      path.includes('ratings')
+        ? answer(200, {}, { 'session-token': 'other' }, 50)
+        : method === 'PUT' && path.endsWith('/x')
+          ? problem(503, 'STORE_WRITE_UNCERTAIN', { 'session-token': 'covers-x', 'retry-after': '60' })
+          : undefined,
+    );
+    await gateways.settle(Promise.all([errorOf(favorites.add('x')), gateways.client.ratings.set('x', 1)]));
+    await gateways.settle(Promise.all([favorites.add('a'), favorites.add('b'), favorites.remove('x')]));
+    expect([requests().at(-1), gateways.sent.at(-1)!.request.headers['session-token']]).toEqual(['DELETE x', 'covers-x']);
+  });
+
   it('are sent one by one to gateways of earlier releases', async () => {
     const { cluster, gateways, favorites, requests } = setUp();
     cluster.hasBatches = false;
@@ -188,6 +211,18 @@ describe('after a batch with an unknown outcome', () => {
     await gateways.settle(favorites.remove('a'));
     expect([requests(), cluster.films]).toEqual([[RESUMED, 'DELETE b', 'DELETE a'], ['c']]);
   });
+
+  it.each([problem(500, 'INTERNAL'), problem(405, 'METHOD_NOT_ALLOWED'), answer(413, 'too large')])(
+    'the list is not blocked for ever: %#',
+    async (reply) => {
+      const { gateways, favorites } = await afterUnknownBatch();
+      const remove = () => gateways.settle(favorites.remove('b').catch(({ applied }: ClientError) => applied));
+      gateways.reply = () => lost;
+      expect([await remove(), await remove(), await remove()]).toEqual(['no', 'no', 'no']);
+      gateways.reply = ({ method }) => (method === 'POST' ? reply : answer(204, ''));
+      expect([await remove(), await remove(), await remove(), await remove()]).toEqual(['no', 'no', 'no', undefined]);
+    },
+  );
 
   it('a token that is no longer valid blocks nothing', async () => {
     const { gateways, favorites, requests } = await afterUnknownBatch();

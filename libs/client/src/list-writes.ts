@@ -3,7 +3,8 @@
  * Adds and removals that queue up behind it are combined into a batch.
  *
  * A batch with an unknown outcome could take effect after a later write, and undo it. The batch is therefore resumed with its
- * retry token, and completed, before anything else is sent.
+ * retry token, and completed, before anything else is sent. A batch that the gateways will not complete is given up, so that it
+ * cannot block the list for ever.
  */
 import type { Cancel } from './core/index.js';
 import { type Asked, type CallEnvironment, type Flight, fly, SLOW_MS, type Ticket } from './flight.js';
@@ -11,6 +12,8 @@ import type { Outcome } from './outcome.js';
 
 /** Maximum number of calls in one batch. The API allows 500, but a smaller batch is sure to finish within its timeout. */
 export const BATCH_MAX = 100;
+/** A batch is given up once the gateways have failed to complete it for this many later calls. */
+const RESUMPTIONS_MAX = 3;
 
 export const batchOf = (path: string, body: object): Asked => ({
   method: 'POST',
@@ -31,8 +34,12 @@ export function listWrites(environment: CallEnvironment): (ticket: Ticket) => Ca
   let open: Flight | null = null;
   /** The current request, if it resumes that batch on behalf of a later call. */
   let resuming: Flight | null = null;
+  /** Number of requests for that batch that got an error response. Without a response, nothing else could have been sent either. */
+  let failures = 0;
 
-  const canCombine = (ticket: Ticket): boolean => !!ticket.asked.filmId && !ticket.retryToken && !singles.has(ticket);
+  /** A write that supersedes one with an unknown outcome needs its own session token. */
+  const canCombine = (ticket: Ticket): boolean =>
+    !!ticket.asked.filmId && !ticket.retryToken && !singles.has(ticket) && !environment.session.isUnsure(ticket.asked.path);
 
   /** Returns the calls at the front of the queue that can share a request. A batch cannot name a film twice. */
   const front = (first: Ticket): Ticket[] => {
@@ -59,8 +66,11 @@ export function listWrites(environment: CallEnvironment): (ticket: Ticket) => Ca
   const sendNext = (): void => {
     const [first] = queue;
     if (!first || served.size > 0) return;
+    const failure = open && open.machine.failure;
+    if (failure && failure.result.kind === 'answer' && ++failures > RESUMPTIONS_MAX) open = null;
     const token = open && open.machine.retryToken;
     const isResuming = !!token && token !== first.retryToken;
+    if (!token) failures = 0;
     const tickets = isResuming ? [first] : front(first);
     const isCombined = tickets.length > 1 && !first.retryToken;
     const asked = isResuming ? open!.asked : isCombined ? combined(tickets) : first.asked;

@@ -7,6 +7,12 @@ import type { ClientPorts } from './ports.js';
 
 /** A timer with a longer delay overflows and fires immediately. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
+/**
+ * A browser opens six connections to a server, and queues further requests without telling the script. Time in that queue would
+ * count against the gateway, so the client queues calls itself. One connection is left for the event stream, and one for writes
+ * to the list.
+ */
+export const BROWSER_CALLS_MAX = 4;
 
 export function platformPorts(urls: readonly string[], { fetch, token, storage }: ClientOptions): ClientPorts {
   const { document } = platform;
@@ -21,6 +27,7 @@ export function platformPorts(urls: readonly string[], { fetch, token, storage }
   return {
     // Browsers throw unless `fetch` is called as a method of the global object.
     http: fetchHttp(urls, fetch || ((url, init) => platform.fetch!(url, init)), clock, token),
+    callsMax: platform.location ? BROWSER_CALLS_MAX : Infinity,
     clock,
     random: () => Math.random(),
     storage: storage === undefined ? browserStorage() : storage,

@@ -4,7 +4,8 @@
  */
 export interface Platform {
   readonly fetch?: FetchLike;
-  readonly AbortController: new () => { readonly signal: AbortSignalLike; abort(): void };
+  /** Added in Chromium 66. Without it, requests cannot be cancelled and their responses are ignored instead. */
+  readonly AbortController?: new () => { readonly signal: AbortSignalLike; abort(): void };
   readonly TextDecoder: new () => { decode(bytes?: Uint8Array, options?: { readonly stream: boolean }): string };
   readonly URL: new (url: string, base?: string) => ParsedUrl;
   readonly performance: { now(): number };

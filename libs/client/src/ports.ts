@@ -16,6 +16,8 @@ export interface ClientPorts {
     /** Like `send`, but streams the response. */
     open(gateway: number, request: HttpRequest, handlers: StreamHandlers): Cancel;
   };
+  /** Maximum number of calls in flight, apart from writes to the list. */
+  readonly callsMax: number;
   readonly clock: ClientClock;
   /** Uniform in [0, 1). */
   random(): number;

@@ -81,6 +81,39 @@ describe('a request to a custom route', () => {
     expect(seen).toEqual([`${NOTES} Bearer secret`]);
   });
 
+  it.each<[string, object]>([
+    ['PUT', { body: { count: 1n } }],
+    ['GET', { body: {} }],
+    ['PUT', { headers: { 'x-name': '李' } }],
+    ['PUT', { headers: { 'x-name': 'a\nb' } }],
+    ['PUT', { headers: { 'x name': 'a' } }],
+    ['GET', { headers: { 'If-None-Match': '*' } }],
+  ])('is rejected without blocking its path if it cannot be sent: %s %o', async (method, options) => {
+    const gateways = failingOnce(answer(200));
+    await expect(gateways.client.request(method as 'PUT', NOTES, options)).rejects.toMatchObject({ code: 'REQUEST_INVALID' });
+    await gateways.settle(gateways.client.request('PUT', NOTES));
+    expect(gateways.sent).toHaveLength(1);
+  });
+
+  it('is retried with the body that it had when it was made', async () => {
+    const gateways = failingOnce(lost);
+    const body = { count: 1 };
+    const request = gateways.client.request('PUT', NOTES, { body });
+    body.count++;
+    await gateways.settle(request);
+    expect(gateways.sent[1]!.request.body).toBe('{"count":1}');
+  });
+
+  it('returns text again after a 304', async () => {
+    const gateways = new ScriptedGateways(({ headers }) =>
+      headers['if-none-match']
+        ? answer(304, '', OURS)
+        : answer(200, '12', { ...OURS, etag: '"1"', 'content-type': 'text/plain' }),
+    );
+    const read = () => gateways.settle(gateways.client.request('GET', NOTES));
+    expect([await read(), await read(), await read()]).toEqual(['12', '12', '12']);
+  });
+
   it('can be resumed with its retry token', async () => {
     const gateways = failingOnce(problem(504, 'STORE_WRITE_TIMEOUT', { 'retry-token': 'r1' }));
     const error = await gateways.settle(gateways.client.request<never>('POST', NOTES).catch((thrown: ClientError) => thrown));

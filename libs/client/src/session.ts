@@ -11,7 +11,7 @@ import type { HttpRequest } from './core/index.js';
 import type { ClientStorage } from './platform.js';
 
 /** A token is at most 1 KiB of base64url. */
-const TOKEN = /^[!-~]{1,1024}$/;
+const TOKEN = /^[\w.~+/=-]{1,1024}$/;
 const LISTS = ['favorites', 'bookmarks', 'ratings'];
 /** Levels that may read fewer replicas than a quorum if the token allows it. */
 const WEAK = /^(one|two|session)\b/;
@@ -41,6 +41,8 @@ export interface Session {
   /** Null in a new session. */
   readonly token: string | null;
   forRequest(asked: Asked): SentSession;
+  /** Whether the last write to the path has an unknown outcome, so that the next one needs the token from `forRequest`. */
+  isUnsure(path: string): boolean;
   /** Returns the consistency level to request, which may be stronger than the level that the caller `wanted`. */
   levelsOf<Levels extends string | undefined>(asked: Asked, wanted: Levels): Levels | string;
   keep(asked: Asked, sent: SentSession, answer: SessionAnswer): void;
@@ -82,6 +84,7 @@ export function openSession(storage: ClientStorage | null, key: string): Session
       const known = method === 'GET' ? undefined : unsure.get(path);
       return known && known.token ? { token: known.token, writes: -1 } : { token, writes };
     },
+    isUnsure: (path) => unsure.has(path),
     levelsOf({ path }, wanted) {
       const list = listIn(path);
       const hasGap = LISTS.includes(list) ? gaps.has(list) : list && gaps.size > 0;

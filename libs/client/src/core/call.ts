@@ -122,14 +122,9 @@ export class Call {
     return verdict;
   }
 
-  /** Records that the caller has stopped waiting. */
-  abandon(): void {
-    if (this.plan.isWrite && this.attempts.length > 0) this.mayHaveApplied = true;
-  }
-
   /** Ends the call without further attempts, after an attempt that may have been delivered. */
   stop(): void {
-    this.abandon();
+    if (this.plan.isWrite) this.mayHaveApplied = true;
     this.isOver = true;
   }
 

@@ -20,8 +20,11 @@ export interface Verdict {
   readonly retryAfterMs: number;
 }
 
-/** Matches the codes after which a write may have taken effect. A test compares them with the error table. */
-const UNCERTAIN = /WRITE|FAILED|LOST|DEADLINE|ANSWER|PROTOCOL|REPLY|CIRCUIT_T|INTERNAL/;
+/** The codes after which a write may have taken effect. A test compares them with the error table. */
+const UNCERTAIN = new RegExp(
+  '^(STORE_(WRITE_TIMEOUT|WRITE_UNCERTAIN|FAILED)|WIRE_(CONNECTION_LOST|DEADLINE|ANSWER_TOO_LARGE|PROTOCOL)|' +
+    'SERVICE_(FAILED|REPLY_INVALID)|CIRCUIT_TIMEOUT|DEADLINE_EXCEEDED|INTERNAL)$',
+);
 
 export function verdictOn(result: HttpResult): Verdict {
   if (result.kind !== 'answer') return { next: 'elsewhere', mayHaveApplied: result.kind === 'lost', code: null, retryAfterMs: 0 };

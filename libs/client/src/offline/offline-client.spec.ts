@@ -202,6 +202,20 @@ describe('a later change by another device', () => {
     expect([list(), told()]).toEqual(['y', ['unknown held']]);
   });
 
+  it('is noticed if it erases a user, even if the export fails at first', async () => {
+    const { world, tv, reconnect, list, told } = await offline({}, '');
+    await add(tv.client);
+    play(world, 'POST erase');
+    const respond = world.cluster.respond.bind(world.cluster);
+    world.cluster.respond = (request, ...rest) =>
+      request.path.endsWith('export') ? { kind: 'answer', status: 503, headers: {}, body: '' } : respond(request, ...rest);
+    await reconnect();
+    expect([list(), told()]).toEqual(['', []]);
+    world.cluster.respond = respond;
+    await world.settle(tv.client.queue.flush());
+    expect([list(), told()]).toEqual(['', ['unknown held']]);
+  });
+
   it('is assumed whenever it cannot be ruled out, with `whenUnsure: hold`', async () => {
     const { world, tv, reconnect, list, told } = await offline({ whenUnsure: 'hold' });
     await add(tv.client);

@@ -3,7 +3,7 @@ import type { Favorite } from '../api-types.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
 import type { Cancel } from '../core/index.js';
-import { platform } from '../platform.js';
+import { newSignal } from '../signal.js';
 import { callSafely } from '../status-board.js';
 import { type Entry, type ListStamp, type ListState, listStampOf, NONE, stampOf } from './conflict-rule.js';
 import type { OfflineOptions, OfflineQueue, QueuedChange, QueueStatus } from './interfaces.js';
@@ -56,7 +56,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   const { clock } = ports;
   const key = `triptych.queue.${user}${account === user ? '' : `:${account}`}`;
   const window = ports.random().toString(36).slice(2);
-  const closing = new platform.AbortController();
+  const closing = newSignal();
   const { signal } = closing;
   const listeners = new Set<() => void>();
   const timers = new Set<Cancel>();

@@ -111,6 +111,8 @@ export class SendRun {
         if (exported.erasedAt && exported.erasedAt !== erasedAt) erasure = LIKELY;
         erasedAt = exported.erasedAt;
       } catch (error) {
+        // Sending without the answer could bring back an erased user's data.
+        if ((error as ClientError).advice === 'retry') throw error;
         // Gateways that cannot export a user cannot erase one either.
         if ((error as ClientError).status !== 404) erasure = POSSIBLE;
       }

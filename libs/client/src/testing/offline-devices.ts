@@ -6,6 +6,7 @@ import type { Cancel, HttpRequest, HttpResult } from '../core/index.js';
 import type { Conflict, OfflineClient, OfflineOptions, QueuedChange, QueueStorage } from '../offline/interfaces.js';
 import { offlineClientOver } from '../offline/offline-client.js';
 import type { OfflinePorts } from '../offline/ports.js';
+import { BROWSER_CALLS_MAX } from '../platform-ports.js';
 import type { ClientPorts } from '../ports.js';
 import { ModelCluster } from './model-cluster.js';
 
@@ -163,7 +164,15 @@ export class Device {
       this.#woken.add(listener);
       return () => this.#woken.delete(listener);
     };
-    const parts = clientOver(options, () => ({ http, clock, random: () => draw, storage: null, isHidden: () => false, onWake }));
+    const parts = clientOver(options, () => ({
+      http,
+      callsMax: BROWSER_CALLS_MAX,
+      clock,
+      random: () => draw,
+      storage: null,
+      isHidden: () => false,
+      onWake,
+    }));
     const lock = this.options.hasLocks ? world.lock : null;
     // The device's clock is wrong, and stands still.
     const now = (): string => '2099-01-01T00:00:00.000Z';

@@ -3,6 +3,7 @@ import { SimClock } from '@app/time';
 import { clientOver } from '../client.js';
 import type { Cancel, HttpRequest, HttpResult } from '../core/index.js';
 import type { Client, ClientOptions } from '../interfaces.js';
+import { BROWSER_CALLS_MAX } from '../platform-ports.js';
 import type { ClientPorts, StreamHandlers } from '../ports.js';
 
 export type Reply = { readonly afterMs: number; readonly result: HttpResult } | 'never';
@@ -37,6 +38,7 @@ export class ScriptedGateways {
         send: (gateway, request, done) => this.#send(gateway, request, done),
         open: (gateway, request, handlers) => this.#open(gateway, request, handlers),
       },
+      callsMax: BROWSER_CALLS_MAX,
       clock: this.clock,
       random: () => 0,
       storage: {
