@@ -129,6 +129,11 @@ describe('the catalog', () => {
       const found = async () => (await cluster.at(zone).get(encodeURI('/v1/films?search=сталкр'))).body.items?.[0]?.id;
       await eventually(async () => (await found()) === 'stalker', 10_000, `zone ${zone} finds the new film`);
     }
+    const node = cluster.processes.find(({ role }) => role === 'store')!;
+    const audit = async () =>
+      JSON.stringify(await cluster.connection.admin(node, { method: 'GET', path: 'audit', timeoutMs: 10_000 }));
+    for (const call of ['PUT /admin/catalog/films/stalker', 'DELETE /admin/catalog/films/inception-2010'])
+      await eventually(async () => (await audit()).includes(call), 10_000, `the audit log has ${call}`);
   });
 
   it('is still there, and not loaded again, after a restart', async () => {

@@ -1,4 +1,4 @@
-import { concat, ignoreElements, NEVER, type Observable, throwError } from 'rxjs';
+import { concat, ignoreElements, map, NEVER, type Observable, throwError } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type RowKey, serviceContext, TriptychError } from '@app/contracts';
 import type { WriteAllRequest } from '@app/list-store';
@@ -10,7 +10,7 @@ import { FilmCollection } from './film-collection.js';
 import { checkFilm, type Film } from './film.js';
 import { CATALOG_BYTES_MAX, CATALOG_FILMS_MAX, checkEdit, planEdit } from './plan-edit.js';
 import { SAMPLES_EDITION } from './sample-markers.js';
-import { SETTLE_MS, StoredCatalog } from './stored-catalog.js';
+import { SETTLE_MS, StoredCatalog, SWEEP_MS } from './stored-catalog.js';
 import { topRated } from './top-rated.js';
 
 const film = (id: string, fields: Partial<Film> = {}): Film =>
@@ -107,6 +107,18 @@ describe('an edit', () => {
     expect(() => run(editCatalog(down, { put: films(21) }, context))).toThrow('too few are up');
   });
 
+  it('is never planned from what one replica holds', () => {
+    edit({ put: films(1) });
+    const list: MemoryListStore['list'] = (request, call) => {
+      if (request.row !== shardOf('film-0').row) return store.list(request, call);
+      store.failNext(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few are up'));
+      return store.list(request, call).pipe(map((reply) => ({ ...reply, items: [] })));
+    };
+    const partial = { ...withWrites((request) => store.writeAll(request, context())), list };
+    const removal$ = editCatalog(partial, { remove: ['film-0'] }, context, new StoredCatalog(partial, { clock }));
+    expect(() => run(removal$)).toThrow('too few are up');
+  });
+
   it('that dies after any write leaves whole films, which gateways see, and a repeat completes it in order', () => {
     const before = [...films(4, 'legacy'), ...films(4, 'own')];
     const put = [film('legacy-1', { genre: 'Horror' }), film('own-1', { imdbRating: 9 }), ...films(12)];
@@ -194,6 +206,15 @@ describe('a gateway', () => {
     for (const one of films(200, 'new'))
       run(store.addAll({ ...shardOf(one.id), items: [{ item: one.id, value: encodeFilm(one, 1) }] }, context()));
     expect(follow(3_000).size).toBe(203);
+  });
+
+  it('notices a change that takes effect long after its stamps, as a failed write can', () => {
+    edit({ put: films(1) });
+    follow(2 * SETTLE_MS);
+    const changed = film('film-0', { year: 1995 });
+    run(store.writeAll({ ...shardOf(changed.id), add: [{ item: changed.id, value: encodeFilm(changed, 0) }] }, context()));
+    expect(edit({ put: [changed] }).unchanged).toEqual([changed.id]);
+    expect(follow(SWEEP_MS).films()).toEqual([changed]);
   });
 
   it('keeps its catalog while the store fails, and skips a damaged film', () => {

@@ -8,7 +8,7 @@ import { type ListStore, type PendingBatch, UncertainBatch } from '@app/list-sto
 import { ALL_FILMS, CATALOG_LOADED, FILM_STAMPS, newStamp, SHARDS } from './catalog-rows.js';
 import { readFilms } from './film-catalog.js';
 import type { Film } from './film.js';
-import { type CatalogChanges, checkEdit, planEdit, type RowWrite } from './plan-edit.js';
+import { type CatalogChanges, checkEdit, type EditPlan, planEdit, type RowWrite } from './plan-edit.js';
 import { NO_SAMPLES, SAMPLES_EDITION, SAMPLES_SETTLED } from './sample-markers.js';
 import { StoredCatalog } from './stored-catalog.js';
 
@@ -98,9 +98,11 @@ function applyEdit(
 ): Observable<CatalogChanges> {
   return defer(() => {
     const edit = checkEdit(put, remove);
-    const copy = sharedCopy ?? copyOf(store, context);
-    copy.invalidate([...edit.put.keys(), ...(remove === 'others' ? [] : remove)]);
-    return copy.refresh().pipe(map((films) => planEdit(edit, films, copy)));
+    sharedCopy?.invalidate([...edit.put.keys(), ...(remove === 'others' ? [] : remove)]);
+    // One replica may lack a film, whose removal would then be acknowledged without being written.
+    const planWith = (copy = copyOf(store, context)): Observable<EditPlan> =>
+      copy.refresh().pipe(concatMap((films) => (copy.fellBackTo ? planWith() : of(planEdit(edit, films, copy)))));
+    return planWith(sharedCopy);
   }).pipe(
     concatMap(({ changes, stages }) => {
       if (dryRun) return of(changes);

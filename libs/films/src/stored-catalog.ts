@@ -1,11 +1,13 @@
 /**
  * The catalog of a store, in memory. A refresh reads the stamps (catalog-rows.ts), and then only the rows whose stamp has changed.
- * Two further rules cover the writes that no stamp announces:
+ * Three further rules cover the writes that no stamp announces:
  *
  * - An editor can die between a write and the stamp that follows it. It has stamped the row before the write too, so every changed
  *   row is read once more when that write must have ended.
  * - A restore, and the loader of an earlier release, write rows without regard to stamps. Each second, one row is therefore probed
  *   for items that have not been read. If a probe finds any, the next refresh probes all rows.
+ * - A failed write can take effect at any later time, and a probe misses a film that was replaced. Every tenth probe is therefore a
+ *   read of a whole row.
  */
 import { crc32 } from 'node:zlib';
 import { catchError, concatMap, defer, EMPTY, expand, from, last, map, mergeMap, type Observable, of, reduce, tap } from 'rxjs';
@@ -23,11 +25,15 @@ export const SETTLE_MS = 15_000;
 /** On the first read, a stamp that is younger than this may belong to an unfinished write. It allows for clock skew. */
 const RECENT_MS = 2 * SETTLE_MS;
 const PROBE_INTERVAL_MS = 1_000;
+const PROBES_PER_REREAD = 10;
+/** If it is refreshed every second, a catalog reads every row again within this time. */
+export const SWEEP_MS = (SHARDS.length + 1) * PROBES_PER_REREAD * PROBE_INTERVAL_MS;
 const READ_TIMEOUT_MS = 5_000;
 const ROWS_AT_ONCE = 4;
 /** The order of the first film in the legacy row. Its films precede those in the shards. */
 const LEGACY_ORDER = -1_000_000;
 
+type Achieved = ListReply['achieved'];
 type Levels = Pick<ListStoreRequest, 'level' | 'fallback'>;
 
 export interface StoredCatalogOptions {
@@ -46,7 +52,8 @@ class FilmRow {
   itemCount = 0;
   lastItem: ListRequest['after'];
   readAgainAtMs = Infinity;
-  isFromQuorum = true;
+  /** The level that was achieved, if there was no quorum. */
+  fellBackTo: Achieved | undefined;
 
   constructor(readonly key: RowKey) {}
 }
@@ -59,6 +66,7 @@ export class StoredCatalog extends FollowedCatalog {
   readonly #levels: Levels;
   readonly #context: () => CallContext;
   #probes = 0;
+  #rereads = 0;
   #probedAtMs = -Infinity;
   #probesAll = false;
 
@@ -71,13 +79,15 @@ export class StoredCatalog extends FollowedCatalog {
     this.#context = context ?? (() => serviceContext('catalog-reader', clock.monotonicMs() + READ_TIMEOUT_MS));
   }
 
+  /** The level of a row that had to be read without a quorum, or undefined if there is no such row. */
+  get fellBackTo(): Achieved | undefined {
+    return this.#rows.find((row) => row.fellBackTo !== undefined)?.fellBackTo;
+  }
+
   /** Makes one small read, and tells whether a refresh is needed to see what that read saw. Errors: those of `ListStore.list`. */
   check(levels: Levels, context: CallContext): Observable<Pick<ListReply, 'achieved'> & { readonly isBehind: boolean }> {
     return this.#readStamps(levels, context).pipe(
-      map(({ achieved, stamps }) => ({
-        achieved,
-        isBehind: this.#rows.some((row) => row.stamp !== stampOf(stamps.get(row.key.row))),
-      })),
+      map(({ achieved, stamps }) => ({ achieved, isBehind: this.#rows.some((row) => isBehind(row, stamps, achieved)) })),
     );
   }
 
@@ -96,10 +106,7 @@ export class StoredCatalog extends FollowedCatalog {
       concatMap(() => this.#readStamps(this.#levels, this.#context())),
       concatMap(({ achieved, stamps }) => {
         const nowMs = this.clock.monotonicMs();
-        const isDue = (row: FilmRow): boolean =>
-          row.stamp !== stampOf(stamps.get(row.key.row)) ||
-          nowMs >= row.readAgainAtMs ||
-          (!row.isFromQuorum && !achieved.fallback);
+        const isDue = (row: FilmRow): boolean => isBehind(row, stamps, achieved) || nowMs >= row.readAgainAtMs;
         return from(this.#rows.filter(isDue)).pipe(mergeMap((row) => this.#read(row, stamps.get(row.key.row)), ROWS_AT_ONCE));
       }),
       reduce((films) => films, this.#films),
@@ -115,7 +122,8 @@ export class StoredCatalog extends FollowedCatalog {
   #read(row: FilmRow, stampItem: Item | undefined): Observable<void> {
     const startedAtMs = this.clock.monotonicMs();
     const entries = new Map<string, CatalogEntry>();
-    let [itemCount, isFromQuorum] = [0, true];
+    let itemCount = 0;
+    let fellBackTo: Achieved | undefined;
     let lastItem: ListRequest['after'];
     const page = (): Observable<ListReply> =>
       this.store.list({ ...row.key, ...this.#levels, limit: CATALOG_PAGE_FILMS, after: lastItem }, this.#context()).pipe(
@@ -127,7 +135,7 @@ export class StoredCatalog extends FollowedCatalog {
           }
           const end = items.at(-1);
           if (end !== undefined) lastItem = { position: end.position, item: end.item };
-          isFromQuorum &&= !achieved.fallback;
+          if (achieved.fallback) fellBackTo = achieved;
         }),
       );
     return page().pipe(
@@ -138,7 +146,7 @@ export class StoredCatalog extends FollowedCatalog {
         const isRecent = stampItem !== undefined && stampItem.writtenAtMs > this.clock.wallMs() - RECENT_MS;
         if (row.stamp === null ? isRecent : row.stamp !== stamp) row.readAgainAtMs = startedAtMs + SETTLE_MS;
         else if (startedAtMs >= row.readAgainAtMs) row.readAgainAtMs = Infinity;
-        Object.assign(row, { stamp, itemCount, lastItem, isFromQuorum });
+        Object.assign(row, { stamp, itemCount, lastItem, fellBackTo });
         this.#replace(row, entries);
       }),
     );
@@ -164,6 +172,8 @@ export class StoredCatalog extends FollowedCatalog {
     if (this.latest === null || nowMs - this.#probedAtMs < PROBE_INTERVAL_MS) return of(null);
     this.#probedAtMs = nowMs;
     const turn = this.#probes++;
+    // This is a turn of the legacy row, so that no shard loses its probe.
+    if (turn % PROBES_PER_REREAD === PROBES_PER_REREAD - 2 && !this.#probesAll) return of(this.#rereadNextRow(nowMs));
     const rows = this.#probesAll ? this.#rows : [this.#rows[turn % 2 === 0 ? 0 : 1 + ((turn >> 1) % SHARDS.length)]!];
     this.#probesAll = false;
     const probe = (row: FilmRow): Observable<unknown> =>
@@ -182,7 +192,15 @@ export class StoredCatalog extends FollowedCatalog {
       reduce(() => null, null),
     );
   }
+
+  #rereadNextRow(nowMs: number): void {
+    const row = this.#rows[this.#rereads++ % this.#rows.length]!;
+    if (row.readAgainAtMs === Infinity) row.readAgainAtMs = nowMs;
+  }
 }
+
+const isBehind = (row: FilmRow, stamps: ReadonlyMap<string, Item>, { level }: Achieved): boolean =>
+  row.stamp !== stampOf(stamps.get(row.key.row)) || (row.fellBackTo !== undefined && level !== 'ONE');
 
 const stampOf = (item: Item | undefined): string =>
   item === undefined ? '' : String.fromCodePoint(...item.value.subarray(0, 32));

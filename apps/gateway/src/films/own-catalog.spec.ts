@@ -2,8 +2,8 @@
 import { lastValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { accessOf, TOKEN_CALLER } from '@app/admin-api';
-import { serviceContext } from '@app/contracts';
-import { ALL_FILMS, editCatalog, genreSlug } from '@app/films';
+import { serviceContext, TriptychError } from '@app/contracts';
+import { ALL_FILMS, editCatalog, genreSlug, shardOf } from '@app/films';
 import { MemoryListStore } from '@app/list-store/testing';
 import { type FilmsService, storedFilms } from '@app/services';
 import { aFilm, loadFilms } from '@app/services/testing';
@@ -11,6 +11,7 @@ import { SimClock } from '@app/time';
 import { ANONYMOUS } from '../access/caller.js';
 import { catalogRoutes } from '../admin/catalog-routes.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
+import { HomePage } from '../home/home-view.js';
 import { openCursor, sealCursor } from '../request/cursor.js';
 import { TEST_SECRETS } from '../testing/create-test-gateway.js';
 import { askOverTime, testGateway, type TestGateway } from '../testing/test-gateway.js';
@@ -113,6 +114,28 @@ describe('the catalog in the store', () => {
   it('shows an edit at once to a read at quorum', async () => {
     await admin('PUT', 'heat', { title: 'Heat' });
     expect([(await get('/v1/films/heat')).title, (await get('/v1/films')).total]).toEqual(['Heat', 1]);
+  });
+
+  it('does not claim a quorum for a film that it read from one replica', async () => {
+    await admin('PUT', 'heat', { title: 'Heat' });
+    const list = store.list.bind(store);
+    vi.spyOn(store, 'list').mockImplementation((request, call) => {
+      if (request.row === shardOf('heat').row) store.failNext(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few are up'));
+      return list(request, call);
+    });
+    const page = (fallback?: 'ONE') =>
+      lastValueFrom(storedFilms(store, gateway.clock).page({ limit: 1, level: 'QUORUM', fallback }, context()));
+    await expect(page()).rejects.toMatchObject({ code: 'STORE_QUORUM_UNAVAILABLE' });
+    expect(await page('ONE')).toMatchObject({ achieved: { level: 'ONE', fallback: true }, total: 1 });
+  });
+
+  it('has a home page that fits its description if a favorite has the longest id', async () => {
+    const id = 'x'.repeat(128);
+    await admin('PUT', id, STALKER);
+    await admin('PUT', 'solaris', STALKER);
+    await gateway.ask('PUT', `/v1/users/ada/favorites/${id}`);
+    aSecondLater();
+    expect(HomePage.parse(await get('/v1/users/ada/home')).rows[1]!.id).toBe(`because.${id}`);
   });
 
   it('keeps a cursor valid when its film is removed', async () => {

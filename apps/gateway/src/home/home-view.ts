@@ -35,7 +35,7 @@ export type HomeCell = z.output<typeof HomeCell>;
 
 export const HomeRow = z
   .strictObject({
-    id: Id,
+    id: z.string(),
     title: z.string(),
     degraded: z
       .boolean()

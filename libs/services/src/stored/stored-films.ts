@@ -55,7 +55,15 @@ export function storedFilms(listStore: Pick<ListStore, 'list' | 'get'>, clock?: 
         const mustWait = latest === null || (isBehind && achieved.level !== 'ONE');
         if (!mustWait) catalog.refreshIfDue(isBehind ? 0 : undefined);
         const films$ = mustWait ? catalog.refresh().pipe(withDeadline(catalog.clock, context.deadlineMs)) : of(latest);
-        return films$.pipe(map((films) => ({ achieved, seen: NOTHING_SEEN, ...replyOf(films) })));
+        return films$.pipe(
+          map((films) => {
+            // The stamps can have a quorum while a row of films has none.
+            const weaker = achieved.level === 'ONE' ? undefined : catalog.fellBackTo;
+            if (weaker !== undefined && fallback !== 'ONE')
+              throw new TriptychError('STORE_QUORUM_UNAVAILABLE', 'a part of the catalog could not be read from a quorum');
+            return { achieved: weaker ?? achieved, seen: NOTHING_SEEN, ...replyOf(films) };
+          }),
+        );
       }),
     );
 
