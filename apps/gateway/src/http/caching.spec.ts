@@ -66,6 +66,14 @@ it.each([LIST, `${LIST}/f1`, `${LIST}?ids=f1`, '/v1/users/ann/ratings', '/v1/use
   },
 );
 
+it.each(CATALOG.slice(0, -1))('%s has a session token only if no shared cache may store it', async (url) => {
+  const open = await get(url);
+  const session = { 'session-token': (await get(LIST)).headers['session-token']! };
+  for (const { headers } of [open, await get(url, matching(open)), await get(url, { 'session-token': '' })])
+    expect([headers['cache-control'], headers['session-token']]).toEqual(['public, max-age=5', '']);
+  expect((await get(url, session)).headers['session-token']).toMatch(/^[\w-]{20,}$/);
+});
+
 it('compares lists of tags weakly', async () => {
   const tag = (await get(LIST)).headers['etag']!;
   const statusOf = async (value: string): Promise<number> => (await get(LIST, { 'if-none-match': value })).status;
@@ -116,9 +124,7 @@ it('lets no cache store a degraded response, an error, or the response of anothe
 
 it("keeps a catalog response out of shared caches if it depends on the caller's session or credentials", async () => {
   const session = (await get(LIST)).headers['session-token']!;
-  const [one, other] = [await get('/v1/films/heat'), await get('/v1/films/heat')];
-  expect(one.headers['session-token']).toBe(other.headers['session-token']);
-  expect(one.headers['vary']).toBe('Origin, Authorization, Session-Token, Consistency');
+  expect((await get('/v1/films/heat')).headers['vary']).toBe('Origin, Authorization, Session-Token, Consistency');
   for (const headers of [{ 'session-token': session }, { authorization: 'Bearer x' }, { cookie: 'a=b' }])
     expect((await get('/v1/films/heat', headers)).headers['cache-control']).toBe('private, max-age=5');
   expect((await get('/v1/films/heat', { consistency: 'all' })).headers['cache-control']).toBe('private, no-cache');

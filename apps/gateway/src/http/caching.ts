@@ -16,11 +16,12 @@ import { entityTagOf, isTagListed } from './entity-tags.js';
 export type CachePolicy = 'private' | 'shared';
 
 const MAX_AGE_S = 5;
+const PUBLIC = `public, max-age=${MAX_AGE_S}`;
 const REVALIDATE = 'private, no-cache';
 
 /**
- * A stored response includes its session token. Varying by `Session-Token` keeps a cache from replaying that token into a session
- * that has moved on, or into another one.
+ * A stored private response includes its session token. Varying by `Session-Token` keeps a cache from replaying that token into a
+ * session that has moved on. Many CDNs ignore `Vary`, so a public response has no token that could replace a device's own.
  */
 const VARY = { private: 'Authorization', shared: 'Authorization, Session-Token, Consistency' };
 
@@ -39,7 +40,9 @@ export function allowCaching(route: RouteOptions): void {
 function validate(policy: CachePolicy, body: unknown, request: FastifyRequest, reply: FastifyReply): void {
   const text = reply.serialize(body) as string;
   const tag = entityTagOf(text);
-  void reply.header('etag', tag).header('cache-control', cacheControlOf(policy, request));
+  const cacheControl = cacheControlOf(policy, request);
+  void reply.header('etag', tag).header('cache-control', cacheControl);
+  if (cacheControl === PUBLIC && request.requestContext !== undefined) request.requestContext.scope.isPublic = true;
   addVary(reply, VARY[policy]);
   if (!isTagListed(request.headers['if-none-match'], tag)) return void reply.serializer(() => text);
   if (isCompressible(text)) addVary(reply, 'Accept-Encoding');
@@ -50,7 +53,7 @@ function cacheControlOf(policy: CachePolicy, { headers }: FastifyRequest): strin
   // A client that names a consistency level wants the store to be read.
   if (policy === 'private' || headers['consistency']) return REVALIDATE;
   const isPersonal = headers.authorization || headers.cookie || headers['session-token'];
-  return `${isPersonal ? 'private' : 'public'}, max-age=${MAX_AGE_S}`;
+  return isPersonal ? `private, max-age=${MAX_AGE_S}` : PUBLIC;
 }
 
 /** A body reports missing or stale parts in `degraded`, as `true` or as a list of the parts. */

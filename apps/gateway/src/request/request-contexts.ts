@@ -121,7 +121,9 @@ export class RequestContexts {
 
   #setHeaders(reply: FastifyReply, { scope, principal }: RequestContext): void {
     const { achieved } = scope;
-    if (scope.isSessionNeeded || (!scope.isDirect && reply.statusCode < 400))
+    // The header is empty instead of absent, because some clients copy it from every successful response without checking.
+    if (scope.isPublic) void reply.header('session-token', '');
+    else if (scope.isSessionNeeded || (!scope.isDirect && reply.statusCode < 400))
       void reply.header('session-token', scope.session.seal(principal.name, this.secrets));
     if (achieved !== null) {
       this.levels.count(achieved);

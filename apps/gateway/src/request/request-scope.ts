@@ -35,6 +35,8 @@ export class RequestScope implements CallScope {
   isSessionNeeded = false;
   /** Whether the response has missing or stale parts, and must therefore not be cached. */
   isDegraded = false;
+  /** Whether a shared cache may store the response, which must then have no session token. */
+  isPublic = false;
   /** Whether the request has scanned a long list, so that its latency says nothing about congestion. */
   isHeavy = false;
   /** Whether a write rejected the client's retry token. */
