@@ -147,6 +147,43 @@ it("a walk continues across a cutover, and repeats films rather than skip any if
   }
 });
 
+it.each([true, false])(
+  "a walk across a cutover skips no film if its cursor's film has moved; dual writes: %s",
+  async (writesBoth) => {
+    const migration = new SimulatedMigration(1);
+    const gateway = await gatewayOver(migrating(migration));
+    const walks = [];
+    for (const [at, query] of QUERIES.entries()) {
+      const user = `user-${at}`;
+      // All films have the same date.
+      const add = FILMS.slice(0, 12).map((item) => ({ item, value: (addOf(item) as { readonly value: Uint8Array }).value }));
+      const context = serviceContext('test', migration.clock.monotonicMs() + 2_000, 'write');
+      gateway.run(migrating(migration).store.writeAll({ table: 'favorites', row: user, add, level: 'QUORUM' }, context));
+      const all = idsOf((await gateway.get(user, query)).body);
+      walks.push({ user, query, all, cursor: (await gateway.get(user, `${query}&limit=4`)).body.nextCursor });
+    }
+    migration.serve('new');
+    migration.run(migration.steps().apply({ writesBoth }));
+    for (const { user, query, all, cursor } of walks) {
+      gateway.run(gateway.write(user, all[3]!, { kind: 'move', placement: query.includes('desc') ? 'first' : 'last' }));
+      const rest = idsOf((await gateway.get(user, `${query}&cursor=${cursor}`)).body);
+      expect([query, rest.filter((film) => all.indexOf(film) > 3)]).toEqual([query, all.slice(4)]);
+    }
+  },
+);
+
+it("an engine rejects the other engine's cursors, which outlive a migration", async () => {
+  const gateways = [await gatewayOver(builtIn()), await gatewayOver(cassandra())];
+  for (const gateway of gateways) for (const film of FILMS.slice(0, 4)) gateway.run(gateway.write('ann', film, addOf(film)));
+  for (const [from, to] of [gateways, gateways.toReversed()]) {
+    for (const query of QUERIES) {
+      const { nextCursor } = (await from!.get('ann', `${query}&limit=1`)).body;
+      const { body } = await to!.get('ann', `${query}&cursor=${nextCursor}`);
+      expect([query, body.code]).toEqual([query, query.includes('title') ? undefined : 'CURSOR_INVALID']);
+    }
+  }
+});
+
 it('a stale replica confirms an old tag only if neither the level nor the session asks for more', async () => {
   const cluster = testCluster({ settings: { hints: NO_HINTS } });
   const [here, there] = [await gatewayOver(builtIn(cluster, 'a')), await gatewayOver(builtIn(cluster, 'c'))];

@@ -1,5 +1,6 @@
 /** Pure functions that validate page requests and select the items of a page. */
 import { ITEMS_AT_ONCE_MAX, type ListReply, type ListRequest, TriptychError } from '@app/contracts';
+import { foreignCursorError } from '@app/list-store';
 import type { Place } from './cells.js';
 import type { ListTable } from './list-table.js';
 import { comparePlaces } from './position.js';
@@ -11,8 +12,11 @@ const WITH_ATTRIBUTES = 1;
 
 export type Page = Pick<ListReply, 'items' | 'more' | 'lookedTo' | 'fromEnd' | 'total'>;
 
-/** @throws TriptychError REQUEST_INVALID */
-export function requireValidPage({ limit, after, where, fromEnd }: ListRequest, table: ListTable): void {
+/** @throws TriptychError REQUEST_INVALID or CURSOR_INVALID */
+export function requireValidPage(request: ListRequest, table: ListTable): void {
+  const { limit, after, where, fromEnd } = request;
+  const foreign = foreignCursorError(request, 'triptych');
+  if (foreign !== null) throw foreign;
   if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_MAX_ITEMS)
     throw invalid(`limit must be 1 to ${PAGE_MAX_ITEMS}, but is ${limit}`);
   if (fromEnd === true && (after !== undefined || where !== undefined))

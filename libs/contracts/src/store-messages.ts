@@ -189,7 +189,7 @@ export interface ListReply extends RowReply {
   readonly fromEnd?: true;
   /**
    * Set during a migration if the request's `before` or `anchor` came from the other engine. It is the place of the same item in
-   * the engine that replied, or null if the item is gone, in which case `before` was ignored.
+   * the engine that replied, or null if the item is gone or may have moved, in which case `before` was ignored.
    */
   readonly translated?: { readonly position: string; readonly item: string } | null;
   /** The number of items in the whole row, regardless of `after` and `where`. Nodes of older releases omit it. */

@@ -6,7 +6,7 @@ import {
   stampedSessionMemory,
 } from '@app/cassandra-store';
 import type { TriptychError } from '@app/contracts';
-import type { ListStore, SessionMemory, TableScan } from '@app/list-store';
+import { type ListStore, POSITIONS, type SessionMemory, type TableScan } from '@app/list-store';
 import type { MigrationSide } from '@app/migration';
 import {
   causalSessionMemory,
@@ -34,8 +34,8 @@ export interface ListEngine extends MigrationSide {
  * and positions by their first letter.
  */
 export const MADE_BY: Readonly<Record<'triptych' | 'cassandra', Pick<MigrationSide, 'made' | 'madePosition'>>> = {
-  triptych: { made: ([first]) => first === 1, madePosition: (position) => /^[H-T]/.test(position) },
-  cassandra: { made: ([first]) => first === 0 || first === 0xca, madePosition: (position) => /^[h-t]/.test(position) },
+  triptych: { made: ([first]) => first === 1, madePosition: (position) => POSITIONS.triptych.test(position) },
+  cassandra: { made: ([first]) => first === 0 || first === 0xca, madePosition: (position) => POSITIONS.cassandra.test(position) },
 };
 
 export type CassandraEngineOptions = Omit<CassandraConnectionOptions, 'open'>;

@@ -28,5 +28,5 @@ export { SESSION_TOKEN_MAX_LENGTH, SessionToken } from './session-token.js';
 export { sameOperation, UncertainWrite } from './uncertain-write.js';
 export { batchItems, isUncertainBatch, pendingBatch, resumedState, UncertainBatch } from './batch.js';
 export { BATCH_TOKEN_MAX_LENGTH, openBatchToken, sealBatchToken } from './batch-token.js';
-export { listWithTotal } from './count-items.js';
+export { foreignCursorError, POSITIONS } from './foreign-cursor.js';
 export { type PackedResult, packResult, unpackResult } from './packed-results.js';

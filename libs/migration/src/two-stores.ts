@@ -101,7 +101,9 @@ export class TwoStores implements ListStore {
     return defer(() => {
       const side = this.#serving;
       const asked = withoutForeignSession(side, request);
-      return listAcrossCutover(side, asked, context).pipe(tap((reply) => this.shadow.read(request, reply)));
+      const { serving, writesBoth } = this.ports.plan.value;
+      const other = writesBoth ? this.ports.sides[otherSide(serving)].store : null;
+      return listAcrossCutover(side, other, asked, context).pipe(tap((reply) => this.shadow.read(request, reply)));
     });
   }
 

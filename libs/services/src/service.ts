@@ -66,7 +66,7 @@ export interface PageReply<T> extends ReplyMetadata {
   readonly descending?: true;
   /** The number of items that match the request, across all pages. Absent if the service does not know it. */
   readonly total?: number;
-  /** Replaces the request's `anchor` after a migration's cutover. Null if the anchor's item is gone. */
+  /** Replaces the request's `anchor` after a migration's cutover. Null if the anchor's item is gone or may have moved. */
   readonly translated?: PageEnd | null;
 }
 

@@ -71,11 +71,12 @@ import {
   type ClearRequest,
   type WriteAllReply,
   type WriteAllRequest,
-  listWithTotal,
+  foreignCursorError,
 } from '@app/list-store';
 import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 
 import { catchError, defer, map, type Observable, of, tap, throwError } from 'rxjs';
+import { listWithTotal } from './count-items.js';
 import { plainFailure, uncertainFailure } from './attempt-failure.js';
 import type { AttemptPolicy } from './attempt-plan.js';
 import {
@@ -398,6 +399,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
+    const foreign = foreignCursorError(request, 'cassandra');
+    if (foreign !== null) return throwError(() => foreign);
     return listWithTotal((page) => this.#readAtLevels<ListReply>(this.#list, page, context), request);
   }
 

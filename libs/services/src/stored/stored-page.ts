@@ -1,4 +1,5 @@
 /** Turns store replies into the pages and lookups of a service. */
+import { deferMap } from '@app/circuit';
 import type { CallContext, Item, ListRequest, RowKey } from '@app/contracts';
 import type { ListReply, ListStore, ListStoreRequest, RowReply } from '@app/list-store';
 import { defer, map, type Observable } from 'rxjs';
@@ -22,26 +23,27 @@ export function storedPage<T>(
 ): Observable<PageReply<T>> {
   const { level, fallback, seen, limit, after, fromEnd, descending, withTotal, whole, anchor } = request;
   let isCounted = false;
-  return defer(() => {
-    const asked: Mutable<ListRequest & ListStoreRequest> = {
-      table: row.table,
-      row: row.row,
-      level,
-      fallback,
-      seen,
-      limit,
-      after,
-      where: where?.(),
-    };
-    // The store's total ignores the filter.
-    isCounted = withTotal === true && asked.where === undefined;
-    if (isCounted) asked.withTotal = true;
-    if (whole) Object.assign(asked, { whole, anchor });
-    if (descending) Object.assign(asked, { after: undefined, before: after });
-    if (fromEnd || descending) asked.fromEnd = true;
-    return listStore.list(asked, context);
-  }).pipe(
-    map((reply) => {
+  return deferMap(
+    () => {
+      const asked: Mutable<ListRequest & ListStoreRequest> = {
+        table: row.table,
+        row: row.row,
+        level,
+        fallback,
+        seen,
+        limit,
+        after,
+        where: where?.(),
+      };
+      // The store's total ignores the filter.
+      isCounted = withTotal === true && asked.where === undefined;
+      if (isCounted) asked.withTotal = true;
+      if (whole) Object.assign(asked, { whole, anchor });
+      if (descending) Object.assign(asked, { after: undefined, before: after });
+      if (fromEnd || descending) asked.fromEnd = true;
+      return listStore.list(asked, context);
+    },
+    (reply) => {
       const items = allShown(reply.items, whole ? withPosition(shown) : shown);
       const page: Mutable<PageReply<T>> = { achieved: reply.achieved, seen: reply.seen, items, next: null };
       const last = reply.lookedTo ?? reply.items.at(-1);
@@ -51,7 +53,7 @@ export function storedPage<T>(
       if (isCounted && reply.total !== undefined) page.total = reply.total;
       if (whole && reply.translated !== undefined) page.translated = reply.translated;
       return page;
-    }),
+    },
   );
 }
 

@@ -1,7 +1,8 @@
 /** Computes `total` for a list reply that lacks it, by reading the whole row. */
-import { concatMap, EMPTY, expand, map, type Observable, of, reduce } from 'rxjs';
+import { EMPTY, expand, map, type Observable, of, reduce } from 'rxjs';
+import { deferThen } from '@app/circuit';
 import type { ListRequest } from '@app/contracts';
-import type { ListReply, ListStoreRequest } from './list-store.js';
+import type { ListReply, ListStoreRequest } from '@app/list-store';
 
 const PAGE_ITEMS = 500;
 
@@ -12,12 +13,13 @@ export function listWithTotal<Reply extends ListReply>(
 ): Observable<Reply> {
   if (withTotal === undefined) return list(request);
   const { table, row, after, before, where } = request;
-  // Only a first page can be linearizable.
-  const [level, fallback] = [request.level, request.fallback].map((asked) => (asked === 'LINEARIZABLE' ? 'QUORUM' : asked));
-  return list(request).pipe(
-    concatMap((reply) => {
+  return deferThen(
+    () => list(request),
+    (reply) => {
       if (reply.total !== undefined) return of(reply);
       if ((after ?? before ?? where) === undefined && !reply.more) return of({ ...reply, total: reply.items.length });
+      // Only a first page can be linearizable.
+      const [level, fallback] = [request.level, request.fallback].map((asked) => (asked === 'LINEARIZABLE' ? 'QUORUM' : asked));
       const terms = {
         table,
         row,
@@ -34,6 +36,6 @@ export function listWithTotal<Reply extends ListReply>(
         reduce((total, { items }) => total + items.length, 0),
         map((total) => ({ ...reply, total })),
       );
-    }),
+    },
   );
 }
