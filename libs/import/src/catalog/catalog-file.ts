@@ -31,6 +31,8 @@ export interface CatalogFile {
   readonly name: string;
   /** In the order of the file, with each film once. */
   readonly rows: readonly FilmRow[];
+  /** Whether the only film is in a JSON object, so that the file may be a saved error response. */
+  readonly isOneObject: boolean;
   /** Lines that tell the user how the file was interpreted. */
   readonly reading: readonly string[];
 }
@@ -91,7 +93,12 @@ export async function readCatalogFile(
     keys.size > 0 && `custom fields: ${[...keys].slice(0, KEYS_SHOWN).map(quoted).join(', ')}${more}`,
     count > rows.length && `${counted(count - rows.length, 'repeated film')} imported once`,
   ];
-  return { name: file.name, rows, reading: reading.filter((line) => typeof line === 'string') };
+  return {
+    name: file.name,
+    rows,
+    isOneObject: file.beginsWithObject && count === 1,
+    reading: reading.filter((line) => typeof line === 'string'),
+  };
 }
 
 /** Two records are the same film if they have the same id or, without ids, share an external id or are identical. */
@@ -105,7 +112,9 @@ class DistinctFilms {
   constructor(private readonly takesLatest: boolean) {}
 
   /** @throws SourceError if an earlier record has different data for the same film */
-  add(row: FilmRow): void {
+  add(read: FilmRow): void {
+    // A string that was cut from the file keeps its whole chunk in memory, including the ignored columns. A copy does not.
+    const row = { ...read, film: JSON.parse(JSON.stringify(read.film)) as Film };
     const { film, hasId } = row;
     const keys = hasId ? [`the id ${film.id}`] : idKeys(film.externalIds, traitsOf(film).kind);
     if (keys.length === 0) keys.push(contentKey(film));

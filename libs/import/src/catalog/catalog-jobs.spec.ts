@@ -1,4 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { checkFilm, editCatalog, type Film } from '@app/films';
 import { TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
@@ -133,6 +135,18 @@ describe('a catalog file', () => {
       ],
     ],
     [
+      'with remarks above the header, and the header repeated',
+      'Name;Our films;\nSaved;2024-01-01;\n;;\nID;Title;Released\na;Ran;31199\nid;title;released\n',
+      '',
+      [{ id: 'a', title: 'Ran', year: 1985, custom: { Released: '31199' } }],
+    ],
+    [
+      'with columns of the same name',
+      'title,note 4,note,note\nA,1,2,3\n',
+      '',
+      [{ id: 'a', title: 'A', custom: { 'note 4': '1', note: '2', 'note 4 4': '3' } }],
+    ],
+    [
       'without a header',
       Buffer.from('a1|Léon|1994\n', 'latin1'),
       '--header id,title,year --encoding windows-1252',
@@ -168,6 +182,15 @@ describe('a catalog file', () => {
     ['title,year\n', '--replace', /has no films: to empty the catalog, use/],
     ['{"movies":[{"title":"A"}],"shows":[{"title":"B"}]}', '--replace', /"shows" is a second array of records/],
     ['{"movies":[{"title":"A"}]', '--replace', /truncated/],
+    ['{"title":"Not Found","status":404}', '--replace', /a JSON object with only one film, "Not Found"/],
+    [
+      '{"id":5,"name":"Mine","items":[{"title":"A"}]}',
+      '',
+      /line 1: this object may be one film, or a list of the films in "items"/,
+    ],
+    ['id,title\n1,A\nTitle,ID\nB,2\n', '', /line 3: this looks like a header with a different column order/],
+    ['title,year\nA,19955\n', '', /line 2: year: "19955" is not a year/],
+    ['[{"title":"A","custom":{"a":{"__proto__":{"b":1}}}}]', '', /line 1: .* no field named __proto__/],
   ])('is rejected with the line and the cause, and changes nothing: %#', async (content, options, message) => {
     const bench = new FilmBench();
     await bench.importCatalog('id,title\nold,Old\n');
@@ -189,6 +212,18 @@ describe('a catalog file', () => {
     const films = Array.from({ length: 300 }, (_, at) => ({ id: `f${at}`, title: 'x', plot: 'x'.repeat(4_000) }));
     const { rows } = await readCatalogFile(new FilmBench().file({ name: 'All', films, more: false }), {});
     expect([rows.length, rows.at(-1)!.line]).toEqual([300, 4 + 299 * 5]);
+  });
+
+  it('takes no memory for the columns that are ignored', async () => {
+    setFlagsFromString('--expose-gc');
+    const collect = runInNewContext('gc') as () => void;
+    const heapBytes = (): number => (collect(), process.memoryUsage().heapUsed);
+    const row = (_: unknown, at: number): Buffer => Buffer.from(`f${at},A title of some length,${'x'.repeat(20_000)}\n`);
+    const file = new FilmBench().file(Buffer.concat([Buffer.from('id,title,plot\n'), ...Array.from({ length: 1_000 }, row)]));
+    const before = heapBytes();
+    const { rows } = await readCatalogFile(file, { ignore: ['plot'] });
+    expect(heapBytes() - before).toBeLessThan(10_000_000);
+    expect(rows).toHaveLength(1_000);
   });
 
   it('is read or rejected, however it is damaged', async () => {

@@ -11,7 +11,7 @@ import { writeText } from '../records/write-text.js';
 import { resultOf } from '../result-of.js';
 import { ErrorCollector } from '../sources/error-collector.js';
 import { within } from '../sources/field-rows.js';
-import { SourceError } from '../sources/source-error.js';
+import { quoted, SourceError } from '../sources/source-error.js';
 import { type CatalogFile, type CatalogFileOptions, contentKey, readCatalogFile } from './catalog-file.js';
 import { csvLines, jsonLines } from './catalog-text.js';
 import { idsOf, type Namesakes } from './film-ids.js';
@@ -56,6 +56,11 @@ export async function importCatalog(name: string, options: CatalogImport, ports:
   if (file.rows.length === 0) {
     throw new SourceError(
       `${file.name} has no films${options.replace ? ': to empty the catalog, use `triptych catalog remove --all`' : ''}`,
+    );
+  }
+  if (options.replace && file.isOneObject) {
+    throw new SourceError(
+      `${file.name} is a JSON object with only one film, ${quoted(file.rows[0]!.film.title)}: if that film is to replace the whole catalog, save it as a JSON array`,
     );
   }
   file.reading.forEach(output.print);

@@ -2,7 +2,7 @@
 import { checkFilm, type Film, type FilmProblem, type Json } from '@app/films';
 import { ID_SYSTEMS, splitYear, usualId } from '../records/film-identity.js';
 import { cellText, type NamedRecord } from '../records/named-record.js';
-import { yearIn } from '../records/year-text.js';
+import { releaseYearIn, yearIn } from '../records/year-text.js';
 import { idOf } from '../sources/film-record.js';
 import { JsonNumber, type JsonObject } from '../sources/json-records.js';
 import { isNested, textIn } from '../sources/json-rows.js';
@@ -67,7 +67,7 @@ export function filmOfRecord(
   // MovieLens has no column for the year.
   const { title, year } =
     row.has('year') || row.has('released')
-      ? { title: written, year: read('year', yearIn) ?? read('released', yearIn) }
+      ? { title: written, year: read('year', yearIn) ?? read('released', releaseYearIn) }
       : splitYear(written);
   const genres = [...(row.layout.isOwn ? [row.text('genre')].filter(Boolean) : names('genre')), ...names('genres')];
   const input = {

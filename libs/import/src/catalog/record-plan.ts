@@ -45,8 +45,9 @@ export function planOf({ names, columns, isCsv, isOwn }: Layout<CatalogField>, i
   for (const [at, name] of names.entries()) {
     if (used.has(at) || isIgnored(name)) continue;
     const [parent, key] = memberOf(name) ?? ['custom', name];
-    const isUnnamed = isCsv && (key === '' || members[parent].has(key));
-    members[parent].set(isUnnamed ? `${key || 'column'} ${at + 1}` : key, at);
+    let unique = key;
+    while (isCsv && (unique === '' || members[parent].has(unique))) unique = `${unique || 'column'} ${at + 1}`;
+    members[parent].set(unique, at);
   }
   const listed = (keys: ReadonlyMap<string, number>): Member[] => [...keys].map(([key, at]) => [at, key]);
   const plain = names.map(plainName);

@@ -41,8 +41,9 @@ export class FilmFinder {
   find(given: Description): Finding {
     const { film, title, year } = given;
     const named = this.#byId.get(film);
-    if (title === '' && film !== '') {
-      if (named !== undefined && (year ?? named.year) === named.year) return { status: 'found', film: named, by: 'id' };
+    if (title === '' && film !== '' && (given.isChosen || given.originalTitle === '')) {
+      const fits = named !== undefined && (year ?? named.year) === named.year && (given.isChosen || this.#fitsIds(given, named));
+      if (fits) return { status: 'found', film: named, by: 'id' };
       // A column named "film" can hold titles. A number without a year, however, is an id that the catalog lacks.
       const asTitle = year !== null ? { title: film } : /\p{L}/u.test(film) ? splitYear(film) : {};
       return this.#find({ ...given, ...asTitle });
@@ -52,6 +53,11 @@ export class FilmFinder {
     // A column such as "movieId" may hold the ids of another catalog, so its id counts only if the rest of the row agrees.
     if (named !== undefined && (given.isChosen || candidates.includes(named))) return { status: 'found', film: named, by: 'id' };
     return given.isChosen ? { status: 'missing', candidates } : finding;
+  }
+
+  #fitsIds({ externalIds, kind }: Description, film: Film): boolean {
+    const identified = lookUp(this.#byExternalId, idKeys(externalIds, kind ?? 'film'));
+    return identified.length > 0 ? identified.some((one) => one.film === film) : !haveOtherIds(externalIds, film.externalIds);
   }
 
   #find({ title, originalTitle, year, kind, externalIds }: Description): Finding {

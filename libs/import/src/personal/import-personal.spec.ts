@@ -83,6 +83,13 @@ describe('an export is read as it is', () => {
       'ratings',
       ['ran 2023-02-01 1', 'brazil 2023-02-02 4'],
     ],
+    [
+      "Letterboxd's import format",
+      'Title,Year,imdbID,Rating10\nRan,1985,0,4\n',
+      '--table ratings --undated 2023-02-01',
+      'ratings',
+      ['ran 2023-02-01 2'],
+    ],
     ['a Letterboxd list', LETTERBOXD_LIST, '--undated 2023-02-01', 'favorites', ['solaris-02 2023-02-01', 'brazil 2023-02-01']],
     ["Netflix's My List", NETFLIX, '', 'favorites', ['brazil 2023-01-08', 'matrix 2023-01-06']],
     ['another Netflix profile', NETFLIX, '--profile kids', 'favorites', ['ran 2023-01-09']],
@@ -223,6 +230,17 @@ it("never takes another catalog's id, or a title, for an id of this catalog", as
   await bench.importList('movie_id,title\n300,Ran (1985)\n9,Solaris\n1,Heat\n', '--undated 2023-01-01');
   await bench.importList('film,year\n300,2007\n', '--undated 2023-01-01');
   expect(await bench.list()).toEqual(['1 2023-01-01', '9 2023-01-01', '7 2023-01-01']);
+});
+
+it("never takes another catalog's id if the row names another film", async () => {
+  const bench = new FilmBench();
+  await bench.importCatalog('id,title,imdb\n1,Ran,tt11\n2,Brazil,\n3,Solaris,tt33\n4,Fargo,\n');
+  await bench.importList(
+    'movieId,imdbId,original title\n1,99,\n2,33,\n4,,Heat\n',
+    `--undated 2023-01-01 --report ${bench.pathOf('r')}`,
+  );
+  await bench.importList(readFileSync(bench.pathOf('r')));
+  expect(await bench.list()).toEqual(['3 2023-01-01']);
 });
 
 describe('films that are not found', () => {

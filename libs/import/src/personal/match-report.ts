@@ -21,7 +21,11 @@ export interface Unmatched extends Pick<Entry, 'line' | 'title' | 'year' | 'kind
 
 const CANDIDATES_SHOWN = 10;
 
-const namedFilm = ({ film, isChosen, title }: Entry): string => (isChosen || title === '' ? film : '');
+/** Omits a number that may come from another catalog, because importing the report would take it for the person's choice. */
+function namedFilm({ film, isChosen, title, originalTitle, externalIds }: Entry): string {
+  const isForeign = /^\d+$/.test(film) && (originalTitle !== '' || Object.keys(externalIds).length > 0);
+  return isChosen || (title === '' && !isForeign) ? film : '';
+}
 
 export function unmatchedOf(matches: readonly Match[], status: 'missing' | 'ambiguous'): Unmatched[] {
   return matches.flatMap(({ entry, finding }) => {

@@ -3,7 +3,7 @@ import { counted } from '@app/terminal';
 import { type FilmFileOptions, openFilmFile } from '../records/film-file.js';
 import { type ExternalIds, ID_SYSTEMS, idInUrl, type Kind, kindOf, splitYear, usualId } from '../records/film-identity.js';
 import { columnsLine, type Layout, type NamedRecord } from '../records/named-record.js';
-import { yearIn } from '../records/year-text.js';
+import { releaseYearIn, yearIn } from '../records/year-text.js';
 import { looksLikeDate } from '../sources/date-order.js';
 import { ErrorCollector } from '../sources/error-collector.js';
 import { type FieldRow, unknownDates, within } from '../sources/field-rows.js';
@@ -108,7 +108,7 @@ export async function readPersonalList(
       yield* described;
     },
   };
-  const scale = options.scale ?? service?.scale;
+  const scale = options.scale ?? service?.scale ?? (plainName(rows[0]!.nameOf('stars')) === 'rating10' ? 10 : undefined);
   const parser = new RowParser(file, fieldRows, { ...options, table, nowMs, scale });
   const records: (FilmRecord & { readonly description: Description })[] = [];
   for (const row of described) {
@@ -200,8 +200,8 @@ const isRated = (row: Row): boolean => hasValue(row, 'stars') || hasValue(row, '
 
 function descriptionOf(row: Row, { column }: PersonalOptions): Description {
   const written = row.verbatim('title');
-  const year = yearIn(row.text('year') || row.text('released'));
-  const ids = ID_SYSTEMS.filter((system) => row.text(system) !== '').map(
+  const year = yearIn(row.text('year')) ?? releaseYearIn(row.text('released'));
+  const ids = ID_SYSTEMS.filter((system) => !/^0*$/.test(row.text(system))).map(
     (system) => [system, usualId(system, row.text(system))] as const,
   );
   const linked = idInUrl(row.text('url'));

@@ -1,4 +1,5 @@
 /** Reads a CSV or JSON file that describes one film in each record, and keeps the columns that it does not know. */
+import { isDeepStrictEqual } from 'node:util';
 import { escapesOf } from '../sources/csv-escapes.js';
 import { findHeader, givenHeader, type HeaderRule } from '../sources/csv-header.js';
 import { csvRecords } from '../sources/csv-records.js';
@@ -7,7 +8,7 @@ import { type Escapes, within } from '../sources/field-rows.js';
 import { bare } from '../sources/film-record.js';
 import { withHome } from '../sources/home-path.js';
 import { type JsonObject, jsonRecords } from '../sources/json-records.js';
-import { rejectCsvOptions, withNestedKey } from '../sources/json-rows.js';
+import { isNested, rejectCsvOptions, withNestedKey } from '../sources/json-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
 import { nameOf, openText, type TextFile, textOf } from '../sources/text-file.js';
 import { type NamesOf, plainName } from '../sources/vocabulary.js';
@@ -31,6 +32,8 @@ export interface FilmFileRule<F extends string> extends HeaderRule<F> {
 export interface FilmFile<F extends string> {
   readonly name: string;
   readonly modifiedMs: number;
+  /** Whether the file begins with a JSON object, as opposed to an array or CSV. */
+  readonly beginsWithObject: boolean;
   /** @throws SourceError with the line number, after yielding the preceding records */
   records(): AsyncIterable<NamedRecord<F>>;
 }
@@ -48,7 +51,7 @@ export async function openFilmFile<F extends string>(
 ): Promise<FilmFile<F>> {
   const file = await openText(withHome(name), options.encoding, signal);
   const records = /[[{]/.test(file.firstCharacter) ? () => jsonFilms(file, rule, options) : () => csvFilms(file, rule, options);
-  return { name: file.name, modifiedMs: file.modifiedMs, records };
+  return { name: file.name, modifiedMs: file.modifiedMs, beginsWithObject: file.firstCharacter === '{', records };
 }
 
 async function* csvFilms<F extends string>(
@@ -67,12 +70,12 @@ async function* csvFilms<F extends string>(
   const detect = (): Promise<Escapes> => (detected ??= escapesOf(file, separator, [], ESCAPES_WITHIN_LINES));
   const escapes = options.escapes ?? (isUnquoted || layout.isOwn ? 'none' : detect);
   const all = [...names.keys()];
-  const isHeader = (cells: readonly string[]): boolean => all.every((at) => bare(nameOf(cells[at] ?? '')) === names[at]);
+  const isHeader = repeatedHeader(names);
   for await (const record of csvRecords(file, { separator, escapes, isUnquoted })) {
     const { line } = record;
     const cells = isUnquoted ? record.cells.map(withoutSpreadsheetQuotes) : record.cells;
     // Concatenated files repeat their header.
-    if (line <= header.line || isHeader(cells)) continue;
+    if (line <= header.line || within(file, line, () => isHeader(cells))) continue;
     const values = within(file, line, () => {
       checkWidth(record, header, all);
       return all.map((at) => textOf(cells[at] ?? ''));
@@ -81,11 +84,41 @@ async function* csvFilms<F extends string>(
   }
 }
 
+/** Returns a function that tells whether a row repeats the header. It throws a SourceError if the order of the names differs. */
+function repeatedHeader(names: readonly string[]): (cells: readonly string[]) => boolean {
+  // In a single column, "Name" can be a title.
+  const keyOf = (name: string): string => (names.length === 1 ? name : name.toLowerCase());
+  const keys = names.map(keyOf);
+  const [known, sorted] = [new Set(keys), keys.toSorted()];
+  return (cells) => {
+    const keyAt = (at: number): string => keyOf(bare(nameOf(cells[at] ?? '')));
+    if (!known.has(keyAt(0))) return false;
+    const found = keys.map((_, at) => keyAt(at));
+    if (isDeepStrictEqual(found, keys)) return true;
+    if (!isDeepStrictEqual(found.sort(), sorted)) return false;
+    throw new SourceError('this looks like a header with a different column order: import the concatenated files separately');
+  };
+}
+
 /** A spreadsheet that saves an unquoted file again quotes the values that contain a comma or a quote. */
 function withoutSpreadsheetQuotes(cell: string): string {
   if (cell.length < 3 || !cell.startsWith('"') || !cell.endsWith('"')) return cell;
   const content = cell.slice(1, -1);
   return /[",]/.test(content) && !content.replaceAll('""', '').includes('"') ? content.replaceAll('""', '"') : cell;
+}
+
+/** Rejects a list with a name of its own, such as `{"name": "Westerns", "items": [...]}`, which would pass for one film. */
+function rejectList(object: JsonObject): void {
+  const isFilm = (value: unknown): boolean => isNested(value) && ('title' in value || 'movie' in value);
+  const [key] =
+    Object.entries(object).find(
+      ([name, value]) =>
+        /^(?:results|films|movies|items|data|records|catalog)$/i.test(name) && Array.isArray(value) && value.some(isFilm),
+    ) ?? [];
+  if (key !== undefined)
+    throw new SourceError(
+      `this object may be one film, or a list of the films in ${quoted(key)}: save the films as a JSON array`,
+    );
 }
 
 async function* jsonFilms<F extends string>(
@@ -115,6 +148,7 @@ async function* jsonFilms<F extends string>(
     return { names, columns, isCsv: false, isOwn: rule.isOwn(names) };
   };
   for await (const { object: nested, line } of jsonRecords(file, true)) {
+    if (layouts.size === 0 && file.firstCharacter === '{') within(file, line, () => rejectList(nested));
     const withPaths = paths.reduce(withNestedKey, nested);
     const object = rule.flatten?.(withPaths) ?? withPaths;
     const names = Object.keys(object);

@@ -16,7 +16,6 @@ const [SHEET_DAY, SHEET_DAY_OF_1970, DAY_MS] = [/^[1-7]\d{4}(?:[.,]\d+)?$/, 25_5
 export function yearIn(text: string): number | null {
   if (/^0*$/.test(text)) return null;
   if (NUMBER.test(text)) return Number(text.replace(',', '.'));
-  if (SHEET_DAY.test(text)) return new Date((Number.parseInt(text, 10) - SHEET_DAY_OF_1970) * DAY_MS).getUTCFullYear();
   const plain = text.normalize('NFKC');
   const year = GROUPED_YEAR.exec(plain)?.slice(1).join('') ?? COMPACT_DATE.exec(plain)?.[1] ?? YEAR.exec(plain)?.[0];
   if (year !== undefined) return Number(year);
@@ -29,3 +28,7 @@ export function yearIn(text: string): number | null {
       : `${quoted(text)} is not a year or a date`,
   );
 }
+
+/** Like `yearIn`, but also reads a spreadsheet's number of a day. In a column of years, such a number is a typing error. */
+export const releaseYearIn = (text: string): number | null =>
+  SHEET_DAY.test(text) ? new Date((Number.parseInt(text, 10) - SHEET_DAY_OF_1970) * DAY_MS).getUTCFullYear() : yearIn(text);

@@ -93,8 +93,8 @@ function headerIn<F extends string>(
   let header: Header<F> | null = null;
   const preamble = records.findIndex(({ cells }) => rule.isPreamble?.(cells));
   for (const { cells, line } of preamble === -1 ? records : records.toSpliced(preamble, 3)) {
-    // A row with one known name may be a title, such as "Film". It is the header only if no later row has several.
-    if (header !== null && (Object.keys(header.columns).length > 1 || filled(header.cells) > 1)) break;
+    // A row with one known name may be a title or a remark, such as "Name,Ann". It is the header only if no later row has several.
+    if (header !== null && Object.keys(header.columns).length > 1) break;
     const columns = within(file, line, () => rule.columnsOf(cells, named));
     if (columns !== null && (header === null || Object.keys(columns).length > 1)) header = { columns, cells, separator, line };
   }
@@ -109,8 +109,6 @@ function headerIn<F extends string>(
     `${file.name}, line ${lost.line}: ${text} looks like a film, but is above the header in line ${line}: move or delete it`,
   );
 }
-
-const filled = (cells: readonly string[]): number => cells.filter((cell) => cell.trim() !== '').length;
 
 /**
  * Applies `--header`, using the separator that splits the first row into one value per name.
