@@ -98,6 +98,23 @@ describe('batches and clears', () => {
     expect(right.list()).toEqual(['new']);
   });
 
+  it('a late clear keeps a later add, even if it supersedes a lost write from a clock that is an hour ahead', () => {
+    const [cells, clock] = [new MemoryCells(), new SimClock()];
+    const [ahead, right] = [new Gateway(cells, clock, HOUR_MS), new Gateway(cells, clock, 0, 2)];
+    ahead.cells.lost.push(false);
+    const { seen } = resumeOf(ahead.addAll(['lost']));
+    const write = ahead.cells.write.bind(ahead.cells);
+    const losing = vi.spyOn(ahead.cells, 'write').mockImplementation((key, mutation, call) => {
+      if (mutation.changes[0]?.kind === 'clear') ahead.cells.lost.push(false);
+      return write(key, mutation, call);
+    });
+    const resume = resumeOf(ahead.clear({ seen }));
+    losing.mockRestore();
+    right.write('new', ADD);
+    expect(ahead.clear(resume).value).toMatchObject({ removed: 0 });
+    expect(right.list()).toEqual(['new']);
+  });
+
   it("a session's add survives its own late clear, although the item was still present", () => {
     const gateway = new Gateway(new MemoryCells(), new SimClock());
     gateway.write('film', ADD);

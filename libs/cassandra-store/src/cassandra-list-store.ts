@@ -190,9 +190,18 @@ export class CassandraListStore implements ListStore, TableScan {
       // One replica may lack acknowledged items, so a clear at ONE reads a quorum if there is one.
       const isAtOne = levels.level === 'ONE';
       const readLevels = isAtOne ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels;
-      return atLevels(clock, readLevels, context.deadlineMs, (consistency, timeoutMs) =>
-        cells.readPlaces(request, { consistency, timeoutMs }),
-      ).pipe(
+      const read$ = defer(() =>
+        atLevels(clock, readLevels, context.deadlineMs, (consistency, timeoutMs) =>
+          cells.readPlaces(request, { consistency, timeoutMs }),
+        ),
+      );
+      const sessionStamp = Math.max(seen.stamp, seen.pending);
+      return read$.pipe(
+        concatMap((first) =>
+          first.value.head.stamp >= sessionStamp
+            ? of(first)
+            : this.#advanceHead(request, sessionStamp, levels, context).pipe(concatMap(() => read$)),
+        ),
         concatMap(({ value: read, ...at }) =>
           commit(planClear(read, seen, nextStamp), isAtOne ? levels : afterReading(at, levels)),
         ),
@@ -387,6 +396,18 @@ export class CassandraListStore implements ListStore, TableScan {
         const unknown = encodeSeen({ ...seen, pending: Math.max(seen.pending, stamp) });
         const code = error.code === 'DEADLINE_EXCEEDED' ? error.code : 'STORE_WRITE_UNCERTAIN';
         throw new UncertainBatch(code, error.message, error.details, pendingBatch(request, record()), unknown, { cause: error });
+      }),
+    );
+  }
+
+  /**
+   * Makes every later write of the row exceed a stamp that only a session knows, and that may come from a clock that is ahead. No
+   * item changes, so a failure is never an unknown outcome.
+   */
+  #advanceHead(key: RowKey, stamp: number, levels: Levels, context: CallContext): Observable<unknown> {
+    return this.#mutate(key, { stamp, head: { stamp, itemCount: null }, changes: [] }, levels, context).pipe(
+      catchError((error: unknown) => {
+        throw error instanceof TriptychError && error.applied === 'unknown' ? readTimeout() : error;
       }),
     );
   }

@@ -50,7 +50,8 @@ export function planBatch({ add = [], remove = [] }: WriteAllRequest, read: RowC
 
 /**
  * A clear is one range tombstone, however long the list is. Its stamp is the highest one that the row or the session has used,
- * and does not come from a clock. Every write that begins after the read has a higher stamp, so no retry or delay can remove it.
+ * and the caller has advanced the head to it. Every write that begins after the read has a higher stamp, so no retry or delay
+ * can remove it.
  * The head advances even if the list is empty, so that later writes are ordered after the clear.
  * @param nextStamp returns a new stamp that exceeds the given one
  */
