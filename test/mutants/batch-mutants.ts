@@ -85,7 +85,7 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
     name: 'clear-misses-a-moved-film',
     breaks: 'a clear removes a film that is moved between two of its pages',
     file: CLEAR,
-    find: 'undisturbed?.equals(run.seen.context) === true',
+    find: 'isUndisturbed && isUnmoved(cleared, later, run.seen.context)',
     replace: 'true',
     foundBy: BATCHES_SPEC,
   },

@@ -258,6 +258,40 @@ describe('a clear', () => {
     expect(scene.list()).toEqual([]);
   });
 
+  it('finds a moved film also after a page in which it had nothing to remove', () => {
+    const scene = new Scene();
+    scene.fill(['old']);
+    const { pending } = scene.interrupted(ANN);
+    scene.fill(films(250, 'later'));
+    scene.cluster.move('ann', 'old', 'last');
+    let lists = 0;
+    scene.client.transport.lose = (pattern) => {
+      if (pattern !== PATTERNS.list || ++lists !== 2) return null;
+      scene.cluster.move('ann', 'old', 'first');
+      scene.cluster.add('ann', 'new');
+      return null;
+    };
+    scene.clear({ ...ANN, pending });
+    expect(scene.list()).toEqual([...films(250, 'later'), 'new']);
+  });
+
+  it('ends although another device adds or removes a film between any two of its pages', () => {
+    const scene = new Scene();
+    scene.fill(['old']);
+    const { pending } = scene.interrupted(ANN);
+    const later = films(250, 'later');
+    scene.fill(later);
+    let lists = 0;
+    scene.client.transport.lose = (pattern) => {
+      if (pattern !== PATTERNS.list) return null;
+      if (++lists % 4 === 0) scene.cluster.remove('ann', later.pop()!);
+      else scene.cluster.add('ann', `new-${lists}`);
+      return null;
+    };
+    expect(scene.clear({ ...ANN, pending }).removed).toBe(1);
+    expect([lists, scene.list().includes('old')]).toEqual([4, false]);
+  });
+
   it('at SESSION removes what a quorum has, even if the local replica covers the session', () => {
     const scene = new Scene();
     const { seen } = scene.writeAll(adding(['x']));

@@ -31,8 +31,12 @@ import { prepareBatch } from './prepare-batch.js';
 /** A page whose items have been removed. */
 interface ClearedPage {
   readonly page: ListReply;
-  /** The row's context after the page, if only this clear has changed the row since its pass over the pages began. */
-  readonly undisturbed: CausalContext | null;
+  /** The row's context when the page was read. */
+  readonly context: CausalContext;
+  /** The dots of the page's removals. */
+  readonly written: CausalContext;
+  /** Whether no item can have moved since this pass over the pages began. */
+  readonly isUndisturbed: boolean;
 }
 
 export function clearRow(calls: BatchCalls, request: ClearRequest, context: CallContext): Observable<ClearReply> {
@@ -59,20 +63,18 @@ function removeAll(run: BatchRun, first: ListReply, { basis, itemCount }: BatchS
     const { context } = run.seen;
     const items = page.items.map(({ item }) => item);
     return remove(run, items, basis).pipe(
-      map((deltas) => ({
-        page,
-        undisturbed: isUndisturbed ? context.union(CausalContext.of(deltas.map(({ dot }) => dot))) : null,
-      })),
+      map((deltas) => ({ page, context, written: CausalContext.of(deltas.map(({ dot }) => dot)), isUndisturbed })),
     );
   };
-  const next = ({ page, undisturbed }: ClearedPage): Observable<ClearedPage> => {
+  const next = (cleared: ClearedPage): Observable<ClearedPage> => {
+    const { page, isUndisturbed } = cleared;
     const end = page.items.at(-1);
     if (page.more && end !== undefined)
       return readPage(run, { after: { position: end.position, item: end.item } }).pipe(
-        concatMap((later) => clearPage(later, undisturbed?.equals(run.seen.context) === true)),
+        concatMap((later) => clearPage(later, isUndisturbed && isUnmoved(cleared, later, run.seen.context))),
       );
     // A concurrent move may have taken an item to a page that was already read, so a disturbed pass is repeated.
-    return undisturbed === null ? readPage(run, {}).pipe(concatMap((again) => clearPage(again, true))) : EMPTY;
+    return isUndisturbed ? EMPTY : readPage(run, {}).pipe(concatMap((again) => clearPage(again, true)));
   };
   // The session's adds of unknown outcome may be in no page, and must not arrive after the clear (F14).
   const unlisted = [...new Set(listedWrites(basis).map(({ item }) => item))];
@@ -88,6 +90,17 @@ function removeAll(run: BatchRun, first: ListReply, { basis, itemCount }: BatchS
       return { removed: itemCount, ...run.reply() };
     }),
   );
+}
+
+/**
+ * Whether no item has moved between a page and the next, which was read in the context `now`. A write changes the number of items
+ * by at most one, so writes that changed it by their own number were all adds of new items or all removals. Without this rule, a
+ * clear could not end while another device keeps adding items.
+ */
+function isUnmoved({ page, context, written }: ClearedPage, later: ListReply, now: CausalContext): boolean {
+  if (now.equals(context.union(written))) return true;
+  if (!written.isEmpty || page.total === undefined || later.total === undefined) return false;
+  return now.covers(context) && Math.abs(later.total - page.total) === now.dotCount - context.dotCount;
 }
 
 /** Removes those versions of the items that are in the basis. Emits the committed deltas. */
