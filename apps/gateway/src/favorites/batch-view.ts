@@ -9,7 +9,7 @@ import { Device, Favorite, viewOf } from './favorite-view.js';
 /** Room for the longest retry token, and for 500 of the longest ids in indented JSON. */
 export const BATCH_BODY_MAX_BYTES = BATCH_TOKEN_MAX_LENGTH + 96 * 1024;
 /** The number of films that count as one request in the rate limits, which is roughly their share of the cost. */
-const FILMS_PER_REQUEST = 10;
+export const FILMS_PER_REQUEST = 10;
 
 /** The length is checked first, so that an oversized array is rejected without validating its entries. */
 const Films = z.preprocess((films, context) => {

@@ -1,10 +1,11 @@
+import { AdmissionQueue } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
 import { BATCH_TOKEN_MAX_LENGTH } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { aFilm, memoryServices } from '@app/services/testing';
 import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { SimClock } from '@app/time';
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { priorityOf } from '../http/admission.js';
 import { EventListener } from '../testing/event-listener.js';
 import { knownCallers } from '../testing/known-callers.js';
@@ -265,6 +266,18 @@ describe('limits', () => {
   it('without access control, the user limit does not apply', async () => {
     const list = listOf(await gatewayOf({ settings: new LiveSettings({ ...DEFAULT_SETTINGS, userLimit: 2 }) }), 'ann');
     for (let request = 0; request < 3; request++) expect((await list.post({ add: films(200) })).status).toBe(200);
+  });
+
+  it('the latency of a large batch or clear is not taken for congestion', async () => {
+    // An injected request never counts as served, so this test needs a socket.
+    const url = `${await (await gatewayOf({})).listen()}/v1/users/ann/favorites`;
+    const post = (body: object) =>
+      fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+    const release = vi.spyOn(AdmissionQueue.prototype, 'release');
+    onTestFinished(() => release.mockRestore());
+    for (const count of [10, 11]) for (const body of [{ add: films(count) }, { clear: true }]) await (await post(body)).text();
+    await until(() => release.mock.calls.length >= 4);
+    expect(release.mock.calls.map(([, end]) => end)).toEqual(['served', 'served', 'declined', 'declined']);
   });
 
   it('a batch is admitted as a write', () => {

@@ -7,7 +7,7 @@ import { Operation } from '../request/operation.js';
 import type { RequestContext } from '../request/request-context.js';
 import { FavoritesService } from '../services/built-in-services.js';
 import { BatchRetries } from './batch-retries.js';
-import { BATCH_BODY_MAX_BYTES, BatchBody, BatchResponse, resultsOf, weightOf } from './batch-view.js';
+import { BATCH_BODY_MAX_BYTES, BatchBody, BatchResponse, FILMS_PER_REQUEST, resultsOf, weightOf } from './batch-view.js';
 
 @Controller('v1/users/:userId/favorites')
 export class FavoriteBatchesController {
@@ -36,7 +36,13 @@ export class FavoriteBatchesController {
     @Context() context: RequestContext,
   ): Observable<BatchResponse> {
     return this.retries.resume(body, context, (pending): Observable<BatchResponse> => {
-      if (body.clear) return this.favorites.clear({ user, pending }, context).pipe(map(({ removed }) => ({ removed })));
+      if (body.clear)
+        return this.favorites.clear({ user, pending }, context).pipe(
+          map(({ removed }) => {
+            context.scope.isHeavy ||= removed > FILMS_PER_REQUEST;
+            return { removed };
+          }),
+        );
       const films = [...(body.add ?? []), ...(body.remove ?? [])];
       // Every successful response has a session token, even if the request has nothing to do.
       context.scope.isSessionNeeded ||= films.length === 0;

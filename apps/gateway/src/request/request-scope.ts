@@ -37,7 +37,7 @@ export class RequestScope implements CallScope {
   isDegraded = false;
   /** Whether a shared cache may store the response, which must then have no session token. */
   isPublic = false;
-  /** Whether the request has scanned a long list, so that its latency says nothing about congestion. */
+  /** Whether the request has scanned or cleared a long list, so that its latency says nothing about congestion. */
   isHeavy = false;
   /** Whether a write rejected the client's retry token. */
   isRetryInvalid = false;
