@@ -69,7 +69,7 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
     name: 'unlisted-removal-undoes-an-add',
     breaks: 'F14: a removal that does not fit in the session token cannot undo a later add of the session',
     file: SEEN_BATCH,
-    find: 'deltas.every(isCell) ? after : seenAfterLostClear(after, basis)',
+    find: "deltas.every(isCell) ? after : withMarker(after, basis, 'batch')",
     replace: 'after',
     foundBy: BATCHES_SPEC,
   },

@@ -336,6 +336,28 @@ describe('[F14] a session with a batch of unknown outcome', () => {
     expect(shown()).toEqual(before);
     expect(decodeSeen(after).pending).toEqual([]);
   });
+
+  it('still overrides its removals after another batch that wrote nothing', () => {
+    const scene = new Scene();
+    const request = { ...ANN, remove: films(100) };
+    scene.fill(request.remove);
+    const { pending, seen } = scene.interrupted(request);
+    const other = scene.writeAll({ ...ANN, remove: ['absent'], seen }).seen;
+    scene.write(request.remove[99]!, ADD, other);
+    scene.writeAll({ ...request, pending });
+    expect(scene.list()).toEqual([request.remove[99]]);
+  });
+
+  it('still overrides a clear after the retry of the batch before it', () => {
+    const scene = new Scene();
+    const request = { ...ANN, remove: films(100) };
+    scene.fill([...request.remove, 'kept']);
+    const batch = scene.interrupted(request);
+    const clear = scene.interrupted({ ...ANN, seen: batch.seen });
+    scene.write('kept', ADD, scene.writeAll({ ...request, pending: batch.pending, seen: clear.seen }).seen);
+    scene.clear({ ...ANN, pending: clear.pending });
+    expect(scene.list()).toEqual(['kept']);
+  });
 });
 
 describe('a retry token', () => {

@@ -85,8 +85,7 @@ function removeAll(run: BatchRun, first: ListReply, { basis, itemCount }: BatchS
     concatMap((items) => remove(run, items, basis)),
     toArray(),
     map(() => {
-      run.seen = seenAfterAllAcknowledged(run.seen, basis);
-
+      run.seen = seenAfterAllAcknowledged(run.seen, basis, 'clear');
       return { removed: itemCount, ...run.reply() };
     }),
   );

@@ -49,7 +49,8 @@ export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context:
       concatMap(({ items, basis }) =>
         run.commit(deltasOf(items)).pipe(
           map(() => {
-            run.seen = seenAfterAllAcknowledged(run.seen, basis);
+            // A new batch has no marker. If it wrote nothing, its basis can be that of an earlier batch that has one.
+            if (known === earlier) run.seen = seenAfterAllAcknowledged(run.seen, basis, 'batch');
             return { results: items.map(({ outcome }) => outcome), ...run.reply() };
           }),
         ),

@@ -19,10 +19,14 @@ const PENDING_MAX_BYTES = 600;
 const DOT_BYTES = 11;
 const ANY_ITEM = '*';
 
+/** A read does not advance the clock, so a clear can have the same basis as the batch before it. */
+const MARKER_ACTORS = { batch: '0'.repeat(16) as ActorId, clear: '1'.padStart(16, '0') as ActorId };
+type Kind = keyof typeof MARKER_ACTORS;
+
 /** @param basis the session after the read with which the batch or the clear began; it identifies the marker */
-const markerOf = (basis: SeenRow): PendingDot => ({
+const markerOf = (basis: SeenRow, kind: Kind): PendingDot => ({
   item: ANY_ITEM,
-  dot: { actor: '0'.repeat(16) as ActorId, counter: basis.hlc },
+  dot: { actor: MARKER_ACTORS[kind], counter: basis.hlc },
 });
 
 const isMarker = ({ item }: PendingDot): boolean => item === ANY_ITEM;
@@ -40,15 +44,17 @@ export function seenAfterLostBatch(seen: SeenRow, deltas: readonly Delta[], basi
   for (const delta of ordered) {
     const next = seenAfterPrepare(after, delta);
     if (next.pending.reduce((sum, { item }) => sum + DOT_BYTES + item.length, 0) > PENDING_MAX_BYTES)
-      return deltas.every(isCell) ? after : seenAfterLostClear(after, basis);
+      return deltas.every(isCell) ? after : withMarker(after, basis, 'batch');
     after = next;
   }
   return after;
 }
 
 /** Records that any item may still be removed. */
-export function seenAfterLostClear(seen: SeenRow, basis: SeenRow): SeenRow {
-  return { ...seen, pending: [...seenAfterAllAcknowledged(seen, basis).pending, markerOf(basis)] };
+export const seenAfterLostClear = (seen: SeenRow, basis: SeenRow): SeenRow => withMarker(seen, basis, 'clear');
+
+function withMarker(seen: SeenRow, basis: SeenRow, kind: Kind): SeenRow {
+  return { ...seen, pending: [...seenAfterAllAcknowledged(seen, basis, kind).pending, markerOf(basis, kind)] };
 }
 
 /** Updates the session after a COMMIT of several deltas, like `seenAfterWrite`. */
@@ -65,8 +71,8 @@ export function seenAfterWrites(seen: SeenRow, deltas: readonly Delta[], isOnQuo
 }
 
 /** Removes the marker of a batch or a clear that is now complete. */
-export function seenAfterAllAcknowledged(seen: SeenRow, basis: SeenRow): SeenRow {
-  const marker = markerOf(basis);
+export function seenAfterAllAcknowledged(seen: SeenRow, basis: SeenRow, kind: Kind): SeenRow {
+  const marker = markerOf(basis, kind);
   return { ...seen, pending: seen.pending.filter(({ dot }) => !sameDot(dot, marker.dot)) };
 }
 
