@@ -45,7 +45,7 @@ export function load(user: string): Partial<TvModel> {
       catalogVersion: catalogVersion || '',
     };
   } catch {
-    // What is stored is damaged.
+    // The stored value is damaged.
     return {};
   }
 }

@@ -264,7 +264,7 @@ export class Tv {
     queued.catch((error: ClientError) => this.failed(error));
   }
 
-  /** Keeps the other device's change, and says so. */
+  /** Keeps the other device's change, and notifies the user. */
   private conflicted(conflict: Conflict): void {
     const { change, reason, isApplied, code } = conflict;
     const { title } = filmOf(this.model, change.filmId);

@@ -1,4 +1,4 @@
-/** The life of a call: its place in a queue, its deadline, its cancellation, and its result or error. */
+/** The lifecycle of a call: its place in a queue, its deadline, its cancellation, and its result or error. */
 import type { AskOptions } from './call-options.js';
 import { ClientError, mistake } from './client-error.js';
 import type { Cancel } from './core/index.js';

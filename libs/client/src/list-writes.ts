@@ -1,10 +1,10 @@
 /**
- * Sends the writes to the list one request at a time, so that they take effect in call order. A lone call is sent immediately.
+ * Sends the writes to the list one request at a time, so that they take effect in call order. The first call is sent immediately.
  * Adds and removals that queue up behind it are combined into a batch.
  *
  * A batch with an unknown outcome could take effect after a later write, and undo it. The batch is therefore resumed with its
- * retry token, and completed, before anything else is sent. A batch that the gateways will not complete is given up, so that it
- * cannot block the list for ever.
+ * retry token, and completed, before anything else is sent. A batch that keeps failing is abandoned, so that it cannot block the
+ * list forever.
  */
 import type { Cancel } from './core/index.js';
 import { type Asked, type CallEnvironment, type Flight, fly, SLOW_MS, type Ticket } from './flight.js';
@@ -12,7 +12,7 @@ import type { Outcome } from './outcome.js';
 
 /** Maximum number of calls in one batch. The API allows 500, but a smaller batch is sure to finish within its timeout. */
 export const BATCH_MAX = 100;
-/** A batch is given up once the gateways have failed to complete it for this many later calls. */
+/** A batch is abandoned once the gateways have failed to complete it for this many later calls. */
 const RESUMPTIONS_MAX = 3;
 
 export const batchOf = (path: string, body: object): Asked => ({
@@ -34,7 +34,7 @@ export function listWrites(environment: CallEnvironment): (ticket: Ticket) => Ca
   let open: Flight | null = null;
   /** The current request, if it resumes that batch on behalf of a later call. */
   let resuming: Flight | null = null;
-  /** Number of requests for that batch that got an error response. Without a response, nothing else could have been sent either. */
+  /** Number of error responses to that batch. Network failures do not count, because they would block other writes too. */
   let failures = 0;
 
   /** A write that supersedes one with an unknown outcome needs its own session token. */

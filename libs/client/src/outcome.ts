@@ -26,7 +26,7 @@ export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>,
   const { status, headers, body } = result;
   const value = parsed(body);
   if (answer) {
-    // A team's own route may respond with text.
+    // A custom route may respond with text.
     if (/^text\//.test(headers['content-type']!) && headers['served-by']) return { code: null, value: body };
     if (value !== undefined || body === '') return { code: null, value };
   }

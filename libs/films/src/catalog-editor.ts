@@ -1,6 +1,6 @@
 /**
  * Reads and changes a cluster's catalog through any `ListStore`. Editors take no lock. Each film is a single item, so concurrent
- * edits of different films all take effect, and of two edits of the same film, one wins whole.
+ * edits of different films all take effect, and if two edits change the same film, one version is kept in full.
  */
 import { catchError, concat, concatMap, defer, EMPTY, from, map, mergeMap, type Observable, of, reduce, tap } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
@@ -20,13 +20,13 @@ type EditedStore = Pick<ListStore, 'list' | 'get' | 'writeAll'>;
 type Context = () => CallContext;
 
 export interface CatalogEdit {
-  /** Films to add or to replace whole. New films are appended in this order, and existing films keep their place. */
+  /** Films to add or to replace entirely. New films are appended in this order, and existing films keep their place. */
   readonly put?: readonly Film[];
   /** The ids of films to remove, or `others` for every film that is not in `put`. */
   readonly remove?: readonly string[] | 'others';
   /** Validates the edit and reports its effect, but writes nothing. */
   readonly dryRun?: boolean;
-  /** Reports the number of films that have been written or removed, out of all that must be. */
+  /** Reports the number of films that have been written or removed so far, and the total. */
   readonly onProgress?: (done: number, total: number) => void;
 }
 
@@ -81,7 +81,7 @@ export function offerSampleFilms(store: EditedStore, edit: CatalogEdit, context:
   );
 }
 
-/** Records that no release may ever load the sample films into this catalog by itself. Emits once. Errors: those of the store. */
+/** Prevents all releases from loading the sample films into this catalog automatically. Emits once. Errors: those of the store. */
 export function declineSampleFilms(store: EditedStore, context: Context): Observable<void> {
   return mark(store, NO_SAMPLES, context);
 }

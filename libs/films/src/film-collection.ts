@@ -47,7 +47,7 @@ export class FilmCollection {
     return this.#byId.size;
   }
 
-  /** Changes with any film. It depends only on the content, so all readers of a catalog agree on it. */
+  /** Changes whenever any film changes. It depends only on the content, so all readers of a catalog agree on it. */
   get version(): string {
     return `${this.size}-${this.#checksums.toString(36)}`;
   }

@@ -28,7 +28,7 @@ export interface Film {
   readonly posterUrl?: string;
   /** The film's id in other systems, by the system's name, such as `imdb`, `tmdb`, `trakt`, `letterboxd` or `netflix`. */
   readonly externalIds?: Record<string, string>;
-  /** Fields of the catalog's owner, which are stored and returned unchanged. */
+  /** Custom fields, which are stored and returned unchanged. */
   readonly custom?: Record<string, Json>;
 }
 

@@ -39,7 +39,9 @@ export abstract class FollowedCatalog {
     if (!this.#isRunning && this.clock.monotonicMs() - this.#startedAtMs >= dueMs) this.refresh().subscribe({ error: () => {} });
   }
 
-  /** Emits the catalog at once if it has been read. Otherwise, waits for it. Errors: DEADLINE_EXCEEDED, and those of the source. */
+  /**
+   * Emits the catalog immediately if it has been read. Otherwise, waits for it. Errors: DEADLINE_EXCEEDED, and those of the source.
+   */
   current({ deadlineMs }: CallContext): Observable<FilmCollection> {
     return defer(() => {
       if (this.#latest === null) return this.refresh().pipe(withDeadline(this.clock, deadlineMs));

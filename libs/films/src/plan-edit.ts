@@ -41,7 +41,7 @@ export interface EditPlan {
   readonly stages: readonly (readonly RowWrite[])[];
 }
 
-/** @throws TriptychError REQUEST_INVALID, or LIST_FULL if the films alone are too many */
+/** @throws TriptychError REQUEST_INVALID, or LIST_FULL if the edit alone has more films than the limit */
 export function checkEdit(films: readonly Film[], remove: CheckedEdit['remove']): CheckedEdit {
   if (films.length > CATALOG_FILMS_MAX) throw tooMany(films.length);
   const put = new Map<string, Film>();

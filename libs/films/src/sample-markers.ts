@@ -6,7 +6,7 @@ export const SAMPLES_EDITION = 'samples-3';
 /** Set by the first edit, or by a start without samples. It applies to every edition. */
 const DECLINED = 'no-samples';
 
-/** Any of these means that there is nothing to load. Under `movies-3`, an earlier release loaded the same films. */
+/** Any of these means that there is nothing to load. An earlier release loaded the same films as `movies-3`. */
 export const SAMPLES_SETTLED = [SAMPLES_EDITION, 'movies-3', DECLINED];
 
 /** Includes the editions of earlier releases, which would otherwise load their samples after a rollback. */

@@ -35,7 +35,7 @@ export class SortedLists<T> {
     for (const [key, group] of groups) this.#lists.set(key, this.#merged(this.get(key), group));
   }
 
-  /** Finds each place by bisection, because comparing costs far more than copying. */
+  /** Finds each position by binary search, because comparing costs far more than copying. */
   #merged(list: readonly T[], added: readonly T[]): T[] {
     // oxlint-disable-next-line no-new-array -- an array that grows by `push` keeps spare capacity
     const merged = new Array<T>(list.length + added.length);
@@ -50,7 +50,7 @@ export class SortedLists<T> {
   }
 }
 
-/** Returns the index of the first member that passes a test which all later members pass too, or the list's length. */
+/** Returns the index of the first member that passes the test, or the list's length. All later members must pass too. */
 export function firstWhere<T>(list: readonly T[], test: (member: T) => boolean, from = 0): number {
   let [low, high] = [from, list.length];
   while (low < high) {

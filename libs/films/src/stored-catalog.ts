@@ -1,9 +1,9 @@
 /**
  * The catalog of a store, in memory. A refresh reads the stamps (catalog-rows.ts), and then only the rows whose stamp has changed.
- * Three further rules cover the writes that no stamp announces:
+ * Three further rules cover the writes that do not update a stamp:
  *
- * - An editor can die between a write and the stamp that follows it. It has stamped the row before the write too, so every changed
- *   row is read once more when that write must have ended.
+ * - An editor can crash between a write and the stamp that follows it. It has stamped the row before the write too, so every changed
+ *   row is read once more after that write's deadline has passed.
  * - A restore, and the loader of an earlier release, write rows without regard to stamps. Each second, one row is therefore probed
  *   for items that have not been read. If a probe finds any, the next refresh probes all rows.
  * - A failed write can take effect at any later time, and a probe misses a film that was replaced. Every tenth probe is therefore a
@@ -172,7 +172,7 @@ export class StoredCatalog extends FollowedCatalog {
     if (this.latest === null || nowMs - this.#probedAtMs < PROBE_INTERVAL_MS) return of(null);
     this.#probedAtMs = nowMs;
     const turn = this.#probes++;
-    // This is a turn of the legacy row, so that no shard loses its probe.
+    // The full read takes the legacy row's turn, so that no shard misses a probe.
     if (turn % PROBES_PER_REREAD === PROBES_PER_REREAD - 2 && !this.#probesAll) return of(this.#rereadNextRow(nowMs));
     const rows = this.#probesAll ? this.#rows : [this.#rows[turn % 2 === 0 ? 0 : 1 + ((turn >> 1) % SHARDS.length)]!];
     this.#probesAll = false;

@@ -40,7 +40,10 @@ export type FavoriteReply = ReplyMetadata & { readonly favorite: Favorite };
 
 export interface FavoritesClear extends ConsistencyOptions {
   readonly user: string;
-  /** The `pending` from the error of an earlier attempt of this request. The attempts together take effect only once. */
+  /**
+   * The `pending` from the error of an earlier attempt of this request. The request takes effect only once, however often it is
+   * retried.
+   */
   readonly pending?: PendingBatch;
 }
 

@@ -15,7 +15,7 @@ export interface FilmsPage extends PageReply<Film> {
   /** The number of films on all pages, if the service can count them. */
   readonly total?: number;
   /**
-   * Any text that changes whenever a film does, and that all instances of the service agree on. Gateways check it every second.
+   * A string that changes whenever any film changes, and that all instances of the service agree on. Gateways check it every second.
    * Without it, they must read the whole catalog periodically.
    */
   readonly version?: string;

@@ -61,8 +61,9 @@ export class CallerLimits {
   }
 
   /**
-   * Counts an admitted request as `extra` further requests, and returns 0. The caller may go into debt, so that a heavy request
-   * can pass under any limit. If other requests have exceeded the limit since the admission, returns the time to wait instead.
+   * Counts an admitted request as `extra` further requests, and returns 0. The caller may overdraw its allowance, so that a heavy
+   * request is possible under any rate limit. If other requests have exceeded the limit since the admission, returns the time to
+   * wait instead.
    */
   surcharge(caller: string, extra: number): number {
     const nowMs = this.clock.monotonicMs();
@@ -73,7 +74,7 @@ export class CallerLimits {
     return 0;
   }
 
-  /** Counts work that has already been done as `requests` further requests, even if the caller goes into debt. */
+  /** Counts work that has already been done as `requests` further requests, even if that overdraws the allowance. */
   charge(caller: string, requests: number): void {
     const nowMs = this.clock.monotonicMs();
     const use = this.#useOf(caller, nowMs);

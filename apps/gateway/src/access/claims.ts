@@ -17,7 +17,7 @@ export interface ClaimRules {
    * not be an object.
    */
   readonly roles?: string | undefined;
-  /** The claim that names further users that a user may act for (profiles.ts). By default, no claim does. */
+  /** The claim that lists the other users that a user may act for (profiles.ts). Default: none. */
   readonly profiles?: string | undefined;
   /** Whether to derive a valid user id from a user claim that is not one. By default, a token with such a claim is rejected. */
   readonly mapsUsers?: boolean;

@@ -1,5 +1,5 @@
 /**
- * Reads the profiles of a token: further users that its holder may act for, such as the members of a household. A malformed claim
+ * Reads the profiles of a token: the other users that its holder may act for, such as the members of a household. A malformed claim
  * invalidates the token. Ignoring the bad entries instead would hide a provider's mistake behind a 403 for some profiles.
  */
 import { tokenRejected } from './access-failures.js';
@@ -13,7 +13,7 @@ export const PROFILES_MAX = 100;
  * Returns the distinct user ids that a claim names. Each entry is read like the token's own subject.
  * @param claim the path of the claim; see `claimAt`
  * @param exactClaims returns the claims with each number as its source text
- * @throws AUTHENTICATION_REQUIRED if the claim has too many entries, or one that is not a user
+ * @throws AUTHENTICATION_REQUIRED if the claim has too many entries, or an entry that is not a valid user id
  */
 export function profilesIn(claims: Claims, claim: string, mapsUsers: boolean, exactClaims: () => Claims): string[] {
   const actual = claimAt(claims, claim);

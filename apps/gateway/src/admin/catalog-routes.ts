@@ -14,7 +14,7 @@ const PATH = 'catalog/films/:filmId';
 export interface CatalogRoutePorts {
   readonly store: ListStore;
   readonly clock: Clock;
-  /** The catalog that the gateway follows. If it is the store's, an edit need not read all films. */
+  /** The gateway's in-memory catalog. If it is a copy of the store's catalog, an edit need not read all films. */
   readonly followed: FollowedCatalog;
 }
 
@@ -30,7 +30,7 @@ export function catalogRoutes(ports: CatalogRoutePorts): AdminRoute[] {
     adminRoute({
       method: 'GET',
       path: PATH,
-      description: 'Returns a film of the catalog as a quorum has stored it, or 404.',
+      description: 'Returns a film of the catalog, read at `quorum`, or 404.',
       async handle(_, parameters) {
         const filmId = idIn(parameters);
         const lookup$ = storedFilms(ports.store, ports.clock).lookup({ films: [filmId], level: 'QUORUM' }, context());
@@ -43,7 +43,7 @@ export function catalogRoutes(ports: CatalogRoutePorts): AdminRoute[] {
       method: 'PUT',
       path: PATH,
       description:
-        'Adds a [film](../operate/catalog.md#films) to the catalog, or replaces it whole. The body is the film, such as ' +
+        'Adds a [film](../operate/catalog.md#films) to the catalog, or replaces the entire film. The body is the film, such as ' +
         '`{"title": "Heat", "year": 1995}`, in which only `title` is required. Returns `{"result": "added", "film": {...}}`, ' +
         'where the result can also be `changed` or `unchanged`.',
       body: z.record(z.string(), z.unknown()),

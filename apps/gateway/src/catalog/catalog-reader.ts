@@ -58,7 +58,7 @@ export class CatalogReader {
     return this.clock.monotonicMs() - this.#checkedAtMs < CATALOG_AGE_MAX_MS ? this.source.latest : null;
   }
 
-  /** Whether the catalog has never been read, although that has been tried. */
+  /** Whether every attempt to read the catalog so far has failed. */
   get isUnreadable(): boolean {
     return this.#hasFailed && this.source.latest === null;
   }

@@ -19,7 +19,10 @@ const BM25 = { k: 1.2, b: 0.7, delta: 0.5 };
 /** The weight of an inexact match, relative to an exact one. */
 const WEIGHTS = { prefix: 0.375, typo: 0.45, swap: 0.3 };
 
-/** The first pass requires every word, as a prefix or with up to two wrong letters. The last resort takes any word, with more. */
+/**
+ * The first pass requires every word, as a prefix or with up to two wrong letters. The lenient pass is the fallback: it accepts a
+ * match of any word, and allows more typos in long words.
+ */
 type Pass = 'careful' | 'lenient';
 
 interface Match {
@@ -39,7 +42,7 @@ export class FilmIndex {
   readonly #termCounts: number[] = [];
   /** A ranking boost from 1 to about 2, because most searches are for popular films. */
   readonly #popularities: number[] = [];
-  /** The results of searches that matched many films. Such searches are few, but common, as when a user has typed "the". */
+  /** The results of searches that matched many films. There are few such queries, but they are frequent, such as "the". */
   readonly #costlyResults = new Map<string, readonly string[]>();
   #scored = 0;
   #termCountSum = 0;
@@ -62,7 +65,7 @@ export class FilmIndex {
 
   /**
    * Adds or updates a film, and returns whether its title had to be indexed.
-   * @param order the film's place in the catalog, which decides between equally good matches
+   * @param order the film's position in the catalog, which breaks ties between matches
    */
   put(film: Film, order = this.size): boolean {
     let slot = this.#slots.get(film.id);

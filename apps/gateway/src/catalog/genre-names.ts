@@ -13,11 +13,11 @@ const SAME = [
 ];
 const USUAL_NAME = new Map(SAME.flatMap(([usual, ...others]) => others.map((other) => [other, usual!])));
 
-/** The spellings of each list of genres. A catalog may have thousands of genres, and changes seldom. */
+/** The spellings of each list of genres. A catalog may have thousands of genres, and rarely changes. */
 const spellings = new WeakMap<readonly KnownGenre[], Record<'ids' | 'names', Map<string, KnownGenre>>>();
 
 /**
- * @param genres of two genres with the same plain name, the first is meant
+ * @param genres if two genres have the same normalized name, the first one is used
  * @throws REQUEST_INVALID if the text cannot be converted to a genre id
  */
 export function genreMeant(text: string, genres: readonly KnownGenre[]): KnownGenre | null {

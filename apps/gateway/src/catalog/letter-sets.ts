@@ -41,7 +41,7 @@ export class LetterSets {
     const sets = this.#sets;
     const blocks = this.#blocks;
     const found: number[] = [];
-    // Each counter starts at the value from which it overflows on one loss too many.
+    // Each counter is initialized so that it overflows when more than `lostMax` letters are missing.
     const start = Math.max(0, COUNT_MAX - lostMax);
     const counted = lostMax > COUNT_MAX ? 0 : letters;
     for (let first = 0; first < sets.length; first += 32) {

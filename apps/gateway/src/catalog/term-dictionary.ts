@@ -12,7 +12,10 @@ export interface Term {
   readonly films: number[];
 }
 
-/** The terms of one length. Their characters lie side by side, because following a pointer per term costs more than comparing it. */
+/**
+ * The terms of one length. Their characters are stored contiguously, because following a pointer per term costs more than comparing
+ * it.
+ */
 class SameLength {
   readonly terms: Term[] = [];
   readonly letters = new LetterSets();
@@ -102,7 +105,7 @@ export class TermDictionary {
     for (let extra = -distanceMax; among === undefined && extra <= distanceMax; extra++) {
       const length = word.length + extra;
       const { terms, letters, characters } = this.#byLength.get(length) ?? NO_TERMS;
-      // Each letter that only one of the two has takes an edit, and so does each character of the difference in length.
+      // Each letter that occurs in only one of the two words costs an edit, as does each character of difference in length.
       for (const at of letters.similar(lettersOf(word), distanceMax - Math.max(0, extra), distanceMax + Math.min(0, extra))) {
         const distance = distanceTo(characters, at * length, length, word.length, distanceMax);
         if (distance > 0) found.push({ term: terms[at]!, distance });
@@ -125,7 +128,7 @@ export class TermDictionary {
 const NO_TERMS = new SameLength();
 /** Holds the term that is being compared. */
 const CHARACTERS = new Uint16Array(2 * FUZZY_LENGTH_MAX);
-/** For each character, the places at which the searched word has it, as bits. All zero between searches. */
+/** For each character, a bit mask of its positions in the search word. All zero between searches. */
 const PLACES = new Int32Array(2 ** 16);
 
 /**

@@ -8,7 +8,7 @@ import { Device, Favorite, viewOf } from './favorite-view.js';
 
 /** Room for the longest retry token, and for 500 of the longest ids in indented JSON. */
 export const BATCH_BODY_MAX_BYTES = BATCH_TOKEN_MAX_LENGTH + 96 * 1024;
-/** The number of films that count as one request in the rate limits, which is roughly their share of the cost. */
+/** The number of films that count as one request in the rate limits, because they cost about as much. */
 export const FILMS_PER_REQUEST = 10;
 
 /** The length is checked first, so that an oversized array is rejected without validating its entries. */
@@ -42,7 +42,8 @@ export const BatchBody = z
   })
   .meta({
     id: 'ChangeFavorites',
-    description: 'Needs `add`, `remove` or `"clear": true`. The arrays may have 500 films together, and no film in common.',
+    description:
+      'Needs `add`, `remove` or `"clear": true`. The two arrays may have up to 500 films in total, and no film may be in both.',
     not: { properties: { add: { enum: [null] }, remove: { enum: [null] }, clear: { enum: [null, false] } } },
   });
 export type BatchBody = z.output<typeof BatchBody>;

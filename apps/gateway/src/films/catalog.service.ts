@@ -29,7 +29,7 @@ export class CatalogService {
     const genre = named === undefined ? undefined : this.catalog.genreIdOf(named);
     if (search !== undefined) return this.#search(search, page.limit, genre, context);
     const formerRow = genre === undefined ? ALL_FILMS : genreRow(genre);
-    // Earlier releases would misread today's positions, so they must not accept today's cursors.
+    // Earlier releases would misread the current position format, so they must reject these cursors.
     const row = { ...formerRow, row: `${formerRow.row}@2` };
     return defer(() => {
       let total: number | undefined;

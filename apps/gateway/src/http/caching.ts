@@ -21,7 +21,7 @@ const REVALIDATE = 'private, no-cache';
 
 /**
  * A stored private response includes its session token. Varying by `Session-Token` keeps a cache from replaying that token into a
- * session that has moved on. Many CDNs ignore `Vary`, so a public response has no token that could replace a device's own.
+ * session that has a newer one. Many CDNs ignore `Vary`, so a public response has no token that could replace a device's own.
  */
 const VARY = { private: 'Authorization', shared: 'Authorization, Session-Token, Consistency' };
 
@@ -50,7 +50,7 @@ function validate(policy: CachePolicy, body: unknown, request: FastifyRequest, r
 }
 
 function cacheControlOf(policy: CachePolicy, { headers }: FastifyRequest): string {
-  // A client that names a consistency level wants the store to be read.
+  // A client that names a consistency level expects a read from the store, not from a cache.
   if (policy === 'private' || headers['consistency']) return REVALIDATE;
   const isPersonal = headers.authorization || headers.cookie || headers['session-token'];
   return isPersonal ? `private, max-age=${MAX_AGE_S}` : PUBLIC;

@@ -1,6 +1,6 @@
 /**
  * Entity tags. A tag is a hash of the uncompressed body, so it needs no state and is the same on every gateway and with either
- * engine. A row's version would not do: it differs between engines, and misses changes to the catalog data in a response. Tags are
+ * engine. A row's version is unsuitable: it differs between engines, and misses changes to the catalog data in a response. Tags are
  * weak, because one tag covers all content encodings.
  *
  * Source: RFC 9110, 8.8.3 (ETag) and 13.1.2 (If-None-Match).

@@ -84,7 +84,7 @@ export const IF_NONE_MATCH_HEADER: ParameterObject = {
   in: 'header',
   required: false,
   description:
-    'One or more `ETag` values, or `*`. The status is 304 if the response, read at the requested consistency level, has one of them.',
+    'One or more `ETag` values, or `*`. The status is 304 if the response, read at the requested consistency level, matches one of them.',
   schema: { type: 'string' },
 };
 

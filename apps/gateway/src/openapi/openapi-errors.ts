@@ -18,7 +18,7 @@ export const PROBLEM_SCHEMA: SchemaObject = {
     code: { type: 'string', enum: Object.keys(PROBLEMS) },
     retryToken: {
       type: 'string',
-      description: 'Sent if the outcome of a batch or a clear is unknown. Repeat the request with it.',
+      description: 'Sent if the outcome of a batch or a clear is unknown. Retry the request with this token.',
     },
   },
   additionalProperties: { description: 'Details of the error, such as the number of replicas needed.' },

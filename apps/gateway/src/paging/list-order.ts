@@ -1,6 +1,6 @@
 /**
  * The orders in which a list can be read. Each order is total, and an item's key in it does not depend on other items. A cursor
- * can therefore hold a key, and the next page is whatever follows that key, even if the cursor's own item has gone (keyset
+ * can therefore hold a key, and the next page is whatever follows that key, even if the cursor's own item has been removed (keyset
  * pagination). An offset would shift with every add and removal.
  */
 

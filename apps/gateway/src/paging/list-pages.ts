@@ -43,7 +43,7 @@ export interface CountedPage<T> extends RowPage<T> {
   readonly total: number | null;
 }
 
-/** What each further part of a scan counts as in the user's rate limit. The default burst then covers a walk of a full list. */
+/** The rate limit cost of each additional part of a scan. The default burst is enough to page through a full list. */
 const REQUESTS_PER_PART = 0.5;
 
 interface Wanted extends ListOrder {

@@ -31,7 +31,8 @@ export class PageSelection<T> {
 
   /**
    * Considers the next part of the list. An item that has moved may arrive twice, and counts once.
-   * @param place the place of `after` in the terms of this part, or null if it is not known. Items that tie with `after` are then
+   * @param place the position of `after` in the format that this part uses, or null if it is not known. Items that tie with `after`
+   * are then
    *   repeated, because that is better than skipping them.
    */
   add(part: readonly Keyed<T>[], place: PageEnd | null | undefined = this.after): void {

@@ -21,7 +21,7 @@ export class RatingsController {
 
   @Get()
   @Operation({
-    summary: "Returns a page of the user's ratings, by default ordered by when each film was first marked",
+    summary: "Returns a page of the user's ratings, by default ordered by when each film was first rated",
     output: RatingsPage,
     cache: 'private',
     direct: true,

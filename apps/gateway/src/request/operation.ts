@@ -21,8 +21,8 @@ export interface OperationOptions extends RouteTerms {
   /** Error statuses besides the usual 400, 403, 503 and 504. */
   readonly refusals?: readonly number[];
   /**
-   * Marks a route that can delete much data. It rejects a URL with a trailing slash, an escape, a query or a parameter that is not
-   * an id (400), and a request that a page of a foreign origin sends without a CORS preflight (403).
+   * Marks a route that can delete a large amount of data. It rejects a URL with a trailing slash, an escape, a query or a parameter
+   * that is not an id (400), and a request that a web page from another origin sends without a CORS preflight (403).
    */
   readonly destructive?: true;
   /** The size limit of the request body, in bytes. A larger body results in 413. Default: 8 KiB. */

@@ -37,7 +37,7 @@ export function storedServices(
     return known ? genreIdOf(known) : undefined;
   }, genreLookup(films, clock).genreOf);
   const favorites = storedFavorites(listStore, { zone, genreOf: genreOf ?? genreInCatalog });
-  // A hosted service may only be able to look films up. The rows then come from the store's catalog.
+  // A hosted service may support only lookups. The rows then come from the store's catalog.
   const followed = () => (reader === undefined || reader().isUnreadable ? stored : reader().source);
   return {
     films,

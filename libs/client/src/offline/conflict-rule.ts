@@ -1,6 +1,6 @@
 /**
  * Decides whether a delayed change may be sent. Clocks cannot order it against the changes of other devices, so each change
- * records what this device had seen when the user made it. Whatever differs on the server counts as a later change.
+ * records what this device had seen when the user made it. Any difference on the server counts as a later change.
  */
 import type { Bookmark, Favorite, Rating } from '../api-types.js';
 import type { QueuedChange } from './interfaces.js';
@@ -82,7 +82,7 @@ export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListSt
 
 /**
  * - `send`: nobody else has changed the film.
- * - `unsure`: nothing shows that somebody has, but nothing proves the opposite.
+ * - `unsure`: there is no evidence of another change, but one cannot be ruled out.
  * - `done`: the server already has the result.
  * - `changed` and `unknown`: hold the change back, for that reason.
  */

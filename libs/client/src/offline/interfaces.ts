@@ -44,17 +44,17 @@ export interface OfflineOptions extends ClientOptions {
   /** Called once for each new conflict, and at startup for each unresolved one. Doing nothing keeps the other device's change. */
   readonly onConflict: (conflict: Conflict) => void;
   /**
-   * Called when a change has taken effect. `mayHaveRaced` is true if the change was delayed, and the response does not show
-   * whether another device changed the film in the moment between the client's check and its write.
+   * Called when a change has taken effect. `mayHaveRaced` is true for every delayed change, because another device may have changed
+   * the film between the client's check and its write.
    */
   readonly onSent?: (change: QueuedChange, mayHaveRaced: boolean) => void;
   /** Called if the stored queue is damaged, or if sending fails for a reason that needs attention, such as denied access. */
   readonly onError?: (error: ClientError) => void;
-  /** Whether to send a delayed change when there is no sign of a conflict, but no proof against one. Default: `send`. */
+  /** Whether to send a delayed change when there is no sign of a conflict, but one cannot be ruled out. Default: `send`. */
   readonly whenUnsure?: 'send' | 'hold';
   /** Holds the queue and the last known lists. Default: `storage`. */
   readonly queueStorage?: QueueStorage;
-  /** A stable id of the signed-in person, which keeps people's queues apart. Default: `user`. Required if `user` is `me`. */
+  /** A stable id of the signed-in person, which gives each person a separate queue. Default: `user`. Required if `user` is `me`. */
   readonly account?: string;
   /** Maximum number of queued changes. Default: 1,000. */
   readonly changesMax?: number;
@@ -78,7 +78,7 @@ export interface OfflineQueue {
   onStatus(listener: (status: QueueStatus) => void): () => void;
   /** Sends the queue now. Resolves once the earlier changes are acknowledged or held back, and rejects if sending fails. */
   flush(): Promise<void>;
-  /** Ends a conflict. `mine` queues the change again as a new one, and `theirs` discards it. */
+  /** Resolves a conflict. `mine` queues the change again as a new one, and `theirs` discards it. */
   resolve(conflict: Conflict, keep: 'mine' | 'theirs'): Promise<void>;
   /** Deletes the queue, the conflicts and the last known lists from the device, for example when the user signs out. */
   discard(): Promise<void>;

@@ -12,7 +12,7 @@ export type MarkList = 'bookmarks' | 'ratings';
 
 /** Number of films per list whose bookmark or rating is remembered. */
 const MARKS_MAX = 2_000;
-/** A long list is expensive to store, so changes that follow each other are stored together. */
+/** A long list is expensive to store, so changes in quick succession are stored together. */
 const SAVE_AFTER_MS = 200;
 
 export class KnownLists {

@@ -33,7 +33,7 @@ export interface QueueParts {
   readonly reload: () => Promise<unknown>;
   /** Calls `listener` whenever the queue or the known list may have changed. */
   readonly onChange: (listener: () => void) => Cancel;
-  /** Records this device's own erasure, which is then no conflict for later changes. */
+  /** Records this device's own erasure, so that later changes do not conflict with it. */
   readonly erased: (erasedAt: string) => Promise<void>;
   readonly close: () => void;
 }

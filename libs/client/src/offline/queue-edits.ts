@@ -13,7 +13,7 @@ export function withEntry(state: QueueState, entry: Entry, changesMax: number): 
   if (changes.length >= changesMax) return state;
   return {
     ...state,
-    // The user saw the earlier change, not what the server has had since.
+    // The user saw the earlier queued change, not any later state of the server.
     changes: [...changes, earlier ? { ...entry, base: earlier.base, isUnsure: earlier.isUnsure } : entry],
     conflicts: state.conflicts.filter(({ change, isApplied }) => isApplied || !isSameFilm(change, entry)),
   };
@@ -47,7 +47,7 @@ export function withEndings(state: QueueState, endings: readonly Ending[]): Queu
     const rest = { ...before, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable: null };
     if (written === undefined) return rest;
     return withEach(rest, (later) => ({
-      // This write has changed the list's version, which therefore no longer proves anything.
+      // This write has changed the list's version, so the version can no longer rule out other changes.
       ...(entry.list === 'favorites' && { listBase: null }),
       ...(isSameFilm(later, entry) && { base: written, isUnsure: later.isUnsure || !!isGuess }),
     }));

@@ -13,7 +13,10 @@ export interface QueueStore {
   readonly state: QueueState;
   /** Saves an edit. Rejects with STORAGE_FAILED, and undoes the edit, if it cannot be saved. */
   save(edit: Edit): Promise<void>;
-  /** Like `save`, but keeps an edit that cannot be saved, and saves it with the next one. A full storage can then be drained. */
+  /**
+   * Like `save`, but keeps an edit that cannot be saved, and saves it with the next one. The queue can then drain even if storage
+   * is full.
+   */
   record(edit: Edit): Promise<void>;
   /** Reads what other windows have saved. */
   reload(): Promise<void>;

@@ -41,7 +41,7 @@ const CHECK_MS = 2_000;
 export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
   readonly parts: ClientParts;
   readonly signal: AbortSignalLike;
-  /** When this window queued each change, on the monotonic clock. It lacks the changes that a failure has delayed. */
+  /** When this window queued each change, on the monotonic clock. Changes that a failure has delayed are omitted. */
   readonly madeMs: ReadonlyMap<string, number>;
   readonly state: () => QueueState;
   /** Saves an edit. Rejects if this window may no longer send. */
@@ -53,7 +53,7 @@ export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
 
 const isPlain = ({ list, position }: Entry): boolean => list === 'favorites' && !position;
 
-/** Whether the change itself is at fault. After any other error, it stays in the queue. */
+/** Whether the error is a rejection of the change itself. After any other error, it stays in the queue. */
 const isRejection = ({ advice, code }: ClientError): boolean => /^(correct|reload)$/.test(advice) && code !== 'NOT_A_GATEWAY';
 
 export class SendRun {
@@ -111,7 +111,7 @@ export class SendRun {
         if (exported.erasedAt && exported.erasedAt !== erasedAt) erasure = LIKELY;
         erasedAt = exported.erasedAt;
       } catch (error) {
-        // Sending without the answer could bring back an erased user's data.
+        // Sending without this check could restore an erased user's data.
         if ((error as ClientError).advice === 'retry') throw error;
         // Gateways that cannot export a user cannot erase one either.
         if ((error as ClientError).status !== 404) erasure = POSSIBLE;
@@ -165,7 +165,7 @@ export class SendRun {
       if (next !== 'send' && next !== 'unsure') break;
       group.push({ ...entry, isUnsure: next === 'unsure' });
     }
-    // Only a batch reports what it found, which reveals a change that landed after the check.
+    // Only a batch reports what it found, which reveals a change that arrived after the check.
     const isBatch = this.hasBatches && isPlain(first) && (group.length > 1 || !isPrompt);
     await this.send(group, { ids: group.map(({ id }) => id), isBatch, device: parts.device, retryToken: '' }, isPrompt, theirs);
   }

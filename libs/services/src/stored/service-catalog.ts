@@ -1,6 +1,6 @@
 /**
  * The catalog of any films service, in memory. A refresh asks for one film, and reads all pages again if the reply's `version` has
- * changed. A service without `version` is judged by `seen`. If it returns neither, only reading all pages can reveal a change.
+ * changed. Without `version`, `seen` is compared instead. If the service returns neither, only reading all pages can reveal a change.
  */
 import { crc32 } from 'node:zlib';
 import { catchError, concatMap, defer, EMPTY, expand, from, map, type Observable, of, reduce, take, tap } from 'rxjs';
