@@ -11,8 +11,8 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     name: 'record-after-the-clear',
     breaks: 'an erasure is recorded before anything is removed',
     file: 'libs/privacy/src/erase-user.ts',
-    find: '      record(ports, erasure, context).pipe(\n        concatMap(() => clear$),',
-    replace: '      clear$.pipe(\n        concatMap(() => record(ports, erasure, context)),',
+    find: '      record(ports, erasure, context).pipe(',
+    replace: '      rowsOfUser(store, user, context).pipe(concatMap(clear), concatMap(() => record(ports, erasure, context)),',
     foundBy: ERASE_SPEC,
   },
   {
@@ -69,6 +69,22 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     file: 'libs/privacy/src/guarded-store.ts',
     find: 'concatMap(() => closeErasure(stores.store, erasure, next)),',
     replace: '',
+    foundBy: ERASE_SPEC,
+  },
+  {
+    name: 'erase-leaves-clocks-behind',
+    breaks: "an erase passes its time to the replicas of the user's rows",
+    file: 'libs/privacy/src/erase-user.ts',
+    find: 'advanceClocks(engine, erasure, keys, briefly)',
+    replace: 'advanceClocks(engine, erasure, [], briefly)',
+    foundBy: ERASE_SPEC,
+  },
+  {
+    name: 'add-trusts-erased-item',
+    breaks: 'an add that finds an item from before an erasure is repeated',
+    file: 'libs/privacy/src/repeated-adds.ts',
+    find: 'writtenAtMs < (erasedAtMs ?? 0)',
+    replace: 'writtenAtMs < 0',
     foundBy: ERASE_SPEC,
   },
   {

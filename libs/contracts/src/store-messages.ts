@@ -101,6 +101,8 @@ export interface PrepareReply extends RowReply {
   readonly item: Item | null;
   /** Records this operation as having an unknown outcome. Send it with COMMIT, whose reply resolves the outcome. */
   readonly seen: Uint8Array;
+  /** Confirms that the node received and applied `writtenBeforeMs`. */
+  readonly isLimited?: true;
 }
 
 /** COMMIT applies a prepared delta. Any replica accepts it, at any later time and any number of times. */

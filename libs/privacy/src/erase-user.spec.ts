@@ -7,20 +7,22 @@ import { MemoryListStore } from '@app/list-store/testing';
 import { addOf, testCluster } from '@app/store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { clientOf } from '../../store-client/src/testing/client-of-cluster.js';
+import { ErasedInBackup } from './erased-in-backup.js';
+import { openErasures } from './erasure-records.js';
 import { readRow } from './read-row.js';
 import { FAVORITES, TestUser } from './testing/test-user.js';
 
 const UNAVAILABLE = () => throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no quorum'));
 const OLD_DATE = { writtenAtMs: 1_000 };
 
-function onCluster() {
-  const cluster = testCluster({ seed: 1, zones: ['a', 'b', 'c'], nodesPerZone: 1 });
-  const { store, clock } = clientOf(cluster);
+function onCluster(nodesPerZone = 1) {
+  const cluster = testCluster({ seed: 1, zones: ['a', 'b', 'c'], nodesPerZone });
+  const { store, clock, transport } = clientOf(cluster);
   const user = new TestUser({ store }, clock);
   // The first request activates the tables of declared lists.
   store.list({ table: 'user-sets', row: 'activation', limit: 1 }, user.context()).subscribe({ error: () => {} });
   cluster.advance(5_000);
-  return { cluster, user };
+  return { cluster, user, transport };
 }
 
 const cassandraOver = (cells: MemoryCells, clock: SimClock, skewMs = 0): ListStore =>
@@ -83,6 +85,19 @@ describe.each<[string, () => TestUser]>([
     expect(user.items()).toHaveLength(5);
   });
 
+  it('keeps films that a batch found present after an interrupted erasure', () => {
+    const user = open();
+    user.add('alien');
+    user.add('brazil');
+    user.clock.advance(2_000);
+    expect(() => user.erase({ ...user.store, clear: UNAVAILABLE })).toThrow('no quorum');
+    const add = ['alien', 'contact'].map((item) => ({ item, value: Buffer.of() }));
+    const { results } = user.run(user.store.writeAll({ ...FAVORITES, add, remove: ['dune'] }, user.context()));
+    expect(results.map(({ result }) => result)).toEqual(['added', 'added', 'absent']);
+    user.sweep();
+    expect(user.items().toSorted()).toEqual(['alien', 'contact']);
+  });
+
   it('keeps new data of the same id, even with an old date, until the next erasure', () => {
     const user = open();
     user.fill('alien');
@@ -99,7 +114,7 @@ describe.each<[string, () => TestUser]>([
 
 describe('an unacknowledged add in a cut-off zone', () => {
   function erasedDuringPartition() {
-    const { cluster, user } = onCluster();
+    const { cluster, user, transport } = onCluster();
     user.add('alien');
     const prepared = ['brazil', 'contact'].map((film) => cluster.prepare('ann', film, addOf(), { via: 'c1' }));
     cluster.advance(10);
@@ -108,7 +123,7 @@ describe('an unacknowledged add in a cut-off zone', () => {
     cluster.advance(3_000);
     expect(cluster.locally('c1', 'ann')).toEqual(['alien', 'brazil', 'contact']);
     user.erase();
-    return { cluster, user };
+    return { cluster, user, transport };
   }
 
   it('is removed once the zone is back, but a new add of the same film is not', () => {
@@ -120,6 +135,36 @@ describe('an unacknowledged add in a cut-off zone', () => {
     user.sweep();
     expect(cluster.nodes.map((node) => cluster.locally(node, 'ann'))).toEqual([['contact'], ['contact'], ['contact']]);
     expect(user.erasures()).toMatchObject([{ isOpen: false }]);
+  });
+
+  it('is not removed if the user adds it again after it has surfaced', () => {
+    const { cluster, user } = erasedDuringPartition();
+    cluster.heal();
+    cluster.advance(10_000);
+    expect(user.run(readRow(user.store, FAVORITES, user.context, 'ALL'))).toHaveLength(2);
+    user.add('brazil');
+    user.sweep();
+    expect(user.items()).toEqual(['brazil']);
+  });
+
+  it('stays until the sweep reaches a node that can keep a new add of the same film', () => {
+    const { cluster, user, transport } = erasedDuringPartition();
+    user.add('contact');
+    cluster.heal();
+    transport.isOlderRelease = () => true;
+    expect(user.sweep()).toBeGreaterThan(0);
+    expect(user.items()).toContain('contact');
+    transport.isOlderRelease = () => false;
+    user.sweep();
+    expect(user.items()).toEqual(['contact']);
+  });
+
+  it('does not keep more than the latest erasure of a user open', () => {
+    const { user } = erasedDuringPartition();
+    user.erase();
+    const { erasedAtMs } = user.erase();
+    user.sweep();
+    expect(user.run(openErasures(user.store, user.context))).toMatchObject([{ erasedAtMs }]);
   });
 
   it('makes an import for that user wait for the zone', () => {
@@ -140,6 +185,16 @@ describe('new data survives the sweep', () => {
     cluster.add('ann', 'alien', { via: 'b1' });
     user.sweep();
     expect(user.items()).toEqual(['alien']);
+  });
+
+  it('if it is added at once through any replica, and the nodes that dated the erasure are five seconds ahead', () => {
+    const { cluster, user } = onCluster(6);
+    const replicas = cluster.replicasOf('ann');
+    for (const node of cluster.nodes) if (!replicas.includes(node)) cluster.skew(node, 5_000);
+    user.erase();
+    for (const via of replicas) cluster.add('ann', `via-${via}`, { via });
+    user.sweep();
+    expect(user.items()).toHaveLength(3);
   });
 
   it('on Cassandra, if it is added through a gateway whose clock is behind', () => {
@@ -201,4 +256,10 @@ it('an erasure that cannot be recorded for lack of room is rejected, and is not 
   expect(() => user.erase({ ...user.store, write })).toThrow('no room to record another erasure');
   user.sweep();
   expect(user.items()).toEqual(['alien']);
+});
+
+it('a backup that is later than an erasure but lacks its record keeps the newer items', () => {
+  const cutoffAt = (atMs: number): number =>
+    new ErasedInBackup({ rowsOf: () => [], items: () => [] }, atMs, [{ user: 'ann', erasedAtMs: 1_000 }]).cutoffOf('ann');
+  expect([cutoffAt(500), cutoffAt(2_000), cutoffAt(600_000)]).toEqual([Infinity, Infinity, 1_000]);
 });

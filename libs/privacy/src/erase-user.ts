@@ -17,7 +17,8 @@ import {
   throwError,
   toArray,
 } from 'rxjs';
-import { type CallContext, TriptychError } from '@app/contracts';
+import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import { closeErasure, openErasure, recordErasure } from './erasure-records.js';
 import type { Erasure, OpenErasure } from './erasure-rows.js';
@@ -32,8 +33,8 @@ export interface ErasePorts extends UserStores {
 }
 
 const ROWS_AT_ONCE = 4;
-/** How long to spend on the store that is not serving during a migration. It may have failed, and a sweep does the rest. */
-const STANDBY_MS = 2_000;
+/** How long to spend on replicas beyond a quorum, and on the store that is not serving during a migration. Either may be down. */
+const OPTIONAL_STEPS_MS = 2_000;
 
 /**
  * Emits once a quorum has the record and has cleared every row. Fails with the errors of the store, or with LIST_FULL if the
@@ -41,16 +42,16 @@ const STANDBY_MS = 2_000;
  */
 export function eraseUser(ports: ErasePorts, user: string, context: NextContext): Observable<Erasure> {
   const { store } = ports;
-  const clear$ = rowsOfUser(store, user, context).pipe(
-    concatMap((keys) => keys),
-    mergeMap((key) => store.clear({ ...key, level: 'QUORUM' }, context()), ROWS_AT_ONCE),
-    toArray(),
-  );
+  const clear = (keys: readonly RowKey[]): Observable<unknown> =>
+    from(keys).pipe(
+      mergeMap((key) => store.clear({ ...key, level: 'QUORUM' }, context()), ROWS_AT_ONCE),
+      toArray(),
+    );
   return defer(() => openErasure(store, user, ports, context)).pipe(
     concatMap((erasure) =>
       record(ports, erasure, context).pipe(
-        concatMap(() => clear$),
-        concatMap(() => sweepStandby(ports, erasure, context)),
+        concatMap(() => rowsOfUser(store, user, context)),
+        concatMap((keys) => clear(keys).pipe(concatMap(() => finish(ports, erasure, keys, context)))),
         map(() => ({ user, erasedAtMs: erasure.erasedAtMs })),
       ),
     ),
@@ -102,16 +103,36 @@ function record({ store }: ErasePorts, erasure: OpenErasure, context: NextContex
   );
 }
 
-function sweepStandby(ports: ErasePorts, erasure: OpenErasure, context: NextContext): Observable<unknown> {
-  const deadlineMs = ports.clock.monotonicMs() + STANDBY_MS;
+/** Takes the steps that an erase does not fail without. */
+function finish(ports: ErasePorts, erasure: OpenErasure, keys: readonly RowKey[], context: NextContext): Observable<unknown> {
+  const deadlineMs = ports.clock.monotonicMs() + OPTIONAL_STEPS_MS;
   const briefly = (): CallContext => {
     const next = context();
     return { ...next, deadlineMs: Math.min(deadlineMs, next.deadlineMs) };
   };
-  return from(ports.migration ? enginesOf(ports) : []).pipe(
-    mergeMap((engine) => sweepEngine(ports, engine, erasure, 'QUORUM', briefly).pipe(catchError(() => EMPTY))),
+  const engines = enginesOf(ports);
+  return from([
+    ...engines.map((engine) => advanceClocks(engine, erasure, keys, briefly)),
+    ...(ports.migration ? engines.map((engine) => sweepEngine(ports, engine, erasure, 'QUORUM', briefly)) : []),
+  ]).pipe(
+    mergeMap((step$) => step$.pipe(catchError(() => EMPTY))),
     toArray(),
   );
+}
+
+/**
+ * Tells the replicas of the user's rows the time of the erasure, by a removal of an item that does not exist. Otherwise, a
+ * replica whose clock is behind could date the user's next add before the erasure, and a sweep would remove it.
+ */
+function advanceClocks(
+  engine: ListStore,
+  erasure: OpenErasure,
+  keys: readonly RowKey[],
+  context: NextContext,
+): Observable<unknown> {
+  const removal = { item: erasure.id, operation: { kind: 'remove' }, writtenBeforeMs: erasure.erasedAtMs } as const;
+  const tell = (key: RowKey) => engine.write({ ...key, ...removal, level: 'ALL', fallback: 'QUORUM' }, context());
+  return from(keys).pipe(mergeMap((key) => tell(key).pipe(catchError(() => EMPTY)), ROWS_AT_ONCE));
 }
 
 const isFull = (error: unknown): boolean => error instanceof TriptychError && error.code === 'LIST_FULL';

@@ -15,6 +15,7 @@ import {
   type RowKey,
 } from '@app/contracts';
 import {
+  CLOCK_SKEW_MAX_MS,
   type Erasure,
   latestErasures,
   OPEN_ROWS,
@@ -37,9 +38,6 @@ interface RowEdit {
   readonly removeBeforeMs?: number;
   readonly put?: readonly Required<NewItem>[];
 }
-
-/** The backup's time comes from another clock than the erasure's, so the margin is generous. */
-const MUCH_LATER_MS = 24 * 3_600_000;
 
 const recordsIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => RECORD_ROWS.flatMap((key) => rows.items(key).map(recordIn));
 const openIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => OPEN_ROWS.flatMap((key) => rows.items(key).map(openErasureIn));
@@ -74,8 +72,8 @@ export class ErasedInBackup {
   cutoffOf(user: string): number {
     const [erasedAtMs = 0, openMs = 0] = [this.latest.get(user), this.#open.get(user)];
     if (erasedAtMs <= Math.max(openMs, this.#recorded.get(user) ?? 0)) return openMs;
-    // A much later backup that lacks the record comes from a cluster that had lost it, and may have new data of the user.
-    return this.atMs > erasedAtMs + MUCH_LATER_MS ? erasedAtMs : Infinity;
+    // A later backup that lacks the record comes from a cluster that had lost it, and may have new data of the user.
+    return this.atMs > erasedAtMs + CLOCK_SKEW_MAX_MS ? erasedAtMs : Infinity;
   }
 
   /**

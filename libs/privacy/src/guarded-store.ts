@@ -1,6 +1,6 @@
 /**
- * Applies the rules that export and erasure need from every writer. An ordinary write passes straight through. Three kinds of
- * write do something first:
+ * Applies the rules that export and erasure need from every writer. An add that finds an existing item is
+ * checked afterwards (repeated-adds.ts). Three kinds of write do something first:
  *
  * - The first write to a declared list in this process registers the list (list-registry.ts).
  * - The retry of an add is rejected if its user has been erased since the first attempt.
@@ -23,6 +23,7 @@ import type { Clock } from '@app/time';
 import { closeErasure, erasedAt, openErasures } from './erasure-records.js';
 import { CLOCK_SKEW_MAX_MS } from './erasure-rows.js';
 import { registryOf } from './list-registry.js';
+import { addItem, completeBatch } from './repeated-adds.js';
 import { sweepErasure } from './sweep.js';
 import type { UserStores } from './user-stores.js';
 
@@ -41,6 +42,11 @@ export function guardedStore(stores: UserStores, clock: Pick<Clock, 'wallMs'>): 
         catchError((error: unknown) => throwError(() => notSent(error))),
       );
 
+  const send = (request: WriteRequest, context: CallContext): Observable<WriteReply> =>
+    request.operation.kind === 'add' && request.writtenAtMs === undefined
+      ? addItem(stores, request, context, clock.wallMs())
+      : store.write(request, context);
+
   const write = (request: WriteRequest, context: CallContext): Observable<WriteReply> => {
     const { pending, operation, writtenAtMs, seen } = request;
     const isDated = writtenAtMs !== undefined;
@@ -51,7 +57,7 @@ export function guardedStore(stores: UserStores, clock: Pick<Clock, 'wallMs'>): 
           stillUnknown((error) => new UncertainWrite('STORE_WRITE_UNCERTAIN', error.message, error.details, pending, seen)),
         )
       : prepare(request, isDated && pending === undefined, context);
-    return ready$.pipe(concatMap(() => store.write(request, context)));
+    return ready$.pipe(concatMap(() => (firstAttempt ? store.write(request, context) : send(request, context))));
   };
 
   const writeAll = (request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> => {
@@ -68,13 +74,16 @@ export function guardedStore(stores: UserStores, clock: Pick<Clock, 'wallMs'>): 
       );
     }
     const written$ = defer(() => store.writeAll(own, context)).pipe(catchError((error) => throwError(() => dated(error, time))));
-    return ready$.pipe(concatMap(() => written$));
+    return ready$.pipe(
+      concatMap(() => written$),
+      concatMap((reply) => (hasDates(add) ? of(reply) : completeBatch(stores, request, reply, context))),
+    );
   };
 
   const guarded: ListStore = {
     write: (request, context) =>
       request.pending === undefined && request.writtenAtMs === undefined && !registry.lacks(request)
-        ? store.write(request, context)
+        ? send(request, context)
         : write(request, context),
     writeAll: (request, context) => defer(() => writeAll(request, context)),
     addAll: (request, context) =>

@@ -50,12 +50,16 @@ export function sweepEngine(
   context: NextContext,
 ): Observable<number> {
   const removal = { operation: { kind: 'remove' }, writtenBeforeMs: erasure.erasedAtMs, level } as const;
+  // Check before each removal, because an import may close the erasure during a long sweep, and write the item with an old date.
+  const remove = (key: RowKey, item: string): Observable<number> =>
+    isOpen(store, erasure, context).pipe(
+      concatMap((is) => (is ? engine.write({ ...key, item, ...removal }, context()) : EMPTY)),
+      map(() => 1),
+    );
   const sweepRow = (key: RowKey): Observable<number> =>
     readRow(engine, key, context, level).pipe(
-      map((items) => items.filter(({ writtenAtMs }) => writtenAtMs < erasure.erasedAtMs)),
-      // Check after the read. If the erasure is still open then, the read cannot have seen a later import.
-      concatMap((old) => (old.length === 0 ? EMPTY : isOpen(store, erasure, context).pipe(concatMap((is) => (is ? old : []))))),
-      mergeMap(({ item }) => engine.write({ ...key, item, ...removal }, context()).pipe(map(() => 1)), CALLS_AT_ONCE),
+      concatMap((items) => items.filter(({ writtenAtMs }) => writtenAtMs < erasure.erasedAtMs)),
+      mergeMap(({ item }) => remove(key, item), CALLS_AT_ONCE),
     );
   return rowsOfUser(store, erasure.user, context).pipe(
     concatMap((keys) => keys),
@@ -104,8 +108,13 @@ export function sweepContinuously(ports: SweepPorts): Observable<never> {
     openErasures(store, context).pipe(
       concatMap((open) => {
         const errors: unknown[] = [];
+        // A user's latest erasure covers the others. Closing those at once keeps one user from filling a row during an outage.
+        const latest = new Map(open.toSorted((a, b) => a.erasedAtMs - b.erasedAtMs).map(({ user, id }) => [user, id]));
         const attempt = (erasure: OpenErasure) =>
-          advance(ports, erasure, context).pipe(catchError((error) => of(errors.push(error))));
+          (latest.get(erasure.user) === erasure.id
+            ? advance(ports, erasure, context)
+            : closeErasure(store, erasure, context)
+          ).pipe(catchError((error) => of(errors.push(error))));
         return from(open.filter(({ id }) => known.has(id))).pipe(
           mergeMap(attempt, CALLS_AT_ONCE),
           reduce(() => null, null),

@@ -315,8 +315,9 @@ export class ReplicatedListStore implements ListStore, TableScan {
           writtenBeforeMs,
         };
         const prepare = () => this.#ask(this.#prepare, payload, until, (value: PrepareReply, node) => ({ value, node }));
-        return deferThen(prepare, ({ value: { delta, item: result, achieved, seen: seenThen }, node }) => {
+        return deferThen(prepare, ({ value: { delta, item: result, achieved, seen: seenThen, isLimited }, node }) => {
           if (delta === null) return of({ item: result, achieved, seen: seenThen });
+          if (writtenBeforeMs !== undefined && isLimited !== true) return throwError(() => cannotLimit(node));
           const prepared: PendingWrite = { table, row, item, operation, delta, result };
           known = {
             pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
@@ -565,4 +566,6 @@ const MANY_HEDGE_AFTER_MS = 1_000;
 
 const ringUnknown = (): TriptychError =>
   new TriptychError('STORE_QUORUM_UNAVAILABLE', 'the ring has not been fetched from the store yet', { needed: 1, alive: 0 });
+const cannotLimit = (node: NodeId): TriptychError =>
+  new TriptychError('STORE_QUORUM_UNAVAILABLE', `${node} cannot limit a removal by date; it may run an older release`);
 const asItIs = <T>(value: T): T => value;

@@ -92,10 +92,11 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
   }
 }
 
-/** Turns a node's answer into that of a release that has neither PREPARE for batches nor `total`. */
+/** Turns a node's answer into that of a release that has no PREPARE for batches, no `total` and no `isLimited`. */
 export function asOlderRelease(pattern: string, answer$: Observable<unknown>): Observable<unknown> {
   if (pattern === PATTERNS.prepareBatch)
     return throwError(() => new TriptychError('ROUTE_UNKNOWN', 'This process has no handler for the pattern.', { pattern }));
+  if (pattern === PATTERNS.prepare) return answer$.pipe(map((reply) => ({ ...(reply as object), isLimited: undefined })));
   return pattern === PATTERNS.list ? answer$.pipe(map((page) => ({ ...(page as object), total: undefined }))) : answer$;
 }
 

@@ -83,7 +83,12 @@ const prepare: Case<PrepareRequest, PrepareReply> = {
     writtenAtMs: fc.constant(undefined),
     writtenBeforeMs: fc.constant(undefined),
   }),
-  reply: messageOf<PrepareReply>({ ...rowReply, delta: fc.option(bytes), item: fc.option(item) }),
+  reply: messageOf<PrepareReply>({
+    ...rowReply,
+    delta: fc.option(bytes),
+    item: fc.option(item),
+    isLimited: fc.constant(undefined),
+  }),
 };
 const commit: Case<CommitRequest, CommitReply> = {
   codec: COMMIT,

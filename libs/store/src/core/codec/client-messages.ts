@@ -45,7 +45,7 @@ export const LATER_FIELDS = {
       (writer, dateMs) => writer.varint(dateMs),
       (reader) => reader.varint(),
     ),
-  prepareReply: new OptionalFields<PrepareReply>(),
+  prepareReply: new OptionalFields<PrepareReply>().add(1, 'isLimited', writeTrue, readTrue),
   commitRequest: new OptionalFields<CommitRequest>(),
   commitReply: new OptionalFields<CommitReply>(),
   listRequest: new OptionalFields<ListRequest>()
@@ -112,6 +112,7 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
         seen: reader.bytes(),
         delta: readOptionalBytes(reader) ?? null,
         item: readItem(reader),
+        isLimited: undefined,
       }),
     ),
 };

@@ -39,7 +39,7 @@ import {
   type ZoneId,
 } from '@app/contracts';
 import { InFlightMap } from '@app/time';
-import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
+import { type HybridLogicalClock, readingAt } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, seenAfterPrepare, seenAfterRead, seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired, votesToRead } from '../../core/quorum/consistency-level.js';
 import { encodeDelta, isCell, type Delta, type LiveDelta } from '../../core/row/delta.js';
@@ -175,10 +175,14 @@ export class Coordinator {
     const { operation } = request;
     if (operation.kind === 'add') checkNewItem({ value: operation.value, writtenAtMs: request.writtenAtMs });
     const pending = pendingOf(request, seen);
+    // Later writes must be dated after the limit. The read below passes this time on to the other replicas.
+    if (request.writtenBeforeMs !== undefined)
+      this.ports.hlc.observe(readingAt(request.writtenBeforeMs), this.ports.clock.wallMs());
     const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis, latest?: readonly LiveDelta[]): void => {
       const { delta, item } = this.#preparation.prepare(request, terms, pending, found, latest);
       const after = delta === null ? before : seenAfterPrepare(before, delta);
-      call.answer({ achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item });
+      const reply = { achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item };
+      call.answer(request.writtenBeforeMs === undefined ? reply : { ...reply, isLimited: true });
     };
     // Adding a new item depends on no existing state, unless it is placed relative to another item, so the add is prepared
     // without a read. There are two exceptions. A write that must be ordered after all earlier writes needs the read. The read

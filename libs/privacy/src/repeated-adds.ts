@@ -1,0 +1,78 @@
+/**
+ * An add writes nothing if the list already has the item. If that item is left over from before an erasure, a sweep would remove
+ * it, and with it the acknowledged add. Such an add is therefore repeated after the user's rows have been swept.
+ */
+import { catchError, concatMap, from, map, type Observable, of, throwError, toArray } from 'rxjs';
+import { type CallContext, type Item, ownerOfRow, type RowKey, TriptychError } from '@app/contracts';
+import type { WriteAllReply, WriteAllRequest, WriteReply, WriteRequest } from '@app/list-store';
+import { erasedAt, openErasures } from './erasure-records.js';
+import { sweepEngine } from './sweep.js';
+import { enginesOf, type UserStores } from './user-stores.js';
+
+/** A reply does not say whether its item is new, so its age decides. The margin keeps clock skew from slowing down every add. */
+const NEW_FOR_MS = 1_000;
+
+/** Performs an add that has no date of its own. `nowMs` is in ms since 1970. */
+export function addItem(stores: UserStores, request: WriteRequest, context: CallContext, nowMs: number): Observable<WriteReply> {
+  return stores.store.write(request, context).pipe(
+    concatMap((reply) => {
+      if (reply.item === null || reply.item.writtenAtMs > nowMs - NEW_FOR_MS || !isGuaranteed(reply)) return of(reply);
+      return sweepIfErased(stores, request, [reply.item], context).pipe(
+        catchError(uncertain),
+        concatMap((old) => (old.length === 0 ? of(reply) : stores.store.write({ ...request, seen: reply.seen }, context))),
+      );
+    }),
+  );
+}
+
+/** Repeats those adds of a finished batch that found an item from before an erasure, and emits the combined reply. */
+export function completeBatch(
+  stores: UserStores,
+  request: WriteAllRequest,
+  reply: WriteAllReply,
+  context: CallContext,
+): Observable<WriteAllReply> {
+  const present = reply.results.flatMap((one) => (one.result === 'present' ? [one.item] : []));
+  if (present.length === 0 || !isGuaranteed(reply)) return of(reply);
+  const { table, row, level, fallback, add: all = [] } = request;
+  return sweepIfErased(stores, request, present, context).pipe(
+    concatMap((old) => {
+      if (old.length === 0) return of(reply);
+      const names = new Set(old.map(({ item }) => item));
+      const add = all.filter(({ item }) => names.has(item));
+      return stores.store.writeAll({ table, row, level, fallback, add, seen: reply.seen }, context).pipe(
+        map((again) => {
+          const repeated = new Map(add.map((one, at) => [one, again.results[at]!]));
+          return { ...again, results: reply.results.map((result, at) => repeated.get(all[at]!) ?? result) };
+        }),
+      );
+    }),
+    catchError(uncertain),
+  );
+}
+
+/** Emits those of the items that are dated before the user's erasure. If there are any, sweeps what quorums have first. */
+function sweepIfErased(stores: UserStores, key: RowKey, items: readonly Item[], context: CallContext): Observable<Item[]> {
+  const user = ownerOfRow(key);
+  if (user === null) return of([]);
+  const next = (): CallContext => context;
+  const sweep$ = openErasures(stores.store, next, user).pipe(
+    concatMap((open) => open),
+    concatMap((erasure) =>
+      from(enginesOf(stores)).pipe(concatMap((engine) => sweepEngine(stores, engine, erasure, 'QUORUM', next))),
+    ),
+    toArray(),
+  );
+  return erasedAt(stores.store, user, next, { level: 'QUORUM', fallback: 'ONE' }).pipe(
+    map((erasedAtMs) => items.filter(({ writtenAtMs }) => writtenAtMs < (erasedAtMs ?? 0))),
+    concatMap((old) => (old.length === 0 ? of(old) : sweep$.pipe(map(() => old)))),
+  );
+}
+
+const isGuaranteed = ({ achieved: { level } }: WriteReply | WriteAllReply): boolean => level !== 'ONE' && level !== 'ANY';
+
+/** The request has had its first effect, and the `pending` of an inner write does not belong to it. */
+const uncertain = (cause: unknown): Observable<never> =>
+  throwError(() =>
+    cause instanceof TriptychError ? new TriptychError('STORE_WRITE_UNCERTAIN', cause.message, cause.details, { cause }) : cause,
+  );
