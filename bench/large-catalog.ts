@@ -24,7 +24,7 @@ interface Side {
 const CALL_TIMEOUT_MS = 10_000;
 const START_MAX_MS = 120_000;
 const LOOK_EVERY_MS = 20;
-/** Few enough that no home page misses its deadline, which would make it cheaper. */
+/** Low enough that no home page misses its deadline, which would understate its cost. */
 const IN_FLIGHT = 4;
 const RATIO_MAX = 1.5;
 

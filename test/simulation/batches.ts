@@ -1,7 +1,7 @@
 /**
- * The batches and clears of one simulated device. The history records one operation per film, so the checkers require of each film
- * what they require of a single write. The device retries a batch of unknown outcome at any later time, through any gateway. It
- * also repeats batches that were already acknowledged, which must then have no effect at all.
+ * The batches and clears of one simulated device. The history records one operation per film, so the checkers treat each film as a
+ * single write. The device retries a batch with an unknown outcome at any later time, through any gateway. It also repeats batches
+ * that were already acknowledged, which must then have no effect.
  */
 import type { Observable, Subscription } from 'rxjs';
 import type { CallContext, NewItem, TriptychError } from '@app/contracts';
@@ -34,7 +34,7 @@ export interface BatchDevice {
   /** Stores a session token. Returns whether the response covers everything that the session had seen. */
   readonly updateToken: (user: string, seen: Uint8Array, tokenAhead: boolean) => boolean;
   readonly finish: (operation: WriteOperation, outcome: Operation['outcome'], keptToken: boolean) => void;
-  /** Sends a request with the device's deadline through some gateway. The device may hang up, and then continues by itself. */
+  /** Sends a request through any gateway, with the device's deadline. The device may disconnect, and then continues on its own. */
   readonly send: (user: string, call: (gateway: Gateway, context: CallContext) => Subscription) => void;
   readonly carryOn: (list: ListProfile, isAcknowledged: boolean) => void;
 }

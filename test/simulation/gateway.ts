@@ -16,7 +16,7 @@ export interface Gateway {
 export const LOSES_COMMITS = 'loses-commits';
 /** The timeout of such a write: long enough for a PREPARE, and too short for a circuit to count the lost COMMIT as a failure. */
 export const LOST_COMMIT_TIMEOUT_MS = 50;
-/** When such a COMMIT may arrive after all. */
+/** The range of delays after which such a COMMIT may still arrive. */
 export const LATE_COMMIT_MS: readonly [number, number] = [50, 8_000];
 
 /**

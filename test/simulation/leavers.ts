@@ -1,7 +1,7 @@
 /**
- * Users who erase their data and then use their ids again, while every gateway sweeps. Each of them does one thing at a time: an
- * add to any of the user tables, the retry of an old add, an import with an old date, or an erasure. Every add has a film of its
- * own, so the fate of each film follows from the order of that user's operations.
+ * Simulates users who erase their data and then use their ids again, while every gateway sweeps. Each user performs one operation
+ * at a time: an add to any user table, the retry of an old add, an import with an old date, or an erasure. Every add uses a
+ * different film, so the order of the user's operations determines whether each film must be present.
  */
 import { type Observable, Subscription } from 'rxjs';
 import type { CallContext, RowKey, TriptychError } from '@app/contracts';
@@ -77,11 +77,11 @@ export class Leavers {
     for (const user of USERS) this.#next(user);
   }
 
-  /** Call this after the faults have ended. Every erasure must be closed by a sweep, and have removed all that it should. */
+  /** Call this after the faults have ended. Checks that a sweep has closed every erasure and removed all the data that it covers. */
   finish(): void {
     const { clock } = this.scene.cluster;
     const untilMs = clock.monotonicMs() + SWEPT_WITHIN_MS;
-    // An erasure that only one replica knows of may still surface, and so may a film.
+    // An erasure or a film that only one replica has may still become visible.
     clock.advance(60_000);
     for (; clock.monotonicMs() < untilMs; clock.advance(15_000)) {
       const records = this.#result(listErasures(this.#stores[0]!, () => this.scene.context()));
@@ -113,7 +113,7 @@ export class Leavers {
     if (records !== null && this.#check('QUORUM', records, true)) this.scene.count('erasure: checked after a restore');
   }
 
-  /** A sweep tells old items from new ones by their dates, so some of its guarantees need clocks that roughly agree. */
+  /** A sweep distinguishes old items from new ones by date, so some of its guarantees need roughly synchronized clocks. */
   get #hasWrongClocks(): boolean {
     return this.#hadWrongClocks || this.scene.coverage['fault: clock jump'] !== undefined;
   }
@@ -204,7 +204,7 @@ export class Leavers {
     });
   }
 
-  /** Acknowledged adds must be gone at once, without waiting for a sweep. */
+  /** Acknowledged adds must be removed immediately, without waiting for a sweep. */
   #readBack(user: string, earlier: readonly Add[]): void {
     const { scene } = this;
     const gone = new Set(earlier.filter(({ erasure }) => erasure?.wasAcknowledged).map(({ film }) => film));

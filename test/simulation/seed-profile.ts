@@ -43,7 +43,7 @@ export interface SeedProfile {
   readonly addsMany: boolean;
   /** Devices also send batches and clears (batches.ts). */
   readonly writesBatches: boolean;
-  /** Further users erase their data (leavers.ts). */
+  /** Additional users erase their data (leavers.ts). */
   readonly erases?: boolean;
   readonly repair: keyof typeof REPAIR;
   /**

@@ -44,10 +44,10 @@ export type SimulationOptions = Partial<
 /** Devices also add many films in one request. */
 export const MANY_ADDS: SimulationOptions = { addsMany: true, hasBackups: false };
 
-/** Devices also send batches and clears. It is a series of its own, so that the plain seeds keep their schedules. */
+/** Devices also send batches and clears. This is a separate series of seeds, so that the plain seeds keep their schedules. */
 export const BATCHES: SimulationOptions = { writesBatches: true };
 
-/** Further users erase their data, and the run ends with a restore. */
+/** Additional users erase their data, and the run ends with a restore. */
 export const ERASURES: SimulationOptions = { erases: true, hasBackups: true, olderRelease: 'none' };
 
 /** @param options overrides for the seed's profile */
@@ -261,7 +261,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
 
   // ---- internal
 
-  /** Erasures need the guarantees of quorums, which a sloppy table does not give. */
+  /** Erasures need quorum guarantees, which a table with sloppy quorums does not provide. */
   get #erases(): boolean {
     return this.profile.erases === true && !this.profile.isSloppy;
   }

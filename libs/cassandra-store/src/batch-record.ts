@@ -35,7 +35,7 @@ export const clearRecord = ({ mutation, removed }: PlannedClear): Uint8Array => 
 
 /**
  * @param oldest see `repeatedMutation`
- * @throws TriptychError RETRY_TOKEN_INVALID if the batch has an add that is older than `oldest`, or another engine made it
+ * @throws TriptychError RETRY_TOKEN_INVALID if the batch has an add that is older than `oldest`, or comes from another engine
  */
 export function repeatedBatch(request: WriteAllRequest, state: Uint8Array, nextStamp: NextStamp, oldest: number): PlannedBatch {
   const { stamp, results: packed, rewritten } = decode(state) as BatchRecord;
@@ -50,7 +50,7 @@ export function repeatedBatch(request: WriteAllRequest, state: Uint8Array, nextS
   return { mutation: repeated(stamp, nextStamp, [...removals, ...puts]), results };
 }
 
-/** @throws TriptychError RETRY_TOKEN_INVALID if another engine made the clear */
+/** @throws TriptychError RETRY_TOKEN_INVALID if the clear comes from another engine */
 export function repeatedClear(state: Uint8Array, nextStamp: NextStamp): PlannedClear {
   const { stamp, removed } = decode(state) as ClearRecord;
   return { mutation: repeated(stamp, nextStamp, [{ kind: 'clear' }]), removed };

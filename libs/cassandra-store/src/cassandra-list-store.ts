@@ -187,7 +187,7 @@ export class CassandraListStore implements ListStore, TableScan {
           map((reply) => ({ ...reply, removed: planned.removed })),
         );
       if (state !== undefined) return commit(repeatedClear(state, nextStamp), levels);
-      // One replica may lack acknowledged items, so a clear at ONE reads a quorum if there is one.
+      // One replica may lack acknowledged items, so a clear at ONE reads from a quorum if a quorum is available.
       const isAtOne = levels.level === 'ONE';
       const readLevels = isAtOne ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels;
       const read$ = defer(() =>
@@ -335,7 +335,7 @@ export class CassandraListStore implements ListStore, TableScan {
     const { cells, clock } = this.#options;
     const inputsOf = (headStamp: number): Omit<WriteInputs, 'places'> => {
       const first = this.#stamps.next(Math.max(headStamp, overrides, seen.stamp), count);
-      // The time of an erasure is a date in the shared table. It must not be ahead of the clear that follows it.
+      // An erasure's time is stored as a date in the shared table. That date must not be later than the clear that follows.
       const nowMs = timeAfter(key.table === SHARED_TABLE ? 0 : headStamp, clock.wallMs());
       return { table, overrides, stamp: first + count - 1, nowMs, mark: this.#mark };
     };
@@ -401,8 +401,8 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   /**
-   * Makes every later write of the row exceed a stamp that only a session knows, and that may come from a clock that is ahead. No
-   * item changes, so a failure is never an unknown outcome.
+   * Advances the head to a stamp that only the session knows, so that every later write of the row exceeds it. The stamp may come
+   * from a clock that is ahead. No item changes, so a failure is never an unknown outcome.
    */
   #advanceHead(key: RowKey, stamp: number, levels: Levels, context: CallContext): Observable<unknown> {
     return this.#mutate(key, { stamp, head: { stamp, itemCount: null }, changes: [] }, levels, context).pipe(
@@ -412,7 +412,7 @@ export class CassandraListStore implements ListStore, TableScan {
     );
   }
 
-  /** Returns the reply to a write that its read has shown to be unnecessary. */
+  /** Returns the reply to a write that would change nothing, according to the preceding read. */
   #unchanged(read: RowCells, at: Omit<AtLevel<unknown>, 'value'>, { pending }: Seen): RowReply {
     return { achieved: this.#achieved(read, at), seen: encodeSeen({ stamp: read.head.stamp, pending }) };
   }

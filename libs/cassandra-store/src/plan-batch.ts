@@ -1,7 +1,7 @@
 /**
- * Pure functions that compute the mutation for a batch or a clear. Either is one mutation of one partition, which Cassandra
- * applies atomically. Its batch size thresholds apply only to several partitions. The largest batch has about 4 MiB, a quarter of
- * the default `max_mutation_size`.
+ * Pure functions that compute the mutation for a batch or a clear. Each is a single mutation of one partition, which Cassandra
+ * applies atomically. Cassandra's batch size thresholds apply only to multi-partition batches. The largest batch is about 4 MiB, a
+ * quarter of the default `max_mutation_size`.
  */
 import { type Item, TriptychError } from '@app/contracts';
 import type { ItemResult, WriteAllRequest } from '@app/list-store';

@@ -61,7 +61,7 @@ export function planWrite(item: string, operation: Operation, read: RowCells, in
   const itemCount = places?.length ?? read.head.itemCount;
   if (operation.kind === 'remove' && inputs.writtenBeforeMs !== undefined) {
     if (found === null || found.writtenAtMs >= inputs.writtenBeforeMs) return { mutation: null, result: null };
-    // A tombstone wins a tie. With the lowest stamp that covers the old cells, it loses to a concurrent write.
+    // A tombstone wins a tie. It gets the lowest stamp that covers the old cells, so that it loses to a concurrent write.
     const removal = mutationOf(stamp, Math.max(0, itemCount - 1), [{ kind: 'remove', item }]);
     return { mutation: { ...removal, stamp: Math.max(found.stamp, 1_000 * inputs.writtenBeforeMs - 1) }, result: null };
   }

@@ -18,7 +18,7 @@ export interface Principal {
   readonly kind: 'device' | 'service' | 'admin';
   /** The authenticated name, or 'anonymous' if authentication is off. */
   readonly name: string;
-  /** Further user ids that a device may act for. Only the gateway that verified the token knows them: they are not sent on. */
+  /** Additional user ids that a device may act for. The gateway that verified the token does not forward them. */
   readonly profiles?: readonly string[];
 }
 

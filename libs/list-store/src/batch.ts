@@ -1,9 +1,9 @@
-/** What every engine needs for `ListStore.writeAll` and `ListStore.clear`: validation, and the handling of an unknown outcome. */
+/** Validation and handling of unknown outcomes for `ListStore.writeAll` and `ListStore.clear`, shared by all engines. */
 import { hash } from 'node:crypto';
 import { BATCH_ITEMS_MAX, type ErrorDetails, TriptychError } from '@app/contracts';
 import type { ClearRequest, PendingBatch, WriteAllRequest } from './list-store.js';
 
-/** The error for a batch or a clear of which any part may have taken effect. Any other error means that nothing was changed. */
+/** The error for a batch or a clear that may have taken effect, fully or in part. Any other error means that nothing changed. */
 export class UncertainBatch extends TriptychError {
   constructor(
     code: 'STORE_WRITE_UNCERTAIN' | 'DEADLINE_EXCEEDED',
@@ -18,7 +18,7 @@ export class UncertainBatch extends TriptychError {
   }
 }
 
-/** Tests by shape, because a gateway with custom endpoints can load two copies of the class. */
+/** Checks the shape instead of using `instanceof`, because a gateway with custom endpoints can load two copies of the class. */
 export const isUncertainBatch = (error: unknown): error is UncertainBatch =>
   error instanceof TriptychError && (error as Partial<UncertainBatch>).pending?.requestHash !== undefined;
 

@@ -1,6 +1,6 @@
 /**
- * Each engine has its own positions, and a device can keep a cursor for longer than a migration lasts. The other engine's position
- * would sort before or after the whole list, so a page from there could be empty without any sign that items were skipped.
+ * Each engine has its own position format, and a device can keep a cursor beyond the end of a migration. A position from the other
+ * engine would sort before or after the whole list, so paging could return an empty page and silently skip items.
  */
 import { type ListRequest, TriptychError } from '@app/contracts';
 

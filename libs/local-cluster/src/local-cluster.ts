@@ -135,7 +135,7 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
     const { children } = supervisor;
     await startProcesses({ children, connection, timeoutMs: startTimeoutMs, beforeGateways, output, signal });
     recordServingEngine(directory, options);
-    // The store nodes get their catalog from Cassandra. Films that only they have would appear at the cutover.
+    // The migration copies the catalog from Cassandra. Sample films loaded into the store nodes would appear at the cutover.
     const load = migration?.from === 'cassandra' ? undefined : options.load;
     await unlessAborted(load?.({ ...auth, connection }, signal) ?? Promise.resolve(), signal);
     builds?.markServing();

@@ -81,8 +81,9 @@ export function dualWriteAll(
 }
 
 /**
- * The second store is made equal to the first instead of being cleared, which could remove an item that has just been added to
- * both. A retry after a cutover fails with RETRY_TOKEN_INVALID: the new serving store cannot tell which items the clear has seen.
+ * The second store is synchronized with the first instead of being cleared, because a clear could remove an item that was just
+ * added to both. A retry after a cutover fails with RETRY_TOKEN_INVALID: the new serving store cannot tell which items the clear
+ * saw.
  */
 export function dualClear(
   first: MigrationSide,
@@ -116,7 +117,7 @@ function batchOf(key: RowKey, items: readonly Item[], remove: readonly string[])
   return add.length + remove.length === 0 ? null : { ...key, level: 'QUORUM', add, remove };
 }
 
-/** Completes the batch in the store where it started, and then writes what has not been undone since as a new dual batch. */
+/** Completes the batch in the store where it started. Then writes the changes that are still in effect as a new dual batch. */
 function resumeAfterCutover(
   first: MigrationSide,
   second: MigrationSide,
@@ -184,7 +185,7 @@ function currentState(
 
 const isHalfDone = ({ engine }: MigrationSide, state: Uint8Array): boolean => state[0] === HALF_DONE[engine][0];
 
-/** @param side the store that has the whole write */
+/** @param side the store in which the write is complete */
 function halfDone(side: MigrationSide, request: ClearRequest, recorded: unknown, seen: Uint8Array | undefined, cause: unknown) {
   const state = Buffer.concat([HALF_DONE[side.engine], Buffer.from(JSON.stringify(recorded))]);
   return new UncertainBatch('STORE_WRITE_UNCERTAIN', halfDoneMessage(cause), {}, pendingBatch(request, state), seen, { cause });

@@ -2,7 +2,7 @@
  * One attempt at a batch or a clear: a series of calls to the replicas of one row. The run carries the session from each call to
  * the next, and tracks whether anything may have been written.
  *
- * Each call gets the full time at the requested level. Once a call has used the fallback level, the later ones start there.
+ * Each call gets the full timeout at the requested level. Once a call has used the fallback level, later calls start at that level.
  */
 import { concat, concatMap, defer, from, last, type Observable, tap } from 'rxjs';
 import {
@@ -112,7 +112,7 @@ export class BatchRun {
       const bytes = some.map((delta) => encodeDelta(delta));
       const send = ({ table, row, level }: RowRequest, until: CallContext): Observable<CommitAllReply> =>
         this.calls
-          // No node stands in for a replica during a batch, so ANY needs one replica.
+          // A batch does not use substitute nodes for unreachable replicas, so ANY needs one replica.
           .commitAll(
             { table, row, level: level === 'ANY' ? 'ONE' : level, deltas: bytes },
             until,
@@ -132,7 +132,7 @@ export class BatchRun {
     return concat([null], from(inParts(deltas)).pipe(concatMap(commitSome))).pipe(last());
   }
 
-  /** Returns the end of the reply to a run that has made at least one call. */
+  /** Returns the common fields of the reply. The run must have made at least one call. */
   reply(): RowReply {
     const achieved = { ...this.#achieved!, fallback: this.fellBackTo !== undefined, tokenAhead: this.#isTokenAhead };
     return { achieved, seen: encodeSeen(this.seen) };
@@ -164,7 +164,7 @@ export const inParts = <T>(all: readonly T[]): T[][] =>
     all.slice(at * ITEMS_AT_ONCE_MAX, (at + 1) * ITEMS_AT_ONCE_MAX),
   );
 
-/** Reports bytes from the caller that cannot be decoded as the caller's mistake, rather than as a corrupt record. */
+/** Reports undecodable bytes from the caller as a caller error, rather than as a corrupt record. */
 export function decoded<T>(code: 'REQUEST_INVALID' | 'RETRY_TOKEN_INVALID', what: string, decode: () => T): T {
   try {
     return decode();

@@ -8,7 +8,7 @@ import { ByteReader, ByteWriter, decodeSeen, encodeSeen, type SeenRow } from '@a
 export interface BatchState {
   /** The session after the read with which the first attempt began. */
   readonly basis: SeenRow;
-  /** Set if that read used the fallback level. A retry cannot make up for it, so the retry reports the fallback too. */
+  /** Set if that read used the fallback level. A retry does not repeat the read, so the retry reports the fallback too. */
   readonly readAtFallback: ConsistencyLevel | undefined;
   /** For a clear, the number of items in the basis. */
   readonly itemCount: number;

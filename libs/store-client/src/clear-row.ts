@@ -1,9 +1,9 @@
 /**
- * `clear` for the built-in engine. The first read fixes the basis: the set of dots that the clear may remove (row model, F5). The
- * row is then removed in pages, each as a batch of ordinary removals that are narrowed to the basis. Any attempt, however late,
- * can thus remove only what the first one saw, and a retry token needs only the basis instead of 10,000 deltas.
+ * `clear` for the built-in engine. The first read determines the basis: the set of dots that the clear may remove (row model, F5).
+ * The row is then removed in pages, each as a batch of ordinary removals that are restricted to the basis. Even a late attempt can
+ * therefore remove only what the first attempt saw, and a retry token needs only the basis instead of 10,000 deltas.
  *
- * A version in the basis stays there after a restore, so a clear needs no basis check.
+ * A restore does not change which versions belong to the basis, so a clear needs no basis check.
  */
 import { catchError, concatMap, defer, EMPTY, expand, from, last, map, type Observable, of, toArray } from 'rxjs';
 import {
@@ -73,10 +73,10 @@ function removeAll(run: BatchRun, first: ListReply, { basis, itemCount }: BatchS
       return readPage(run, { after: { position: end.position, item: end.item } }).pipe(
         concatMap((later) => clearPage(later, isUndisturbed && isUnmoved(cleared, later, run.seen.context))),
       );
-    // A concurrent move may have taken an item to a page that was already read, so a disturbed pass is repeated.
+    // A concurrent move may have taken an item to a page that was already read. In that case, repeat the pass.
     return isUndisturbed ? EMPTY : readPage(run, {}).pipe(concatMap((again) => clearPage(again, true)));
   };
-  // The session's adds of unknown outcome may be in no page, and must not arrive after the clear (F14).
+  // The session's adds with unknown outcomes may not appear in any page, and must not take effect after the clear (F14).
   const unlisted = [...new Set(listedWrites(basis).map(({ item }) => item))];
   return clearPage(first, true).pipe(
     expand(next),
@@ -92,9 +92,9 @@ function removeAll(run: BatchRun, first: ListReply, { basis, itemCount }: BatchS
 }
 
 /**
- * Whether no item has moved between a page and the next, which was read in the context `now`. A write changes the number of items
- * by at most one, so writes that changed it by their own number were all adds of new items or all removals. Without this rule, a
- * clear could not end while another device keeps adding items.
+ * Returns true if no item can have moved between reading a page and reading the next one in the context `now`. A write changes the
+ * item count by at most one. If N writes changed the count by N, they were therefore all adds of new items or all removals. Without
+ * this rule, a clear could not finish while another device keeps adding items.
  */
 function isUnmoved({ page, context, written }: ClearedPage, later: ListReply, now: CausalContext): boolean {
   if (now.equals(context.union(written))) return true;

@@ -49,7 +49,8 @@ export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context:
       concatMap(({ items, basis }) =>
         run.commit(deltasOf(items)).pipe(
           map(() => {
-            // A new batch has no marker. If it wrote nothing, its basis can be that of an earlier batch that has one.
+            // Only a resumed batch has a marker. A new batch that wrote nothing can share its basis with an earlier, unfinished
+            // batch.
             if (known === earlier) run.seen = seenAfterAllAcknowledged(run.seen, basis, 'batch');
             return { results: items.map(({ outcome }) => outcome), ...run.reply() };
           }),

@@ -23,7 +23,7 @@ const editCommand = (name: string) =>
     .option('--dry-run', 'report what would change, and change nothing')
     .addOption(jsonOption());
 
-/** Adds the entry for the audit log, unless the command changes nothing. */
+/** Records the command in the audit log, unless the command changes nothing. */
 const audited = <T extends { readonly dryRun?: boolean; readonly replace?: boolean }>(command: string, options: T) => ({
   ...options,
   ...(!options.dryRun && { audit: { action: `catalog ${command}${options.replace ? ' --replace' : ''}` } }),

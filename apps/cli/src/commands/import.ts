@@ -63,11 +63,11 @@ export function importSyntax() {
     .option('--skip-other-keys', 'skip Redis keys whose user part is not a valid id')
     .optionsGroup("Options for one person's list:")
     .addOption(
-      new Option('--user <user>', 'the user who gets the films of the file')
+      new Option('--user <user>', 'the user whose list receives the films')
         .argParser(readUser)
         .conflicts(['duplicates', 'exactIds', 'between', 'listsPerSecond']),
     )
-    .option('--profile <name>', 'the profile to import from a file with several (default: the one named like the user)')
+    .option('--profile <name>', 'the profile to import from a file with several (default: the one named after the user)')
     .option('--thumbs <stars>', 'the stars for a thumb down, a thumb up and two thumbs up, such as 1,4,5', readThumbs)
     .option('--report <file>', 'write the list as a CSV file in which you can choose the films that were not found')
     .option('--dry-run', 'report what would be imported, and change nothing')

@@ -1,10 +1,10 @@
 /**
- * Protects routes that delete much data at once, such as clearing a list or erasing a user, from requests that reach them by
- * accident. The router is lenient: it ignores a trailing slash and decodes escapes. A URL that was built from an empty id could
- * therefore match a route that its author never meant. These routes accept only the exact spelling of their path.
+ * Protects routes that delete data in bulk, such as clearing a list or erasing a user, from accidental requests. The router is
+ * lenient: it ignores a trailing slash and decodes escapes. A URL that was built from an empty id could therefore match an
+ * unintended route. These routes accept only the exact spelling of their path.
  *
- * They also reject requests that a browser sends from a foreign page without asking first. Without access control, any web page
- * could otherwise submit a form to a gateway that the visitor can reach.
+ * They also reject cross-origin requests that a browser sends without a preflight. Without access control, any web page could
+ * otherwise submit a form to a gateway that the visitor can reach.
  *
  * Source: RFC 3986, 6.2 (normalization); the Fetch standard, 3.2 (CORS protocol).
  */
@@ -45,7 +45,7 @@ function targetError(pattern: string, target: string): TriptychError | undefined
   );
 }
 
-/** The gateway never honors these headers. A client that sends one means another method, so its request must not run. */
+/** The gateway never honors these headers. A client that sends one intends a different method, so its request must not run. */
 function overrideError(method: string, headers: IncomingHttpHeaders): TriptychError | undefined {
   const name = METHOD_OVERRIDES.find((header) => headers[header] && String(headers[header]).toUpperCase() !== method);
   return name === undefined ? undefined : new TriptychError('REQUEST_INVALID', `the ${name} header is not supported`);

@@ -53,7 +53,7 @@ export function isAmong(names: readonly string[] = []): (name: string) => boolea
   return (name) => plain.size > 0 && plain.has(plainName(name) || name);
 }
 
-/** @param unmapped the columns that hold no field, whatever their names suggest */
+/** @param unmapped the columns that must not be mapped to a field, even if their names are recognized */
 export function catalogFile(unmapped: readonly string[]): FilmFileRule<CatalogField> {
   const isUnmapped = isAmong(unmapped);
   return {

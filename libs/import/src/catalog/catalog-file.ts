@@ -20,7 +20,7 @@ export interface CatalogFileOptions extends FilmFileOptions<CatalogField>, Value
 }
 
 export interface FilmRow {
-  /** Its id means nothing unless `hasId` is true. */
+  /** The film's id is a placeholder unless `hasId` is true. */
   readonly film: Film;
   readonly hasId: boolean;
   readonly line: number;
@@ -31,7 +31,7 @@ export interface CatalogFile {
   readonly name: string;
   /** In the order of the file, with each film once. */
   readonly rows: readonly FilmRow[];
-  /** Whether the only film is in a JSON object, so that the file may be a saved error response. */
+  /** Whether the file is a JSON object with a single film. Such a file may be a saved error response. */
   readonly isOneObject: boolean;
   /** Lines that tell the user how the file was interpreted. */
   readonly reading: readonly string[];
@@ -39,7 +39,7 @@ export interface CatalogFile {
 
 const ERRORS_SHOWN = 20;
 const KEYS_SHOWN = 30;
-/** Plans are shared by the records with the same columns. This bounds the summary of a file whose records all differ. */
+/** Records with the same columns share a plan. This limit keeps the summary short if every record has different columns. */
 const LAYOUTS_DESCRIBED = 1_000;
 
 /**
@@ -113,7 +113,7 @@ class DistinctFilms {
 
   /** @throws SourceError if an earlier record has different data for the same film */
   add(read: FilmRow): void {
-    // A string that was cut from the file keeps its whole chunk in memory, including the ignored columns. A copy does not.
+    // A substring keeps its whole chunk of the file in memory, including the ignored columns, so store a copy instead.
     const row = { ...read, film: JSON.parse(JSON.stringify(read.film)) as Film };
     const { film, hasId } = row;
     const keys = hasId ? [`the id ${film.id}`] : idKeys(film.externalIds, traitsOf(film).kind);

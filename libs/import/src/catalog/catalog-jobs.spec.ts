@@ -166,7 +166,7 @@ describe('a catalog file', () => {
       /^FILE, line 3: no title\nFILE, line 4: the id "c d" is not a valid id.*\nFILE, line 5: year: "soon" is not a year/,
     ],
     ['title,imdb rating\nA,11\n', '', /^FILE, line 2: imdbRating must be a number from 0 to 10, but is 11$/],
-    ['title,released\nA,1/2/46\n', '', /line 2: released: "1\/2\/46" does not say which century/],
+    ['title,released\nA,1/2/46\n', '', /line 2: released: "1\/2\/46" has an ambiguous century/],
     ['title,poster\nA,javascript:alert(1)\n', '', /line 2: posterUrl must be an http or https URL/],
     ['id,title\na,A\na,B\n', '', /line 3: line 2 also has the id "a", with different data/],
     ['title,imdb\nA,tt1\nB,1\n', '', /line 3: line 2 also has the imdb id "tt0000001"/],

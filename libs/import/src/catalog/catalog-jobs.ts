@@ -1,4 +1,4 @@
-/** The work behind `triptych catalog`. Each job validates its input before it writes, and repeating an interrupted job completes it. */
+/** Implements `triptych catalog`. Each job validates its input before it writes, and an interrupted job can be run again. */
 import { type CallContext, TriptychError } from '@app/contracts';
 import { type CatalogChanges, type CatalogEdit, editCatalog, type Film, loadSampleFilms, readCatalog } from '@app/films';
 import type { ListStore } from '@app/list-store';
@@ -77,7 +77,7 @@ function filmsToPut(file: CatalogFile, catalog: readonly Film[], { replace, name
     const old = stored.get(read.id);
     if (old === undefined) return read;
     const next = replace ? read : errors.collect(() => within(file, line, () => validFilm(updated(old, read, plan))));
-    // The order of custom fields is no reason to write a film again.
+    // Do not rewrite a film if only the order of its custom fields differs.
     return next === undefined || contentKey(next) === contentKey(old) ? old : next;
   });
   errors.raise();

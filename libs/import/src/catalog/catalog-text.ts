@@ -6,7 +6,7 @@ import { unambiguous } from '../sources/number-text.js';
 import { OWN_COLUMNS } from './catalog-columns.js';
 import { namesIn } from './film-values.js';
 
-/** The most common custom fields get a column each. The others share one, so that the file grows only with the data. */
+/** The most common custom fields get a column each. The others share one column, which avoids a large number of empty cells. */
 const MEMBER_COLUMNS_MAX = 100;
 const COLUMN_NAME = /^[\p{L}\p{N}_](?:[\p{L}\p{N}_ .()-]{0,98}[\p{L}\p{N}_)])?$/u;
 
@@ -30,7 +30,7 @@ export function* jsonLines(films: readonly Film[]): Generator<string> {
   yield ']';
 }
 
-/** Whether a value survives as the text of a cell. */
+/** Whether a value can be written as the text of a cell and read back unchanged. */
 const fitsCell = (value: unknown): value is string =>
   typeof value === 'string' && value !== '' && value === value.trim() && value.isWellFormed();
 

@@ -1,6 +1,6 @@
 /**
- * Gives ids to the films of a file that has none. Users' lists refer to films by id, so a film that the catalog already has must
- * keep its id, and a different film must never take it. If the data does not settle which is the case, the user must.
+ * Assigns ids to the films of a file that have none. Users' lists refer to films by id, so a stored film must keep its id, and a
+ * different film must never take that id. If the data is ambiguous, the user must decide.
  */
 import { hash } from 'node:crypto';
 import { type Film, slugOf } from '@app/films';
@@ -10,7 +10,7 @@ import { within } from '../sources/field-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
 import { type CatalogFile, contentKey, type FilmRow } from './catalog-file.js';
 
-/** Whether a film is a stored film with the same title and year, where the other data does not settle that. */
+/** The user's decision whether a row and a stored film with the same title and year are the same film, if that is ambiguous. */
 export type Namesakes = 'same' | 'different';
 
 const SLUG_MAX_LENGTH = 100;
@@ -46,7 +46,7 @@ export function idsOf(
   };
   const slugs = indexBy(openRows(), ({ film }) => [slugIdOf(film)]);
 
-  /** Pairs each row with a stored film if they alone have one of the keys. */
+  /** Pairs a row with a stored film if they share a key that no other row or stored film has. */
   const pairBy = (keysOf: (film: Film) => string[], isSame: (a: Film, b: Film) => boolean): void => {
     const [open, free] = [openRows(), freeFilms()];
     if (open.length === 0 || free.length === 0) return;

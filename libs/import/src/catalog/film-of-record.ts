@@ -22,7 +22,7 @@ export interface ValueOptions {
 
 type Row = NamedRecord<CatalogField>;
 
-/** Stands in for the id of a film until one is derived. */
+/** The placeholder for a film's id until an id is derived. */
 const NO_ID = '~';
 const TMDB_POSTERS = 'https://image.tmdb.org/t/p/w500';
 

@@ -1,4 +1,4 @@
-/** Reads the values of a film as catalogs write them. Ranges and lengths are left to `checkFilm`. */
+/** Parses the values of a film in the formats that catalogs commonly use. `checkFilm` validates ranges and lengths. */
 import type { Json } from '@app/films';
 import { bare, isPlaceholder, numberIn } from '../sources/film-record.js';
 import { JsonNumber, objectIn } from '../sources/json-records.js';
@@ -32,7 +32,7 @@ const TMDB_GENRES: Readonly<Record<number, string>> = {
 export const tmdbGenres = (ids: unknown): string[] =>
   (String(ids).match(/\d+/g) ?? []).flatMap((id) => TMDB_GENRES[Number(id)] ?? []);
 
-/** A string as Python prints it, with the key in front of it, if any. A key whose value is not a string matches with its colon. */
+/** Matches a Python string literal with its preceding key, if any. If a key's value is not a string, matches the key and its colon. */
 const PYTHON_STRING = /(?:['"](\w+)['"]: ?(?=['"]))?(?:'([^']*)'|"([^"]*)")(:)?/g;
 
 /**
@@ -97,7 +97,7 @@ export function minutesIn(text: string, decimal: DecimalSign | undefined): numbe
 }
 
 /**
- * Reads a score such as `8.5`, `8,5`, `8.5/10` or `87%`. A score is below 1,000, so its separator is a decimal one.
+ * Reads a score such as `8.5`, `8,5`, `8.5/10` or `87%`. A score is below 1,000, so any separator is a decimal separator.
  * @throws SourceError
  */
 export function scoreIn(text: string, max: 10 | 100): number {
@@ -106,7 +106,7 @@ export function scoreIn(text: string, max: 10 | 100): number {
 }
 
 /**
- * Reads a count such as `1,234` or `1.234`. A count is whole, so a separator before three digits groups them.
+ * Reads a count such as `1,234` or `1.234`. A count is an integer, so a separator before three digits is a thousands separator.
  * @throws SourceError
  */
 export const countIn = (text: string): number => numberIn('count', text, text.includes(',') ? 'point' : 'comma');

@@ -1,4 +1,4 @@
-/** Decides, once for each set of columns, where the columns without a field go, and which stored values a record replaces. */
+/** Decides, once for each set of columns, where unmapped columns are stored and which stored values a record replaces. */
 import type { Film } from '@app/films';
 import { ID_SYSTEMS } from '../records/film-identity.js';
 import type { Layout } from '../records/named-record.js';
@@ -69,7 +69,7 @@ export function planOf({ names, columns, isCsv, isOwn }: Layout<CatalogField>, i
   };
 }
 
-/** Returns the stored film with the values of a record. It keeps the values for which the record has no column. */
+/** Merges a record into the stored film. Values for which the record has no column are kept. */
 export function updated(stored: Film, read: Film, { isWhole, covers, custom }: RecordPlan): unknown {
   if (isWhole) return read;
   const without = (object: object | undefined, keys: readonly string[]): object =>

@@ -1,6 +1,6 @@
 /**
- * Finds the film that a person's list describes. A wrong film in a list is worse than a missing one, so a film is found only if it
- * is the single one that fits. Films that nearly fit are reported as candidates, and the person decides.
+ * Matches an entry of a person's list to a film in the catalog. A wrong film in a list is worse than a missing one, so only a
+ * unique match is accepted. Near matches are reported as candidates for the person to choose from.
  */
 import type { Film } from '@app/films';
 import { haveOtherIds, idKeys, indexBy, type Kind, splitYear, titleKey, traitsOf, wordsOf } from '../records/film-identity.js';
@@ -90,7 +90,7 @@ const oneOf = (fitting: readonly Known[], by: 'id' | 'title and year' | 'title')
     ? { status: 'found', film: fitting[0]!.film, by }
     : { status: 'ambiguous', candidates: fitting.map(({ film }) => film) };
 
-/** "King Kong (1933)" is the title "King Kong" if the film is from 1933. In "Die, Mommie, Die", the last word is no article. */
+/** "King Kong (1933)" has the title "King Kong" if the film is from 1933. In "Die, Mommie, Die", the last word is not an article. */
 function keysOf(text: string, year: number | null): string[] {
   const split = splitYear(text);
   const title = split.year === year ? split.title : text;

@@ -150,7 +150,7 @@ describe('an export is read as it is', () => {
     [
       'title,year\nRan,1985\n,1999\nBrazil,85\n',
       '',
-      /^FILE, line 3: no title and no id\nFILE, line 4: "85" does not say which century/,
+      /^FILE, line 3: the row has neither a title nor an id\nFILE, line 4: "85" has an ambiguous century/,
     ],
   ])('or rejected with the cause, and nothing is written: %#', async (content, options, message) => {
     const bench = await withCatalog();

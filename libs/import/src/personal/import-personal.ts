@@ -123,7 +123,7 @@ function withoutRivals(matches: readonly Match[]): Match[] {
   );
 }
 
-/** A film that the file has twice keeps its first place among favorites, and its latest rating. */
+/** If the file has a film twice, keeps its first position for favorites, and its latest rating for ratings. */
 function wantedItems(
   table: PersonalList['table'],
   matches: readonly Match[],
@@ -147,7 +147,7 @@ function wantedItems(
   return items.map((item) => ({ item, isDated: entries.get(item.item)!.isDated }));
 }
 
-/** A rating that the person has given since the export stays. */
+/** A rating that the person has given since the export is not replaced. */
 const replaces = (imported: Item, stored: Item | undefined): boolean =>
   stored !== undefined && imported.writtenAtMs >= stored.writtenAtMs && Buffer.compare(imported.value, stored.value) !== 0;
 

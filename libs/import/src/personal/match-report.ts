@@ -1,4 +1,4 @@
-/** Tells the person which films were not found, as lines to read and as a CSV file to correct and import again. */
+/** Reports the films that were not found, both as messages and as a CSV file that the person can correct and import again. */
 import type { Film } from '@app/films';
 import { ID_SYSTEMS } from '../records/film-identity.js';
 import { BYTE_ORDER_MARK, csvLine, textCell } from '../records/spreadsheet-text.js';
@@ -21,7 +21,7 @@ export interface Unmatched extends Pick<Entry, 'line' | 'title' | 'year' | 'kind
 
 const CANDIDATES_SHOWN = 10;
 
-/** Omits a number that may come from another catalog, because importing the report would take it for the person's choice. */
+/** Omits a numeric id that may come from another catalog, because importing the report would treat it as the person's choice. */
 function namedFilm({ film, isChosen, title, originalTitle, externalIds }: Entry): string {
   const isForeign = /^\d+$/.test(film) && (originalTitle !== '' || Object.keys(externalIds).length > 0);
   return isChosen || (title === '' && !isForeign) ? film : '';

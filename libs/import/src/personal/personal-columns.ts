@@ -52,14 +52,14 @@ export function serviceOf(names: readonly string[]): Service | undefined {
 
 const isObject = (value: unknown): value is JsonObject => isNested(value) && !Array.isArray(value);
 
-/** Lifts the film out of a Trakt entry, such as `{"type": "movie", "movie": {"title": "Heat", "ids": {"imdb": "tt0113277"}}}`. */
+/** Extracts the film from a Trakt entry, such as `{"type": "movie", "movie": {"title": "Heat", "ids": {"imdb": "tt0113277"}}}`. */
 function flatten(entry: JsonObject): JsonObject {
   const { movie, show, season, episode, person, film, ...rest } = entry;
   const [type, subject] =
     Object.entries({ episode, season, show, person, movie, film }).find(([, value]) => isObject(value)) ?? [];
   if (!isObject(subject)) return entry;
   const { title, name, year, ids, original_title: originalTitle } = subject;
-  // A season has no title of its own, and that of an episode means little without the show.
+  // A season has no title of its own, and an episode's title is ambiguous without the show.
   const parent = subject !== show && isObject(show) ? show : undefined;
   const titles = [parent?.['title'], title ?? name].filter((part) => typeof part === 'string' || typeof part === 'number');
   const known = ID_SYSTEMS.map((system) => [`ids.${system}`, isObject(ids) ? ids[system] : undefined] as const);

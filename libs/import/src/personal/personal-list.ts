@@ -26,7 +26,7 @@ export interface PersonalOptions
   readonly thumbs?: readonly number[] | undefined;
 }
 
-/** What a file says about a film. Missing text is ''. */
+/** The description of a film in a file. Missing text is ''. */
 export interface Description {
   /** An id in the catalog. */
   readonly film: string;
@@ -35,7 +35,7 @@ export interface Description {
   readonly title: string;
   readonly originalTitle: string;
   readonly year: number | null;
-  /** Null if the file does not say. */
+  /** Null if the file does not specify it. */
   readonly kind: Kind | null;
   readonly externalIds: ExternalIds;
 }
@@ -215,7 +215,7 @@ function descriptionOf(row: Row, { column }: PersonalOptions): Description {
     externalIds: Object.fromEntries(linked === null ? ids : [linked, ...ids]),
   } as const;
   if (description.film + written + description.originalTitle === '' && ids.length === 0 && linked === null)
-    throw new SourceError('no title and no id');
+    throw new SourceError('the row has neither a title nor an id');
   return description;
 }
 

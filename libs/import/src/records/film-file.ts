@@ -107,7 +107,7 @@ function withoutSpreadsheetQuotes(cell: string): string {
   return /[",]/.test(content) && !content.replaceAll('""', '').includes('"') ? content.replaceAll('""', '"') : cell;
 }
 
-/** Rejects a list with a name of its own, such as `{"name": "Westerns", "items": [...]}`, which would pass for one film. */
+/** Rejects a named list, such as `{"name": "Westerns", "items": [...]}`, which could be mistaken for a single film. */
 function rejectList(object: JsonObject): void {
   const isFilm = (value: unknown): boolean => isNested(value) && ('title' in value || 'movie' in value);
   const [key] =

@@ -1,4 +1,4 @@
-/** Decides what two descriptions of a film have in common: the title, the kind, and the ids in other systems. */
+/** Compares two descriptions of a film by title, kind and external ids. */
 import type { Film } from '@app/films';
 import { plainName } from '../sources/vocabulary.js';
 import { ORIGINAL_TITLE_NAMES, TYPE_NAMES } from './film-names.js';

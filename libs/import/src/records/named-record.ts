@@ -5,7 +5,7 @@ import { quoted } from '../sources/source-error.js';
 import type { ColumnsOf } from '../sources/vocabulary.js';
 import { markedText } from './spreadsheet-text.js';
 
-/** What the records with the same columns share. */
+/** The layout that all records with the same columns share. */
 export interface Layout<F extends string> {
   readonly names: readonly string[];
   readonly columns: ColumnsOf<F>;
@@ -42,7 +42,7 @@ export class NamedRecord<F extends string> {
     return this.layout.names[this.layout.columns[field] ?? -1] ?? '';
   }
 
-  /** Returns whether the value is certainly meant as written, even if it looks like a placeholder or a number. */
+  /** Returns whether the value must be taken literally, even if it looks like a placeholder or a number. */
   isLiteral(field: F): boolean {
     const value = this.value(field);
     return typeof value === 'string' && (this.layout.isCsv ? markedText(value) !== null : this.layout.isOwn);

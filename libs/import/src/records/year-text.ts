@@ -24,11 +24,11 @@ export function yearIn(text: string): number | null {
   const isShortened = date !== null || /^'?\d\d$/.test(plain);
   throw new SourceError(
     isShortened
-      ? `${quoted(text)} does not say which century it means: write the year with four digits`
+      ? `${quoted(text)} has an ambiguous century: write the year with four digits`
       : `${quoted(text)} is not a year or a date`,
   );
 }
 
-/** Like `yearIn`, but also reads a spreadsheet's number of a day. In a column of years, such a number is a typing error. */
+/** Like `yearIn`, but also accepts a spreadsheet's date serial number. In a column of years, such a number would be a typo. */
 export const releaseYearIn = (text: string): number | null =>
   SHEET_DAY.test(text) ? new Date((Number.parseInt(text, 10) - SHEET_DAY_OF_1970) * DAY_MS).getUTCFullYear() : yearIn(text);

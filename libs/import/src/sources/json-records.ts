@@ -52,7 +52,7 @@ function envelopeEnd(text: string, start: number, isLast: boolean): number | nul
 }
 
 /**
- * @param opensEnvelopes whether an object such as `{"results": [...]}` stands for the records in its array
+ * @param opensEnvelopes whether to unwrap an object such as `{"results": [...]}` and yield the records in its array
  * @throws SourceError with the line number, after yielding the preceding records
  */
 export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>, opensEnvelopes = false): AsyncGenerator<JsonRecord> {

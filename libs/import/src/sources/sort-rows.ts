@@ -47,7 +47,7 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
   return parser;
 }
 
-/** Parses rows, and learns from all of them how to read ambiguous dates. */
+/** Parses rows, and uses all of them to infer the format of ambiguous dates. */
 export class RowParser implements SortedRows {
   #recordOptions: RecordOptions;
   #hasDates = false;

@@ -1,4 +1,4 @@
-/** Converts a rating to the whole stars that are stored. A rating is rounded only if the user says how. */
+/** Converts a rating to the whole stars that are stored. A rating is rounded only if the user specifies a direction. */
 import { RATINGS } from '@app/services';
 import { quoted, SourceError } from './source-error.js';
 

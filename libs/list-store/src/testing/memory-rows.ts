@@ -55,7 +55,7 @@ interface Delta {
   readonly writtenAtMs: number;
   /** True for a move, which applies only if the item is still in the list. */
   readonly moves: boolean;
-  /** Set for a removal in a batch, which spares a value that was written after this many steps. */
+  /** Set for a removal in a batch, which does not remove a value that was written after this many steps. */
   readonly upToStep?: number;
 }
 

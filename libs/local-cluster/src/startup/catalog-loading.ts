@@ -34,7 +34,7 @@ export function catalogLoading(output: Output): Record<'preload' | 'load', DataL
   };
 }
 
-/** Returns the hook for a start without the sample films. A failure ends the start, because the next one would load them. */
+/** Returns the hook for a start without the sample films. A failure aborts the start, because the next start would load them. */
 export const withoutSamples = (): Record<'load', DataLoader> => ({
   load: ({ connection }, signal) => declineSamples(connection, signal),
 });

@@ -92,7 +92,7 @@ export function answerOf(node: StoreNode, pattern: string, payload: unknown, con
   }
 }
 
-/** Turns a node's answer into that of a release that has no PREPARE for batches, no `total` and no `isLimited`. */
+/** Makes a node respond like a release that has no PREPARE for batches, no `total` and no `isLimited`. */
 export function asOlderRelease(pattern: string, answer$: Observable<unknown>): Observable<unknown> {
   if (pattern === PATTERNS.prepareBatch)
     return throwError(() => new TriptychError('ROUTE_UNKNOWN', 'This process has no handler for the pattern.', { pattern }));

@@ -1,12 +1,12 @@
 /**
- * What a session remembers of a batch or a clear (row model, F14).
+ * The session's record of a batch or a clear (row model, F14).
  *
- * To override a write of unknown outcome, the session must know its dot. A session token has room for the dots of about 20 items,
- * so it lists a batch's adds first: a late add can be stopped only by its dot. A late removal can be made harmless without its
- * dot, by writing the item again under a new one. The removals that are left out therefore share one marker, which makes every add
- * of the session write a cell. Only an acknowledged retry removes the marker, because no read can show that all of them arrived.
+ * To override a write with an unknown outcome, the session must know its dot. A session token has room for about 20 dots. It lists
+ * a batch's adds first, because a late add can be superseded only by naming its dot. A late removal has no effect if the item has
+ * been rewritten under a new dot. The removals that do not fit therefore share one marker, which makes every add of the session
+ * write a cell. Only an acknowledged retry removes the marker, because no read can show that all the removals have arrived.
  *
- * The marker is a pending dot with an invalid item name, which older releases carry along and ignore.
+ * The marker is a pending dot with an invalid item name, which older releases preserve and ignore.
  */
 import { isCell, type Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';

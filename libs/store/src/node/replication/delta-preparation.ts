@@ -78,7 +78,7 @@ export class DeltaPreparation {
     const { operation, item } = request;
     // An add leaves an existing item unchanged, except in tables where an add overwrites the value.
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
-    // If a removal that the session does not list may still delete the item, an add writes it again as it is (seen-batch.ts).
+    // If a removal that the session does not list may still delete the item, an add rewrites it unchanged (seen-batch.ts).
     const kept = operation.kind === 'add' && pending.dots.length === 0 && hasUnlistedRemovals(terms.seen) ? found : null;
     const isPending = pending.dots.length > 0 || kept !== null;
     const key = namesOf(request);

@@ -112,7 +112,7 @@ export class HintQueue {
     );
   }
 
-  /** Reserves room for a hint. Returns its record and what to do once that is written, unless nothing is to be written. */
+  /** Reserves room for a hint. Returns its record and a callback to run after the write, unless there is nothing to write. */
   #admit(target: NodeId, hint: Hint, delta: Delta, isReaddressed: boolean, settle: Settle): AdmittedHint | void {
     const recordKey = hintKey(target, delta);
     const name = Buffer.from(recordKey).toString('latin1');

@@ -17,7 +17,7 @@ import { rowId, type RowRecords } from './row-records.js';
 const DIFFERENCE_BYTES = 1024 * 1024;
 /**
  * Returns how many missing operations are looked up individually. A peer that lacks more gets the whole row or a snapshot, whose
- * cost grows with the row. A long row therefore allows for a whole batch, and a few writes besides.
+ * cost grows with the row. For a long row, the limit therefore covers a full batch plus some single writes.
  */
 const deltasMaxCount = ({ itemCount }: RowHeader): number =>
   Math.max(RECENT_COUNT, Math.min(itemCount, BATCH_ITEMS_MAX + RECENT_COUNT));
