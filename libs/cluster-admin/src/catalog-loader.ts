@@ -16,8 +16,10 @@ const WRITE_TIMEOUT_MS = 10_000;
 const CONNECT_TIMEOUT_MS = 10_000;
 
 /** @returns the number of films, or 0 if they were already loaded, the catalog has been edited, or `signal` aborted the load */
-export function loadCatalog(cluster: ClusterConnection, output: Output, signal: AbortSignal): Promise<number> {
-  return withStore(cluster, signal, (store) => fillCatalog(store, readFilms(), output, signal));
+export async function loadCatalog(cluster: ClusterConnection, output: Output, signal: AbortSignal): Promise<number> {
+  // If the file is missing, fail without waiting for the store.
+  const films = readFilms();
+  return withStore(cluster, signal, (store) => fillCatalog(store, films, output, signal));
 }
 
 /** Records in the cluster that the sample films must never be loaded automatically. */

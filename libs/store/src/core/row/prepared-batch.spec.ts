@@ -35,7 +35,11 @@ const plain = (items: readonly PreparedItem[]): unknown =>
   JSON.parse(JSON.stringify(items, (key, field) => (key === 'value' ? Object.values(field.data ?? field) : field)));
 
 it('a prepared batch survives its encoding', () => {
-  fc.assert(fc.property(batch, (items) => expect(plain(decoded(encodeBatch(items), items))).toEqual(plain(items))));
+  fc.assert(
+    fc.property(batch, (items) => {
+      expect(plain(decoded(encodeBatch(items), items))).toEqual(plain(items));
+    }),
+  );
 });
 
 it('a damaged batch either decodes or fails as a corrupt record', () => {
