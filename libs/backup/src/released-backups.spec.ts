@@ -39,11 +39,7 @@ describe('a backup of a release', () => {
     fs.writeFileSync(keyFile, '01'.repeat(32), { mode: 0o600 });
     const source = { backup: path.join(RELEASES, '8aafa1c/backup-encrypted'), atMs: null, keyFile };
     const found: unknown[] = [];
-    await exportTable(
-      'favorites',
-      source,
-      plainOutput((line) => found.push(JSON.parse(line))),
-    );
+    await exportTable('favorites', source, { ...plainOutput((line) => found.push(JSON.parse(line))), warn: () => {} });
     expect(found).toEqual(expectedOf('8aafa1c')['last favorites']);
     await restoreCluster(
       { ...source, dataDirectory: path.join(scratch, 'new'), layout: {} },
@@ -76,7 +72,7 @@ describe('a backup of a release', () => {
       await exportTable(
         table,
         { backup, atMs: times[point] },
-        plainOutput((line) => found[name]!.push(JSON.parse(line))),
+        { ...plainOutput((line) => found[name]!.push(JSON.parse(line))), warn: () => {} },
       );
     }
     expect(found).toEqual(expected);

@@ -1,5 +1,6 @@
 /** The files and ports of a host. docs/operate/hosts.md describes them. */
 import path from 'node:path';
+import { readIdentity } from '@app/cluster-agent';
 
 export const ROLES = ['store', 'gateway'] as const;
 export type Role = (typeof ROLES)[number];
@@ -27,6 +28,16 @@ export const filesOf = (directory: string): HostFiles => ({
   agent: (role) => path.join(directory, 'cluster', role),
   lock: (role) => path.join(directory, `${role}.lock`),
 });
+
+/**
+ * Returns the store node of the host in this directory. Returns null if it is not a host's directory, or the host has no store node.
+ * @throws CommandError if the node's identity cannot be read
+ */
+export function storeNodeOfHost(directory: string): { clusterId: string; name: string; dataDirectory: string } | null {
+  const files = filesOf(directory);
+  const identity = readIdentity(files.agent('store'));
+  return identity && { clusterId: identity.clusterId, name: identity.name, dataDirectory: files.rows };
+}
 
 export interface RolePorts {
   /** The HTTP port of a gateway, or the wire port of a store node. */

@@ -41,18 +41,23 @@ const OPTIONAL_STEPS_MS = 2_000;
  * cluster has no room for the record. After any other failure, or after unsubscribing, a sweep may still finish the erasure.
  */
 export function eraseUser(ports: ErasePorts, user: string, context: NextContext): Observable<Erasure> {
+  return eraseAndCount(ports, user, context).pipe(map(({ erasure }) => erasure));
+}
+
+/** Like `eraseUser`, and also emits the number of items that were removed. */
+function eraseAndCount(ports: ErasePorts, user: string, context: NextContext): Observable<{ erasure: Erasure; items: number }> {
   const { store } = ports;
-  const clear = (keys: readonly RowKey[]): Observable<unknown> =>
+  const clear = (keys: readonly RowKey[]): Observable<number> =>
     from(keys).pipe(
       mergeMap((key) => store.clear({ ...key, level: 'QUORUM' }, context()), ROWS_AT_ONCE),
-      toArray(),
+      reduce((items, { removed }) => items + removed, 0),
     );
   return defer(() => openErasure(store, user, ports, context)).pipe(
     concatMap((erasure) =>
       record(ports, erasure, context).pipe(
         concatMap(() => rowsOfUser(store, user, context)),
-        concatMap((keys) => clear(keys).pipe(concatMap(() => finish(ports, erasure, keys, context)))),
-        map(() => ({ user, erasedAtMs: erasure.erasedAtMs })),
+        concatMap((keys) => clear(keys).pipe(concatMap((items) => finish(ports, erasure, keys, context).pipe(map(() => items))))),
+        map((items) => ({ erasure: { user, erasedAtMs: erasure.erasedAtMs }, items })),
       ),
     ),
     catchError((error: unknown) => throwError(() => withoutPending(error))),
@@ -61,6 +66,8 @@ export function eraseUser(ports: ErasePorts, user: string, context: NextContext)
 
 export interface ErasedUsers {
   readonly erased: Erasure[];
+  /** The erased users whose lists were all empty. */
+  readonly withoutData: string[];
   readonly failed: { readonly user: string; readonly error: Error }[];
 }
 
@@ -77,12 +84,15 @@ export function eraseUsers(
   { signal, onProgress }: { readonly signal: AbortSignal; readonly onProgress: (done: number) => void },
 ): Observable<ErasedUsers> {
   return defer(() => {
-    const results: ErasedUsers = { erased: [], failed: [] };
+    const results: ErasedUsers = { erased: [], withoutData: [], failed: [] };
     const erase = (user: string): Observable<unknown> =>
       signal.aborted || results.failed.length >= FAILURES_MAX
         ? EMPTY
-        : eraseUser(ports, user, context).pipe(
-            map((erasure) => onProgress(results.erased.push(erasure))),
+        : eraseAndCount(ports, user, context).pipe(
+            map(({ erasure, items }) => {
+              if (items === 0) results.withoutData.push(user);
+              onProgress(results.erased.push(erasure));
+            }),
             catchError((error: Error) => of(results.failed.push({ user, error }))),
           );
     // `mergeMap` recurses if inner Observables complete at once, so a long queue is split into batches.

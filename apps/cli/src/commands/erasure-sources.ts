@@ -6,6 +6,7 @@ import { type BackupSource, type ErasureSource, erasuresOfStoppedCluster } from 
 import { type ClusterChoice, Contexts, dataDirectoryOf, readClusterFile } from '@app/cluster-admin';
 import { serviceContext } from '@app/contracts';
 import { type Environment, localPath } from '@app/environment';
+import { storeNodeOfHost } from '@app/host';
 import { withConnection } from '@app/migration-control';
 import { listErasures, parseErasures } from '@app/privacy';
 import { CommandError } from '@app/terminal';
@@ -42,16 +43,40 @@ export function erasuresOfOrigin(context: Context, chosen: ClusterChoice = {}): 
   return async ({ clusterId, dataDirectory }) => {
     const isChosen = (chosen.data ?? chosen.context) !== undefined;
     const origins = choicesOf(clusterId, dataDirectory, context.environment);
+    const failures: string[] = [];
+    const found: ErasureSource[] = [];
     for (const choice of isChosen ? [chosen, ...origins] : origins) {
       try {
-        return [await readErasures(choice, context)];
+        found.push(await readErasures(choice, context));
+        break;
       } catch (error) {
         const name = choice.context ?? choice.data ?? clusterId;
-        context.output.warn(`cannot read the erasure records of the cluster ${name}: ${(error as Error).message}`);
+        failures.push(`cannot read the erasure records of the cluster ${name}: ${(error as Error).message}`);
       }
     }
-    return [];
+    if (found.length === 0 && chosen.data !== undefined) {
+      try {
+        const ofHost = await readStoppedHost(chosen.data, context);
+        if (ofHost !== null) return [ofHost];
+      } catch (error) {
+        failures.push(`cannot read the erasure records of the host in ${chosen.data}: ${(error as Error).message}`);
+      }
+    }
+    for (const failure of failures) context.output.warn(failure);
+    return found;
   };
+}
+
+/** Returns null if the directory does not belong to a host with a store node. */
+async function readStoppedHost(data: string, { environment, output }: Context): Promise<ErasureSource | null> {
+  const node = storeNodeOfHost(dataDirectoryOf(data, environment));
+  if (node === null) return null;
+  const erasures = await erasuresOfStoppedCluster({ clusterId: node.clusterId, processes: [{ ...node, role: 'store' }] });
+  output.warn(
+    `The cluster does not respond, so the erasure records are read from the host in ${data}. One host may hold only some of ` +
+      'them, so erased users may be included. To use all records, start the cluster or pass --erasures FILE.',
+  );
+  return { name: `the stopped host in ${data}`, erasures, isPartial: true };
 }
 
 /** Finds the ways to reach the cluster with this id, without contacting any cluster. */

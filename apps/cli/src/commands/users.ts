@@ -50,18 +50,22 @@ export function users(context: Context): Command {
         const progress = output.progress({ label: 'erasing', unit: 'users', total: ids.length });
         const ports = { ...engine, clock: systemClock, random: systemRandom };
         const onProgress = (done: number): void => progress.update({ done });
-        const { erased, failed } = await lastValueFrom(eraseUsers(ports, ids, callContext, { signal, onProgress })).finally(
-          progress.end,
-        );
+        const { erased, withoutData, failed } = await lastValueFrom(
+          eraseUsers(ports, ids, callContext, { signal, onProgress }),
+        ).finally(progress.end);
         for (const { user, error } of failed) output.warn(`could not erase ${user}: ${error.message}`);
         const left = ids.length - erased.length;
         const result = {
           erased: erased.map(erasureView),
+          withoutData: withoutData.toSorted(),
           failed: failed.map(({ user, error }) => ({ userId: user, error: error.message })),
           left,
         };
         const remedy = left === 0 ? '' : ` ${left} ${left === 1 ? 'is' : 'are'} not completely erased: run the command again.`;
-        report(context, options.json, result, [`Erased ${counted(erased.length, 'user')}.${remedy}`]);
+        const lines = [`Erased ${counted(erased.length, 'user')}.${remedy}`];
+        if (withoutData.length > 0)
+          lines.push(`${counted(withoutData.length, 'user')} had no data: ${result.withoutData.join(', ')}`);
+        report(context, options.json, result, lines);
         return left === 0;
       });
     });

@@ -1,6 +1,8 @@
 /** No way of reading a backup brings back an erased user. Ann is erased in each test, and Bob is not. */
 import fs from 'node:fs';
 import { expect, vi } from 'vitest';
+import { storeNodeOfHost } from '@app/host';
+import { freePortBlock } from '@app/local-cluster';
 import { triptych } from '../../../../apps/cli/src/testing/triptych.js';
 import { it } from '../testing/cluster-test.js';
 import { CLUSTER_ID, WireCluster } from '../testing/wire-cluster.js';
@@ -9,6 +11,7 @@ import { erasuresOfStoppedCluster } from './live-erasures.js';
 const ADD = { kind: 'add', value: new Uint8Array(0) } as const;
 const BOB = { table: 'favorites', row: 'bob' };
 const LEFT_OUT = 'Left out the data of 1 erased user.';
+const mayInclude = (time: string): unknown => expect.stringMatching(`erased after ${time}.* may be included.*--erasures FILE`);
 const textOf = (ms: number): string => new Date(ms).toISOString();
 
 async function run(environment: Parameters<typeof triptych>[1], ...args: string[]) {
@@ -69,7 +72,7 @@ it.concurrent('an export uses the records of the cluster, of a saved file and of
     errors: [expect.stringContaining(`1 from ${source}`), LEFT_OUT],
   });
 
-  expect(await exported(cluster, [])).toEqual({ items: ['ann alien', 'bob alien'], errors: [] });
+  expect(await exported(cluster, [])).toEqual({ items: ['ann alien', 'bob alien'], errors: [mayInclude(before)] });
   expect(await exported(cluster, [], cluster.environment)).toEqual(expected('the running cluster'));
   expect(await exported(cluster, ['--erasures', file])).toEqual(expected(file));
   await expect(exported(cluster, ['--erasures', cluster.in('missing')])).rejects.toThrow('cannot be used');
@@ -77,9 +80,50 @@ it.concurrent('an export uses the records of the cluster, of a saved file and of
   const csv = cluster.in('new.csv');
   fs.writeFileSync(csv, 'user,film,added\nann,imported,2001-01-01\n');
   await run({ ...cluster.environment, TRIPTYCH_DATA: cluster.in('import') }, 'import', csv);
-  await cluster.backUp();
-  expect(await exported(cluster, ['--at', before])).toEqual(expected('the restore point'));
+  const latest = textOf(await cluster.backUp());
+  const { items, errors } = expected('the restore point');
+  expect(await exported(cluster, ['--at', before])).toEqual({ items, errors: [mayInclude(latest), ...errors] });
+  expect((await exported(cluster, [])).errors).toEqual([mayInclude(latest), expect.stringContaining('Erasure records: 1')]);
+  const restored = await run({}, 'restore', '--from', cluster.in('backup'), '--data', cluster.in('local'));
+  expect(restored.errors).toEqual([mayInclude(latest), expect.stringContaining('no keys')]);
+  expect(restored.lines.join()).not.toContain('Left out');
+  await expect(restore(cluster, '--undo-removals', '2001-01-01T00:00Z', latest)).rejects.toThrow(
+    `is ${before}: choose that or a later time with --undo-removals`,
+  );
   expect((await exported(cluster, ['--erasures', file])).items).toEqual(['ann imported', 'bob alien']);
+});
+
+it.concurrent('an export reads the records of a stopped host, and says that they may be incomplete', async ({ cluster }) => {
+  await cluster.add('alien');
+  await cluster.write('alien', ADD, BOB);
+  const before = textOf(await cluster.backUp());
+  await erase(cluster);
+  await expect.poll(() => cluster.filmsOn('a1'), { timeout: 10_000 }).toEqual([]);
+  for (const { node } of cluster.members) await cluster.stopNode(node);
+  const [host, port] = [cluster.in('host'), await freePortBlock('127.0.0.1', 6)];
+  await run({}, 'init', '--no-auth', '--zone=a', '--advertise=127.0.0.1', `--port=${port}`, `--data=${host}`);
+  expect(await exported(cluster, ['--data', host])).toEqual({
+    items: ['ann alien', 'bob alien'],
+    errors: [
+      expect.stringContaining('records of the cluster'),
+      expect.stringContaining('records of the host'),
+      mayInclude(before),
+    ],
+  });
+
+  // The host takes over the rows of a1.
+  const { clusterId, name, dataDirectory } = storeNodeOfHost(host)!;
+  fs.cpSync(cluster.in('a1'), dataDirectory, { recursive: true });
+  const identity = JSON.parse(fs.readFileSync(`${dataDirectory}/identity.json`, 'utf8'));
+  fs.writeFileSync(`${dataDirectory}/identity.json`, JSON.stringify({ ...identity, clusterId, nodeId: name }));
+  expect(await exported(cluster, ['--data', host])).toEqual({
+    items: ['bob alien'],
+    errors: [
+      expect.stringContaining('may hold only some'),
+      expect.stringContaining(`1 from the stopped host in ${host}`),
+      LEFT_OUT,
+    ],
+  });
 });
 
 it.concurrent('a store node that is restored to an earlier time keeps the record, and never holds the data', async ({
@@ -131,12 +175,15 @@ it.concurrent('triptych users exports a user, and erases only with valid ids and
   fs.writeFileSync(file, 'ann\r\nbob\r\n');
   const result = JSON.parse((await users('erase', 'ann', '--file', file, '--yes', '--json')).lines.join('\n'));
   expect(result.erased.map(({ userId }: { userId: string }) => userId).toSorted()).toEqual(['ann', 'bob']);
+  expect(result.withoutData).toEqual(['bob']);
   expect(await favorites()).toEqual([]);
+  await cluster.write('alien', ADD, BOB);
+  expect((await users('erase', 'bob', 'typo', '--yes')).lines).toEqual(['Erased 2 users.', '1 user had no data: typo']);
 
   // The records can also be read from the directories of a stopped cluster.
   for (const { node } of cluster.members) await cluster.stopNode(node);
   const recordsIn = (dataDirectory: string) =>
     erasuresOfStoppedCluster({ clusterId: CLUSTER_ID, processes: [{ name: 'a1', role: 'store', dataDirectory }] });
-  expect(new Set((await recordsIn(cluster.in('a1'))).map(({ user }) => user))).toEqual(new Set(['ann', 'bob']));
+  expect(new Set((await recordsIn(cluster.in('a1'))).map(({ user }) => user))).toEqual(new Set(['ann', 'bob', 'typo']));
   await expect(recordsIn(cluster.in())).rejects.toThrow('identity.json');
 });

@@ -19,6 +19,7 @@ export class BackupErasures {
     readonly erased: ErasedInBackup,
     /** All sources, including the restored state itself. */
     readonly sources: readonly ErasureSource[],
+    private readonly knowsLaterErasures: boolean,
   ) {}
 
   /**
@@ -35,14 +36,17 @@ export class BackupErasures {
       sources.flatMap(({ erasures }) => erasures),
     );
     await rows.edit(erased.edits());
-    return new BackupErasures(erased, sources);
+    return new BackupErasures(erased, sources, opened.knowsLaterErasures);
   }
 
   /** Returns the lines that describe what was done. There are none if no source knows of any erasure. */
   lines(leftOut: ReadonlySet<string> = this.erased.leftOut): string[] {
     if (this.erased.latest.size === 0) return [];
     const counts = this.sources.map(({ name, erasures }) => `${new Set(erasures.map(({ user }) => user)).size} from ${name}`);
-    return [`Erasure records: ${counts.join(', ')}.`, `Left out the data of ${counted(leftOut.size, 'erased user')}.`];
+    const records = `Erasure records: ${counts.join(', ')}.`;
+    // A count of zero would suggest that the data includes no erased user.
+    if (leftOut.size === 0 && !this.knowsLaterErasures) return [records];
+    return [records, `Left out the data of ${counted(leftOut.size, 'erased user')}.`];
   }
 }
 

@@ -44,6 +44,8 @@ export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
   readonly at: (point: RestorePoint) => Promise<OpenedBackup>;
   /** The erasure records from outside the restored state. */
   readonly erasures: readonly ErasureSource[];
+  /** Whether a cluster or a saved file has supplied the erasures since the latest restore point. */
+  readonly knowsLaterErasures: boolean;
 }
 
 export interface ErasureSource {
@@ -52,6 +54,10 @@ export interface ErasureSource {
   readonly erasures: readonly Erasure[];
   /** Set if the source is the backup's latest restore point, which then need not be read again. */
   readonly isLatestPoint?: true;
+  /** Set if the source is a cluster other than the one that was backed up, and so may not know of that cluster's erasures. */
+  readonly isOtherCluster?: true;
+  /** Set if the source may hold only some of its cluster's records. */
+  readonly isPartial?: true;
 }
 
 export interface BackupSource {
@@ -66,6 +72,8 @@ export interface BackupSource {
    * truncated at exactly that time, where possible.
    */
   readonly isExact?: boolean;
+  /** The option that supplied the time, for the advice in error messages. Default: `--at`. */
+  readonly timeOption?: string;
   /** Erasure records to apply, in addition to those in the backup. */
   readonly erasures?: readonly ErasureSource[];
   /** Reads the erasure records of the cluster that was backed up, if that cluster still exists. */
@@ -74,11 +82,11 @@ export interface BackupSource {
 
 /**
  * Chooses what to restore, and checks that the files exist.
- * @param warn receives warnings about damaged files that are not needed
+ * @param warn receives warnings about damaged files that are not needed, and about missing erasure records
  * @throws CommandError if the backup does not cover the time, lacks a required file, or needs a different key
  */
 export async function openBackup(source: BackupSource, warn: (line: string) => void): Promise<OpenedBackup> {
-  const { backup, atMs, keyFile = null } = source;
+  const { backup, atMs, keyFile = null, timeOption = '--at' } = source;
   const cipher = keyFile === null ? null : await readKey(keyFile);
   const files = readerOf(backup);
   const { all, damaged } = await readNumbered(files, cipher, await listPointNumbers(files));
@@ -88,19 +96,29 @@ export async function openBackup(source: BackupSource, warn: (line: string) => v
   for (const { damage, number } of damaged) {
     // The time of a damaged restore point is unknown, so it may be the requested one.
     if (number > all.at(-1)!.number && (atMs === null || atMs > lastMs)) {
-      const advice = `The latest readable restore point is ${timeOf(lastMs)}: select it with --at`;
+      const advice = `The latest readable restore point is ${timeOf(lastMs)}: select it with ${timeOption}`;
       throw new CommandError(`${damage.message}. ${advice}`, { cause: damage });
     }
     warn(`${damage.message}; skipping this restore point`);
   }
   const choice = chooseRestorePoint(points, atMs, backup, source);
   const erasures = [...((await source.erasuresOfOrigin?.(points.at(-1)!)) ?? []), ...(source.erasures ?? [])];
-  return opened(choice, { files, cipher, points, erasures }, warn);
+  const later = erasures.filter(({ isOtherCluster }) => !isOtherCluster);
+  if (later.length === 0) {
+    warn(
+      `Users who were erased after ${timeOf(lastMs)}, the latest restore point, may be included, because neither the cluster ` +
+        'that was backed up nor a saved file supplied erasure records. To leave them out, run `triptych restore` or ' +
+        '`triptych export` with --erasures FILE (from `triptych users erasures --save`), or on a machine that has a context for ' +
+        'that cluster while it is running.',
+    );
+  }
+  const knowsLaterErasures = later.some(({ isPartial }) => !isPartial);
+  return opened(choice, { files, cipher, points, erasures, knowsLaterErasures }, warn);
 }
 
 async function opened(
   { canLack, chains, ...chosen }: Choice,
-  backup: Pick<OpenedBackup, 'files' | 'cipher' | 'points' | 'erasures'>,
+  backup: Pick<OpenedBackup, 'files' | 'cipher' | 'points' | 'erasures' | 'knowsLaterErasures'>,
   warn: (line: string) => void,
 ): Promise<OpenedBackup> {
   const { files, cipher, points } = backup;
@@ -141,16 +159,16 @@ export function chooseRestorePoint(
   points: readonly RestorePoint[],
   atMs: number | null,
   backup: string,
-  { isExact = false }: Pick<BackupSource, 'isExact'> = {},
+  { isExact = false, timeOption = '--at' }: Pick<BackupSource, 'isExact' | 'timeOption'> = {},
 ): Choice {
   if (points.length === 0) throw new CommandError(`${backup} is not a backup, or has no complete restore point`);
   if (atMs === null) return whole(points, points.at(-1)!);
   const same = pointAt(points, atMs);
   if (same?.mark.sentAtMs === atMs) return whole(points, same);
   // A time after the last restore point is never rounded down to it, because the backup knows nothing about later writes.
-  if (same === undefined || same === points.at(-1)) return cutAt(points, atMs, backup);
+  if (same === undefined || same === points.at(-1)) return cutAt(points, atMs, backup, timeOption);
   try {
-    if (isExact) return cutAt(points, atMs, backup);
+    if (isExact) return cutAt(points, atMs, backup, timeOption);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
   }
@@ -163,17 +181,17 @@ function whole(points: readonly RestorePoint[], point: RestorePoint): Choice {
 }
 
 /** Like `chooseRestorePoint`, for a time between two restore points. */
-function cutAt(points: readonly RestorePoint[], atMs: number, backup: string): Choice {
+function cutAt(points: readonly RestorePoint[], atMs: number, backup: string, timeOption: string): Choice {
   const timeAt = ({ mark }: RestorePoint): string => timeOf(mark.sentAtMs);
   const periodOf = ([from, to]: Pair): string => (to ? `between ${timeAt(from)} and ${timeAt(to)}` : `after ${timeAt(from)}`);
   const pairs = pairsAround(points, atMs);
   if (pairs.length === 0)
     throw new CommandError(
-      `the earliest restore point in ${backup} is ${timeAt(points[0]!)}: choose that or a later time with --at`,
+      `the earliest restore point in ${backup} is ${timeAt(points[0]!)}: choose that or a later time with ${timeOption}`,
     );
   if (pairs.length > 1) {
     const ambiguity = `the clock of the backup host went backwards, so ${timeOf(atMs)} can be ${pairs.map(periodOf).join(', or ')}`;
-    throw new CommandError(`${ambiguity}: choose one of these restore points with --at`);
+    throw new CommandError(`${ambiguity}: choose one of these restore points with ${timeOption}`);
   }
   const [point, next] = pairs[0]!;
   if (next === undefined) {
@@ -199,7 +217,7 @@ function cutAt(points: readonly RestorePoint[], atMs: number, backup: string): C
       : withoutFolders(next, wereUp)(new Set())
         ? 'nodes trimmed their logs before they were backed up (back up more often)'
         : 'too few nodes stayed available and up to date';
-    throw new CommandError(`${periodOf([point, next])}, ${why}: choose one of these two times with --at`);
+    throw new CommandError(`${periodOf([point, next])}, ${why}: choose one of these two times with ${timeOption}`);
   }
   const cut = { after: point.mark, before: next.mark, atMs };
   const cutChains = chainsAt(points, next)

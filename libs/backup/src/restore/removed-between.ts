@@ -42,10 +42,11 @@ export async function withRemovals(
   use: (removals: Removals) => Promise<void>,
 ): Promise<void> {
   await awaitContinuousBackup(window, output);
-  await withBackup({ ...window, isExact: true, atMs: window.toMs }, output, (after, later) => {
+  const exactly = { isExact: true, timeOption: '--undo-removals' };
+  await withBackup({ ...window, ...exactly, atMs: window.toMs }, output, (after, later) => {
     const { backup, keyFile, fromMs: atMs } = window;
     const erasures = later.applied.sources.map((source) => ({ ...source, isLatestPoint: true as const }));
-    return withBackup({ backup, keyFile, erasures, isExact: true, atMs }, output, async (before, earlier) => {
+    return withBackup({ backup, keyFile, erasures, ...exactly, atMs }, output, async (before, earlier) => {
       const written = new RemovedItems(before, after, USER_TABLES);
       const gap = await searchLogs(written, earlier.point, later, output.warn);
       const { erased } = earlier.applied;

@@ -34,8 +34,9 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
   const { scope, isDryRun } = request;
   const cluster = await storeOptionsOf(connection);
   const erasuresOfOrigin: BackupSource['erasuresOfOrigin'] = async (origin) => {
-    const ofAnother = origin.clusterId === cluster.clusterId ? [] : await request.erasuresOfOrigin?.(origin);
-    return [await erasuresOfCluster(cluster), ...(ofAnother ?? [])];
+    if (origin.clusterId === cluster.clusterId) return [await erasuresOfCluster(cluster)];
+    const ofOrigin = (await request.erasuresOfOrigin?.(origin)) ?? [];
+    return [{ ...(await erasuresOfCluster(cluster)), isOtherCluster: true }, ...ofOrigin];
   };
   const source = { ...request, erasuresOfOrigin };
   if (scope.kind === 'removals') {

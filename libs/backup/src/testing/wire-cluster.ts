@@ -179,7 +179,9 @@ export class WireCluster {
   async films(source: Partial<BackupSource> = {}): Promise<string[]> {
     const films: string[] = [];
     const print = (line: string): void => void films.push((JSON.parse(line) as { item: string }).item);
-    await exportTable('favorites', { backup: this.in('backup'), atMs: null, ...source }, { ...this.output, print });
+    // A source of erasure records keeps the warning about missing records out of `printed`.
+    const erasures = [{ name: 'a file', erasures: [] }];
+    await exportTable('favorites', { backup: this.in('backup'), atMs: null, erasures, ...source }, { ...this.output, print });
     return films;
   }
 

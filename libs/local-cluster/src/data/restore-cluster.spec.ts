@@ -122,7 +122,8 @@ describe('a restore', () => {
   it('creates a cluster with the lists of the last restore point, or of any second since the first, and with the same keys', async () => {
     const printed: string[] = [];
     await restore(null, inScratch('new'), (line) => printed.push(line));
-    expect(printed[0]).toContain('the lists as of 1970-01-01T02:00:00.000Z');
+    expect(printed[0]).toContain('erased after 1970-01-01T02:00:00.000Z');
+    expect(printed[1]).toContain('the lists as of 1970-01-01T02:00:00.000Z');
     expect(fs.readdirSync(inScratch('new')).sort()).toEqual(['a1', 'cluster.json', 'cluster.secret', 'lock']);
     expect(fs.readFileSync(inScratch('new', 'cluster.secret'), 'utf8')).toBe('the keys\n');
     const { clusterId, zones, nodesPerZone } = readClusterFile(inScratch('new'))!;
@@ -148,7 +149,7 @@ describe('a restore', () => {
     await exportTable(
       'favorites',
       { backup: inScratch('backup'), atMs: null },
-      plainOutput((line) => lines.push(line)),
+      { ...plainOutput((line) => lines.push(line)), warn: () => {} },
     );
     expect(lines.map((line) => JSON.parse(line) as unknown)).toEqual([
       { row: 'ann', item: 'alien', writtenAt: expect.any(String), value: null },
