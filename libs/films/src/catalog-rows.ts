@@ -13,7 +13,7 @@ import { randomUUID } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { type NewItem, type RowKey, SHARED_TABLE } from '@app/contracts';
 import type { Film } from './film.js';
-import { genreIdOf, genreSlug } from './genre-ids.js';
+import { genreKeyOf, genreKey } from './genre-ids.js';
 import { topRated } from './top-rated.js';
 
 const rowNamed = (row: string): RowKey => ({ table: SHARED_TABLE, row });
@@ -54,7 +54,7 @@ export function decodeFilm(value: Uint8Array): { readonly film: Film; readonly o
  * @throws TriptychError REQUEST_INVALID if the genre contains no letter or digit
  */
 export function genreRow(genre: string): RowKey {
-  return rowNamed(`genre.${genreSlug(genre)}`);
+  return rowNamed(`genre.${genreKey(genre)}`);
 }
 
 export interface CatalogRow {
@@ -65,7 +65,7 @@ export interface CatalogRow {
 /** Returns the legacy rows: all films, then each genre in order of first appearance, then the top-rated films. */
 export function catalogRows(films: readonly Film[]): CatalogRow[] {
   const byGenre = Map.groupBy(
-    films.filter((film) => genreIdOf(film) !== null),
+    films.filter((film) => genreKeyOf(film) !== null),
     ({ genre }) => genreRow(genre!).row,
   );
   return [

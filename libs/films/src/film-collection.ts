@@ -36,6 +36,7 @@ export class FilmCollection {
   readonly #byDirector = new SortedLists<CatalogEntry>(({ film }) => (film.director ? [film.director] : []), byOrder);
   readonly #genreIds = new Map<string, readonly string[]>();
   readonly #filmLists = new WeakMap<readonly CatalogEntry[], readonly Film[]>();
+  #genreNames: ReadonlySet<string> | null = null;
   #genres: readonly KnownGenre[] | null = null;
   #topRated: readonly Film[] | null = null;
   #checksums = 0;
@@ -91,6 +92,12 @@ export class FilmCollection {
     return this.#genres;
   }
 
+  /** Returns whether a film has a genre with exactly this name. */
+  hasGenreNamed(name: string): boolean {
+    this.#genreNames ??= new Set([...this.#byId.values()].flatMap(({ film }) => genresOf(film)));
+    return this.#genreNames.has(name);
+  }
+
   /** Returns the distinct ids of a film's genres, starting with the main genre. */
   genreIdsOf(film: Film): readonly string[] {
     if (film.genres === undefined) return typeof film.genre === 'string' ? this.#idOf(film.genre) : [];
@@ -114,7 +121,7 @@ export class FilmCollection {
     }
     added.sort(byOrder);
     for (const lists of [this.#all, this.#byGenre, this.#byDirector]) lists.update(removed, added);
-    this.#genres = this.#topRated = null;
+    this.#genres = this.#genreNames = this.#topRated = null;
   }
 
   /** Returns the id in an array, which is empty if the name has no id. */

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ID_PATTERN } from '@app/contracts';
 import { readFilms } from './film-catalog.js';
 import { checkFilm } from './film.js';
-import { genreIdOf, genreSlug } from './genre-ids.js';
+import { genreIdOf, genreKey, genreSlug } from './genre-ids.js';
 
 const check = (fields: object) => checkFilm({ id: 'heat', title: 'Heat', ...fields });
 
@@ -47,8 +47,9 @@ describe('a film', () => {
 });
 
 describe('the id of a genre', () => {
-  it('is unchanged for Latin names, because favorites have stored it', () => {
-    expect(['Thriller/Suspense', 'Comédie', 'Børn'].map(genreSlug)).toEqual(['thriller-suspense', 'come-die', 'b-rn']);
+  it('has no accents, while the key that favorites store is unchanged', () => {
+    expect(['Comédie', 'Børn', 'Straße', 'Łotr'].map(genreSlug)).toEqual(['comedie', 'born', 'strasse', 'lotr']);
+    expect(['Thriller/Suspense', 'Comédie', 'Børn'].map(genreKey)).toEqual(['thriller-suspense', 'come-die', 'b-rn']);
   });
 
   it('is valid, distinct and stable in any script', () => {

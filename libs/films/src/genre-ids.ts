@@ -1,4 +1,4 @@
-/** The id of a genre, which appears in URLs, in the ids of home rows and in stored favorites. It is ASCII for any name. */
+/** A genre's id appears in URLs and in the ids of home rows, and its key appears in stored data. Both are ASCII for any name. */
 import { hash } from 'node:crypto';
 import { TriptychError } from '@app/contracts';
 import type { Film } from './film.js';
@@ -6,21 +6,42 @@ import type { Film } from './film.js';
 /** Leaves room for the prefix `genre.` in an id of 128 characters. */
 const ID_LENGTH_MAX = 120;
 
+const LETTERS: Readonly<Record<string, string>> = { ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', ł: 'l', đ: 'd', ð: 'd', þ: 'th', ı: 'i' };
+
 /**
  * Converts a genre to an id, such as `romantic-comedy`. An id converts to itself.
  * @throws TriptychError REQUEST_INVALID if the genre contains no letter or digit
  */
-export function genreSlug(genre: string): string {
-  const slug = genreIdOf({ genre });
+export const genreSlug = (genre: string): string => required(genreIdOf({ genre }));
+
+/**
+ * Converts a genre to its key. A key converts to itself.
+ * @throws TriptychError REQUEST_INVALID if the genre contains no letter or digit
+ */
+export const genreKey = (genre: string): string => required(genreKeyOf({ genre }));
+
+function required(slug: string | null): string {
   if (slug === null) throw new TriptychError('REQUEST_INVALID', 'genre: must contain a letter or a digit');
   return slug;
 }
 
-/**
- * Returns the id of a film's main genre, or null if it has none. A name in the Latin script keeps its ASCII letters and digits.
- * Those alone do not identify a name in another script, so its id ends with a hash of the name.
- */
+/** Returns the id of a film's main genre, or null if it has none. The id is the key of the name without its accents. */
 export function genreIdOf({ genre }: { readonly genre?: unknown }): string | null {
+  if (typeof genre !== 'string') return null;
+  const plain = genre
+    .normalize('NFD')
+    .toLowerCase()
+    .replaceAll(/(?<=\p{Script=Latin})\p{M}+/gu, '')
+    .replaceAll(/[ßæœøłđðþı]/g, (letter) => LETTERS[letter]!);
+  return genreKeyOf({ genre: plain });
+}
+
+/**
+ * Returns the key of a film's main genre, or null if it has none. Every release stores this key with favorites, so it must not
+ * change, although it turns `Comédie` into `come-die`. A name in the Latin script keeps its ASCII letters and digits. Those alone
+ * do not identify a name in another script, so its key ends with a hash of the name.
+ */
+export function genreKeyOf({ genre }: { readonly genre?: unknown }): string | null {
   if (typeof genre !== 'string') return null;
   const slug = genre
     .normalize('NFD')

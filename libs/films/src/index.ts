@@ -22,7 +22,7 @@ export { parseFilms, readFilms, slugOf } from './film-catalog.js';
 export { byOrder, type CatalogEntry, FilmCollection, type KnownGenre } from './film-collection.js';
 export { checkFilm, type Film, FILM_LIMITS, type FilmProblem, type Json } from './film.js';
 export { FollowedCatalog } from './followed-catalog.js';
-export { genreIdOf, genreSlug } from './genre-ids.js';
+export { genreIdOf, genreKey, genreKeyOf, genreSlug } from './genre-ids.js';
 export { GENRES, type Genre } from './genres.js';
 export { CATALOG_BYTES_MAX, CATALOG_FILMS_MAX, type CatalogChanges } from './plan-edit.js';
 export { firstWhere } from './sorted-lists.js';

@@ -3,7 +3,7 @@ import { ID_PATTERN, type NewItem, type RowKey, TriptychError } from '@app/contr
 import { ALL_FILMS, encodeFilm, genreRow, shardOf, TOP_RATED } from './catalog-rows.js';
 import type { FilmCollection } from './film-collection.js';
 import { checkFilm, type Film } from './film.js';
-import { genreIdOf } from './genre-ids.js';
+import { genreKeyOf } from './genre-ids.js';
 import type { StoredCatalog } from './stored-catalog.js';
 
 /** Every gateway holds the catalog in memory, which is why its size is limited. */
@@ -98,14 +98,14 @@ export function planEdit({ put, remove }: CheckedEdit, films: FilmCollection, ro
   }
 
   const legacy = removed.flatMap((id) => rows.entriesIn(ALL_FILMS).get(id) ?? []);
-  const ofGenre = legacy.filter(({ film }) => genreIdOf(film) !== null);
+  const ofGenre = legacy.filter(({ film }) => genreKeyOf(film) !== null);
   const removal = (row: RowKey, from: readonly { id: string }[]): RowWrite => ({
     row,
     add: [],
     remove: from.map(({ id }) => id),
   });
   const copies = Array.from(
-    Map.groupBy(ofGenre, ({ film }) => genreIdOf(film)!),
+    Map.groupBy(ofGenre, ({ film }) => genreKeyOf(film)!),
     ([genre, from]) => removal(genreRow(genre), from),
   );
   const removals = Array.from(Map.groupBy(removed, shardOf), ([row, ids]) => ({ row, add: [], remove: ids }));

@@ -7,6 +7,8 @@ it.each([
   ['catalog remove --all --yes heat-1995', /--all cannot be used with ids/],
   ['catalog remove a/b', /"a\/b" is not a film id/],
   ['catalog export --json --format csv', /--json cannot be used with --format csv/],
+  ['catalog export o.xlsx', /cannot write a \.xlsx file/],
+  ['catalog export o.csv.gz', /cannot write a \.gz file/],
   ['catalog import f --column plot=x', /expected FIELD=NAME/],
   ['catalog import f --poster-base cdn', /expected an http or https URL/],
   ['import f --dry-run', /--dry-run needs --user/],

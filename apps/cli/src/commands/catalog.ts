@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import { extname } from 'node:path';
 import { Command, Option } from '@commander-js/extra-typings';
 import { ID_PATTERN } from '@app/contracts';
 import { CATALOG_FIELDS, type CatalogPorts, exportCatalog, importCatalog, loadSamples, removeFilms } from '@app/import';
@@ -93,6 +94,9 @@ export function catalog(context: Context): Command {
       const printsFilms = file === undefined && !dryRun;
       if (printsFilms && json && options.format === 'csv')
         throw new UsageError('--json cannot be used with --format csv unless you name a file');
+      const extension = extname(file ?? '');
+      if (options.format === undefined && !/^(?:\.csv|\.json|\.txt)?$/i.test(extension))
+        throw new UsageError(`cannot write a ${extension} file: name a .csv or .json file, or choose the format with --format`);
       const format = options.format ?? ((file === undefined ? json : /\.json$/i.test(file)) ? 'json' : 'csv');
       if (printsFilms) context.failOnOutputError?.('the export is incomplete');
       return run({ ...options, json: json && !printsFilms }, async (ports) => {

@@ -20,7 +20,7 @@ import {
 } from 'rxjs';
 import { pause, withDeadline } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
-import { type FilmCollection, type FollowedCatalog, genreSlug } from '@app/films';
+import { type FilmCollection, type FollowedCatalog, genreKey, genreSlug, type KnownGenre } from '@app/films';
 import type { Clock } from '@app/time';
 import { FilmIndex } from './film-index.js';
 import { genreMeant } from './genre-names.js';
@@ -68,10 +68,24 @@ export class CatalogReader {
    * @throws REQUEST_INVALID for an unknown genre; the message lists the largest known ones
    */
   genreIdOf(text: string): string {
+    return this.#genreOf(text)?.id ?? genreSlug(text);
+  }
+
+  /**
+   * Resolves `text` to the key that favorites store. Spellings that differ in accents share an id, but not a key.
+   * @throws like `genreIdOf`
+   */
+  genreKeyOf(text: string): string {
+    const meant = this.#genreOf(text);
+    if (meant === null) return genreKey(text);
+    const isOtherSpelling = text !== meant.id && text !== meant.name && this.source.latest?.hasGenreNamed(text);
+    return genreKey(isOtherSpelling ? text : meant.name);
+  }
+
+  #genreOf(text: string): KnownGenre | null {
     const genres = (this.#checkedAtMs > -Infinity && this.source.latest?.genres()) || [];
     const meant = genreMeant(text, genres);
-    if (meant !== null) return meant.id;
-    if (genres.length === 0) return genreSlug(text);
+    if (meant !== null || genres.length === 0) return meant;
     const names = genres.slice(0, GENRES_NAMED_MAX).map(({ name }) => name);
     if (genres.length > names.length) names.push(`and ${genres.length - names.length} more in /v1/genres`);
     throw new TriptychError('REQUEST_INVALID', `genre: unknown; known: ${names.join(', ')}`);

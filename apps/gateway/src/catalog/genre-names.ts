@@ -2,7 +2,7 @@
  * Matches user input to a genre, ignoring case and plurals. Common synonyms match too, as does either half of a name that
  * contains a slash.
  */
-import { genreIdOf, genreSlug, type KnownGenre } from '@app/films';
+import { genreIdOf, genreKey, genreSlug, type KnownGenre } from '@app/films';
 
 const SAME = [
   ['science-fiction', 'sci-fi', 'scifi', 'sf'],
@@ -26,7 +26,11 @@ export function genreMeant(text: string, genres: readonly KnownGenre[]): KnownGe
     const namesOf = ({ name }: KnownGenre): string[] =>
       [name, ...name.split('/')].filter((genre) => genreIdOf({ genre }) !== null);
     known = {
-      ids: new Map(genres.map((genre) => [genre.id, genre])),
+      // Earlier releases used the key as the id.
+      ids: new Map([
+        ...genres.map((genre) => [genreKey(genre.name), genre] as const),
+        ...genres.map((genre) => [genre.id, genre] as const),
+      ]),
       names: new Map(genres.toReversed().flatMap((genre) => namesOf(genre).map((name) => [plainName(name), genre] as const))),
     };
     spellings.set(genres, known);

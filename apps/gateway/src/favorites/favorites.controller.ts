@@ -37,7 +37,7 @@ export class FavoritesController {
     @Context() context: RequestContext,
   ): Observable<FavoritesPage> {
     const { device, include } = query;
-    const genre = query.genre === undefined ? undefined : this.catalog.genreIdOf(query.genre);
+    const genre = query.genre === undefined ? undefined : this.catalog.genreKeyOf(query.genre);
     return this.pages
       .read(
         {

@@ -66,6 +66,23 @@ describe.each([
     expect([(await get('/v1/genres')).items, await home()]).toEqual([[], {}]);
   });
 
+  it('an accented genre has a plain id, and its earlier id still filters films and favorites', async () => {
+    await admin('PUT', 'taxi', { title: 'Taxi', genre: 'Comédie' });
+    aSecondLater();
+    await gateway.ask('PUT', '/v1/users/bob/favorites/taxi');
+    expect((await get('/v1/genres')).items).toEqual([{ id: 'comedie', name: 'Comédie', count: 1 }]);
+    for (const genre of ['comedie', 'Comédie', 'come-die']) {
+      expect(await ids(`/v1/films?genre=${genre}`)).toEqual(['taxi']);
+      expect((await get(`/v1/users/bob/favorites?genre=${genre}`)).items).toHaveLength(1);
+    }
+
+    await admin('PUT', 'rrr', { title: 'Rrr', genre: 'Comedie' });
+    aSecondLater();
+    await gateway.ask('PUT', '/v1/users/eve/favorites/rrr');
+    expect(await ids('/v1/films?genre=comedie')).toEqual(['taxi', 'rrr']);
+    expect((await get('/v1/users/eve/favorites?genre=Comedie')).items).toHaveLength(1);
+  });
+
   it('search, genres, home rows and similar films follow each edit within a second', async () => {
     const versions = new Set([(await get('/v1/genres')).version]);
     const edited = async (method: string, id: string, body?: object): Promise<string> => {

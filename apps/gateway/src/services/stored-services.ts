@@ -1,6 +1,6 @@
 /** The built-in services, backed by the store. */
 import type { ZoneId } from '@app/contracts';
-import { genreIdOf } from '@app/films';
+import { genreKeyOf } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import {
   catalogOf,
@@ -34,7 +34,7 @@ export function storedServices(
   /** Memory is checked first, so that most adds need no extra call to the store. */
   const genreInCatalog = knownGenresFirst((film) => {
     const known = reader?.().source.latest?.film(film);
-    return known ? genreIdOf(known) : undefined;
+    return known ? genreKeyOf(known) : undefined;
   }, genreLookup(films, clock).genreOf);
   const favorites = storedFavorites(listStore, { zone, genreOf: genreOf ?? genreInCatalog });
   // A hosted service may support only lookups. The rows then come from the store's catalog.

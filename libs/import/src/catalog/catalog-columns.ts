@@ -62,7 +62,11 @@ export function catalogFile(unmapped: readonly string[]): FilmFileRule<CatalogFi
     columnsOf(cells, named) {
       const isNamed = isAmong(Object.values(named));
       const names = cells.map((name) => (!isNamed(name) && (isUnmapped(name) || memberOf(name) !== null) ? '' : name));
-      return VOCABULARY.columnsOf(names, named, (has) => has('title') && (Object.keys(named) as CatalogField[]).every(has));
+      return VOCABULARY.columnsOf(
+        names,
+        named,
+        (has) => (has('title') || has('id')) && (Object.keys(named) as CatalogField[]).every(has),
+      );
     },
     isFilm: describesFilm,
     isOwn: (names) => OWN_COLUMNS.every((name) => names.includes(name)),

@@ -23,6 +23,8 @@ export interface FilmRow {
   /** The film's id is a placeholder unless `hasId` is true. */
   readonly film: Film;
   readonly hasId: boolean;
+  /** If false, the title is a placeholder, and the row can only update a stored film. */
+  readonly hasTitle: boolean;
   readonly line: number;
   readonly plan: RecordPlan;
 }
@@ -90,7 +92,7 @@ export async function readCatalogFile(
   const reading = [
     `${counted(rows.length, 'film')} in ${file.name}`,
     rows.length > 0 && columnsLine([...plans.keys()].slice(0, LAYOUTS_DESCRIBED)),
-    keys.size > 0 && `custom fields: ${[...keys].slice(0, KEYS_SHOWN).map(quoted).join(', ')}${more}`,
+    keys.size > 0 && `custom fields, which devices can read: ${[...keys].slice(0, KEYS_SHOWN).map(quoted).join(', ')}${more}`,
     count > rows.length && `${counted(count - rows.length, 'repeated film')} imported once`,
   ];
   return {

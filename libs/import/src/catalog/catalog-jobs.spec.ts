@@ -484,3 +484,44 @@ it.each([
   expect(bench.said).toContainEqual(expect.stringMatching(/^Users' lists keep a removed film/));
   expect(await removeFilms('all', {}, bench.ports)).toMatchObject({ removed: 1, total: 0 });
 });
+
+describe('an import into a filled catalog', () => {
+  const warnings = ({ said }: FilmBench): string[] => said.filter((line) => line.startsWith('warning: '));
+
+  it.each([
+    ['id,Fee\na,\n', ''],
+    ['id,title,Fee\na,A,900\n', '--ignore fee --replace'],
+  ])('warns that an ignored column is still stored, and its advice works: %#', async (content, options) => {
+    const bench = new FilmBench();
+    await bench.importCatalog('id,title,Fee\na,A,900\n');
+    expect(bench.said).toContain('custom fields, which devices can read: "Fee"');
+    await bench.importCatalog('id,title,Fee\na,A,900\n', '--ignore fee');
+    expect(warnings(bench)).toEqual([expect.stringContaining('devices can still read "fee" in 1 film')]);
+    await bench.importCatalog(content, options);
+    expect([warnings(bench), (await bench.films()).map(known)]).toEqual([[], [{ id: 'a', title: 'A' }]]);
+  });
+
+  it('needs no titles to update films', async () => {
+    const bench = new FilmBench();
+    await bench.importCatalog('id,title,year\na,A,1999\n');
+    const posters = 'Posters\nid,poster\na,https://example.com/a.jpg\n';
+    await expect(bench.importCatalog(`${posters}b,\n`)).rejects.toThrow(/^FILE, line 4: no title, .* no film with the id "b"/);
+    await expect(bench.importCatalog(posters, '--replace')).rejects.toThrow(/line 3: no title, and --replace needs whole films/);
+    await bench.importCatalog(posters);
+    await bench.importCatalog([{ id: 'a', director: 'D' }]);
+    expect((await bench.films()).map(known)).toEqual([
+      { id: 'a', title: 'A', year: 1999, director: 'D', posterUrl: 'https://example.com/a.jpg' },
+    ]);
+  });
+
+  it('warns about an external id that another film has', async () => {
+    const bench = new FilmBench();
+    for (const _ of ['added', 'unchanged']) await bench.importCatalog('id,title,imdb\na,A,tt0000001\n');
+    expect(warnings(bench)).toEqual([]);
+    await bench.importCatalog('id,title,imdb\nb,B,1\nc,C,2\nd,D,2\n');
+    expect(warnings(bench)).toEqual([
+      'warning: FILE, line 2: b has the same "imdb" id as a, "tt0000001"',
+      'warning: FILE, line 4: d has the same "imdb" id as c, "tt0000002"',
+    ]);
+  });
+});

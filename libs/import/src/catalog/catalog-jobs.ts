@@ -14,6 +14,7 @@ import { within } from '../sources/field-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
 import { type CatalogFile, type CatalogFileOptions, contentKey, readCatalogFile } from './catalog-file.js';
 import { csvLines, jsonLines } from './catalog-text.js';
+import { warningsOf } from './catalog-warnings.js';
 import { idsOf, type Namesakes } from './film-ids.js';
 import { validFilm } from './film-of-record.js';
 import { readIds } from './id-file.js';
@@ -64,7 +65,9 @@ export async function importCatalog(name: string, options: CatalogImport, ports:
     );
   }
   file.reading.forEach(output.print);
-  const put = filmsToPut(file, await catalogOf(ports), options);
+  const catalog = await catalogOf(ports);
+  const put = filmsToPut(file, catalog, options);
+  warningsOf(file, put, catalog, options).forEach(output.print);
   return edit((store, job, context) => editCatalog(store, { ...job, put }, context), options, ports);
 }
 
@@ -72,9 +75,11 @@ function filmsToPut(file: CatalogFile, catalog: readonly Film[], { replace, name
   const ids = idsOf(file, catalog, namesakes);
   const stored = new Map(catalog.map((film) => [film.id, film]));
   const errors = new ErrorCollector();
-  const films = file.rows.map(({ film, plan, line }, at) => {
-    const read = { ...film, id: ids[at]! };
-    const old = stored.get(read.id);
+  const films = file.rows.map(({ film, hasTitle, plan, line }, at) => {
+    const id = ids[at]!;
+    const old = stored.get(id);
+    if (!hasTitle && (replace || old === undefined)) errors.collect(() => within(file, line, () => rejectUntitled(id, replace)));
+    const read = { ...film, id, title: hasTitle || old === undefined ? film.title : old.title };
     if (old === undefined) return read;
     const next = replace ? read : errors.collect(() => within(file, line, () => validFilm(updated(old, read, plan))));
     // Do not rewrite a film if only the order of its custom fields differs.
@@ -82,6 +87,11 @@ function filmsToPut(file: CatalogFile, catalog: readonly Film[], { replace, name
   });
   errors.raise();
   return films;
+}
+
+function rejectUntitled(id: string, replace: boolean | undefined): never {
+  const cause = replace ? '--replace needs whole films' : `the catalog has no film with the id ${quoted(id)} to update`;
+  throw new SourceError(`no title, and ${cause} (if a column has the titles, add --column title=NAME)`);
 }
 
 /** @throws like `importCatalog` */

@@ -19,7 +19,7 @@ const RIVALS_EXAMINED = 50;
 /** `/favorites/events` is the event stream, so it cannot address a film. */
 const RESERVED = ['events'];
 
-const externalKeys = (film: Film): string[] => idKeys(film.externalIds, traitsOf(film).kind);
+export const externalKeys = (film: Film): string[] => idKeys(film.externalIds, traitsOf(film).kind);
 
 function nameKey(film: Film): string {
   const { title, year } = splitYear(film.title);

@@ -24,17 +24,19 @@ type Row = NamedRecord<CatalogField>;
 
 /** The placeholder for a film's id until an id is derived. */
 const NO_ID = '~';
+/** The placeholder for the title in a record that only updates a stored film. */
+const NO_TITLE = '~';
 const TMDB_POSTERS = 'https://image.tmdb.org/t/p/w500';
 
 /**
- * @returns the film, and whether the record gives its id
+ * @returns the film, and whether the record gives its id and its title
  * @throws SourceError; the caller adds the location
  */
 export function filmOfRecord(
   row: Row,
   plan: RecordPlan,
   options: ValueOptions,
-): { readonly film: Film; readonly hasId: boolean } {
+): { readonly film: Film; readonly hasId: boolean; readonly hasTitle: boolean } {
   /** Names the column in any error. */
   const read = <T>(field: CatalogField, parse: (text: string) => T, textOf = (): string => row.text(field)): T | null => {
     if (!row.has(field)) return null;
@@ -62,7 +64,9 @@ export function filmOfRecord(
     isList(row.value(field)) ? names(field).join(', ') || null : read(field, String);
 
   const id = idIn(row, options);
-  const written = row.verbatim('title');
+  const hasTitle = row.has('title');
+  if (!hasTitle && id === null) throw new SourceError('no id and no title');
+  const written = hasTitle ? row.verbatim('title') : NO_TITLE;
   if (written === '') throw new SourceError('no title');
   // MovieLens has no column for the year.
   const { title, year } =
@@ -92,7 +96,7 @@ export function filmOfRecord(
     externalIds: externalIdsOf(row, plan, id),
     custom: customOf(row, plan),
   };
-  return { film: validFilm(input), hasId: id !== null };
+  return { film: validFilm(input), hasId: id !== null, hasTitle };
 }
 
 /** @throws SourceError that quotes the invalid values */

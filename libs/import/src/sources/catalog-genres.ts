@@ -3,7 +3,7 @@
  * genre.
  */
 import type { CallContext } from '@app/contracts';
-import { StoredCatalog } from '@app/films';
+import { genreKeyOf, StoredCatalog } from '@app/films';
 import type { ListStore } from '@app/list-store';
 import { map, type Observable } from 'rxjs';
 
@@ -19,7 +19,7 @@ export function catalogGenres(store: Pick<ListStore, 'list' | 'get'>, context: (
   const genres = new Map<string, string | null>();
   return catalog.refresh().pipe(
     map((films) => {
-      for (const { id, film } of films.entries()) genres.set(id, films.genreIdsOf(film)[0] ?? null);
+      for (const { id, film } of films.entries()) genres.set(id, genreKeyOf(film));
       return (film) => genres.get(film) ?? null;
     }),
   );

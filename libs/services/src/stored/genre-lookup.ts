@@ -20,7 +20,7 @@ import {
 } from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, serviceContext } from '@app/contracts';
-import { type Film, genreIdOf } from '@app/films';
+import { type Film, genreKeyOf } from '@app/films';
 import type { Clock } from '@app/time';
 import type { FilmsService } from '../films-service.js';
 import { readInPages } from '../read-in-pages.js';
@@ -85,7 +85,7 @@ const REREAD_INTERVAL_MS = 10_000;
 export function genreLookup(films: Pick<FilmsService, 'lookup' | 'page'>, clock: Clock): GenreLookup {
   const known = new Map<string, { readonly genre: string | null; readonly untilMs: number }>();
   const remember = (film: string, inCatalog: Film | null): string | null => {
-    const genre = inCatalog && genreIdOf(inCatalog);
+    const genre = inCatalog && genreKeyOf(inCatalog);
     known.delete(film);
     known.set(film, { genre, untilMs: inCatalog === null ? clock.monotonicMs() + UNKNOWN_FILM_TTL_MS : Infinity });
     if (known.size > FILMS_MAX) known.delete(known.keys().next().value!);

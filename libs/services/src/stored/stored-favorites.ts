@@ -14,7 +14,7 @@ import {
   TriptychError,
 } from '@app/contracts';
 import type { ItemResult, ListStore, RowEvent, WriteReply } from '@app/list-store';
-import { genreSlug } from '@app/films';
+import { genreKey } from '@app/films';
 import { concatMap, defer, isObservable, map, type Observable } from 'rxjs';
 import type {
   FavoriteChange,
@@ -102,7 +102,7 @@ export function storedFavorites(
 
 function whereOf({ device, genre }: FavoritesPageRequest): ListRequest['where'] {
   if (device === undefined && genre === undefined) return undefined;
-  return { ...(device !== undefined && { device }), ...(genre !== undefined && { genre: genreSlug(genre) }) };
+  return { ...(device !== undefined && { device }), ...(genre !== undefined && { genre: genreKey(genre) }) };
 }
 
 function favoriteReply(reply: WriteReply): FavoriteReply {
