@@ -40,8 +40,8 @@ export interface FollowOptions {
 
 /** An option that only the offline queue sets. */
 export interface StepOptions extends FollowOptions {
-  /** Called before the listeners after every step of the stream, even if the list looks unchanged. */
-  readonly onStep?: (list: FollowedList, update: ListUpdate) => void;
+  /** Called before the listeners after every step of the stream, even if the list looks unchanged. `list` is null for a poll. */
+  readonly onStep?: (list: FollowedList | null, update: ListUpdate) => void;
 }
 
 interface Follower extends StepOptions {
@@ -198,7 +198,9 @@ export function makeFollow(
           // A poll has no event id to resume from, so the next stream starts with the whole list.
           list = new FollowedList();
           board.following('polling');
-          if (!signal.aborted) show({ items, changes: null });
+          if (signal.aborted) return;
+          followers.forEach(({ onStep }) => onStep && onStep(null, { items, changes: null }));
+          show({ items, changes: null });
         }),
       (error: ClientError) =>
         then(() => {

@@ -38,6 +38,8 @@ export const LIKELY = 2;
 export interface Entry extends QueuedChange {
   /** The film's entry that the user saw, or null if there was none or it was not known. */
   readonly base: Stamp | null;
+  /** Whether the device did not know if the film had an entry. */
+  readonly isBlind?: boolean | undefined;
   /** The list of favorites that the user saw. Null if it was not known, or if this device has changed it since. */
   readonly listBase: ListStamp | null;
   readonly doubt: Doubt;
@@ -92,17 +94,18 @@ export type Decision = 'send' | 'unsure' | 'done' | 'changed' | 'unknown';
  * @param theirs the film's entry on the server
  * @param isInPlace for a move, whether the film is already at the requested position
  */
-export function decide({ type, value, base, doubt }: Entry, theirs: Item | null, isInPlace: boolean): Decision {
+export function decide({ type, value, base, isBlind, doubt }: Entry, theirs: Item | null, isInPlace: boolean): Decision {
   const now = stampOf(theirs);
+  const different = isBlind && !base ? 'unknown' : 'changed';
   if (!theirs || !now) {
     if (type === 'remove') return 'done';
-    if (base || type === 'move') return 'changed';
+    if (base || type === 'move') return different;
     return doubt === NONE ? 'send' : doubt === LIKELY ? 'unknown' : 'unsure';
   }
   const isSame = !!base && base.written === now.written;
   if (type === 'add' && !isSame) return 'done';
   if (type === 'set' ? valueOf(theirs) === value && !isSame : type !== 'remove' && isInPlace) return 'done';
-  if (!isSame) return 'changed';
+  if (!isSame) return different;
   if (base.position && now.position) return base.position === now.position ? 'send' : 'changed';
   // Without both positions, a move by another device cannot be seen.
   return doubt === NONE || !('addedAt' in theirs) ? 'send' : 'unsure';

@@ -1,24 +1,38 @@
 /** What this device last saw on the server. It serves reads while offline, and is the base of new changes. */
-import type { Bookmark, Rating } from '../api-types.js';
+import type { Bookmark, Favorite, Rating } from '../api-types.js';
 import type { Cancel, ClientClock } from '../core/index.js';
-import type { Change } from '../core/followed-list.js';
+import { type Change, isSameList } from '../core/followed-list.js';
 import { parsed } from '../outcome.js';
-import type { ListState } from './conflict-rule.js';
+import type { ListState, Placed } from './conflict-rule.js';
 import type { QueueStorage } from './interfaces.js';
 import { type ShownChange, shows, withChanges } from './overlay.js';
 
 export type Mark = Bookmark | Rating;
 export type MarkList = 'bookmarks' | 'ratings';
 
-/** Number of films per list whose bookmark or rating is remembered. */
+/** Number of films per list whose entry is remembered individually. */
 const MARKS_MAX = 2_000;
 /** A long list is expensive to store, so changes in quick succession are stored together. */
 const SAVE_AFTER_MS = 200;
 
+const withoutFilm = <Item extends Mark | Favorite>({ film: _film, ...rest }: Item): Item => rest as Item;
+
+/** What a response says about favorites: the whole list, or some films' entries, with null for an absent film. */
+export type Reading = readonly Favorite[] | Map<string, Favorite | null>;
+
 export class KnownLists {
   /** Null means that the film is known to have no value. The least recently seen film comes first. */
   readonly marks: Readonly<Record<MarkList, Map<string, Mark | null>>> = { bookmarks: new Map(), ratings: new Map() };
+  /** Entries of favorites that were seen individually. Empty once the whole list is known. */
+  readonly glimpsed = new Map<string, Favorite | null>();
+  /** Increases with everything that outdates a read in progress. */
+  revision = 0;
   private served: ListState | null = null;
+  /** A read that differs from a live stream. It is stored but not shown, because the stream would never correct a stale read. */
+  private ahead: ListState | null = null;
+  /** The last access to the storage, while it is in progress. */
+  private pending: Promise<unknown> | null = null;
+  private isStored = false;
   /** Acknowledged changes that `served` does not show yet. */
   private acknowledged: ShownChange[] = [];
   private merged: ListState | null = null;
@@ -32,26 +46,27 @@ export class KnownLists {
 
   /** Null until the list has been seen. The same object is returned until the list changes. */
   get favorites(): ListState | null {
-    const { served, acknowledged } = this;
-    if (!served || acknowledged.length === 0) return served;
-    if (!this.merged) {
-      const changed = new Set(acknowledged.map(({ filmId }) => filmId));
-      const items = withChanges(served.items, acknowledged, undefined);
-      this.merged = {
-        version: null,
-        items: items.map((item) => (changed.has(item.filmId) ? { ...item, position: undefined } : item)),
-      };
-    }
-    return this.merged;
+    return (this.merged = this.merged || this.withAcknowledged(this.served));
+  }
+
+  /** Returns null if the film is known to be absent, and undefined if nothing is known about it. */
+  favoriteOf(film: string): Placed | null | undefined {
+    const list = this.withAcknowledged(this.ahead) || this.favorites;
+    return list ? list.items.find(({ filmId }) => filmId === film) || null : this.glimpsed.get(film);
   }
 
   /** Damaged contents are ignored, because the server has the same data. */
-  async load(): Promise<void> {
+  load(): Promise<unknown> {
+    return this.inTurn(() => this.readStored());
+  }
+
+  private async readStored(): Promise<void> {
     try {
-      const { favorites, marks } = parsed((await this.storage.getItem(this.key)) || '');
+      const { favorites, marks, glimpsed = [] } = parsed((await this.storage.getItem(this.key)) || '');
       const isIntact = (item: any): boolean =>
         typeof item.filmId === 'string' && typeof item.addedAt === 'string' && !!item.addedFrom;
       if (!this.served && favorites && favorites.items.every(isIntact)) this.served = favorites;
+      for (const [film, item] of this.served ? [] : glimpsed) if (item === null || isIntact(item)) this.glimpsed.set(film, item);
       for (const list of ['bookmarks', 'ratings'] as const) {
         for (const [film, mark] of marks[list]) {
           if (!this.marks[list].has(film) && (mark === null || mark.filmId === film)) this.marks[list].set(film, mark);
@@ -66,15 +81,44 @@ export class KnownLists {
   sawFavorites(list: ListState, changes: readonly Change[] | null = null): void {
     const heard = new Set((changes || []).map(({ filmId }) => filmId));
     this.served = list;
+    this.ahead = null;
+    this.glimpsed.clear();
+    this.revision++;
     this.keep(
       this.acknowledged.filter((change) => !shows(list.items, change) && !(change.type === 'move' && heard.has(change.filmId))),
     );
+  }
+
+  /** @param isLive whether a stream is keeping the list current */
+  read(reading: Reading, isLive: boolean): void {
+    const before = this.ahead || this.served;
+    let items: readonly Placed[];
+    if (!(reading instanceof Map)) items = reading;
+    else if (!before) return reading.forEach((item, film) => this.glimpse(film, item));
+    else {
+      const byFilm = new Map(before.items.map((item) => [item.filmId, item]));
+      reading.forEach((item, film) => {
+        if (item && Object(byFilm.get(film)).addedAt === item.addedAt) return;
+        byFilm.delete(film);
+        if (item) byFilm.set(film, item);
+      });
+      items = [...byFilm.values()];
+    }
+    // A read has no version and no positions, so it must not replace an equal list that has them.
+    if (before && isSameList(before.items.map(withoutFilm), items.map(withoutFilm)))
+      return void (this.isStored || this.saveSoon());
+    if (!isLive) return this.sawFavorites({ items, version: null });
+    this.ahead = { items, version: null };
+    this.saveSoon();
   }
 
   /** Shows a change until the server's list does, or until `forget` is called. */
   acknowledge(change: ShownChange): void {
     const others = this.acknowledged.filter(({ filmId }) => filmId !== change.filmId || change.type === 'move');
     const isShown = !!this.served && others.length === 0 && shows(this.served.items, change);
+    if (isShown) this.ahead = null;
+    if (isShown) this.revision++;
+    if (!this.served) this.glimpse(change.filmId, change.favorite || null);
     this.keep(isShown ? others : [...others, change]);
   }
 
@@ -87,16 +131,15 @@ export class KnownLists {
   }
 
   sawMark(list: MarkList, film: string, mark: Mark | null): void {
-    const marks = this.marks[list];
-    marks.delete(film);
-    marks.set(film, mark && (({ film: _film, ...rest }) => rest)(mark));
-    if (marks.size > MARKS_MAX) marks.delete(marks.keys().next().value!);
-    this.saveSoon();
+    this.remember(this.marks[list], film, mark);
   }
 
   /** Forgets everything but the followed list, and deletes the stored copy. */
   async clear(): Promise<void> {
     this.keep([]);
+    this.revision++;
+    this.ahead = null;
+    this.glimpsed.clear();
     this.marks.bookmarks.clear();
     this.marks.ratings.clear();
     await this.unsave();
@@ -106,21 +149,52 @@ export class KnownLists {
   async unsave(): Promise<void> {
     if (this.cancelSave) this.cancelSave();
     this.cancelSave = null;
-    await this.storage.removeItem(this.key);
+    this.isStored = false;
+    await this.inTurn(async () => this.storage.removeItem(this.key));
   }
 
   /** Stores any unsaved state now. A failure loses only the ability to read the lists offline after a restart. */
-  save(): void {
-    if (!this.cancelSave) return;
+  async save(): Promise<void> {
+    if (!this.cancelSave) return void (await this.pending);
     this.cancelSave();
     this.cancelSave = null;
-    const { bookmarks, ratings } = this.marks;
-    const text = JSON.stringify({ favorites: this.favorites, marks: { bookmarks: [...bookmarks], ratings: [...ratings] } });
-    (async () => this.storage.setItem(this.key, text))().catch(() => {});
+    this.isStored = true;
+    await this.inTurn(async () => {
+      const favorites = this.withAcknowledged(this.ahead) || this.favorites;
+      const marks = { bookmarks: [...this.marks.bookmarks], ratings: [...this.marks.ratings] };
+      await this.storage.setItem(this.key, JSON.stringify({ favorites, marks, glimpsed: [...this.glimpsed] }));
+    }).catch(() => (this.isStored = false));
+  }
+
+  /** Keeps accesses to an asynchronous storage in order. An access starts at once if it can, because the page may be closing. */
+  private inTurn(access: () => Promise<unknown>): Promise<unknown> {
+    const result = this.pending ? this.pending.then(access) : access();
+    const end = (): void => void (this.pending === pending && (this.pending = null));
+    const pending: Promise<void> = (this.pending = result.then(end, end));
+    return result;
+  }
+
+  private withAcknowledged(list: ListState | null): ListState | null {
+    const { acknowledged } = this;
+    if (!list || acknowledged.length === 0) return list;
+    const changed = new Set(acknowledged.map(({ filmId }) => filmId));
+    const items = withChanges(list.items, acknowledged, undefined);
+    return { version: null, items: items.map((item) => (changed.has(item.filmId) ? { ...item, position: undefined } : item)) };
+  }
+
+  private glimpse(film: string, item: Favorite | null): void {
+    this.remember(this.glimpsed, film, item);
+  }
+
+  private remember<Item extends Mark | Favorite>(items: Map<string, Item | null>, film: string, item: Item | null): void {
+    items.delete(film);
+    items.set(film, item && withoutFilm(item));
+    if (items.size > MARKS_MAX) items.delete(items.keys().next().value!);
+    this.saveSoon();
   }
 
   private saveSoon(): void {
-    this.cancelSave = this.cancelSave || this.clock.after(SAVE_AFTER_MS, () => this.save());
+    this.cancelSave = this.cancelSave || this.clock.after(SAVE_AFTER_MS, () => void this.save());
   }
 
   private keep(acknowledged: ShownChange[]): void {

@@ -178,7 +178,13 @@ describe('a later change by another device', () => {
     ],
     ['a rating after a rating', ({ ratings }) => ratings.set('a', 5), 'PUT ratings/a', 'abc', 'changed held'],
     ['a rating after its removal', ({ ratings }) => ratings.set('a', 5), 'DELETE ratings/a', 'abc', 'changed held'],
-    ['a first rating after a rating', ({ ratings }) => ratings.set('b', 5), 'PUT ratings/b', 'abc', 'changed held'],
+    [
+      'a rating of a film whose rating was never read',
+      ({ ratings }) => ratings.set('b', 5),
+      'PUT ratings/b',
+      'abc',
+      'unknown held',
+    ],
     ['a first rating after an erasure', ({ ratings }) => ratings.set('b', 5), 'POST erase', '', 'unknown held'],
     ['the removal of a rating after a rating', ({ ratings }) => ratings.remove('a'), 'PUT ratings/a', 'abc', 'changed held'],
   ])('%s', async (_, change, requests, films, conflict) => {

@@ -7,7 +7,7 @@ import { ClientError, mistake } from '../client-error.js';
 import { isSameList } from '../core/followed-list.js';
 import type { Favorites, ListOptions, Marks } from '../interfaces.js';
 import type { OfflineClient, OfflineOptions, QueuedChange } from './interfaces.js';
-import type { Mark, MarkList } from './known-lists.js';
+import type { Mark, MarkList, Reading } from './known-lists.js';
 import { type NewChange, openOfflineQueue } from './offline-queue.js';
 import { favoriteOf, fieldOf, markOf, queuedMarks, withChanges } from './overlay.js';
 import type { OfflinePorts } from './ports.js';
@@ -20,10 +20,27 @@ const LOCAL = 'local:';
 const isOutage = ({ advice, code }: ClientError): boolean =>
   (advice === 'retry' && code !== 'ABORTED') || code === 'NOT_A_GATEWAY';
 
+/** @param asked films that are absent unless they are among the items */
+const entriesOf = (items: readonly Favorite[], asked: readonly string[] = []): Reading =>
+  new Map<string, Favorite | null>([
+    ...asked.map((film) => [film, null] as const),
+    ...items.map((item) => [item.filmId, item] as const),
+  ]);
+
 /** @throws ClientError if an option is invalid */
 export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, options: OfflineOptions): OfflineClient {
   const { client, device } = parts;
-  const { queue, known, loaded, enqueue, reload, onChange, erased, close } = openOfflineQueue(parts, offline, options);
+  const {
+    queue,
+    known,
+    loaded,
+    enqueue,
+    learn: learnFavorites,
+    reload,
+    onChange,
+    erased,
+    close,
+  } = openOfflineQueue(parts, offline, options);
 
   const write = async (change: NewChange, { signal }: CallOptions = {}): Promise<QueuedChange> => {
     checkId(change.filmId, 'film');
@@ -59,17 +76,37 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
   const knownItems = (): readonly Favorite[] | undefined =>
     known.favorites ? known.favorites.items.map(({ position: _position, ...item }) => item) : undefined;
   const isQueued = (): boolean => queue.status.changes.some(({ list }) => list === 'favorites');
-  /** A device that has never seen the list shows only its own changes. */
+  const glimpsed = (): Favorite[] => [...known.glimpsed.values()].filter(Boolean) as Favorite[];
+  /** A device that has never seen the whole list shows the films that it has seen, and its own changes. */
   const localItems = (): readonly Favorite[] | undefined =>
-    knownItems() || (isQueued() && queue.status.isDelayed ? [] : undefined);
+    knownItems() || (isQueued() && queue.status.isDelayed ? glimpsed() : undefined);
   const shownItem = (change: QueuedChange): Favorite =>
-    (knownItems() || []).find(({ filmId }) => filmId === change.filmId) || favoriteOf(change, device);
+    (knownItems() || glimpsed()).find(({ filmId }) => filmId === change.filmId) || favoriteOf(change, device);
 
   const all: Favorites['all'] = async (given) =>
-    withChanges(...(await read(given, (each) => client.favorites.all(each), localItems)), device);
+    withChanges(
+      ...(await read(
+        given,
+        (each) =>
+          learnFavorites(
+            () => client.favorites.all(each),
+            (items) => items.slice(),
+          ),
+        localItems,
+      )),
+      device,
+    );
 
   const getMany: Favorites['getMany'] = async (films, given) => {
-    const [items, changes] = await read(given, (each) => client.favorites.getMany(films, each), localItems);
+    const [items, changes] = await read(
+      given,
+      (each) =>
+        learnFavorites(
+          () => client.favorites.getMany(films, each),
+          (found) => entriesOf(found, films),
+        ),
+      () => localItems() || (films.every((film) => known.glimpsed.has(film)) ? glimpsed() : undefined),
+    );
     const byFilm = new Map(withChanges(items, changes, device).map((item) => [item.filmId, item]));
     return films.map((film) => byFilm.get(film)!).filter(Boolean);
   };
@@ -84,6 +121,18 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
     return { items: found.slice(start, end), nextCursor: end < found.length ? LOCAL + end : null, total: found.length };
   };
 
+  /** The pages that have been read in sequence from the start of the list. */
+  let paged: FavoritesPage | null = null;
+  const readingOf = (page: FavoritesPage, { cursor, genre, device: from, sort, order }: ListOptions): Reading => {
+    const earlier = !cursor ? [] : paged && paged.nextCursor === cursor && paged.items;
+    if (!earlier || genre || from || sort === 'added' || sort === 'title' || order === 'desc') return entriesOf(page.items);
+    const films = new Set(page.items.map(({ filmId }) => filmId));
+    const items = [...earlier.filter(({ filmId }) => !films.has(filmId)), ...page.items];
+    paged = page.nextCursor ? { ...page, items } : null;
+    // The earlier pages may be old, so they do not replace a list that is known.
+    return paged || (cursor && known.favorites) ? entriesOf(page.items) : items;
+  };
+
   const list: Favorites['list'] = async (given = {}) => {
     const { cursor, genre, sort, limit } = given;
     if (limit !== undefined) checkNumber(limit, 'limit', 1, 500);
@@ -93,7 +142,11 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
     if (isLocal && (cursor || isQueued())) return pageOf(await all(given), given);
     const [page, changes] = await read(
       given,
-      (each) => client.favorites.list(each),
+      (each) =>
+        learnFavorites(
+          () => client.favorites.list(each),
+          (found) => readingOf(found, given),
+        ),
       () => {
         const items = isLocal ? knownItems() : undefined;
         return items && pageOf(items, given);
@@ -236,8 +289,21 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
       move: async (filmId, position, given) =>
         shownItem(await write({ list: 'favorites', type: 'move', filmId, position }, given)),
       remove: async (filmId, given) => void (await write({ list: 'favorites', type: 'remove', filmId }, given)),
-      batch: (changes, given) => afterQueue(() => client.favorites.batch(changes, given)),
-      clear: (given) => afterQueue(() => client.favorites.clear(given)),
+      batch: (changes, given) =>
+        afterQueue(() =>
+          learnFavorites(
+            () => client.favorites.batch(changes, given),
+            (results) =>
+              new Map(results.map(({ filmId, result, favorite }) => [filmId, (result !== 'removed' && favorite) || null])),
+          ),
+        ),
+      clear: (given) =>
+        afterQueue(() =>
+          learnFavorites(
+            () => client.favorites.clear(given),
+            () => [],
+          ),
+        ),
       has: async (film, given) => !!(await get(film, given)),
       ...{ get, getMany, list, all, follow },
     },

@@ -2,12 +2,13 @@
 import type { Favorite } from '../api-types.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
+import { isSameList } from '../core/followed-list.js';
 import type { Cancel } from '../core/index.js';
 import { newSignal } from '../signal.js';
 import { callSafely } from '../status-board.js';
 import { type Entry, type ListStamp, type ListState, listStampOf, NONE, stampOf } from './conflict-rule.js';
 import type { OfflineOptions, OfflineQueue, QueuedChange, QueueStatus } from './interfaces.js';
-import { KnownLists, type Mark } from './known-lists.js';
+import { KnownLists, type Mark, type Reading } from './known-lists.js';
 import type { OfflinePorts } from './ports.js';
 import { withEntry, withoutConflict } from './queue-edits.js';
 import { changeOf, EMPTY } from './queue-state.js';
@@ -17,6 +18,8 @@ import type { RunEnvironment } from './send-run.js';
 import { makeSender } from './sender.js';
 
 const CHANGES_MAX = 1_000;
+/** How long after the start a read of the whole list waits for the stream, which also has the list's version. */
+const FIRST_STEP_MS = 1_000;
 /** How long an acknowledged change may take to appear in the followed list, for each state of the stream. */
 const SHOWN_MS: Readonly<Record<string, number>> = { live: 5_000, polling: 20_000 };
 
@@ -29,6 +32,8 @@ export interface QueueParts {
   readonly loaded: Promise<unknown>;
   /** Resolves once the change is stored. Rejects with QUEUE_FULL or STORAGE_FAILED. */
   readonly enqueue: (change: NewChange) => Promise<QueuedChange>;
+  /** Makes a request, and stores what its result says about the favorites. */
+  readonly learn: <Result>(call: () => Promise<Result>, readingOf: (result: Result) => Reading) => Promise<Result>;
   /** Reads what other windows have queued. */
   readonly reload: () => Promise<unknown>;
   /** Calls `listener` whenever the queue or the known list may have changed. */
@@ -140,11 +145,18 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     const { list, filmId } = asked;
     const { favorites } = known;
     if (favorites && !listStamps.has(favorites)) listStamps.set(favorites, listStampOf(favorites));
-    const seen =
-      list === 'favorites' ? favorites && favorites.items.find((item) => item.filmId === filmId) : known.marks[list].get(filmId);
+    const seen = list === 'favorites' ? known.favoriteOf(filmId) : known.marks[list].get(filmId);
     const change = changeOf({ ...asked, id: `${window}.${++count}`, madeAt: offline.now() });
     const listBase = favorites && listStamps.get(favorites)!;
-    const entry: Entry = { ...change, base: stampOf(seen), listBase, doubt: NONE, wasSent: false, isUnsure: false };
+    const entry: Entry = {
+      ...change,
+      base: stampOf(seen),
+      isBlind: seen === undefined,
+      listBase,
+      doubt: NONE,
+      wasSent: false,
+      isUnsure: false,
+    };
     if (!sender.isDelayed) madeMs.set(entry.id, clock.monotonicMs());
     let isFull = false;
     const saved = store.save((state) => {
@@ -160,23 +172,37 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   };
 
   // The stream keeps the known list current, so that a change is based on what the user sees.
-  let streamed: readonly Favorite[] = [];
-  parts.follow(
-    ({ items }) => {
-      if (items !== streamed) known.sawFavorites({ items, version: null });
+  let isStreamed = false;
+  let endWait: () => void;
+  const firstStep = new Promise<void>((resolve) => (endWait = resolve));
+  parts.follow(notify, {
+    signal,
+    onStep(list, { items, changes }) {
+      isStreamed = !!list;
+      if (list) known.sawFavorites(stateOf(list, items), changes);
+      else if (known.favorites && isSameList(known.favorites.items, items)) known.read(items, false);
+      else known.sawFavorites({ items, version: null });
+      endWait();
       notify();
     },
-    {
-      signal,
-      onStep(list, { items, changes }) {
-        streamed = items;
-        known.sawFavorites(stateOf(list, items), changes);
-      },
-    },
-  );
+  });
+
+  const learn: QueueParts['learn'] = async (call, readingOf) => {
+    const { revision } = known;
+    const result = await call();
+    const reading = readingOf(result);
+    if (revision === known.revision) known.read(reading, isStreamed && board.status().following === 'live');
+    notify();
+    if (!(reading instanceof Map) && board.status().following !== 'off') await firstStep;
+    await known.save();
+    return result;
+  };
+
   const stops = [
+    clock.after(FIRST_STEP_MS, () => endWait()),
+    () => endWait(),
     ports.onWake(() => {
-      known.save();
+      void known.save();
       send();
     }),
     board.listen((_, activity) => activity && activity.type === 'following' && isLoaded && send()),
@@ -232,14 +258,14 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   };
 
   return {
-    ...{ queue, known, loaded, enqueue, reload, onChange },
+    ...{ queue, known, loaded, enqueue, learn, reload, onChange },
     async erased(erasedAt) {
       if (known.favorites && known.favorites.items.length > 0) known.sawFavorites({ items: [], version: null });
       await known.clear().catch(() => {});
       await store.record((state) => ({ ...state, erasedAt }));
     },
     close() {
-      known.save();
+      void known.save();
       closing.abort();
       [...stops, ...timers].forEach((stop) => stop());
     },

@@ -14,7 +14,10 @@ export function withEntry(state: QueueState, entry: Entry, changesMax: number): 
   return {
     ...state,
     // The user saw the earlier queued change, not any later state of the server.
-    changes: [...changes, earlier ? { ...entry, base: earlier.base, isUnsure: earlier.isUnsure } : entry],
+    changes: [
+      ...changes,
+      earlier ? { ...entry, base: earlier.base, isBlind: earlier.isBlind, isUnsure: earlier.isUnsure } : entry,
+    ],
     conflicts: state.conflicts.filter(({ change, isApplied }) => isApplied || !isSameFilm(change, entry)),
   };
 }

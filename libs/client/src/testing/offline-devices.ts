@@ -71,6 +71,8 @@ export class Device {
   /** The films that the application's listener last received. */
   shown: string | null = null;
   canStream = true;
+  /** How long the stream's events take to arrive. */
+  streamMs = LATENCY_MS;
   /** Called when a write arrives at the cluster, before it takes effect. */
   onWrite: (request: HttpRequest) => Fault | void = () => {};
   #isOnline = true;
@@ -154,7 +156,7 @@ export class Device {
           if (!this.#isOnline || !this.canStream) return cut();
           this.#streams.add(cut);
           handlers.opened({});
-          unwatch = cluster.stream((text) => clock.after(LATENCY_MS, () => isOpen && handlers.text(text)));
+          unwatch = cluster.stream((text) => clock.after(this.streamMs, () => isOpen && handlers.text(text)));
         });
         return close;
       },
