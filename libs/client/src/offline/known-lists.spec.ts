@@ -90,6 +90,16 @@ describe('what a device has read before it closes', () => {
     expect(await films()).toBe(shown);
   });
 
+  it('does not replace the followed list, because it may be stale', async () => {
+    const { world, tv, films } = start(10);
+    await world.advance(500);
+    tv.streamMs = NEVER_MS;
+    tv.setOnline(false);
+    tv.setOnline(true);
+    world.cluster.respond = () => ({ kind: 'answer', status: 200, headers: {}, body: '{"items":[],"nextCursor":null}' });
+    expect([await films(), tv.shown]).toEqual(['', 'abc']);
+  });
+
   it('is not overwritten by an earlier, slower write to the storage', async () => {
     const stored = new Map<string, string>();
     const delaysMs = [1_000];

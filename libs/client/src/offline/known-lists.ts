@@ -28,7 +28,7 @@ export class KnownLists {
   /** Increases with everything that outdates a read in progress. */
   revision = 0;
   private served: ListState | null = null;
-  /** A read that differs from a live stream. It is stored but not shown, because the stream would never correct a stale read. */
+  /** A read that differs from the stream. `follow` does not show it, because the stream would never correct a stale read. */
   private ahead: ListState | null = null;
   /** The last access to the storage, while it is in progress. */
   private pending: Promise<unknown> | null = null;
@@ -49,32 +49,36 @@ export class KnownLists {
     return (this.merged = this.merged || this.withAcknowledged(this.served));
   }
 
+  /** Like `favorites`, but includes the reads that the stream has not confirmed. */
+  get latest(): ListState | null {
+    return this.withAcknowledged(this.ahead) || this.favorites;
+  }
+
   /** Returns null if the film is known to be absent, and undefined if nothing is known about it. */
   favoriteOf(film: string): Placed | null | undefined {
-    const list = this.withAcknowledged(this.ahead) || this.favorites;
+    const list = this.latest;
     return list ? list.items.find(({ filmId }) => filmId === film) || null : this.glimpsed.get(film);
   }
 
   /** Damaged contents are ignored, because the server has the same data. */
   load(): Promise<unknown> {
-    return this.inTurn(() => this.readStored());
-  }
-
-  private async readStored(): Promise<void> {
-    try {
-      const { favorites, marks, glimpsed = [] } = parsed((await this.storage.getItem(this.key)) || '');
-      const isIntact = (item: any): boolean =>
-        typeof item.filmId === 'string' && typeof item.addedAt === 'string' && !!item.addedFrom;
-      if (!this.served && favorites && favorites.items.every(isIntact)) this.served = favorites;
-      for (const [film, item] of this.served ? [] : glimpsed) if (item === null || isIntact(item)) this.glimpsed.set(film, item);
-      for (const list of ['bookmarks', 'ratings'] as const) {
-        for (const [film, mark] of marks[list]) {
-          if (!this.marks[list].has(film) && (mark === null || mark.filmId === film)) this.marks[list].set(film, mark);
+    return this.inTurn(async () => {
+      try {
+        const { favorites, marks, glimpsed = [] } = parsed((await this.storage.getItem(this.key)) || '');
+        const isIntact = (item: any): boolean =>
+          typeof item.filmId === 'string' && typeof item.addedAt === 'string' && !!item.addedFrom;
+        if (!this.served && favorites && favorites.items.every(isIntact)) this.served = favorites;
+        for (const [film, item] of this.served ? [] : glimpsed)
+          if (item === null || isIntact(item)) this.glimpsed.set(film, item);
+        for (const list of ['bookmarks', 'ratings'] as const) {
+          for (const [film, mark] of marks[list]) {
+            if (!this.marks[list].has(film) && (mark === null || mark.filmId === film)) this.marks[list].set(film, mark);
+          }
         }
+      } catch {
+        // Nothing is stored.
       }
-    } catch {
-      // Nothing is stored.
-    }
+    });
   }
 
   /** @param changes the events that led to this state, if it came from the stream */
@@ -89,12 +93,12 @@ export class KnownLists {
     );
   }
 
-  /** @param isLive whether a stream is keeping the list current */
-  read(reading: Reading, isLive: boolean): void {
+  /** @param isStreamed whether the followed list came from a stream, which sends only changes, even when it resumes */
+  read(reading: Reading, isStreamed: boolean): void {
     const before = this.ahead || this.served;
     let items: readonly Placed[];
     if (!(reading instanceof Map)) items = reading;
-    else if (!before) return reading.forEach((item, film) => this.glimpse(film, item));
+    else if (!before) return reading.forEach((item, film) => this.remember(this.glimpsed, film, item));
     else {
       const byFilm = new Map(before.items.map((item) => [item.filmId, item]));
       reading.forEach((item, film) => {
@@ -107,7 +111,7 @@ export class KnownLists {
     // A read has no version and no positions, so it must not replace an equal list that has them.
     if (before && isSameList(before.items.map(withoutFilm), items.map(withoutFilm)))
       return void (this.isStored || this.saveSoon());
-    if (!isLive) return this.sawFavorites({ items, version: null });
+    if (!isStreamed) return this.sawFavorites({ items, version: null });
     this.ahead = { items, version: null };
     this.saveSoon();
   }
@@ -118,7 +122,7 @@ export class KnownLists {
     const isShown = !!this.served && others.length === 0 && shows(this.served.items, change);
     if (isShown) this.ahead = null;
     if (isShown) this.revision++;
-    if (!this.served) this.glimpse(change.filmId, change.favorite || null);
+    if (!this.served) this.remember(this.glimpsed, change.filmId, change.favorite || null);
     this.keep(isShown ? others : [...others, change]);
   }
 
@@ -160,7 +164,7 @@ export class KnownLists {
     this.cancelSave = null;
     this.isStored = true;
     await this.inTurn(async () => {
-      const favorites = this.withAcknowledged(this.ahead) || this.favorites;
+      const favorites = this.latest;
       const marks = { bookmarks: [...this.marks.bookmarks], ratings: [...this.marks.ratings] };
       await this.storage.setItem(this.key, JSON.stringify({ favorites, marks, glimpsed: [...this.glimpsed] }));
     }).catch(() => (this.isStored = false));
@@ -180,10 +184,6 @@ export class KnownLists {
     const changed = new Set(acknowledged.map(({ filmId }) => filmId));
     const items = withChanges(list.items, acknowledged, undefined);
     return { version: null, items: items.map((item) => (changed.has(item.filmId) ? { ...item, position: undefined } : item)) };
-  }
-
-  private glimpse(film: string, item: Favorite | null): void {
-    this.remember(this.glimpsed, film, item);
   }
 
   private remember<Item extends Mark | Favorite>(items: Map<string, Item | null>, film: string, item: Item | null): void {

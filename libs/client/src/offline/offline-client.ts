@@ -73,13 +73,13 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
     return [result, [...before.filter(({ id }) => !others.has(id)), ...changes]];
   };
 
-  const knownItems = (): readonly Favorite[] | undefined =>
-    known.favorites ? known.favorites.items.map(({ position: _position, ...item }) => item) : undefined;
+  const knownItems = (state = known.latest): readonly Favorite[] | undefined =>
+    state ? state.items.map(({ position: _position, ...item }) => item) : undefined;
   const isQueued = (): boolean => queue.status.changes.some(({ list }) => list === 'favorites');
   const glimpsed = (): Favorite[] => [...known.glimpsed.values()].filter(Boolean) as Favorite[];
   /** A device that has never seen the whole list shows the films that it has seen, and its own changes. */
-  const localItems = (): readonly Favorite[] | undefined =>
-    knownItems() || (isQueued() && queue.status.isDelayed ? glimpsed() : undefined);
+  const localItems = (state = known.latest): readonly Favorite[] | undefined =>
+    knownItems(state) || (isQueued() && queue.status.isDelayed ? glimpsed() : undefined);
   const shownItem = (change: QueuedChange): Favorite =>
     (knownItems() || glimpsed()).find(({ filmId }) => filmId === change.filmId) || favoriteOf(change, device);
 
@@ -166,7 +166,7 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
     if (typeof listener !== 'function') throw mistake('the listener must be a function');
     let last: readonly Favorite[] | null = null;
     const update = (): void => {
-      const base = localItems();
+      const base = localItems(known.favorites);
       const items = base && withChanges(base, queue.status.changes, device);
       if (!items || (last && isSameList(last, items))) return;
       last = items;

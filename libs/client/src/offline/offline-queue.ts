@@ -173,7 +173,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
 
   // The stream keeps the known list current, so that a change is based on what the user sees.
   let isStreamed = false;
-  let endWait: () => void;
+  let endWait!: () => void;
   const firstStep = new Promise<void>((resolve) => (endWait = resolve));
   parts.follow(notify, {
     signal,
@@ -191,7 +191,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     const { revision } = known;
     const result = await call();
     const reading = readingOf(result);
-    if (revision === known.revision) known.read(reading, isStreamed && board.status().following === 'live');
+    if (revision === known.revision) known.read(reading, isStreamed);
     notify();
     if (!(reading instanceof Map) && board.status().following !== 'off') await firstStep;
     await known.save();
@@ -199,8 +199,8 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   };
 
   const stops = [
-    clock.after(FIRST_STEP_MS, () => endWait()),
-    () => endWait(),
+    clock.after(FIRST_STEP_MS, endWait),
+    endWait,
     ports.onWake(() => {
       void known.save();
       send();
