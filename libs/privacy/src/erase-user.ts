@@ -1,6 +1,6 @@
 /**
- * Erases a user. The erasure is recorded before anything is removed, so that no state of the cluster lacks data without the
- * record that keeps a restore from putting the data back. A retry is a new erasure, which needs no token.
+ * Erases a user. The erasure is recorded before anything is removed, so that removed data always has a record that
+ * prevents a restore from bringing it back. A retry is a new erasure, which needs no token.
  */
 import {
   catchError,
@@ -73,7 +73,7 @@ export interface ErasedUsers {
 
 const USERS_AT_ONCE = 8;
 const BATCH_USERS = 200;
-/** After this many failures, the cluster is taken to be unavailable. */
+/** After this many failures, the cluster is considered unavailable. */
 const FAILURES_MAX = 20;
 
 /** Erases several users, and emits the results. Starts no further erasure once the signal is aborted, or after 20 failures. */
@@ -113,7 +113,7 @@ function record({ store }: ErasePorts, erasure: OpenErasure, context: NextContex
   );
 }
 
-/** Takes the steps that an erase does not fail without. */
+/** Runs the best-effort steps. Their failure does not fail the erasure. */
 function finish(ports: ErasePorts, erasure: OpenErasure, keys: readonly RowKey[], context: NextContext): Observable<unknown> {
   const deadlineMs = ports.clock.monotonicMs() + OPTIONAL_STEPS_MS;
   const briefly = (): CallContext => {
@@ -131,7 +131,7 @@ function finish(ports: ErasePorts, erasure: OpenErasure, keys: readonly RowKey[]
 }
 
 /**
- * Tells the replicas of the user's rows the time of the erasure, by a removal of an item that does not exist. Otherwise, a
+ * Advances the clocks of the user's replicas to the time of the erasure, by removing a nonexistent item. Otherwise, a
  * replica whose clock is behind could date the user's next add before the erasure, and a sweep would remove it.
  */
 function advanceClocks(

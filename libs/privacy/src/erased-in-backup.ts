@@ -1,5 +1,5 @@
 /**
- * Decides which items of a backup belong to erased users. The backup's own records tell where it stands in relation to an erasure:
+ * Decides which items of a backup belong to erased users. The backup's own records show whether it predates an erasure:
  *
  *     the backup lacks the erasure        it is older, so all of the user's items are left out
  *     the erasure is open in the backup   the items dated before the erasure are left out, as a sweep would remove them
@@ -77,7 +77,7 @@ export class ErasedInBackup {
   }
 
   /**
-   * Leaves out the erased ones among items that were written after this state of the backup, and removed before a later one.
+   * Filters erased items out of `written`: the items added after this state of the backup and removed before a later state.
    * @param later the erasures in that later state
    */
   without(key: RowKey, written: readonly Item[], later: ErasedInBackup): Item[] {

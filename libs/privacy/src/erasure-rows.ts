@@ -20,7 +20,7 @@ export interface OpenErasure extends Erasure {
   readonly id: string;
 }
 
-/** The largest difference between two clocks of a cluster for which Triptych allows. */
+/** The maximum clock skew that Triptych tolerates within a cluster. */
 export const CLOCK_SKEW_MAX_MS = 60_000;
 
 const rowsNamed = (name: string, count: number): readonly RowKey[] =>
@@ -44,8 +44,8 @@ export const openValue = (user: string, wallMs: number): Uint8Array => encode({ 
 export const recordIn = ({ item, value }: Item): Erasure => ({ user: item, erasedAtMs: decode(value).erasedAtMs });
 
 /**
- * Other nodes do not follow a clock that is far ahead, so they would date new items before such a time, and a sweep would remove
- * them. The time of the erasing process is used instead.
+ * Uses the time of the erasing process if the store's clock was far ahead. Other nodes do not follow such a clock, so they would
+ * date new items before the erasure, and a sweep would remove those items.
  */
 export function openErasureIn({ item, value, writtenAtMs }: Item): OpenErasure {
   const { user, wallMs } = decode(value);

@@ -35,8 +35,8 @@ const ENTRIES: Readonly<Record<(typeof BUILT_IN_LIST_TABLES)[number], (fields: F
 };
 
 /**
- * Yields the document in pieces that may be joined by line breaks, and holds one list in memory at a time. The last piece closes the document, so an export that
- * fails is never valid JSON.
+ * Yields the document in pieces that may be joined by line breaks, and holds one list in memory at a time. The last piece
+ * closes the document, so a failed export is never valid JSON.
  * @throws any error from the store
  */
 export async function* exportUser(ports: ExportPorts, user: string): AsyncGenerator<string> {

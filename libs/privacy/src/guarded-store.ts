@@ -1,10 +1,10 @@
 /**
  * Applies the rules that export and erasure need from every writer. An add that finds an existing item is
- * checked afterwards (repeated-adds.ts). Three kinds of write do something first:
+ * checked afterwards (repeated-adds.ts). Three kinds of write need a preliminary step:
  *
  * - The first write to a declared list in this process registers the list (list-registry.ts).
  * - The retry of an add is rejected if its user has been erased since the first attempt.
- * - An add with a date of its own, such as an import's, closes its user's open erasures. A sweep would take it for old data.
+ * - An add with an explicit date, as in an import, closes its user's open erasures. Otherwise, a sweep would remove it as old data.
  */
 import { catchError, concatMap, defer, map, type Observable, of, throwError, toArray } from 'rxjs';
 import { type CallContext, type NewItem, ownerOfRow, type RowKey, TriptychError } from '@app/contracts';
@@ -110,7 +110,7 @@ function closeErasuresOf(stores: UserStores, key: RowKey, context: CallContext):
       sweepErasure(stores, erasure, next).pipe(
         concatMap(() => closeErasure(stores.store, erasure, next)),
         catchError((cause: Error) => {
-          const message = `${user} was erased recently, and all replicas must confirm that before an import: ${cause.message}`;
+          const message = `${user} was erased recently, and all replicas must confirm the erasure before an import: ${cause.message}`;
           throw new TriptychError('STORE_QUORUM_UNAVAILABLE', message, {}, { cause });
         }),
       ),
@@ -123,7 +123,7 @@ function closeErasuresOf(stores: UserStores, key: RowKey, context: CallContext):
 function rejectIfErased(store: ListStore, request: ListStoreRequest, beganMs: number, context: CallContext): Observable<unknown> {
   const user = ownerOfRow(request);
   if (user === null) return of(null);
-  // A write that does not need a quorum must not fail for the lack of one.
+  // A write that does not need a quorum must not fail because no quorum is available.
   const needsQuorum = request.fallback === undefined && request.level !== 'ONE' && request.level !== 'ANY';
   return erasedAt(store, user, () => context, { level: 'QUORUM', ...(!needsQuorum && { fallback: 'ONE' }) }).pipe(
     map((erasedAtMs) => {

@@ -9,10 +9,10 @@ import { erasedAt, openErasures } from './erasure-records.js';
 import { sweepEngine } from './sweep.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
-/** A reply does not say whether its item is new, so its age decides. The margin keeps clock skew from slowing down every add. */
+/** A reply does not say whether its item is new, so a recent item counts as new. The margin keeps skew from slowing every add. */
 const NEW_FOR_MS = 1_000;
 
-/** Performs an add that has no date of its own. `nowMs` is in ms since 1970. */
+/** Performs an add that has no explicit date. `nowMs` is in ms since 1970. */
 export function addItem(stores: UserStores, request: WriteRequest, context: CallContext, nowMs: number): Observable<WriteReply> {
   return stores.store.write(request, context).pipe(
     concatMap((reply) => {
@@ -51,7 +51,7 @@ export function completeBatch(
   );
 }
 
-/** Emits those of the items that are dated before the user's erasure. If there are any, sweeps what quorums have first. */
+/** Emits the items that are dated before the user's erasure. If there are any, first sweeps the user's rows at QUORUM. */
 function sweepIfErased(stores: UserStores, key: RowKey, items: readonly Item[], context: CallContext): Observable<Item[]> {
   const user = ownerOfRow(key);
   if (user === null) return of([]);
@@ -71,7 +71,7 @@ function sweepIfErased(stores: UserStores, key: RowKey, items: readonly Item[], 
 
 const isGuaranteed = ({ achieved: { level } }: WriteReply | WriteAllReply): boolean => level !== 'ONE' && level !== 'ANY';
 
-/** The request has had its first effect, and the `pending` of an inner write does not belong to it. */
+/** Reports an uncertain outcome, because the request has already been sent. Drops the `pending` of any inner write. */
 const uncertain = (cause: unknown): Observable<never> =>
   throwError(() =>
     cause instanceof TriptychError ? new TriptychError('STORE_WRITE_UNCERTAIN', cause.message, cause.details, { cause }) : cause,

@@ -17,7 +17,7 @@ const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
  */
 export function parseErasures(bytes: Uint8Array): Erasure[] {
   const text = textOf(bytes).trim();
-  // A failed command leaves an empty file, which must not pass for a cluster without erasures.
+  // A failed command leaves an empty file, which must not be mistaken for a cluster without erasures.
   if (text === '') throw new Error('the file is empty; a file without records contains []');
   const records = text.startsWith('[')
     ? (jsonOf(text, 'the file') as unknown[])

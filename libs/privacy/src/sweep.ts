@@ -1,10 +1,10 @@
 /**
- * Finishes erasures. A clear removes only what a quorum has, so an unacknowledged add in a cut-off zone can surface later. An erase
+ * Finishes erasures. A clear removes only what a quorum has, so an unacknowledged add in a partitioned zone can appear later. An erase
  * can also be interrupted, or miss the store that is not serving during a migration. An erasure therefore stays open until a sweep
  * has found nothing on all replicas of all of the user's rows.
  *
  * The user id may be in use again by then, so a sweep removes only the versions that are dated before the erasure. A write with
- * a date of its own closes the user's erasures first (guarded-store.ts).
+ * an explicit date closes the user's erasures first (guarded-store.ts).
  */
 import {
   catchError,
@@ -31,7 +31,7 @@ import { rowsOfUser } from './list-registry.js';
 import { type NextContext, readRow } from './read-row.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
-/** Longer than a request may take, and than a backup waits for the marks of its nodes. */
+/** Exceeds both the request timeout and the time that a backup waits for its nodes' marks. */
 export const SWEEP_EVERY_MS = 15_000;
 const CALL_TIMEOUT_MS = 5_000;
 const CALLS_AT_ONCE = 8;
@@ -76,7 +76,7 @@ export const sweepErasure = (stores: UserStores, erasure: OpenErasure, context: 
     sum,
   );
 
-/** Sweeps an erasure, and closes it if nothing was left. While a replica is unreachable, it sweeps what quorums have, and fails. */
+/** Sweeps an erasure, and closes it if nothing was left. While a replica is unreachable, sweeps at QUORUM and then fails. */
 function advance(stores: UserStores, erasure: OpenErasure, context: NextContext): Observable<unknown> {
   return sweepErasure(stores, erasure, context).pipe(
     // Leave the erasure open for another round after a removal. A backup that sees it closed then also has the removal.

@@ -36,14 +36,15 @@ export function users(context: Context): Command {
       });
     });
   withClusterOptions(group.command('erase'))
-    .description('erase users for good, so that not even a restore brings their data back')
+    .description('erase users permanently, and exclude their data from later restores')
     .argument('[users...]', 'user ids')
     .option('--file <file>', 'also erase the ids in this file, one per line; - reads standard input')
     .option('--yes', 'do not ask for confirmation')
     .addOption(jsonOption())
     .action(async (given, { file, yes, ...options }) => {
       const ids = [...new Set([...given.map(readUser), ...(file === undefined ? [] : await readIds(file))])];
-      if (ids.length === 0) throw new UsageError(file === undefined ? 'name a user, or pass --file' : `${file} has no user ids`);
+      if (ids.length === 0)
+        throw new UsageError(file === undefined ? 'specify a user id, or pass --file' : `${file} has no user ids`);
       if (!yes) await confirmErasure(ids);
       const terms = { reportsAs: `users-${hostname()}-${process.pid}`, audit: { action: 'erase users', count: ids.length } };
       return run({ ...options, ...terms }, async ({ engine }, { output, signal }) => {

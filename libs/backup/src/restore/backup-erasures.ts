@@ -50,7 +50,7 @@ export class BackupErasures {
   }
 }
 
-/** Reads the erasures of the latest restore point that is readable, unless that is the one being restored. */
+/** Reads the erasures of the latest readable restore point, unless that point is being restored. */
 async function readNewer(opened: OpenedBackup, scratch: string, warn: (line: string) => void): Promise<ErasureSource[]> {
   const newer = opened.points.slice(opened.points.indexOf(opened.point) + 1);
   for (const point of newer.slice(-NEWER_POINTS_MAX).reverse()) {
@@ -59,7 +59,7 @@ async function readNewer(opened: OpenedBackup, scratch: string, warn: (line: str
       return [{ name, erasures: await erasuresAt(point, opened, scratch), isLatestPoint: true }];
     } catch (error) {
       warn(
-        `cannot read the erasure records of ${name}, so users who were erased by then may return: ${(error as Error).message}`,
+        `cannot read the erasure records of ${name}, so users who were erased by then may be included: ${(error as Error).message}`,
       );
     } finally {
       rmSync(scratch, { recursive: true, force: true });

@@ -1,4 +1,4 @@
-/** The erasures that a cluster knows of, as opposed to a backup. */
+/** Reads erasure records from a cluster rather than from a backup. */
 import { lastValueFrom } from 'rxjs';
 import type { ClusterRecord, ProcessRecord } from '@app/cluster-admin';
 import { FILM_TABLES, ownerOfRow, type RowKey } from '@app/contracts';

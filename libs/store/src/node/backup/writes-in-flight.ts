@@ -1,7 +1,7 @@
 /** Limits memory use. RowStore's own limit on pending writes is far higher. */
 const WRITES_AT_ONCE = 1_000;
 
-/** Lets a generator wait for the writes that it has begun. Waiting throws the first write error. */
+/** Lets a generator wait for the writes that it has started. A wait throws the first write error. */
 export class WritesInFlight {
   #count = 0;
   #failure: Error | null = null;
