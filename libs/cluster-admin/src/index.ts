@@ -55,7 +55,7 @@ export { changeSettings, readSettings, readSettingsHistory } from './settings/cl
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
 export { healthOf, lastBackupLine, lastBackupOf, localLines, productionLines } from './status/process-table.js';
 export { surveyCluster } from './status/survey.js';
-export { stopVerdict, survivalVerdict, verdictLines } from './status/verdicts.js';
+export { stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';
 export { waitForVerdict } from './status/wait-for-verdict.js';
 export {
   type Action,

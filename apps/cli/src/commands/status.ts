@@ -1,12 +1,14 @@
 import { Command } from '@commander-js/extra-typings';
 import { readReport, reportLines } from '@app/backup';
 import {
+  type ClusterChoice,
   type ClusterConnection,
   detailLines,
   healthOf,
   lastBackupLine,
   lastBackupOf,
   localLines,
+  openCluster,
   problemLines,
   problemsOf,
   productionLines,
@@ -14,6 +16,7 @@ import {
   stopVerdict,
   surveyCluster,
   survivalVerdict,
+  type Verdict,
   verdictLines,
   waitForVerdict,
 } from '@app/cluster-admin';
@@ -32,9 +35,7 @@ export const status = (context: Context) =>
     .option('--wait <duration>', 'wait up to this long for a positive verdict, such as 5m')
     .addOption(jsonOption())
     .action(async (options) => {
-      const waitMs = waitMsOf(options.wait);
-      const cluster = await connect(options, context);
-      const { verdict, result, lines } = await waitForVerdict(() => readStatus(cluster), waitMs, context.output);
+      const { verdict, result, lines } = await checkCluster(options, context, readStatus);
       report(context, options.json, result, lines);
       if (!verdict.ok) context.exitCode = 1;
     });
@@ -50,15 +51,29 @@ export const okToStop = (context: Context) =>
     .option('--wait <duration>', 'wait up to this long until it is safe, such as 5m')
     .addOption(jsonOption())
     .action(async (targets, options) => {
-      const waitMs = waitMsOf(options.wait);
-      const cluster = await connect(options, context);
-      const check = async () => ({ verdict: stopVerdict(await surveyCluster(cluster), targets) });
-      const { verdict } = await waitForVerdict(check, waitMs, context.output);
+      const { verdict } = await checkCluster(options, context, async (cluster) => ({
+        verdict: stopVerdict(await surveyCluster(cluster), targets),
+      }));
       report(context, options.json, verdict, verdictLines(verdict));
       if (!verdict.ok) context.exitCode = 1;
     });
 
-const waitMsOf = (wait: string | undefined): number => (wait === undefined ? 0 : readDuration('--wait', wait));
+/** Runs `check` once, or with `--wait` until its verdict is positive. */
+async function checkCluster<T extends { readonly verdict: Verdict }>(
+  { wait, ...choice }: ClusterChoice & { readonly wait?: string },
+  context: Context,
+  check: (cluster: ClusterConnection) => Promise<T>,
+): Promise<T> {
+  const waitMs = wait === undefined ? 0 : readDuration('--wait', wait);
+  let cluster = await connect(choice, context);
+  const attempt = (): Promise<T> =>
+    check(cluster).catch(async (error: unknown) => {
+      // A host that is starting for the first time may not have written its credential yet.
+      cluster = await openCluster(choice, context.environment);
+      throw error;
+    });
+  return waitForVerdict(attempt, waitMs, context.output);
+}
 
 /** Sends all requests at once, so that a zone that drops packets costs only one timeout. */
 async function readStatus(cluster: ClusterConnection) {
