@@ -54,8 +54,7 @@ async function compile(groups, output) {
   const { clientConfigurationOf, configurationOf, pageConfigurationOf, tvConfigurationOf } = await import('../rspack.config.mjs');
   const programs = Object.assign({}, ...groups.map((group) => PROGRAMS[group]));
   const forBrowsers = { console: pageConfigurationOf, tv: tvConfigurationOf };
-  for (const name of Object.keys(PROGRAMS.client))
-    forBrowsers[name] = () => clientConfigurationOf(path.join(output, 'client'), name);
+  for (const name of ['client', 'offline']) forBrowsers[name] = () => clientConfigurationOf(path.join(output, 'client'), name);
   // One compilation per program: in a shared compilation, the imports of one program would change the other bundles.
   const configurations = Object.entries(programs)
     .filter(([, source]) => source === null || existsSync(path.join(root, source)))

@@ -5,9 +5,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import path from 'node:path';
+import { pipeline } from 'node:stream';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
 import { OwnCluster, runMachinesProgram, type Variables } from '../support/own-cluster.js';
@@ -200,7 +202,15 @@ describe('while a node that has begun to join hangs', () => {
     });
     expect(filesIn()).toEqual([]);
 
-    const hanging = { ...cluster.shared, TRIPTYCH_SEEDS: `127.0.0.1:${await freePortBlock('127.0.0.1', 1)}`, TMPDIR: temporary };
+    // This seed lets the restore read the erasure records, and is gone by the time the restore has read the backup.
+    const [host, port] = cluster.shared['TRIPTYCH_SEEDS']!.split(',')[0]!.split(':');
+    const seed = createServer((socket) => {
+      if (readdirSync(temporary).length > 0) socket.destroy();
+      else pipeline(socket, connect(Number(port), host), socket, () => {});
+    });
+    await once(seed.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void seed.close());
+    const hanging = { ...cluster.shared, TRIPTYCH_SEEDS: `127.0.0.1:${(seed.address() as AddressInfo).port}`, TMPDIR: temporary };
     const restore = runMachinesProgram(['restore', '--from', backup, '--table', 'favorites'], hanging);
     const hasScratch = (): boolean =>
       readdirSync(temporary).some((name) => readdirSync(path.join(temporary, name)).includes('rows'));
