@@ -202,7 +202,7 @@ describe('while a node that has begun to join hangs', () => {
     });
     expect(filesIn()).toEqual([]);
 
-    // This seed lets the restore read the erasure records, and is gone by the time the restore has read the backup.
+    // This proxy lets the restore read the erasure records, but drops new connections once the restore has temporary files.
     const [host, port] = cluster.shared['TRIPTYCH_SEEDS']!.split(',')[0]!.split(':');
     const seed = createServer((socket) => {
       if (readdirSync(temporary).length > 0) socket.destroy();

@@ -164,7 +164,7 @@ describe('the events of a list', () => {
     expect(second.received.toSorted()).toEqual(['added two', 'removed one']);
     second.disconnect();
     for (let at = 0; at < 80; at++) await write('PUT', ZONES[at % 3]!, 'cleo', `many-${at}`);
-    // The changes are too many once they outnumber the films of the list.
+    // The stream sends the whole list once the missed changes outnumber the films in the list.
     for (let at = 0; at < 20; at++) await write('DELETE', ZONES[at % 3]!, 'cleo', `many-${at}`);
     const third = listen('cleo', 'b', second.lastId);
     await began([third]);

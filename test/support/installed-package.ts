@@ -26,7 +26,7 @@ export interface InstalledPackage {
    * the compiler's errors.
    */
   compile(file: string): Promise<void>;
-  /** Returns the project in a subdirectory. Use it instead of `npm --prefix`, which hides the machine's npm configuration. */
+  /** Returns the project in a subdirectory. Use it instead of `npm --prefix`, which bypasses the global npm configuration. */
   inside(subdirectory: string): InstalledPackage;
   remove(): void;
 }

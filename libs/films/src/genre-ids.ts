@@ -25,7 +25,7 @@ function required(slug: string | null): string {
   return slug;
 }
 
-/** Returns the id of a film's main genre, or null if it has none. The id is the key of the name without its accents. */
+/** Returns the id of a film's main genre, or null if it has none. The id is computed like the key, after removing accents. */
 export function genreIdOf({ genre }: { readonly genre?: unknown }): string | null {
   if (typeof genre !== 'string') return null;
   const plain = genre

@@ -26,7 +26,7 @@ export function genreMeant(text: string, genres: readonly KnownGenre[]): KnownGe
     const namesOf = ({ name }: KnownGenre): string[] =>
       [name, ...name.split('/')].filter((genre) => genreIdOf({ genre }) !== null);
     known = {
-      // Earlier releases used the key as the id.
+      // Earlier releases used the genre key as the id, so the key is still accepted.
       ids: new Map([
         ...genres.map((genre) => [genreKey(genre.name), genre] as const),
         ...genres.map((genre) => [genre.id, genre] as const),

@@ -38,7 +38,7 @@ export const LIKELY = 2;
 export interface Entry extends QueuedChange {
   /** The film's entry that the user saw, or null if there was none or it was not known. */
   readonly base: Stamp | null;
-  /** Whether the device did not know if the film had an entry. */
+  /** True if the device did not know whether the film had an entry. */
   readonly isBlind?: boolean | undefined;
   /** The list of favorites that the user saw. Null if it was not known, or if this device has changed it since. */
   readonly listBase: ListStamp | null;

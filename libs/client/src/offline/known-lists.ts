@@ -17,20 +17,20 @@ const SAVE_AFTER_MS = 200;
 
 const withoutFilm = <Item extends Mark | Favorite>({ film: _film, ...rest }: Item): Item => rest as Item;
 
-/** What a response says about favorites: the whole list, or some films' entries, with null for an absent film. */
+/** The favorites in a response: either the whole list, or entries by film id, where null means that the film is absent. */
 export type Reading = readonly Favorite[] | Map<string, Favorite | null>;
 
 export class KnownLists {
   /** Null means that the film is known to have no value. The least recently seen film comes first. */
   readonly marks: Readonly<Record<MarkList, Map<string, Mark | null>>> = { bookmarks: new Map(), ratings: new Map() };
-  /** Entries of favorites that were seen individually. Empty once the whole list is known. */
+  /** Favorites that were seen individually. Empty once the whole list is known. */
   readonly glimpsed = new Map<string, Favorite | null>();
-  /** Increases with everything that outdates a read in progress. */
+  /** Incremented by every update that makes a read in progress stale. */
   revision = 0;
   private served: ListState | null = null;
-  /** A read that differs from the stream. `follow` does not show it, because the stream would never correct a stale read. */
+  /** A read result that differs from the streamed list. `follow` ignores it, because the stream would not correct stale data. */
   private ahead: ListState | null = null;
-  /** The last access to the storage, while it is in progress. */
+  /** The most recent storage operation, or null once it has finished. */
   private pending: Promise<unknown> | null = null;
   private isStored = false;
   /** Acknowledged changes that `served` does not show yet. */
@@ -170,7 +170,7 @@ export class KnownLists {
     }).catch(() => (this.isStored = false));
   }
 
-  /** Keeps accesses to an asynchronous storage in order. An access starts at once if it can, because the page may be closing. */
+  /** Runs storage operations in order. If none is pending, `access` starts synchronously, because the page may be closing. */
   private inTurn(access: () => Promise<unknown>): Promise<unknown> {
     const result = this.pending ? this.pending.then(access) : access();
     const end = (): void => void (this.pending === pending && (this.pending = null));

@@ -20,7 +20,7 @@ const LOCAL = 'local:';
 const isOutage = ({ advice, code }: ClientError): boolean =>
   (advice === 'retry' && code !== 'ABORTED') || code === 'NOT_A_GATEWAY';
 
-/** @param asked films that are absent unless they are among the items */
+/** @param asked the requested films; those that are missing from `items` are recorded as absent */
 const entriesOf = (items: readonly Favorite[], asked: readonly string[] = []): Reading =>
   new Map<string, Favorite | null>([
     ...asked.map((film) => [film, null] as const),
@@ -129,7 +129,7 @@ export function offlineClientOver(parts: ClientParts, offline: OfflinePorts, opt
     const films = new Set(page.items.map(({ filmId }) => filmId));
     const items = [...earlier.filter(({ filmId }) => !films.has(filmId)), ...page.items];
     paged = page.nextCursor ? { ...page, items } : null;
-    // The earlier pages may be old, so they do not replace a list that is known.
+    // The earlier pages may be stale, so they must not replace a known list.
     return paged || (cursor && known.favorites) ? entriesOf(page.items) : items;
   };
 

@@ -18,7 +18,7 @@ import type { RunEnvironment } from './send-run.js';
 import { makeSender } from './sender.js';
 
 const CHANGES_MAX = 1_000;
-/** How long after the start a read of the whole list waits for the stream, which also has the list's version. */
+/** For this long after startup, a read of the whole list waits for the stream, which supplies the list's version. */
 const FIRST_STEP_MS = 1_000;
 /** How long an acknowledged change may take to appear in the followed list, for each state of the stream. */
 const SHOWN_MS: Readonly<Record<string, number>> = { live: 5_000, polling: 20_000 };
@@ -32,7 +32,7 @@ export interface QueueParts {
   readonly loaded: Promise<unknown>;
   /** Resolves once the change is stored. Rejects with QUEUE_FULL or STORAGE_FAILED. */
   readonly enqueue: (change: NewChange) => Promise<QueuedChange>;
-  /** Makes a request, and stores what its result says about the favorites. */
+  /** Sends a request, and stores the favorites that `readingOf` extracts from the result. */
   readonly learn: <Result>(call: () => Promise<Result>, readingOf: (result: Result) => Reading) => Promise<Result>;
   /** Reads what other windows have queued. */
   readonly reload: () => Promise<unknown>;

@@ -8,7 +8,7 @@ import { externalKeys } from './film-ids.js';
 
 const SHARED_IDS_SHOWN = 10;
 
-/** @param put the film that each row of the file becomes */
+/** @param put the film to store for each row of the file, in row order */
 export function warningsOf(
   file: CatalogFile,
   put: readonly Film[],
@@ -28,7 +28,7 @@ function stillStored(ignored: string, films: readonly Film[]): string[] {
   return [
     `devices can still read ${quoted(ignored)} in ${counted(length, 'film')}, because --ignore keeps stored values. ` +
       'To remove them, import those films with empty cells in that column and without --ignore. ' +
-      'Or add --replace, which also removes all films and fields that are not in the file.',
+      'Alternatively, add --replace, which also removes all films and fields that are not in the file.',
   ];
 }
 

@@ -3,7 +3,7 @@
  * (from 32768 on Linux, 49152 on macOS). An outgoing connection could take such a port while a node restarts.
  *
  * A released port also looks free to other processes, both before its node starts and while its node is down. The range is therefore
- * divided into sections, and a process reserves a section by binding the section's first port for UDP, which no server here uses.
+ * divided into sections, and a process reserves a section by binding the section's first port for UDP. The servers use only TCP.
  * The system releases the reservation when the process exits.
  */
 import { randomInt } from 'node:crypto';
