@@ -6,11 +6,10 @@
 import { type Observable, Subscription } from 'rxjs';
 import type { CallContext, RowKey, TriptychError } from '@app/contracts';
 import type { Violation } from '@app/history';
-import type { ListStore, PendingWrite, WriteFailure } from '@app/list-store';
+import { type ListStore, type PendingWrite, readList, type WriteFailure } from '@app/list-store';
 import { ErasedInBackup, type Erasure, eraseUser, guardedStore, listErasures, sweepContinuously } from '@app/privacy';
 import type { TestCluster } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
-import { readRow } from '../../libs/privacy/src/read-row.js';
 import type { EditBackup } from '../../libs/store/src/testing/test-backup.js';
 import type { Span } from './backups.js';
 import { between } from './fault.js';
@@ -121,7 +120,7 @@ export class Leavers {
   /** Returns false if the lists could not be read. */
   #check(level: 'QUORUM' | 'ALL', records: readonly Erasure[], isRestored = false): boolean {
     const { scene } = this;
-    const rows = USERS.flatMap(rowsOf).map((key) => this.#result(readRow(this.#stores[0]!, key, () => scene.context(), level)));
+    const rows = USERS.flatMap(rowsOf).map((key) => this.#result(readList(this.#stores[0]!, key, () => scene.context(), level)));
     if (rows.includes(null)) return false;
     const dates = new Map(rows.flatMap((items) => items!.map(({ item, writtenAtMs }) => [item, writtenAtMs])));
     const recordedMs = (user: string): number => records.find((record) => record.user === user)?.erasedAtMs ?? 0;
@@ -208,7 +207,7 @@ export class Leavers {
   #readBack(user: string, earlier: readonly Add[]): void {
     const { scene } = this;
     const gone = new Set(earlier.filter(({ erasure }) => erasure?.wasAcknowledged).map(({ film }) => film));
-    readRow(scene.random.pick(this.#stores), scene.random.pick(rowsOf(user)), () => scene.context()).subscribe({
+    readList(scene.random.pick(this.#stores), scene.random.pick(rowsOf(user)), () => scene.context()).subscribe({
       next: (items) => {
         for (const { item } of items)
           if (gone.has(item) && !this.#hadWrongClocks)

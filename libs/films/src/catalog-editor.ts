@@ -4,7 +4,7 @@
  */
 import { catchError, concat, concatMap, defer, EMPTY, from, map, mergeMap, type Observable, of, reduce, tap } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
-import { type ListStore, type PendingBatch, UncertainBatch } from '@app/list-store';
+import { chunksOf, type ListStore, type PendingBatch, UncertainBatch } from '@app/list-store';
 import { ALL_FILMS, CATALOG_LOADED, FILM_STAMPS, newStamp, SHARDS } from './catalog-rows.js';
 import { readFilms } from './film-catalog.js';
 import type { Film } from './film.js';
@@ -171,6 +171,3 @@ function write(
     );
   return attempt(ATTEMPTS_MAX);
 }
-
-const chunksOf = <T>(all: readonly T[], size: number): T[][] =>
-  Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size));

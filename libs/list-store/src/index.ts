@@ -30,3 +30,5 @@ export { batchItems, isUncertainBatch, pendingBatch, resumedState, UncertainBatc
 export { BATCH_TOKEN_MAX_LENGTH, openBatchToken, sealBatchToken } from './batch-token.js';
 export { foreignCursorError, POSITIONS } from './foreign-cursor.js';
 export { type PackedResult, packResult, unpackResult } from './packed-results.js';
+export { chunksOf } from './chunks-of.js';
+export { LIST_PAGE_ITEMS, readList } from './read-list.js';

@@ -1,11 +1,10 @@
 import { type Item, serviceContext } from '@app/contracts';
-import type { ListStore, PendingBatch, UncertainBatch } from '@app/list-store';
+import { type ListStore, type PendingBatch, readList, type UncertainBatch } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SimClock } from '@app/time';
 import { BehaviorSubject, type Observable } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type MigrationPlan, NOT_MIGRATING } from './migration-plan.js';
-import { readList } from './repair-list.js';
 import { ShadowCalls } from './shadow-calls.js';
 import { markedStore } from './testing/marked-store.js';
 import { TwoStores } from './two-stores.js';

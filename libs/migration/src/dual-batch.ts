@@ -13,6 +13,7 @@ import {
   type PackedResult,
   packResult,
   pendingBatch,
+  readList,
   resumedState,
   type RowReply,
   UncertainBatch,
@@ -25,7 +26,6 @@ import { halfDoneMessage, ignoreRejection } from './dual-write.js';
 import { makeItemsEqual, readItems } from './equal-items.js';
 import { startedElsewhere, withoutForeignSession } from './foreign-data.js';
 import type { MigrationSide } from './migration-plan.js';
-import { readList } from './repair-list.js';
 import { HALF_DONE } from './write-one.js';
 
 /** Fails with the errors of `writeAll`, or with RETRY_TOKEN_INVALID if the batch was started in the other store. */

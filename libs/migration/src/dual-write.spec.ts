@@ -1,11 +1,10 @@
 import { type CallContext, type Operation, TriptychError } from '@app/contracts';
-import type { ListStore, UncertainWrite, WriteReply, WriteRequest } from '@app/list-store';
+import { type ListStore, readList, type UncertainWrite, type WriteReply, type WriteRequest } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SimClock } from '@app/time';
 import { BehaviorSubject, lastValueFrom, of } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { copyRound, partsOf } from './copy-table.js';
-import { readList } from './repair-list.js';
 import { type MigrationPlan, NOT_MIGRATING } from './migration-plan.js';
 import { ShadowCalls } from './shadow-calls.js';
 import { markedStore } from './testing/marked-store.js';

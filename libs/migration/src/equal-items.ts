@@ -1,6 +1,6 @@
 /** Compares many items of one row in both stores, and copies those that differ. dual-write.ts does the same for a single item. */
 import { BATCH_ITEMS_MAX, type CallContext, type Item, ITEMS_AT_ONCE_MAX, type RowKey } from '@app/contracts';
-import type { ListStore, WriteAllRequest } from '@app/list-store';
+import { chunksOf, type ListStore, type WriteAllRequest } from '@app/list-store';
 import { concatMap, forkJoin, from, map, type Observable, of, tap, toArray } from 'rxjs';
 import { isSame } from './dual-write.js';
 
@@ -60,6 +60,3 @@ export function readItems(
   const reads = chunksOf(names, ITEMS_AT_ONCE_MAX).map((items) => store.get({ ...key, items, level: 'QUORUM' }, context));
   return forkJoin(reads).pipe(map((replies) => replies.flatMap(({ items }) => items)));
 }
-
-const chunksOf = (names: readonly string[], size: number): string[][] =>
-  Array.from({ length: Math.ceil(names.length / size) }, (_, at) => names.slice(at * size, (at + 1) * size));

@@ -8,7 +8,8 @@ export { GatewayReporter, type GatewayReport, readReports, SILENT_MS } from './g
 export { isCopied, KEY_IDS_ROW, STORE_ROW } from './local-rows.js';
 export { MigratingStore, type MigratingStorePorts } from './migrating-store.js';
 export { type MigrationPlan, type MigrationSide, NOT_MIGRATING, otherSide, type Side } from './migration-plan.js';
-export { readList } from './repair-list.js';
 export { repairLists } from './repair-lists.js';
 export type { ShadowCounts } from './shadow-calls.js';
 export { writeUntilCertain } from './write-until-certain.js';
+/** Part of this entry point in earlier releases. */
+export { readList } from '@app/list-store';

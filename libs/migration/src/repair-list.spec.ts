@@ -1,11 +1,11 @@
 import type { CallContext, Item, Operation, Placement } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
+import { type ListStore, readList } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import fc from 'fast-check';
 import { concatMap, defer, firstValueFrom, lastValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type ListCopyPorts, repairList, readList } from './repair-list.js';
+import { type ListCopyPorts, repairList } from './repair-list.js';
 
 const key = { table: 'favorites', row: 'ann' };
 const context = (): CallContext => ({

@@ -7,8 +7,8 @@
  * by users reach both stores.
  */
 import { type CallContext, type Item, ITEMS_AT_ONCE_MAX, type Operation, type RowKey, TriptychError } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
-import { catchError, concatMap, defer, EMPTY, expand, from, map, type Observable, of, throwError, toArray } from 'rxjs';
+import { type ListStore, readList } from '@app/list-store';
+import { catchError, concatMap, defer, EMPTY, from, map, type Observable, of, throwError, toArray } from 'rxjs';
 import { type ListDifference, listDifference, type ListStep } from './list-difference.js';
 import { writeUntilCertain } from './write-until-certain.js';
 
@@ -23,7 +23,6 @@ export interface ListCopyPorts {
   readonly keepsExtra?: boolean;
 }
 
-const PAGE = 500;
 /** A list that still differs after this many passes is left for later. */
 const PASSES_MAX = 10;
 /** After this many passes, differences in dates alone are tolerated. */
@@ -71,20 +70,6 @@ export function compareLists(
 function commonItems(present: readonly Item[], wanted: readonly Item[]): Item[] {
   const names = new Set(wanted.map(({ item }) => item));
   return present.filter(({ item }) => names.has(item));
-}
-
-/** Reads a whole list in order, at QUORUM. */
-export function readList(store: Pick<ListStore, 'list'>, key: RowKey, context: () => CallContext): Observable<Item[]> {
-  const page = (after?: Item) =>
-    store.list(
-      { ...key, level: 'QUORUM', limit: PAGE, ...(after && { after: { position: after.position, item: after.item } }) },
-      context(),
-    );
-  return defer(() => page()).pipe(
-    expand(({ items, more }) => (more && items.length > 0 ? page(items.at(-1)) : EMPTY)),
-    concatMap(({ items }) => items),
-    toArray(),
-  );
 }
 
 /**

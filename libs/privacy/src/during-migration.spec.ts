@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { copyRound, type MigrationPlan, partsOf } from '@app/migration';
 import { map, type Observable, of, tap } from 'rxjs';
+import { readList } from '@app/list-store';
 import { context, SimulatedMigration } from '../../migration/src/testing/simulated-migration.js';
 import { eraseUser } from './erase-user.js';
-import { readRow } from './read-row.js';
 import { SWEEP_EVERY_MS, sweepContinuously } from './sweep.js';
 import { FAVORITES, TestUser } from './testing/test-user.js';
 
@@ -70,7 +70,7 @@ describe('an erasure during a migration', () => {
         return eraseUser(ports, 'ann', user.context).pipe(tap(() => ([expected, erasures] = [[], erasures + 1])));
       const add = { ...FAVORITES, item, operation: { kind: 'add', value: Buffer.of() } } as const;
       if (chance < 0.7) return ports.store.write(add, user.context()).pipe(tap(() => expected.push(item)));
-      const shown$ = readRow(ports.store, FAVORITES, user.context).pipe(map((items) => items.map((one) => one.item)));
+      const shown$ = readList(ports.store, FAVORITES, user.context).pipe(map((items) => items.map((one) => one.item)));
       return shown$.pipe(
         tap((shown) => shown.toSorted().join() === expected.toSorted().join() || faults.push({ shown, expected })),
       );

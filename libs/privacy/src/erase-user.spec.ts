@@ -2,14 +2,13 @@ import { throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
 import { TriptychError } from '@app/contracts';
-import type { ListStore, UncertainBatch, WriteFailure } from '@app/list-store';
+import { type ListStore, readList, type UncertainBatch, type WriteFailure } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { addOf, testCluster } from '@app/store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { clientOf } from '../../store-client/src/testing/client-of-cluster.js';
 import { ErasedInBackup } from './erased-in-backup.js';
 import { openErasures } from './erasure-records.js';
-import { readRow } from './read-row.js';
 import { FAVORITES, TestUser } from './testing/test-user.js';
 
 const UNAVAILABLE = () => throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no quorum'));
@@ -60,7 +59,7 @@ describe.each<[string, () => TestUser]>([
     expect(user.items()).toHaveLength(5);
     const { erasedAtMs } = user.erase();
     expect(user.items()).toEqual([]);
-    expect(others.flatMap((key) => user.run(readRow(user.store, key, user.context)))).toHaveLength(2);
+    expect(others.flatMap((key) => user.run(readList(user.store, key, user.context)))).toHaveLength(2);
     expect(user.erasures()).toEqual([{ user: 'ann', erasedAtMs, isOpen: true }]);
     expect(user.sweep()).toBe(0);
     expect(user.erasures()).toEqual([{ user: 'ann', erasedAtMs, isOpen: false }]);
@@ -141,7 +140,7 @@ describe('an unacknowledged add in a cut-off zone', () => {
     const { cluster, user } = erasedDuringPartition();
     cluster.heal();
     cluster.advance(10_000);
-    expect(user.run(readRow(user.store, FAVORITES, user.context, 'ALL'))).toHaveLength(2);
+    expect(user.run(readList(user.store, FAVORITES, user.context, 'ALL'))).toHaveLength(2);
     user.add('brazil');
     user.sweep();
     expect(user.items()).toEqual(['brazil']);

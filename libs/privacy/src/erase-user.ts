@@ -2,23 +2,9 @@
  * Erases a user. The erasure is recorded before anything is removed, so that removed data always has a record that
  * prevents a restore from bringing it back. A retry is a new erasure, which needs no token.
  */
-import {
-  catchError,
-  concatMap,
-  defer,
-  EMPTY,
-  from,
-  map,
-  mergeMap,
-  type Observable,
-  of,
-  range,
-  reduce,
-  throwError,
-  toArray,
-} from 'rxjs';
+import { catchError, concatMap, defer, EMPTY, from, map, mergeMap, type Observable, of, reduce, throwError, toArray } from 'rxjs';
 import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
+import { chunksOf, type ListStore } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import { closeErasure, openErasure, recordErasure } from './erasure-records.js';
 import type { Erasure, OpenErasure } from './erasure-rows.js';
@@ -96,8 +82,8 @@ export function eraseUsers(
             catchError((error: Error) => of(results.failed.push({ user, error }))),
           );
     // `mergeMap` recurses if inner Observables complete at once, so a long queue is split into batches.
-    return range(0, Math.ceil(users.length / BATCH_USERS)).pipe(
-      concatMap((at) => from(users.slice(at * BATCH_USERS, (at + 1) * BATCH_USERS)).pipe(mergeMap(erase, USERS_AT_ONCE))),
+    return from(chunksOf(users, BATCH_USERS)).pipe(
+      concatMap((some) => from(some).pipe(mergeMap(erase, USERS_AT_ONCE))),
       reduce(() => results, results),
     );
   });

@@ -1,6 +1,6 @@
 /** Reads and writes the items that erasure-rows.ts describes. Everything here fails with the errors of the store. */
 import { concatMap, defer, from, map, mergeMap, type Observable, of, toArray } from 'rxjs';
-import type { ListStore, ListStoreRequest } from '@app/list-store';
+import { type ListStore, type ListStoreRequest, readList } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import {
   type Erasure,
@@ -15,7 +15,7 @@ import {
   recordRowOf,
   recordValue,
 } from './erasure-rows.js';
-import { type NextContext, readRow, type RowReader } from './read-row.js';
+import type { NextContext, RowReader } from './read-row.js';
 
 const ROWS_AT_ONCE = 8;
 
@@ -76,7 +76,7 @@ export const isOpen = (store: Pick<ListStore, 'get'>, { user, id }: OpenErasure,
 /** Emits the open erasures of one user, or by default of all users. */
 export function openErasures(store: RowReader, context: NextContext, user?: string): Observable<OpenErasure[]> {
   return from(user === undefined ? OPEN_ROWS : [openRowOf(user)]).pipe(
-    concatMap((key) => readRow(store, key, context)),
+    concatMap((key) => readList(store, key, context)),
     concatMap((items) => items.map(openErasureIn).filter((open) => user === undefined || open.user === user)),
     toArray(),
   );
@@ -90,7 +90,7 @@ export interface ListedErasure extends Erasure {
 /** Emits the latest erasure of every erased user, oldest first. */
 export function listErasures(store: RowReader, context: NextContext): Observable<ListedErasure[]> {
   const recorded$ = from(RECORD_ROWS).pipe(
-    mergeMap((key) => readRow(store, key, context), ROWS_AT_ONCE),
+    mergeMap((key) => readList(store, key, context), ROWS_AT_ONCE),
     concatMap((items) => items.map(recordIn)),
     toArray(),
   );

@@ -5,8 +5,8 @@
  */
 import { defer, map, type Observable, of, tap } from 'rxjs';
 import { BUILT_IN_LIST_TABLES, declaredListOf, listRowPrefix, type RowKey, SHARED_TABLE } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
-import { type NextContext, readRow, type RowReader } from './read-row.js';
+import { type ListStore, readList } from '@app/list-store';
+import type { NextContext, RowReader } from './read-row.js';
 
 const REGISTRY: RowKey = { table: SHARED_TABLE, row: 'declared-lists' };
 const REGISTER = { kind: 'add', value: new Uint8Array(0) } as const;
@@ -49,7 +49,7 @@ function nameOf(key: RowKey): string | null {
 
 /** Emits the keys of all rows that may hold data of the user: the built-in lists, and then the declared lists by name. */
 export function rowsOfUser(store: RowReader, user: string, context: NextContext): Observable<RowKey[]> {
-  return readRow(store, REGISTRY, context).pipe(
+  return readList(store, REGISTRY, context).pipe(
     map((items) =>
       items.map(({ item }) => {
         const dot = item.indexOf('.');

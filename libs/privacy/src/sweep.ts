@@ -23,12 +23,12 @@ import {
 } from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, type RowKey, serviceContext } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
+import { type ListStore, readList } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { closeErasure, isOpen, openErasures, recordErasure } from './erasure-records.js';
 import type { OpenErasure } from './erasure-rows.js';
 import { rowsOfUser } from './list-registry.js';
-import { type NextContext, readRow } from './read-row.js';
+import type { NextContext } from './read-row.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
 /** Exceeds both the request timeout and the time that a backup waits for its nodes' marks. */
@@ -57,7 +57,7 @@ export function sweepEngine(
       map(() => 1),
     );
   const sweepRow = (key: RowKey): Observable<number> =>
-    readRow(engine, key, context, level).pipe(
+    readList(engine, key, context, level).pipe(
       concatMap((items) => items.filter(({ writtenAtMs }) => writtenAtMs < erasure.erasedAtMs)),
       mergeMap(({ item }) => remove(key, item), CALLS_AT_ONCE),
     );

@@ -7,6 +7,7 @@ import { catchError, concatMap, defer, from, map, type Observable, of, tap, toAr
 import { type CallContext, TriptychError } from '@app/contracts';
 import {
   batchItems,
+  chunksOf,
   pendingBatch,
   type PendingWrite,
   resumedState,
@@ -53,9 +54,8 @@ export function writeAllSingly(
     const key = { ...favoritesRow(user), add: add.map((item) => ({ item, value: NO_VALUE })), remove, pending };
     const films = batchItems(key);
     const resumed = progressOf(key);
-    const chunks = Array.from({ length: Math.ceil(films.length / LOOKUP_MAX) }, (_, at) => at * LOOKUP_MAX);
-    const begun$ = from(chunks).pipe(
-      concatMap((at) => service.lookup({ user, level, fallback, seen, films: films.slice(at, at + LOOKUP_MAX) }, context)),
+    const begun$ = from(chunksOf(films, LOOKUP_MAX)).pipe(
+      concatMap((some) => service.lookup({ user, level, fallback, seen, films: some }, context)),
       concatMap(({ found }) => found),
       map((favorite, at) => predicted(films[at]!, at < add.length, favorite)),
       toArray(),

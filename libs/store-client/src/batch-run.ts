@@ -25,7 +25,7 @@ import {
   type CallContext,
   type NodeId,
 } from '@app/contracts';
-import { type ClearRequest, pendingBatch, UncertainBatch } from '@app/list-store';
+import { chunksOf, type ClearRequest, pendingBatch, UncertainBatch } from '@app/list-store';
 import {
   decodeSeen,
   type Delta,
@@ -159,10 +159,7 @@ export class BatchRun {
 }
 
 /** Splits a list into parts of at most ITEMS_AT_ONCE_MAX entries. */
-export const inParts = <T>(all: readonly T[]): T[][] =>
-  Array.from({ length: Math.ceil(all.length / ITEMS_AT_ONCE_MAX) }, (_, at) =>
-    all.slice(at * ITEMS_AT_ONCE_MAX, (at + 1) * ITEMS_AT_ONCE_MAX),
-  );
+export const inParts = <T>(all: readonly T[]): T[][] => chunksOf(all, ITEMS_AT_ONCE_MAX);
 
 /** Reports undecodable bytes from the caller as a caller error, rather than as a corrupt record. */
 export function decoded<T>(code: 'REQUEST_INVALID' | 'RETRY_TOKEN_INVALID', what: string, decode: () => T): T {

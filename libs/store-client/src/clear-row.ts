@@ -35,7 +35,7 @@ interface ClearedPage {
   readonly context: CausalContext;
   /** The dots of the page's removals. */
   readonly written: CausalContext;
-  /** Whether no item can have moved since this pass over the pages began. */
+  /** True if no item can have been moved since the first page of this pass was read. */
   readonly isUndisturbed: boolean;
 }
 

@@ -1,8 +1,7 @@
 /** Adds the list that a person has exported from another service to that person's favorites or ratings. */
 import type { Item } from '@app/contracts';
 import { genreIdOf, readCatalog } from '@app/films';
-import type { ListStore } from '@app/list-store';
-import { readList } from '@app/migration';
+import { type ListStore, readList } from '@app/list-store';
 import { callContext, type JobPorts } from '@app/migration-control';
 import { CommandError, counted, UsageError } from '@app/terminal';
 import { patientStore } from '../patient-store.js';

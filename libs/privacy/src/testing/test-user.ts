@@ -1,11 +1,10 @@
 /** Drives the lists of one user in virtual time, over any store. */
 import type { Observable } from 'rxjs';
 import { assert, type CallContext, type RowKey, serviceContext } from '@app/contracts';
-import type { ListStore, WriteRequest } from '@app/list-store';
+import { type ListStore, readList, type WriteRequest } from '@app/list-store';
 import { SeededRandom, type SimClock } from '@app/time';
 import { eraseUser } from '../erase-user.js';
 import { listErasures } from '../erasure-records.js';
-import { readRow } from '../read-row.js';
 import { guardedStore } from '../guarded-store.js';
 import { SWEEP_EVERY_MS, sweepContinuously } from '../sweep.js';
 import type { UserStores } from '../user-stores.js';
@@ -55,7 +54,7 @@ export class TestUser {
 
   /** Returns the items of all of the user's rows. */
   items(store: ListStore = this.store): string[] {
-    return ALL_ROWS.flatMap((key) => this.run(readRow(store, key, this.context)).map(({ item }) => item));
+    return ALL_ROWS.flatMap((key) => this.run(readList(store, key, this.context)).map(({ item }) => item));
   }
 
   erase(store: ListStore = this.store) {

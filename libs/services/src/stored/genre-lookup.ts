@@ -22,6 +22,7 @@ import { pause } from '@app/circuit';
 import { type CallContext, serviceContext } from '@app/contracts';
 import { type Film, genreKeyOf } from '@app/films';
 import type { Clock } from '@app/time';
+import { chunksOf } from '@app/list-store';
 import type { FilmsService } from '../films-service.js';
 import { readInPages } from '../read-in-pages.js';
 import { LOOKUP_MAX } from '../service.js';
@@ -94,13 +95,12 @@ export function genreLookup(films: Pick<FilmsService, 'lookup' | 'page'>, clock:
   const lookUp = (asked: readonly string[], context: CallContext): Observable<(string | null)[]> => {
     const nowMs = clock.monotonicMs();
     const brief = { ...context, deadlineMs: nowMs + Math.min((context.deadlineMs - nowMs) / 2, LOOKUP_TIMEOUT_MS) };
-    const lookups = Array.from({ length: Math.ceil(asked.length / LOOKUP_MAX) }, (_, number) => {
-      const some = asked.slice(number * LOOKUP_MAX, (number + 1) * LOOKUP_MAX);
-      return films.lookup({ films: some, level: 'ONE' }, brief).pipe(
+    const lookups = chunksOf(asked, LOOKUP_MAX).map((some) =>
+      films.lookup({ films: some, level: 'ONE' }, brief).pipe(
         map(({ found }) => some.map((film, at) => remember(film, found[at] ?? null))),
         catchError(() => of(some.map(() => null))),
-      );
-    });
+      ),
+    );
     return forkJoin(lookups).pipe(map((genres) => genres.flat()));
   };
   const cached = (film: string): string | null | undefined => {
