@@ -21,6 +21,9 @@ async function operated() {
     { method: 'POST', path: 'change', description: '', handle: () => ({}) },
   ]);
   const hosts = await cluster.threeHosts();
+  // After `npm start`, the repository has a `.triptych` directory, which would take precedence over the current context.
+  const cwd = vi.spyOn(process, 'cwd').mockReturnValue(cluster.root);
+  onTestFinished(() => cwd.mockRestore());
   const environment = { TRIPTYCH_CONFIG_DIR: path.join(cluster.root, 'config') };
   const run = async (...words: string[]) => {
     const { code, lines, errors } = await triptych(words, environment);
