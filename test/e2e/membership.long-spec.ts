@@ -3,6 +3,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readMembers } from '@app/cluster-admin';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
+import type { MembersState } from '../../libs/cluster-admin/src/membership/read-members.js';
+import { pollProcesses, runningProcesses } from '../../libs/cluster-admin/src/poll-processes.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const USERS = 8;
@@ -160,8 +162,16 @@ it('[M22] a changed cluster restarts with its present members and history, on ot
   expect([epoch, history.length]).toEqual([9, 5]);
 });
 
+async function isAdoptionKnownToAll(): Promise<boolean> {
+  const stores = await runningProcesses(cluster.connection, 'store');
+  const views = await pollProcesses<MembersState>(cluster.connection, stores, 'members');
+  return views.every((view) => view?.adopted.length === stores.length);
+}
+
 it('[M22] a change that cannot finish can be cancelled while its command waits, which stops the new process', async () => {
   const command = (...words: string[]): Promise<number> => runOn(cluster.dataDirectory, words, () => {});
+  // After a start, the members learn by gossip who has adopted the epoch. They refuse a change while they are unsure of a dead node.
+  await eventually(isAdoptionKnownToAll, 60_000, 'every member knows that the others have adopted the epoch');
   // Some rows have a single replica left, but a new node needs two to sync from.
   await Promise.all(['a1', 'c2'].map((name) => cluster.kill(name)));
   const added = command('members', 'add', 'zone-b').then(
