@@ -1,21 +1,19 @@
 /** Measures how long it takes to back up and restore a cluster, and how a backup affects the latency of adds. */
-import { spawn } from 'node:child_process';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { Bench } from './bench.js';
-import { askStores, untilNone } from './cluster-state.js';
-import { ended, endWithBench } from './end-with-bench.js';
+import { untilUpToDate } from './cluster-state.js';
 import { fillCluster } from './filled-stores.js';
 import { failuresText, runLoad } from './load.js';
-import { type OpenLoopResult, runOpenLoop } from './open-loop.js';
+import { type OpenLoopResult, p99, runOpenLoop } from './open-loop.js';
 import { type Finding, median } from './report.js';
 import { timedStart } from './start-time.js';
-import { add, SHORT_LIST, startTriptych, type TriptychServer } from './targets.js';
+import { add, SHORT_LIST, startTriptych } from './targets.js';
+import { timedCommand } from './timed-command.js';
 
 /** A higher rate would saturate the machine and hide the effect of the backup. */
 const SHARE_OF_PEAK = 1 / 2;
 const BACKUP_MAX_SECONDS = 600;
-const UP_TO_DATE_WITHIN_MS = 120_000;
 const RESTORED_WITHIN_MS = 30 * 60_000;
 
 export async function backupCost(bench: Bench): Promise<Finding> {
@@ -36,11 +34,11 @@ export async function backupCost(bench: Bench): Promise<Finding> {
     const peak = await runLoad({ inFlight, seconds, next });
     perSecond = Math.min(addsPerSecond, Math.ceil((peak.requests / peak.seconds) * SHARE_OF_PEAK));
     for (let round = 1; round <= rounds; round++) {
-      await upToDate(server);
+      await untilUpToDate(server.cluster);
       let isRunning = true;
       const [whileRunning, took] = await Promise.all([
         runOpenLoop({ perSecond, seconds: BACKUP_MAX_SECONDS, next, goesOn: () => isRunning }),
-        backUp(programs, server, to(String(round))).finally(() => (isRunning = false)),
+        timedCommand(programs, server, ['backup', '--to', to(String(round))]).finally(() => (isRunning = false)),
       ]);
       during.push(whileRunning);
       fullSeconds.push(took);
@@ -51,7 +49,7 @@ export async function backupCost(bench: Bench): Promise<Finding> {
       if (round < rounds) rmSync(to(String(round)), { recursive: true });
     }
     bytes = sizeOf(to(String(rounds)));
-    laterSeconds = await backUp(programs, server, to(String(rounds)));
+    laterSeconds = await timedCommand(programs, server, ['backup', '--to', to(String(rounds))]);
   } finally {
     await server.stop();
   }
@@ -81,41 +79,7 @@ export async function backupCost(bench: Bench): Promise<Finding> {
   };
 }
 
-const p99 = ({ latencies }: OpenLoopResult): number => latencies.getValueAtPercentile(99) / 1_000;
 const failed = (loads: readonly OpenLoopResult[]): string => failuresText(loads.flatMap(({ failures }) => failures));
-
-interface StoreState {
-  readonly store: {
-    readonly damagedRows: number;
-    readonly slotSync: { readonly waitingSlots: number };
-    readonly witness: { readonly standing: string };
-  };
-}
-
-/**
- * Waits for all replicas to catch up. The preceding load may have left some behind, and a backup is rejected until they recover.
- */
-const upToDate = ({ cluster }: TriptychServer): Promise<void> =>
-  untilNone('store nodes are not up to date', UP_TO_DATE_WITHIN_MS, async () => {
-    const states = await askStores<StoreState>(cluster, 'state');
-    return states.filter(
-      ({ store }) => store.damagedRows > 0 || store.slotSync.waitingSlots > 0 || store.witness.standing === 'unknown',
-    ).length;
-  });
-
-/** Runs `triptych backup` in a separate process, and returns its duration in seconds. */
-async function backUp(programs: string, { cluster }: TriptychServer, to: string): Promise<number> {
-  const beganMs = performance.now();
-  const child = spawn(
-    process.execPath,
-    [path.join(programs, 'cli', 'main.js'), 'backup', '--to', to, '--data', cluster.dataDirectory],
-    { stdio: ['ignore', 'ignore', 'inherit'] },
-  );
-  endWithBench(child);
-  await ended(child, () => {});
-  if (child.exitCode !== 0) throw new Error(`the backup exited with ${child.exitCode ?? child.signalCode}`);
-  return (performance.now() - beganMs) / 1_000;
-}
 
 const sizeOf = (directory: string): number =>
   readdirSync(directory, { recursive: true, encoding: 'utf8' }).reduce(

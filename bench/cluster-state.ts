@@ -3,9 +3,11 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { adminCall } from '../libs/cluster-admin/src/admin-call.js';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
+import type { StoreNodeStats } from '../libs/store/src/node/node-parts.js';
 
 /** Reading its state blocks a process, so polling more often would affect the measurements. */
 const LOOK_EVERY_MS = 500;
+const UP_TO_DATE_WITHIN_MS = 120_000;
 
 type ClusterProcess = ClusterHandle['processes'][number];
 
@@ -34,3 +36,19 @@ export async function untilNone(what: string, withinMs: number, count: () => Pro
     await delay(LOOK_EVERY_MS);
   }
 }
+
+/** Part of a store node's response to `GET /admin/state`. */
+export interface StoreState {
+  readonly store: StoreNodeStats;
+}
+
+/** Returns whether a node takes part in reads of all its rows. */
+export const votes = ({ store }: StoreState): boolean =>
+  store.witness.standing !== 'unknown' && store.slotSync.waitingSlots === 0;
+
+/** Waits for all replicas to catch up. A preceding load may have left some behind, and a backup is rejected until they recover. */
+export const untilUpToDate = (cluster: ClusterHandle): Promise<void> =>
+  untilNone('store nodes are not up to date', UP_TO_DATE_WITHIN_MS, async () => {
+    const states = await askStores<StoreState>(cluster, 'state');
+    return states.filter((state) => state.store.damagedRows > 0 || !votes(state)).length;
+  });

@@ -42,3 +42,6 @@ export async function runOpenLoop({ perSecond, seconds, next, goesOn = () => tru
   agent.destroy();
   return { requests: answers.length, failures, latencies };
 }
+
+/** Returns the 99th percentile of the latencies, in ms. */
+export const p99 = ({ latencies }: OpenLoopResult): number => latencies.getValueAtPercentile(99) / 1_000;

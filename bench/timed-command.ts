@@ -1,0 +1,16 @@
+import { spawn } from 'node:child_process';
+import path from 'node:path';
+import { ended, endWithBench } from './end-with-bench.js';
+import type { TriptychServer } from './targets.js';
+
+/** Runs a `triptych` command against a cluster in a separate process, and returns its duration in seconds. */
+export async function timedCommand(programs: string, { cluster }: TriptychServer, words: readonly string[]): Promise<number> {
+  const beganMs = performance.now();
+  const child = spawn(process.execPath, [path.join(programs, 'cli', 'main.js'), ...words, '--data', cluster.dataDirectory], {
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  endWithBench(child);
+  await ended(child, () => {});
+  if (child.exitCode !== 0) throw new Error(`triptych ${words[0]} exited with ${child.exitCode ?? child.signalCode}`);
+  return (performance.now() - beganMs) / 1_000;
+}
