@@ -89,6 +89,21 @@ export class InlineItems {
     return all;
   }
 
+  /** Returns the names of the items that are present, in record order, without decoding their versions. */
+  names(): string[] {
+    const reader = this.#readItems();
+    const names: string[] = [];
+    while (reader.remaining > 0) {
+      const item = reader.string();
+      const length = reader.varint();
+      const end = reader.offset + length;
+      if (reader.varint() > 0) names.push(item); // the number of cells
+      if (reader.offset > end) corrupt(`${item} has the wrong length`);
+      reader.skip(end - reader.offset);
+    }
+    return names;
+  }
+
   /** Returns the items as readers see them, in record order. */
   shown(siblings: SiblingRule): Item[] {
     const values = this.#readValues();

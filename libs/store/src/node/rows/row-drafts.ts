@@ -30,6 +30,8 @@ export interface DraftChange {
   /** 1 for each added item, -1 for each removed item. */
   readonly gains: ReadonlyMap<string, number>;
   readonly onDurable?: () => void;
+  /** Set for a row that arrives in bulk, so that it does not evict hot rows from the caches. */
+  readonly isCold?: boolean;
 }
 
 export class RowDrafts {
@@ -39,7 +41,7 @@ export class RowDrafts {
   constructor(
     private readonly engine: StorageEngine,
     private readonly durabilityOf: (table: string) => Durability,
-    private readonly onDurable: (key: RowKey, before: RowHeader, after: RowHeader, gains: ReadonlyMap<string, number>) => void,
+    private readonly onDurable: (key: RowKey, before: RowHeader, after: RowHeader, change: DraftChange) => void,
   ) {}
 
   get(key: RowKey): Draft | undefined {
@@ -63,7 +65,7 @@ export class RowDrafts {
    * a way that no checksum detects.
    */
   write(key: RowKey, draft: Draft, header: RowHeader, batch: Mutation[], change: DraftChange, settle: Settle): void {
-    const { items, inline, gains, onDurable } = change;
+    const { items, inline, onDurable } = change;
     const waiting: Settle[] = [];
     const { damageCount, header: before } = draft;
     let error: Error | undefined;
@@ -72,7 +74,7 @@ export class RowDrafts {
       draft.writesInFlight--;
       error = failure ?? (draft.damageCount === damageCount ? undefined : rowDamaged(key));
       if (error === undefined) {
-        this.onDurable(key, before, header, gains);
+        this.onDurable(key, before, header, change);
         onDurable?.();
       }
       this.release(key, draft);

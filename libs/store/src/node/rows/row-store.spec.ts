@@ -16,6 +16,7 @@ import { actorIdFrom } from '../../core/causality/dot.js';
 import { keysOf } from './row-records.js';
 import type { Settle } from './row-drafts.js';
 import { RowStore } from './row-store.js';
+import { StoredRow } from './stored-row.js';
 
 const KEY: RowKey = { table: 'favorites', row: 'ann' };
 const OTHER: RowKey = { table: 'favorites', row: 'bob' };
@@ -25,6 +26,7 @@ const clock = new SimClock();
 class Held {
   readonly disk: SimDisk;
   readonly damaged: RowKey[] = [];
+  readonly gains: [string, number][] = [];
   engine!: OpenedMemoryEngine;
   rows!: RowStore;
 
@@ -44,7 +46,7 @@ class Held {
       new RowHasher(new Uint8Array(16)),
       () => 'latest',
       (key) => this.damaged.push(key),
-      undefined,
+      (_key, _before, _after, gains) => this.gains.push(...gains),
       undefined,
       this.inlineRowBytes,
     );
@@ -560,5 +562,76 @@ describe('[F8] a damaged record', () => {
     held.apply(writer(4).add('x'), OTHER);
     expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged on this node');
     expect(held.rows.item(OTHER, 'x')).not.toBeNull();
+  });
+});
+
+describe.each([
+  ['one record', INLINE_ROW_BYTES],
+  ['split records', 0],
+])('[W13] a whole row in %s', (_, inlineRowBytes) => {
+  const held = (...deltas: Delta[]): Held => {
+    const replica = new Held(1, inlineRowBytes);
+    for (const delta of deltas) replica.apply(delta);
+    return replica;
+  };
+  const storedAt = (replica: Held): StoredRow => replica.rows.storedRow(KEY, Infinity)!;
+  const take = (to: Held, from: Held): Error | undefined => to.settled((settle) => to.rows.takeStored([storedAt(from)], settle));
+
+  it('is written unchanged by a replica that lacks it, and reported as a change', () => {
+    const source = writer();
+    const from = held(source.add('x'), source.add('y'), source.add('z'), source.move('y', 'a'), source.remove('z'));
+    const to = held();
+    expect(to.names()).toEqual([]);
+    expect(take(to, from)).toBeUndefined();
+    expect([to.names(), to.gains.map(String).sort().join(' ')]).toEqual([['y', 'x'], 'x,1 y,1']);
+    to.disk.powerLoss();
+    to.open();
+    expect(storedAt(to).records).toEqual(storedAt(from).records);
+    expect(to.rows.rowsOfLeaves(0, 10).rows.map(({ key }) => key)).toEqual([KEY]);
+  });
+
+  it('is merged with what the replica has, whether that is durable, in flight or written meanwhile', () => {
+    for (const when of ['durable', 'in flight', 'meanwhile']) {
+      const source = writer();
+      const from = held(source.add('x'), source.add('gone'));
+      const local = [source.remove('gone'), writer(4).add('y')];
+      const to = held(...(when === 'durable' ? local : []));
+      if (when === 'in flight') to.rows.applyAll(KEY, local, () => {});
+      to.rows.takeStored([storedAt(from)], () => {});
+      if (when === 'meanwhile') to.rows.applyAll(KEY, local, () => {});
+      clock.advance(100);
+      for (const delta of local) from.apply(delta);
+      expect([when, to.names(), hex(to.rows.digest(KEY))]).toEqual([when, ['x', 'y'], hex(from.rows.digest(KEY))]);
+    }
+  });
+
+  it('writes nothing if the replica has it, but waits until that copy is durable', () => {
+    const add = writer().add('x');
+    const [from, to] = [held(add), held()];
+    to.rows.apply(KEY, add, () => {});
+    expect(take(to, from)).toBeUndefined();
+    expect([to.names(), to.engine.engine.stats().batches]).toEqual([['x'], 1]);
+  });
+
+  it('is not handed out once it is damaged', () => {
+    const rotten = held(writer().add('x'));
+    rotten.engine.tables.live!.rot(storedAt(rotten).records.at(-1)!.key);
+    expect(rotten.rows.storedRow(KEY, Infinity)).toBeNull();
+    const marked = held(writer().add('x'));
+    marked.rows.markDamaged(KEY);
+    expect(marked.rows.storedRow(KEY, Infinity)).toBeNull();
+    clock.advance(100);
+    marked.disk.crash();
+    marked.open();
+    expect(marked.rows.storedRow(KEY, Infinity)).toBeNull();
+  });
+
+  it('is rejected if a record is missing, repeated or belongs to another row', () => {
+    const source = writer();
+    const { key, records } = storedAt(held(source.add('x'), source.add('y')));
+    const foreign = { key: keysOf(OTHER).order('x', 'x'), value: new Uint8Array(0) };
+    for (const [index, record] of records.entries())
+      for (const wrong of [records.toSpliced(index, 1), records.toSpliced(index, 0, record), records.with(index, foreign)])
+        expect(() => new StoredRow(key, wrong)).toThrow(/^the row has/);
   });
 });

@@ -35,12 +35,14 @@ import { namesOf, RowNames } from '../../core/row/row-names.js';
 import { rowOfTokenIndexKey, tokenIndexKey, tokenRange } from '../../core/row/token-index.js';
 import { EMPTY_HEADER, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
+import { failureOf } from '../store-error.js';
 import { RecentDeltas } from './recent-deltas.js';
 import { RowBatch, type RowBatchPorts } from './row-batch.js';
 import { RowDrafts, writeRefused, type Draft, type DraftChange, type Settle } from './row-drafts.js';
 import { RowDifferences } from './row-differences.js';
 import { FirstPageCache } from './first-page-cache.js';
 import { isCorruption, keysOf, rowDamaged, rowId, RowRecords, unlessCorrupt, type Page, type Place } from './row-records.js';
+import { StoredRow } from './stored-row.js';
 
 const CACHED_HEADERS = 10_000;
 /** Maximum number of writes in flight. Further writes are rejected, so that a hung disk cannot exhaust memory. */
@@ -78,9 +80,12 @@ export class RowStore {
     inlineRowBytes = INLINE_ROW_BYTES,
   ) {
     this.#batchPorts = { hasher, siblingRuleOf, inlineRowBytes };
-    this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, gains) => {
-      this.#cacheHeader(rowId(key), after);
-      this.#records.written(after);
+    this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, { gains, isCold }) => {
+      const id = rowId(key);
+      if (isCold !== true || this.#headers.has(id)) {
+        this.#cacheHeader(id, after);
+        this.#records.written(after);
+      }
       onChange(key, before, after, gains);
     });
     this.#records = new RowRecords(engine, siblingRuleOf, (key) => {
@@ -222,6 +227,16 @@ export class RowStore {
     return this.#readIntact(key, () => this.#differences.forListener(key, header, seen));
   }
 
+  /**
+   * Returns the row's records, for a replica that may lack the whole row. Returns null if the row is larger than `maxBytes`, or
+   * may be damaged. The replica must then ask for a `difference`, which spans messages and handles damage.
+   */
+  storedRow(key: RowKey, maxBytes: number): StoredRow | null {
+    const row = unlessCorrupt(() => StoredRow.read(this.engine, key, maxBytes), null);
+    // A damage mark takes effect before it is on disk.
+    return row === null || this.#headers.get(row.key.id)?.isDamaged === true ? null : row;
+  }
+
   // ---- Latest view, for writers
 
   latestHeader(key: RowKey): RowHeader {
@@ -302,6 +317,25 @@ export class RowStore {
     else this.merge(key, difference.snapshot, settle);
   }
 
+  /**
+   * Merges whole rows from another replica. A row that this node lacks is written unchanged. The rows share log groups, so the
+   * caller should pass a few hundred at a time, and limit the number of calls in flight.
+   * @param settle called once all rows are durable or have failed, with the first error
+   */
+  takeStored(rows: readonly StoredRow[], settle: Settle): void {
+    let unsettled = rows.length + 1;
+    let firstError: Error | undefined;
+    const settled: Settle = (error) => {
+      firstError ??= error;
+      if (--unsettled === 0) settle(firstError);
+    };
+    for (const row of rows) {
+      const failure = failureOf(() => this.#takeStored(row, settled));
+      if (failure !== undefined) settled(failure);
+    }
+    settled();
+  }
+
   /** Clears the damage mark after a rebuild. The row regains its vote once this is durable. */
   clearDamage(key: RowKey, settle: Settle): void {
     const draft = this.#draft(key);
@@ -364,6 +398,32 @@ export class RowStore {
     this.engine.write([{ key: entryKey, value: null }], settle);
   }
 
+  #takeStored(row: StoredRow, settle: Settle): void {
+    const { key, header, inline, splitItems: items } = row;
+    if (isEmpty(header)) return settle();
+    const tokenEntry = tokenIndexKey(key, key.token);
+    if (!this.#isAbsent(key, tokenEntry)) {
+      // Applying nothing still waits for the row's writes in flight (F12).
+      if (coversKnowledge(this.latestHeader(key), header)) return this.applyAll(key, [], settle);
+      return this.merge(key, row.snapshot(), settle);
+    }
+    if (this.#drafts.writesInFlight >= WRITES_MAX) return settle(this.#tooManyWrites());
+    const change = { items, inline, gains: row.gains(), isCold: true };
+    const draft = this.#drafts.begin(key, EMPTY_HEADER, InlineItems.NONE);
+    this.#drafts.write(key, draft, header, [{ key: tokenEntry, value: NO_BYTES }, ...row.records], change, settle);
+  }
+
+  /** Returns true if there is no trace of the row, in memory or in the table. */
+  #isAbsent(key: RowNames, tokenEntry: Uint8Array): boolean {
+    if (this.#drafts.get(key) !== undefined || !isEmpty(this.#headers.get(key.id) ?? EMPTY_HEADER)) return false;
+    const { engine } = this;
+    return unlessCorrupt(() => engine.get(tokenEntry) === undefined && engine.get(key.keys.header()) === undefined, false);
+  }
+
+  #tooManyWrites(): TriptychError {
+    return writeRefused(`${this.#drafts.writesInFlight} writes are already waiting for the disk`);
+  }
+
   #writeChange(key: RowKey, draft: Draft, change: RowChange, settle: Settle): void {
     const before = draft.header;
     if (change.items.size === 0 && change.isDamaged === before.isDamaged && sameKnowledge(change.knowledge, before)) {
@@ -373,7 +433,7 @@ export class RowStore {
     }
     if (this.#drafts.writesInFlight >= WRITES_MAX) {
       this.#drafts.release(key, draft);
-      return settle(writeRefused(`${this.#drafts.writesInFlight} writes are already waiting for the disk`));
+      return settle(this.#tooManyWrites());
     }
     const batch = new RowBatch(
       key,
