@@ -104,6 +104,8 @@ describe('a drill', () => {
       ...LIGHT,
       '--seed',
       '4',
+      '--generators',
+      '2',
     );
     expect(await code, said()).toBe(1);
     expect(said()).toMatch(/promises\.addsLost +[1-9]\d* +<= 0 +MISSED/);
@@ -163,7 +165,7 @@ describe('an invalid drill exits with 2 and one line', () => {
 
   it('if the goals are for another drill', async () => {
     const file = path.join(scratch, 'other-goals.json');
-    writeFileSync(file, JSON.stringify({ goals: [{ drills: ['zone-kil'], figure: 'device.failed', atMost: 0 }] }));
+    writeFileSync(file, JSON.stringify({ goals: [{ drills: ['node-kill'], figure: 'device.failed', atMost: 0 }] }));
     const { said, code } = drill('zone-kill', '--data', cluster.dataDirectory, '--slo', file);
     expect(await code).toBe(2);
     expect(said()).toMatch(/has no goal for zone-kill/);

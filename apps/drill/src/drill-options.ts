@@ -13,6 +13,7 @@ export const DEFAULT_OPTIONS = {
   skew: 0.8,
   mix: DEFAULT_MIX,
   seed: 1,
+  generators: 1,
   report: '.triptych-drill',
 };
 

@@ -1,16 +1,60 @@
-/** Starts the load generator process, and exposes its calls as promises and its live measurements as a callback. */
+/**
+ * Starts the load generator processes, and presents them as one. Each process owns a share of the users, and all of them read the
+ * same clock, so their records can simply be joined.
+ */
 import { fork } from 'node:child_process';
 import path from 'node:path';
 import type { FromGenerator, GeneratorCalls, ToGenerator } from './load/generator-calls.js';
-import type { LiveFigures } from './load/live-figures.js';
+import { joinRuns } from './load/join-runs.js';
+import { type LiveBatch, type LiveFigures, liveFiguresOf } from './load/live-figures.js';
+import { machineClock } from './load/machine-clock.js';
 
 export interface GeneratorProcess extends GeneratorCalls {
   onLive(listener: (figures: readonly LiveFigures[]) => void): void;
   readonly end: () => void;
 }
 
-/** @param token a service token, if the gateways require one */
+/**
+ * `prepare` starts as many processes as its plan asks for.
+ * @param token a service token, if the gateways require one
+ */
 export function startGenerator(build: string, token: string | undefined): GeneratorProcess {
+  let children: readonly Child[] = [];
+  let onLive: (figures: readonly LiveFigures[]) => void = () => {};
+  let batches: (readonly LiveBatch[])[] = [];
+  const onBatch = (batch: readonly LiveBatch[]): void => {
+    if (batches.push(batch) < children.length) return;
+    onLive(liveFiguresOf(batches.flat()));
+    batches = [];
+  };
+  const all = <Name extends keyof GeneratorCalls>(name: Name, argumentOf: (index: number) => unknown = () => undefined) =>
+    Promise.all(children.map((child, index) => child.call<Awaited<ReturnType<GeneratorCalls[Name]>>>(name, argumentOf(index))));
+  const end = (): void => children.forEach((child) => child.end());
+  return {
+    prepare: async (plan) => {
+      end();
+      children = Array.from({ length: plan.generators ?? 1 }, () => forkGenerator(build, token, onBatch));
+      const filled = await all('prepare', (generatorIndex) => ({ ...plan, generatorIndex }));
+      return { lists: sumOf(filled, 'lists'), films: sumOf(filled, 'films') };
+    },
+    peak: async (options) => ({ perSecond: sumOf(await all('peak', () => options), 'perSecond') }),
+    run: async (startMs = machineClock.monotonicMs()) => joinRuns(await all('run', () => startMs)),
+    readLists: async (level) => (await all('readLists', () => level)).flat(),
+    history: async () => (await all('history')).flat(),
+    onLive: (listener) => (onLive = listener),
+    end,
+  };
+}
+
+const sumOf = <Key extends string>(parts: readonly Readonly<Record<Key, number>>[], key: Key): number =>
+  parts.reduce((sum, part) => sum + part[key], 0);
+
+interface Child {
+  call<T>(name: keyof GeneratorCalls, argument: unknown): Promise<T>;
+  end(): void;
+}
+
+function forkGenerator(build: string, token: string | undefined, onBatch: (batch: readonly LiveBatch[]) => void): Child {
   const child = fork(path.join(build, 'apps/drill/generator.js'), {
     env: { ...process.env, TRIPTYCH_TOKEN: token },
     serialization: 'advanced',
@@ -19,31 +63,24 @@ export function startGenerator(build: string, token: string | undefined): Genera
   });
   const pending = new Map<number, { resolve: (answer: unknown) => void; reject: (error: Error) => void }>();
   let lastCall = 0;
-  let onLive: (figures: readonly LiveFigures[]) => void = () => {};
   child.on('message', (message: FromGenerator) => {
-    if ('live' in message) return onLive(message.live);
-    const { resolve, reject } = pending.get(message.call)!;
+    if ('live' in message) return onBatch(message.live);
+    const waiting = pending.get(message.call);
     pending.delete(message.call);
-    if ('error' in message) reject(new Error(message.error));
-    else resolve(message.answer);
+    if ('error' in message) waiting?.reject(new Error(message.error));
+    else waiting?.resolve(message.answer);
   });
   child.on('exit', (code, signal) => {
     for (const { reject } of pending.values()) reject(new Error(`the load generator exited: ${signal ?? `code ${code}`}`));
     pending.clear();
   });
-  const call = <T>(name: keyof GeneratorCalls, argument?: unknown): Promise<T> =>
-    new Promise<T>((resolve, reject) => {
-      const number = ++lastCall;
-      pending.set(number, { resolve: resolve as (answer: unknown) => void, reject });
-      child.send({ call: number, name, argument } satisfies ToGenerator);
-    });
   return {
-    prepare: (plan) => call('prepare', plan),
-    peak: (options) => call('peak', options),
-    run: () => call('run'),
-    readLists: (level) => call('readLists', level),
-    history: () => call('history'),
-    onLive: (listener) => (onLive = listener),
+    call: <T>(name: keyof GeneratorCalls, argument: unknown) =>
+      new Promise<T>((resolve, reject) => {
+        const number = ++lastCall;
+        pending.set(number, { resolve: resolve as (answer: unknown) => void, reject });
+        child.send({ call: number, name, argument } satisfies ToGenerator, (error) => error && reject(error));
+      }),
     end: () => void child.kill('SIGKILL'),
   };
 }

@@ -13,7 +13,7 @@ import { LINEARIZABLE_FILMS, type LoadPlan } from './load/load-plan.js';
 import { machineClock as clock } from './load/machine-clock.js';
 import { NodeHttp } from './load/node-http.js';
 import { OpenLoop } from './load/open-loop.js';
-import { allUsers, filmName, linearizableUsers, Population, userName } from './load/population.js';
+import { filmName, linearizableUsers, ownUsers, Population, userName } from './load/population.js';
 import type { ClaimedAnswer, Sample } from './load/sample.js';
 import { Watchers } from './load/watchers.js';
 
@@ -47,6 +47,7 @@ class Generator implements GeneratorCalls {
     };
     this.#population = new Population(plan, environment, this.#random);
     const films = Array.from({ length: plan.listSize }, (_, index) => filmName(2 * index));
+    const own = new Set(ownUsers(plan));
     const adds = [
       ...Array.from({ length: plan.users }, (_, index) => ({ user: userName(plan, index), films, level: 'QUORUM' as Level })),
       ...linearizableUsers(plan).map((user) => ({
@@ -54,8 +55,8 @@ class Generator implements GeneratorCalls {
         films: films.slice(0, LINEARIZABLE_FILMS / 2),
         level: 'LINEARIZABLE' as Level,
       })),
-    ];
-    await concurrently(adds, AT_ONCE, async ({ user, films, level }, index) => {
+    ].filter(({ user }) => own.has(user));
+    await concurrently(adds, this.#atOnce, async ({ user, films, level }, index) => {
       const profile = {
         name: `fill-${user}`,
         user,
@@ -80,7 +81,7 @@ class Generator implements GeneratorCalls {
   peak({ inFlight, durationMs }: { inFlight: number; durationMs: number }): Promise<{ perSecond: number }> {
     return new Promise((resolve) => {
       const one = (ended: (ok: boolean) => void): void => {
-        const { device, action, release } = this.#population.next();
+        const { device, action, release } = this.#population.nextOwn();
         device.perform(action, clock.monotonicMs(), ({ ok }) => {
           release();
           ended(ok);
@@ -90,7 +91,7 @@ class Generator implements GeneratorCalls {
     });
   }
 
-  async run(): Promise<RunRecord> {
+  async run(startMs = clock.monotonicMs()): Promise<RunRecord> {
     const samples: Sample[] = [];
     this.#claims = [];
     const live = new LiveCounts();
@@ -102,19 +103,20 @@ class Generator implements GeneratorCalls {
       live.add(sample);
     };
     const loop = new OpenLoop({ plan: this.#plan, population: this.#population, clock, random: this.#random, onSample });
-    const startMs = clock.monotonicMs();
+    const loopBefore = performance.eventLoopUtilization();
     lateness.start();
     watchers?.start();
-    await new Promise<void>((resolve) => loop.start(resolve));
+    await new Promise<void>((resolve) => loop.start(resolve, startMs));
     clearInterval(reporting);
     lateness.stop();
-    return { startMs, samples, claims: this.#claims, stalls: lateness.stalls, watchers: watchers?.stop() ?? null };
+    const busyShare = performance.eventLoopUtilization(loopBefore).utilization;
+    return { startMs, samples, claims: this.#claims, stalls: lateness.stalls, busyShare, watchers: watchers?.stop() ?? null };
   }
 
   async readLists(level: 'QUORUM' | 'ONE'): Promise<readonly ListsByGateway[]> {
     const { gateways } = this.#plan;
     const lists: ListsByGateway[] = [];
-    await concurrently(allUsers(this.#plan), AT_ONCE, async (user) => {
+    await concurrently(ownUsers(this.#plan), this.#atOnce, async (user) => {
       const films = await Promise.all(gateways.map((_, gateway) => this.#readList(user, gateway, level)));
       lists.push({ user, films });
     });
@@ -157,9 +159,14 @@ class Generator implements GeneratorCalls {
     return null;
   }
 
+  /** The generators together keep AT_ONCE requests in flight while they fill or read the lists. */
+  get #atOnce(): number {
+    return Math.ceil(AT_ONCE / (this.#plan.generators ?? 1));
+  }
+
   #watchers(): Watchers | null {
     const { watchersPerZone, gateways } = this.#plan;
-    if (watchersPerZone === 0) return null;
+    if (watchersPerZone === 0 || (this.#plan.generatorIndex ?? 0) > 0) return null;
     return new Watchers(
       gateways.flatMap((url) =>
         Array.from({ length: watchersPerZone }, (_, index) => `${url}/v1/users/${userName(this.#plan, index)}/favorites/events`),

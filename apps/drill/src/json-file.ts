@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { parseJson } from '@app/contracts';
 import { localPath } from '@app/environment';
-import type { z } from 'zod';
+import { z } from 'zod';
 import { CommandError } from '@app/terminal';
+import { suggestion } from './suggestion.js';
 
 export function readUserFile(file: string): Buffer {
   try {
@@ -16,14 +17,27 @@ export function readUserFile(file: string): Buffer {
 export function parseJsonFile<T>(content: Uint8Array, name: string, schema: z.ZodType<T>): T {
   let json: unknown;
   try {
-    json = parseJson(content, name);
+    json = parseJson(asUtf8(content), name);
   } catch (error) {
     throw new CommandError((error as Error).message);
   }
-  const parsed = schema.safeParse(json);
+  const parsed = schema.safeParse(json, { error: describeUnknownKeys });
   if (parsed.success) return parsed.data;
   const lines = parsed.error.issues.map(
     ({ path, message }) => `${name}: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}`,
   );
   throw new CommandError(lines.join('\n'));
+}
+
+/** Converts UTF-16, which Windows PowerShell writes, with or without a byte order mark. JSON starts with an ASCII character. */
+export function asUtf8(content: Uint8Array): Uint8Array {
+  const [first, second] = content;
+  const encoding = first === 0xff || second === 0 ? 'utf-16le' : first === 0xfe || first === 0 ? 'utf-16be' : null;
+  return encoding === null ? content : Buffer.from(new TextDecoder(encoding).decode(content));
+}
+
+function describeUnknownKeys(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code !== 'unrecognized_keys' || !(issue.inst instanceof z.ZodObject)) return undefined;
+  const known = Object.keys(issue.inst.shape);
+  return issue.keys.map((key) => `unknown key ${JSON.stringify(key)}: ${suggestion(key, known)}`).join('; ');
 }

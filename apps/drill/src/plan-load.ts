@@ -22,7 +22,7 @@ export interface Load {
 
 export async function planLoad(
   { gateways, token, isCassandra }: TestedCluster,
-  { seed, users, skew, listSize, mix, arrivals, rate, peak }: DrillOptions,
+  { seed, users, skew, listSize, mix, arrivals, rate, peak, generators }: DrillOptions,
   { build, output, signal }: DrillPorts,
 ): Promise<Load> {
   const paths = await pathsOf(gateways[0]!);
@@ -41,6 +41,7 @@ export async function planLoad(
     readBackShare: 0.3,
     patience: DEFAULT_PATIENCE,
     watchersPerZone: hasEvents ? WATCHERS_PER_ZONE : 0,
+    generators,
     process: arrivals,
     ratePerS: rate ?? 1,
     ...(isCassandra && { hasLinearizable: false }),
@@ -55,7 +56,7 @@ export async function planLoad(
   const { perSecond } = await inPhase(output, 'measuring the peak', unlessAborted(measure(), signal).finally(generator.end));
   const ratePerS = rate ?? Math.max(MIN_RATE_PER_S, Math.round(SHARE_OF_PEAK * perSecond));
   output.print(
-    `peak: ${Math.round(perSecond)} operations per second with ${PEAK_IN_FLIGHT} in flight; the drill sends ${ratePerS} per second`,
+    `peak: ${Math.round(perSecond)} operations per second with ${generators * PEAK_IN_FLIGHT} in flight; the drill sends ${ratePerS} per second`,
   );
   return { plan: { ...plan, ratePerS }, peakPerS: perSecond };
 }

@@ -7,7 +7,8 @@ import type { DrillOptions } from './drill-options.js';
 import { runDrill } from './drill.js';
 import { UndoList } from './faults/undo-list.js';
 import { readUserFile } from './json-file.js';
-import { appliesTo, DEFAULT_GOALS, judgeGoals, PROMISES, readGoals } from './judge/slo.js';
+import { readGoals } from './judge/goals-file.js';
+import { appliesTo, DEFAULT_GOALS, judgeGoals, PROMISES } from './judge/slo.js';
 import { judge } from './judge/verdict.js';
 import { machineClock } from './load/machine-clock.js';
 import { planLoad } from './plan-load.js';
@@ -34,9 +35,9 @@ export async function runDrills(
   options: DrillOptions,
   { build, environment, output }: { readonly build: string; readonly environment: Environment; readonly output: Output },
 ): Promise<DrillsOutcome> {
-  const customGoals = options.slo === undefined ? null : readGoals(readUserFile(options.slo), options.slo);
-  const goals = customGoals === null ? DEFAULT_GOALS : [...customGoals, ...PROMISES];
   const customScript = options.script === undefined ? null : readScript(readUserFile(options.script), options.script);
+  const customGoals = options.slo === undefined ? null : readGoals(readUserFile(options.slo), options.slo, customScript?.name);
+  const goals = customGoals === null ? DEFAULT_GOALS : [...customGoals, ...PROMISES];
   const signal = interruption(output);
   const undoList = new UndoList(path.join(build, 'apps/drill/undo-guard.js'));
   const ports = { build, environment, output, undoList, signal };

@@ -42,6 +42,7 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
     .option('--skew <n>', 'Zipf exponent of user activity, from 0 (even) to 2', number('--skew', 0, 2), skew)
     .option('--mix <weights>', `weights of the operations (default: ${textOfMix(DEFAULT_MIX)})`, readMix)
     .option('--seed <n>', 'seed of the generated load', integer('--seed', 0, 2 ** 31), seed)
+    .option('--generators <n>', 'processes that generate the load', integer('--generators', 1, 64), DEFAULT_OPTIONS.generators)
     .option('--duration <seconds>', 'duration of the fault', number('--duration', 1, 3_600))
     .option('--brief', 'shorten every phase')
     .option('--push <url>', 'send the measurements to this Prometheus Pushgateway', readPushUrl)
@@ -57,6 +58,7 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
         if (drills.length > 1 && !options.all) throw new UsageError('to run several drills, add --all');
         if ([drills.length > 0 || options.all, options.script !== undefined, options.peak].filter(Boolean).length > 1)
           throw new UsageError('choose only one: a drill, --all, --script or --peak');
+        if (options.generators > options.users) throw new UsageError('--generators cannot exceed --users');
         const { exitCode, result } = await run({ ...DEFAULT_OPTIONS, ...options, drills }, { ...context, output });
         context.exitCode = exitCode;
         return result;

@@ -9,6 +9,7 @@ import type { Sample } from '../load/sample.js';
 import type { Stall } from '../load/stall-detector.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
+import { overallFigures } from './overall-figures.js';
 import { longestDarkMs, slowestMs } from './waiting.js';
 import { backWithinMs, windowsOf, worstWindowMs, type Window } from './windows.js';
 
@@ -99,6 +100,7 @@ function figuresIn(evidence: Evidence, { samples, stalls, baselineStalls }: View
   return {
     operations: counted.length,
     'operations.failed': failedIn(counted),
+    ...overallFigures([...devices, ...survivors], stalls),
     'device.operations': devices.length,
     'device.failed': failedIn(devices),
     'device.slowestMs': slowestMs(devices, stalls),

@@ -1,24 +1,18 @@
 /**
  * A goal sets a limit on one measurement, for some or all drills. The defaults suit a default cluster at 30% of its peak
- * throughput. An `--slo` file replaces the default goals, but never the guarantees:
- *
- *     {"goals": [{"drills": ["zone-kill"], "figure": "device.failed", "atMost": 0}]}
+ * throughput. A goals file (goals-file.ts) replaces the default goals, but never the guarantees.
  */
-import { z } from 'zod';
-import { parseJsonFile } from '../json-file.js';
 import type { Bound, Bounds, Figures } from './figures.js';
+import { LEAST_SAMPLES } from './overall-figures.js';
 
-const Goal = z
-  .strictObject({
-    drills: z.array(z.string().min(1)).min(1),
-    except: z.array(z.string().min(1)).default([]),
-    figure: z.string().min(1),
-    atMost: z.number().optional(),
-    atLeast: z.number().optional(),
-  })
-  .refine(({ atMost, atLeast }) => atMost !== undefined || atLeast !== undefined, { error: 'needs atMost or atLeast' });
-export type Goal = z.output<typeof Goal>;
-const Slo = z.strictObject({ goals: z.array(Goal).min(1) });
+export interface Goal {
+  /** Names of drills, or "*" for all of them. */
+  readonly drills: readonly string[];
+  readonly except: readonly string[];
+  readonly figure: string;
+  readonly atMost?: number | undefined;
+  readonly atLeast?: number | undefined;
+}
 
 export interface Judged {
   readonly figure: string;
@@ -29,6 +23,8 @@ export interface Judged {
   readonly result: 'pass' | 'missed' | 'open';
   /** The worst-case value, if the load generator stalled. */
   readonly worst?: number | null;
+  /** Why the result is `open`, unless the cause is a stall. */
+  readonly reason?: string;
 }
 
 const goal = (
@@ -77,37 +73,27 @@ export const isPromise = (figure: string): boolean => PROMISES.some((promise) =>
 export const appliesTo = ({ drills, except }: Goal, drill: string): boolean =>
   (drills.includes('*') || drills.includes(drill)) && !except.includes(drill);
 
-export function readGoals(content: Uint8Array, name: string): readonly Goal[] {
-  return parseJsonFile(content, name, Slo).goals;
+/** Returns the number of operations below which a goal cannot pass. An error rate of 1 in n needs n operations. */
+export function samplesNeededBy({ figure, atMost }: Goal): number {
+  const toResolve = figure === 'overall.errorRate' && atMost ? Math.ceil(1 / atMost) : 0;
+  return Math.max(LEAST_SAMPLES[figure] ?? 0, toResolve);
 }
 
 export function judgeGoals(drill: string, figures: Figures, goals: readonly Goal[], bounds: Bounds = {}): Judged[] {
-  return goals
-    .filter((one) => appliesTo(one, drill))
-    .map((one) => {
-      const { figure } = one;
-      // A misspelled name is detected only after the run, so throwing here would discard the results.
-      if (!(figure in figures))
-        return {
-          figure,
-          target: `unknown measurement; expected one of ${Object.keys(figures).join(', ')}`,
-          measured: null,
-          passed: false,
-          result: 'missed',
-        };
-      const measured = figures[figure] ?? null;
-      const bound = bounds[figure];
-      const result =
-        measured === null && isPromise(figure) ? 'open' : resultOf(one, bound ?? { best: measured, worst: measured });
-      return {
-        figure,
-        target: targetOf(one),
-        measured,
-        passed: result === 'pass',
-        result,
-        ...(bound !== undefined && { worst: bound.worst }),
-      };
-    });
+  return goals.filter((one) => appliesTo(one, drill)).map((one) => judgeGoal(one, figures, bounds[one.figure]));
+}
+
+function judgeGoal(one: Goal, figures: Figures, bound: Bound | undefined): Judged {
+  const { figure } = one;
+  const measured = figures[figure] ?? null;
+  const judged = { figure, target: targetOf(one), measured };
+  const open = (reason: string): Judged => ({ ...judged, passed: false, result: 'open', reason });
+  if (!(figure in figures)) return open(`this run does not measure ${figure}`);
+  const result = measured === null && isPromise(figure) ? 'open' : resultOf(one, bound ?? { best: measured, worst: measured });
+  const needed = samplesNeededBy(one);
+  if (needed > 0 && (measured === null || (result === 'pass' && figures['overall.operations']! < needed)))
+    return open(`${figure} needs at least ${needed} ${figure.endsWith('Ms') ? 'successful ' : ''}operations`);
+  return { ...judged, passed: result === 'pass', result, ...(bound !== undefined && { worst: bound.worst }) };
 }
 
 const targetOf = ({ atMost, atLeast }: Goal): string =>

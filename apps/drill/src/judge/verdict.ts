@@ -84,6 +84,7 @@ export function judge(evidence: Evidence): Verdict {
     'reads.one.worstMs': stale.get('ONE')?.worstMs ?? 0,
     'home.degraded': counted.filter(({ degraded }) => degraded).length,
     'generator.unmeasuredShare': unmeasuredShare(run.stalls, run.startMs + 1_000 * script.warmUpS, run.startMs + plan.durationMs),
+    'generator.busyShare': run.busyShare,
     'undo.failures': evidence.notUndone.length,
     ...overload(evidence, counted),
     ...(evidence.volumes !== null &&

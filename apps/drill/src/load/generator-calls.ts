@@ -1,7 +1,7 @@
 /** The calls of the load generator, which is a separate process so that the drill cannot block its event loop. */
 import type { Operation } from '@app/history';
 import type { Stall } from './stall-detector.js';
-import type { LiveFigures } from './live-figures.js';
+import type { LiveBatch } from './live-figures.js';
 import type { LoadPlan } from './load-plan.js';
 import type { ClaimedAnswer, Sample } from './sample.js';
 import type { WatcherFigures } from './watchers.js';
@@ -10,7 +10,8 @@ export interface GeneratorCalls {
   /** Sets the plan and fills each list with `listSize` films. */
   prepare(plan: LoadPlan): Promise<{ readonly lists: number; readonly films: number }>;
   peak(options: { readonly inFlight: number; readonly durationMs: number }): Promise<{ readonly perSecond: number }>;
-  run(): Promise<RunRecord>;
+  /** @param startMs the time from which arrivals are scheduled, on the machine's clock; default: now */
+  run(startMs?: number): Promise<RunRecord>;
   /** Reads every list through every gateway. A list is null if it cannot be read within ten seconds. */
   readLists(level: 'QUORUM' | 'ONE'): Promise<readonly ListsByGateway[]>;
   /** Returns all operations since `prepare`, including the QUORUM reads of `readLists`. */
@@ -22,6 +23,8 @@ export interface RunRecord {
   readonly samples: readonly Sample[];
   readonly claims: readonly ClaimedAnswer[];
   readonly stalls: readonly Stall[];
+  /** Fraction of the run in which the event loop of the busiest generator was not idle. */
+  readonly busyShare: number;
   readonly watchers: WatcherFigures | null;
 }
 
@@ -34,4 +37,4 @@ export type ToGenerator = { readonly call: number; readonly name: keyof Generato
 export type FromGenerator =
   | { readonly call: number; readonly answer: unknown }
   | { readonly call: number; readonly error: string }
-  | { readonly live: readonly LiveFigures[] };
+  | { readonly live: readonly LiveBatch[] };

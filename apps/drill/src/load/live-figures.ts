@@ -11,6 +11,13 @@ export interface LiveFigures {
   readonly p999Ms: number;
 }
 
+/** What one generator saw of one population. Percentiles cannot be combined, so it holds the latencies. */
+export interface LiveBatch {
+  readonly population: string;
+  readonly latenciesMs: readonly number[];
+  readonly failed: number;
+}
+
 export class LiveCounts {
   #latencies = new Map<string, number[]>();
   #failed = new Map<string, number>();
@@ -23,25 +30,34 @@ export class LiveCounts {
     if (!ok) this.#failed.set(population, (this.#failed.get(population) ?? 0) + 1);
   }
 
-  take(): LiveFigures[] {
-    const figures = [...this.#latencies].map(([population, latencies]) => {
-      latencies.sort((a, b) => a - b);
-      return {
-        population,
-        done: latencies.length,
-        failed: this.#failed.get(population) ?? 0,
-        p50Ms: percentile(latencies, 50),
-        p99Ms: percentile(latencies, 99),
-        p999Ms: percentile(latencies, 99.9),
-      };
-    });
+  take(): LiveBatch[] {
+    const batches = [...this.#latencies].map(([population, latenciesMs]) => ({
+      population,
+      latenciesMs,
+      failed: this.#failed.get(population) ?? 0,
+    }));
     this.#latencies = new Map();
     this.#failed = new Map();
-    return figures.sort((a, b) => a.population.localeCompare(b.population));
+    return batches;
   }
+}
+
+export function liveFiguresOf(batches: readonly LiveBatch[]): LiveFigures[] {
+  const figures = [...Map.groupBy(batches, ({ population }) => population)].map(([population, parts]) => {
+    const latencies = parts.flatMap(({ latenciesMs }) => latenciesMs).sort((a, b) => a - b);
+    return {
+      population,
+      done: latencies.length,
+      failed: parts.reduce((sum, { failed }) => sum + failed, 0),
+      p50Ms: percentile(latencies, 50),
+      p99Ms: percentile(latencies, 99),
+      p999Ms: percentile(latencies, 99.9),
+    };
+  });
+  return figures.sort((a, b) => a.population.localeCompare(b.population));
 }
 
 /** Returns the nearest-rank percentile of an ascending array, or NaN if the array is empty. */
 export function percentile(sorted: readonly number[], percent: number): number {
-  return sorted[Math.max(0, Math.ceil((percent / 100) * sorted.length) - 1)] ?? NaN;
+  return sorted[Math.max(0, Math.ceil((percent * sorted.length) / 100 - 1e-9) - 1)] ?? NaN;
 }

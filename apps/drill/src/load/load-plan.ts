@@ -33,6 +33,10 @@ export interface LoadPlan extends ArrivalPlan {
   readonly watchersPerZone: number;
   /** Whether the engine offers LINEARIZABLE; default: true. */
   readonly hasLinearizable?: boolean;
+  /** Number of generator processes; default: 1. Each draws the whole load, and sends the requests of its own users. */
+  readonly generators?: number;
+  /** Which of the generators this is, from 0. */
+  readonly generatorIndex?: number;
 }
 
 /** A few small lists are only used at LINEARIZABLE, so that their history can be checked for linearizability. */

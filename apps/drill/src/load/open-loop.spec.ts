@@ -47,6 +47,21 @@ function ran(script: (gateway: number, atMs: number) => Scripted, plan: Partial<
   return { clock, http, recorder, samples, loop };
 }
 
+it('several generators together send the same requests as one, and no two share a user', () => {
+  const requestsOf = (plan: Partial<LoadPlan>) =>
+    ran(() => answer(200), { ...plan, readBackShare: 0 }).http.sent.map(({ atMs, request }) => ({
+      user: request.path.split('/')[3],
+      line: `${atMs.toFixed(3)} ${request.method} ${request.path}`,
+    }));
+  const shares = [0, 1, 2].map((generatorIndex) => requestsOf({ generators: 3, generatorIndex }));
+  const whole = requestsOf({});
+  const linesOf = (requests: typeof whole) => requests.map(({ line }) => line).sort();
+  const usersIn = (requests: typeof whole) => new Set(requests.map(({ user }) => user)).size;
+  expect(linesOf(shares.flat())).toEqual(linesOf(whole));
+  expect(shares.reduce((sum, share) => sum + usersIn(share), 0)).toBe(usersIn(whole));
+  for (const share of shares) expect(share.length).toBeGreaterThan(whole.length / 5);
+});
+
 describe('an open loop', () => {
   it('keeps its rate whatever the answers, and measures latency from when requests were due', () => {
     const well = ran(() => answer(200));

@@ -21,9 +21,8 @@ export class OpenLoop {
   constructor(private readonly ports: OpenLoopPorts) {}
 
   /** @param done called when the last operation has succeeded or failed */
-  start(done: () => void): void {
+  start(done: () => void, startMs = this.ports.clock.monotonicMs()): void {
     const { plan, clock, random } = this.ports;
-    const startMs = clock.monotonicMs();
     const due = arrivals(plan, random);
     let next = due.next();
     const settle = (): void => {
@@ -47,6 +46,7 @@ export class OpenLoop {
     const { population, plan, random, onSample, clock } = this.ports;
     const { device, action, release } = population.next();
     const isReadBack = action.kind === 'add' && device.profile.kind === 'roaming' && random.fraction() < plan.readBackShare;
+    if (!population.owns(device)) return release();
     this.sent++;
     this.inFlight++;
     const finish = (sample: Sample): void => {

@@ -45,6 +45,7 @@ export class Population {
   readonly #users: Zipf;
   readonly #idle = new Map<string, Device[]>();
   readonly #kept = new Map<string, number>();
+  readonly #own: ReadonlySet<string>;
   #devices = 0;
 
   constructor(
@@ -53,6 +54,21 @@ export class Population {
     private readonly random: SeededRandom,
   ) {
     this.#users = new Zipf(plan.users, plan.skew);
+    this.#own = new Set(ownUsers(plan));
+  }
+
+  /** Whether this generator sends the requests of a device. Other devices exist only to keep the random sequence the same. */
+  owns(device: Device): boolean {
+    return this.#own.has(device.profile.user);
+  }
+
+  /** Skips the turns of other generators. */
+  nextOwn(): Turn {
+    for (;;) {
+      const turn = this.next();
+      if (this.owns(turn.device)) return turn;
+      turn.release();
+    }
   }
 
   next(): Turn {
@@ -102,6 +118,9 @@ export const allUsers = (plan: Names & Pick<LoadPlan, 'users'>): string[] => [
   ...linearizableUsers(plan),
   ...Array.from({ length: plan.users }, (_, index) => userName(plan, index)),
 ];
+/** Returns the users of one generator. They are dealt in turn, so that each generator has active and inactive users. */
+export const ownUsers = (plan: LoadPlan): string[] =>
+  allUsers(plan).filter((_, index) => index % (plan.generators ?? 1) === (plan.generatorIndex ?? 0));
 export const linearizableUsers = ({ userPrefix, hasLinearizable = true }: Names): string[] =>
   Array.from({ length: hasLinearizable ? LINEARIZABLE_USERS : 0 }, (_, index) => `${userPrefix}one-${index}`);
 

@@ -10,12 +10,21 @@ export interface Stall {
   readonly toMs: number;
 }
 
-/** Returns the length of a period, excluding stalls. */
+/**
+ * Returns the length of a period, excluding stalls.
+ * @param stalls in order, and without overlaps
+ */
 export function activeMs(fromMs: number, toMs: number, stalls: readonly Stall[]): number {
-  return stalls.reduce(
-    (leftMs, stall) => leftMs - Math.max(0, Math.min(toMs, stall.toMs) - Math.max(fromMs, stall.fromMs)),
-    toMs - fromMs,
-  );
+  let [first, end] = [0, stalls.length];
+  while (first < end) {
+    const middle = (first + end) >> 1;
+    if (stalls[middle]!.toMs <= fromMs) first = middle + 1;
+    else end = middle;
+  }
+  let leftMs = toMs - fromMs;
+  for (let index = first; index < stalls.length && stalls[index]!.fromMs < toMs; index++)
+    leftMs -= Math.min(toMs, stalls[index]!.toMs) - Math.max(fromMs, stalls[index]!.fromMs);
+  return leftMs;
 }
 
 export class StallDetector {

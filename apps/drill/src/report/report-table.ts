@@ -6,6 +6,10 @@ import type { DrillReport, OtherLoad } from './drill-report.js';
 export const KEY_FIGURES = [
   'operations',
   'operations.failed',
+  'overall.p50Ms',
+  'overall.p99Ms',
+  'overall.p999Ms',
+  'overall.errorRate',
   'device.failed',
   'device.slowestMs',
   'device.longestDarkMs',
@@ -27,6 +31,7 @@ export const KEY_FIGURES = [
 export function numberText(value: number | null): string {
   if (value === null) return '-';
   if (Number.isInteger(value)) return String(value);
+  if (Math.abs(value) < 0.1) return String(Number(value.toPrecision(2)));
   return value < 10 ? value.toFixed(2) : value.toFixed(0);
 }
 
@@ -50,7 +55,9 @@ export function answerTexts({ answers: { promises: kept, service }, goals, figur
   const lateShare = figures['generator.unmeasuredShare'] ?? 0;
   const late = `the load generator stalled during ${(100 * lateShare).toFixed(1)}% of the run, which makes ${open.join(' and ')} inconclusive: repeat the drill on a less busy machine, or with a lower --rate`;
   const missed = goals.filter(({ figure, result }) => result === 'missed' && !isPromise(figure)).map(({ figure }) => figure);
-  if (service === 'not measured') return { promises, service: open.length > 0 ? `${service}, because ${late}` : service };
+  const reasons = [...goals.flatMap(({ reason }) => reason ?? []), ...(open.length > 0 ? [late] : [])];
+  if (service === 'not measured')
+    return { promises, service: reasons.length > 0 ? `${service}, because ${reasons.join(', and ')}` : service };
   return { promises, service: missed.length === 0 ? 'good: every goal was met' : `bad: ${missed.join(' and ')} missed the goal` };
 }
 

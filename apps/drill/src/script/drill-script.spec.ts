@@ -32,10 +32,10 @@ describe('a script', () => {
       /^x\.json is not valid JSON: .* \(line 2 column 3\)/,
     ));
 
-  it('may be as Windows saves it, with a byte order mark, but not in UTF-16', () => {
+  it('may be as Windows saves it, with a byte order mark or in UTF-16', () => {
     const text = `\ufeff${JSON.stringify(SCRIPT, null, 2).replaceAll('\n', '\r\n')}`;
     expect(readScript(Buffer.from(text), 'x.json').name).toBe(SCRIPT.name);
-    expect(() => readScript(Buffer.from(text, 'utf16le'), 'x.json')).toThrow('x.json must be UTF-8, but is UTF-16');
+    expect(readScript(Buffer.from(text, 'utf16le'), 'x.json').name).toBe(SCRIPT.name);
   });
 });
 

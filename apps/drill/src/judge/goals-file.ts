@@ -1,0 +1,53 @@
+/**
+ * Reads an `--slo` file. Every name in it is checked before the run, because a goal for a misspelt drill would never apply.
+ *
+ *     {"goals": [{"drills": ["zone-kill"], "figure": "device.failed", "atMost": 0}]}
+ */
+import { z } from 'zod';
+import { parseJsonFile } from '../json-file.js';
+import { DRILL_NAMES } from '../script/named-drills.js';
+import { suggestion } from '../suggestion.js';
+import { FIGURE_NAMES } from './figure-names.js';
+import type { Goal } from './slo.js';
+
+const name = z.string().min(1);
+
+const GoalEntry = z
+  .strictObject({
+    drills: z.array(name).min(1),
+    except: z.array(name).default([]),
+    figure: name.refine((figure) => FIGURE_NAMES.includes(figure), {
+      error: ({ input }) => `unknown measurement ${JSON.stringify(input)}: ${suggestion(String(input), FIGURE_NAMES)}`,
+    }),
+    atMost: z.number().optional(),
+    atLeast: z.number().optional(),
+  })
+  .refine(({ atMost, atLeast }) => atMost !== undefined || atLeast !== undefined, { error: 'needs atMost or atLeast' })
+  .refine(({ atMost = Infinity, atLeast = -Infinity }) => atLeast <= atMost, { error: 'atLeast is greater than atMost' })
+  .refine(({ figure, atMost = 0 }) => figure !== 'overall.errorRate' || (atMost >= 0 && atMost < 1), {
+    error: 'overall.errorRate is a fraction below 1: write 0.01 for 1%',
+  });
+
+/**
+ * @param script the name of the script that is about to run, if any
+ * @throws CommandError with one line for each problem
+ */
+export function readGoals(content: Uint8Array, file: string, script?: string): readonly Goal[] {
+  const GoalsFile = z
+    .strictObject({
+      /** The names of other scripts that share this file. */
+      scripts: z.array(name).default([]),
+      goals: z.array(GoalEntry).min(1),
+    })
+    .superRefine(({ scripts, goals }, context) => {
+      const known = [...DRILL_NAMES, 'capacity', ...(script === undefined ? [] : [script]), ...scripts];
+      for (const [index, goal] of goals.entries())
+        for (const key of ['drills', 'except'] as const)
+          for (const drill of goal[key]) {
+            if (known.includes(drill) || (drill === '*' && key === 'drills')) continue;
+            const message = `unknown drill ${JSON.stringify(drill)}: ${suggestion(drill, known)} (list the names of your own scripts in "scripts")`;
+            context.addIssue({ code: 'custom', path: ['goals', index, key], message });
+          }
+    });
+  return parseJsonFile(content, file, GoalsFile).goals;
+}

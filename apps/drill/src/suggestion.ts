@@ -1,0 +1,29 @@
+/** Returns "did you mean X?" if one of `known` is close to a misspelt name, and otherwise lists all of them. */
+export function suggestion(name: string, known: readonly string[]): string {
+  const typed = normalized(name);
+  const [closest] = known
+    .map((candidate) => ({ candidate, distance: editDistance(typed, normalized(candidate)) }))
+    .filter(({ candidate, distance }) => distance <= Math.max(2, candidate.length / 3) && distance < candidate.length)
+    .sort((a, b) => a.distance - b.distance);
+  // A name may also lack its prefix or its unit, as "p99" does.
+  const meant = closest?.candidate ?? known.find((candidate) => typed.length > 2 && normalized(candidate).includes(typed));
+  return meant === undefined ? `expected one of ${known.join(', ')}` : `did you mean ${JSON.stringify(meant)}?`;
+}
+
+const LETTERS_COMPARED = 100;
+const normalized = (name: string): string =>
+  name
+    .slice(0, LETTERS_COMPARED)
+    .toLowerCase()
+    .replace(/[\s._-]/g, '');
+
+/** The Levenshtein distance. */
+function editDistance(a: string, b: string): number {
+  let row = Array.from({ length: b.length + 1 }, (_, index) => index);
+  for (let i = 0; i < a.length; i++) {
+    const next = [i + 1];
+    for (let j = 0; j < b.length; j++) next.push(Math.min(row[j + 1]! + 1, next[j]! + 1, row[j]! + Number(a[i] !== b[j])));
+    row = next;
+  }
+  return row[b.length]!;
+}
