@@ -2,6 +2,7 @@ import path from 'node:path';
 import { commandTo } from '@app/terminal';
 import { DEFAULT_MIX, type Mix } from './load/load-plan.js';
 import type { DrillName } from './script/named-drills.js';
+import { shellQuoted } from './shell-quoted.js';
 
 export const DEFAULT_OPTIONS = {
   zones: 3,
@@ -44,5 +45,3 @@ export function commandToRepeat({ drills, script, slo, target, mix, seed, ...opt
     });
   return commandTo('drill', ...drills, ...flags);
 }
-
-const shellQuoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);

@@ -2,6 +2,8 @@
 import { unlessAborted } from '@app/runtime';
 import { type DrillPorts, inPhase } from './drill-ports.js';
 import { FaultInjector } from './faults/fault-injector.js';
+import { timetableOf } from './faults/operator-faults.js';
+import { tracePrefixFor } from './faults/service-fault.js';
 import { startGenerator } from './generator-process.js';
 import { divergentLists } from './judge/divergence.js';
 import type { Evidence } from './judge/evidence.js';
@@ -37,6 +39,7 @@ export async function runDrill(
     steps,
     durationMs: 1_000 * script.durationS,
     userPrefix: `d${Date.now().toString(36)}-`,
+    tracePrefix: tracePrefixFor(script),
   };
   const processes = (await cluster?.status())?.processes ?? [];
   const stores = processes.filter(({ role }) => role === 'store');
@@ -53,11 +56,12 @@ export async function runDrill(
     const volumesBefore = cluster && (await volumesOf(cluster));
     const view = liveView(script, zones, output);
     generator.onLive(view.onFigures);
-    injector = cluster && new FaultInjector(cluster, processes, undoList, view.onEvent, signal);
+    injector = new FaultInjector(cluster, processes, undoList, view.onEvent, signal);
+    timetableOf(script, Date.now()).forEach(output.warn);
     const running = generator.run();
-    injecting = injector && carryOutScript(script, injector, signal);
+    injecting = carryOutScript(script, injector, signal, plan.tracePrefix);
     const [run] = await unlessAborted(Promise.all([running, injecting]), signal).finally(view.end);
-    const notUndone = [...(injector?.notRecovered ?? []), ...(await undoList.undoAll())];
+    const notUndone = [...injector.notRecovered, ...(await undoList.undoAll())];
     const volumes = cluster && volumesBefore && difference(volumesBefore, await volumesOf(cluster));
     const readBack = await phase('reading every list through every zone', generator.readLists('QUORUM'));
     const converging = converged(copiesBefore, () => generator.readLists('ONE'), copiesNow, signal);
@@ -69,13 +73,13 @@ export async function runDrill(
       nodes: stores.map(({ name }) => name).filter((name) => copiesBefore.some(({ digests }) => digests.has(name))),
       run,
       history: await generator.history(),
-      spans: injector?.spans ?? [],
-      absences: injector?.absences ?? [],
+      spans: injector.spans,
+      absences: injector.absences,
       readBack,
       copiesBefore,
       ...settled,
       notUndone,
-      lapsed: injector?.lapsed ?? [],
+      lapsed: injector.lapsed,
       volumes,
       peakPerS: load.peakPerS,
     };
@@ -88,7 +92,12 @@ export async function runDrill(
 }
 
 /** Runs each step on its own schedule, and resolves when all are undone. If a step fails to start, all steps are aborted. */
-async function carryOutScript({ steps }: DrillScript, injector: FaultInjector, signal: AbortSignal): Promise<void> {
+async function carryOutScript(
+  { steps }: DrillScript,
+  injector: FaultInjector,
+  signal: AbortSignal,
+  tracePrefix?: string,
+): Promise<void> {
   const startMs = clock.monotonicMs();
   const failure = new AbortController();
   const stopped = AbortSignal.any([signal, failure.signal]);
@@ -96,7 +105,7 @@ async function carryOutScript({ steps }: DrillScript, injector: FaultInjector, s
     steps.map(async ({ atS, forS, fault }) => {
       try {
         await sleepUntil(startMs + 1_000 * atS, stopped);
-        const activeFault = await injector.begin(fault);
+        const activeFault = await injector.begin(fault, tracePrefix);
         await sleepUntil(startMs + 1_000 * (atS + forS), stopped);
         await injector.end(activeFault);
       } catch (error) {

@@ -18,9 +18,9 @@ import { type DrillReport, reportOf } from './report/drill-report.js';
 import { reportName, writeReport } from './report/report-files.js';
 import { pageOf } from './report/report-page.js';
 import { linesOf, linesOfAll } from './report/report-table.js';
+import { checkScript } from './script/check-script.js';
 import { type DrillScript, readScript } from './script/drill-script.js';
 import { BRIEF_TIMES, DEFAULT_TIMES, DRILL_NAMES, namedDrill } from './script/named-drills.js';
-import { processesNamed } from './target/cluster-processes.js';
 import { connect, type TestedCluster } from './target/tested-cluster.js';
 
 export interface DrillsOutcome {
@@ -39,12 +39,12 @@ export async function runDrills(
   const customGoals = options.slo === undefined ? null : readGoals(readUserFile(options.slo), options.slo, customScript?.name);
   const goals = customGoals === null ? DEFAULT_GOALS : [...customGoals, ...PROMISES];
   const signal = interruption(output);
-  const undoList = new UndoList(path.join(build, 'apps/drill/undo-guard.js'));
+  const undoList = new UndoList(path.join(build, 'apps/drill/undo-guard.js'), output.warn);
   const ports = { build, environment, output, undoList, signal };
   let tested: TestedCluster | null = null;
   try {
     tested = await connect(options, ports);
-    const scripts = options.peak ? [] : customScript ? [checked(customScript, tested)] : namedScripts(options, tested);
+    const scripts = options.peak ? [] : customScript ? [checkScript(customScript, tested)] : namedScripts(options, tested);
     if (!options.peak && customGoals?.every((goal) => !scripts.some(({ name }) => appliesTo(goal, name))))
       throw new CommandError(`${options.slo} has no goal for ${scripts.map(({ name }) => name).join(', ')}`);
     const load = await planLoad(tested, options, ports);
@@ -81,7 +81,8 @@ export async function runDrills(
     await tested?.end();
     // The guard retries failed undos, and stops a temporary cluster that never became ready.
     undoList.close(tested === null || options.data !== undefined ? undoList.due : []);
-    if (failures.length === 0) output.print('all faults are undone');
+    const hasExternal = customScript?.steps.some(({ fault }) => fault.kind === 'external');
+    if (failures.length === 0) output.print(hasExternal ? 'check that every external fault has ended' : 'all faults are undone');
   }
 }
 
@@ -101,14 +102,4 @@ function namedScripts({ all, brief, drills, duration }: DrillOptions, { targets 
   const times = { ...(all || brief ? BRIEF_TIMES : DEFAULT_TIMES), ...(duration !== undefined && { faultS: duration }) };
   const names = all ? DRILL_NAMES.filter((name) => drills.length === 0 || drills.includes(name)) : [drills[0] ?? 'zone-kill'];
   return names.map((name) => namedDrill(name, targets, times));
-}
-
-/** @throws CommandError if the script names a target that the cluster does not have */
-function checked(script: DrillScript, { processes }: TestedCluster): DrillScript {
-  for (const { fault } of script.steps) {
-    if (fault.kind === 'load') continue;
-    if (processes.length === 0) throw new CommandError(`cannot inject a fault into ${fault.target} without --data DIR`);
-    processesNamed(fault.target, processes);
-  }
-  return script;
 }

@@ -2,17 +2,30 @@
  * Undoes the faults of a drill that was killed or crashed. Before every change, the drill sends the current list of undos as one
  * line of JSON. When standard input closes, the guard carries out the last list.
  */
-import { rmSync } from 'node:fs';
+import { rmSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { carryOutAll, sendSignal, type Undo } from './faults/undo.js';
+import { sendSignal } from './faults/send-signal.js';
+import { carryOutAll, type Undo } from './faults/undo.js';
 
 const EXIT_WITHIN_MS = 20_000;
 
-process.on('SIGINT', () => {});
+function warn(text: string): void {
+  try {
+    writeSync(2, `triptych drill (guard): ${text}\n`);
+  } catch {} // The terminal may be gone, and the remaining undos matter more.
+}
+
+// A cancelled CI job signals every process. The guard exits by itself once the drill has.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
 let undos: readonly Undo[] = [];
-for await (const line of createInterface({ input: process.stdin })) undos = JSON.parse(line) as Undo[];
-await carryOutAll(undos);
+for await (const line of createInterface({ input: process.stdin })) {
+  try {
+    undos = JSON.parse(line) as Undo[];
+  } catch {} // The drill died while it wrote this line, and so before it acted on it.
+}
+const failures = await carryOutAll(undos, { warn });
+for (const undo of undos) if (undo.kind === 'exec' && !failures.has(undo)) warn(`undone: ${undo.what}`);
 // Remove the directory of a temporary cluster once its supervisor has exited.
 for (const { pid, directory } of undos.filter((undo) => undo.kind === 'end')) {
   const deadlineMs = performance.now() + EXIT_WITHIN_MS;

@@ -1,15 +1,21 @@
 /**
  * Injects a script's faults into a running cluster, and records which processes were affected and when. Kills and pauses go
- * through the supervisor. Network, clock and disk faults go to each process's admin port, under a lease that this class renews.
+ * through the supervisor. Network, clock and disk faults go to each process's admin port, under a lease that this class renews,
+ * and so do service faults. The operator's own faults (operator-faults.ts) need no access to the cluster.
  */
 import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
+import { assert } from '@app/contracts';
 import type { Absence } from '@app/history';
 import { CommandError } from '@app/terminal';
 import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
-import { isNode, isUnreachable, nodeNameOf, processesNamed, tryAdmin, urlOf } from '../target/cluster-processes.js';
+import { sleepUntil } from '../sleep-until.js';
+import { isNode, nodeNameOf, processesNamed, tryAdmin, urlOf } from '../target/cluster-processes.js';
+import { affectedBy, describeFault, harmedBy } from './fault-effects.js';
+import { beginOperatorFault } from './operator-faults.js';
+import { callsHitBy, serviceFaultBody } from './service-fault.js';
 import type { UndoList } from './undo-list.js';
-import { act, type Undo } from './undo.js';
+import { act, isNoResponse, type Undo } from './undo.js';
 
 /** Times are in ms on the machine's monotonic clock. */
 export interface FaultSpan {
@@ -22,6 +28,8 @@ export interface FaultSpan {
   /** `healMs` is when the undo started, and `endMs` is when the cluster appeared healthy again. */
   healMs: number;
   endMs: number;
+  /** The number of calls that a service fault delayed or failed. */
+  callsHit?: number;
 }
 
 const LEASE_MS = 8_000;
@@ -29,7 +37,7 @@ const RENEW_MS = 2_000;
 const POLL_MS = 50;
 const RECOVER_WITHIN_MS = 60_000;
 /** Faults that isolate a process from its peers in at least one direction. */
-const SEPARATING: ReadonlySet<Fault['kind']> = new Set<Fault['kind']>(['kill', 'stop', 'pause', 'cut']);
+const SEPARATING: ReadonlySet<Fault['kind']> = new Set<Fault['kind']>(['kill', 'stop', 'pause', 'cut', 'exec', 'external']);
 
 interface Injected {
   readonly process: ProcessRecord;
@@ -55,10 +63,15 @@ export class FaultInjector {
   readonly lapsed: string[] = [];
   readonly #injected = new Set<Injected>();
   readonly #renewing: NodeJS.Timeout;
+  /** A fault of the operator from which the deployment has not recovered. */
+  #stuck: string | null = null;
 
-  /** @param signal stops further injection and waiting */
+  /**
+   * @param cluster null if there is no admin access, in which case the script has only faults that need none (check-script.ts)
+   * @param signal stops further injection and waiting
+   */
   constructor(
-    private readonly cluster: ClusterConnection,
+    private readonly connection: ClusterConnection | null,
     private readonly processes: readonly ProcessRecord[],
     private readonly undoList: UndoList,
     private readonly log: (line: string) => void,
@@ -72,23 +85,38 @@ export class FaultInjector {
     clearInterval(this.#renewing);
   }
 
-  async begin(fault: Fault): Promise<ActiveFault> {
-    const processes = fault.kind === 'load' ? [] : processesNamed(fault.target, this.processes);
+  private get cluster(): ClusterConnection {
+    assert(this.connection !== null, 'this fault needs admin access to the cluster');
+    return this.connection;
+  }
+
+  /** @param tracePrefix identifies the drill's requests, for a service fault */
+  async begin(fault: Fault, tracePrefix?: string): Promise<ActiveFault> {
+    // A second lost zone would take a real deployment down.
+    if (fault.kind !== 'load' && this.#stuck !== null)
+      throw new CommandError(`the drill stops before its next fault, because this one has not ended: ${this.#stuck}`);
+    const processes = affectedBy(fault, this.processes);
     const span = this.#startSpan(fault, describeFault(fault), processes);
-    const { undos, injected } = await this.#inject(fault, processes);
+    const { undos, injected } = await this.#inject(fault, processes, tracePrefix);
     span.inForceMs = clock.monotonicMs();
     return { span, undos, injected, processes };
   }
 
   /** Undoes a fault, and waits up to a minute for each affected process to recover. */
-  end({ span, undos, injected, processes }: ActiveFault): Promise<void> {
-    const { kind } = span.fault;
+  async end({ span, undos, injected, processes }: ActiveFault): Promise<void> {
+    const { fault } = span;
+    const { kind } = fault;
+    if (kind === 'service') span.callsHit = await callsHitBy(this.cluster, injected);
     for (const one of injected) this.#injected.delete(one);
     return this.#recover(span, async () => {
       if (kind === 'kill' || kind === 'pause' || kind === 'stop') this.#recordAbsence(processes, span.inForceMs, span.healMs);
       if (kind === 'disk-full') await this.#recoverDisks(undos, processes);
       else await this.undoList.undo(undos);
       if (kind === 'kill' || kind === 'stop' || kind === 'disk-full') await this.#untilBack(processes);
+      if (kind === 'exec' || kind === 'external') {
+        await sleepUntil(clock.monotonicMs() + 1_000 * fault.recoverS, this.signal);
+        await this.#untilBack(processes);
+      }
     });
   }
 
@@ -107,16 +135,20 @@ export class FaultInjector {
     } catch (error) {
       this.signal.throwIfAborted();
       this.notRecovered.push(`${span.what}: ${(error as Error).message}`);
+      if (span.fault.kind === 'exec' || span.fault.kind === 'external') this.#stuck = span.what;
       this.log(`not recovered: ${this.notRecovered.at(-1)}`);
     }
     span.endMs = clock.monotonicMs();
   }
 
-  async #inject(fault: Fault, processes: readonly ProcessRecord[]): Promise<Injection> {
+  async #inject(fault: Fault, processes: readonly ProcessRecord[], tracePrefix?: string): Promise<Injection> {
+    if (fault.kind === 'load') return { undos: [], injected: [] };
+    if (fault.kind === 'exec' || fault.kind === 'external')
+      return { undos: [await beginOperatorFault(fault, this.undoList, this.signal)], injected: [] };
     const directory = this.cluster.dataDirectory!;
     switch (fault.kind) {
-      case 'load':
-        return { undos: [], injected: [] };
+      case 'service':
+        return this.#apply(processes, () => serviceFaultBody(fault, tracePrefix));
       case 'kill':
       case 'stop':
       case 'pause': {
@@ -162,24 +194,28 @@ export class FaultInjector {
 
   /** Injects a fault into all processes in parallel. Skips any process that another fault has made unreachable. */
   async #apply(processes: readonly ProcessRecord[], bodyOf: (process: ProcessRecord) => object): Promise<Injection> {
-    const directory = this.cluster.dataDirectory!;
-    const answers = await Promise.all(
+    const { dataDirectory: directory, admin } = this.cluster;
+    // Wait for every process even if one rejects the fault, so that all undos are recorded before the drill ends.
+    const results = await Promise.allSettled(
       processes.map(async (process): Promise<Injected | null> => {
         const body = { ...bodyOf(process), leaseMs: LEASE_MS };
         const id = await injectFault(this.cluster, process, body).catch((error: Error) => {
-          if (!isUnreachable(error)) throw new CommandError(`${process.name} rejected the fault: ${error.message}`);
+          if (!isNoResponse(error, directory)) throw new CommandError(`${process.name} rejected the fault: ${error.message}`);
           this.log(`${process.name} is unreachable: ${error.message}`);
           return null;
         });
         if (id === null) return null;
-        const undo: Undo = { kind: 'lift', directory, process, id };
+        const undo: Undo = { kind: 'lift', directory, admin, process, id };
         this.undoList.add(undo);
         const one = { process, id, undo };
         this.#injected.add(one);
         return one;
       }),
     );
-    const injected = answers.filter((one) => one !== null);
+    const injected = results.flatMap((result) => {
+      if (result.status === 'rejected') throw result.reason;
+      return result.value ?? [];
+    });
     if (injected.length === 0) throw new CommandError('could not inject the fault: no process is reachable');
     return { undos: injected.map(({ undo }) => undo), injected };
   }
@@ -236,13 +272,7 @@ export class FaultInjector {
     const members = this.processes.filter(({ role }) => role === 'store' || role === 'gateway');
     for (const process of processes) {
       if (process.role === 'gateway') {
-        await this.#until(
-          async () =>
-            this.#separated().has(process.name) ||
-            (await fetch(`${urlOf(process)}/health/ready`, { signal: AbortSignal.timeout(1_000) }).catch(() => null))?.status ===
-              200,
-          `${process.name} is ready`,
-        );
+        await this.#until(async () => this.#separated().has(process.name) || this.#isReady(process), `${process.name} is ready`);
         continue;
       }
       const isUp = async (other: ProcessRecord, separated: ReadonlySet<string>): Promise<boolean> => {
@@ -263,15 +293,21 @@ export class FaultInjector {
     }
   }
 
+  async #isReady(gateway: ProcessRecord): Promise<boolean> {
+    if (this.cluster.dataDirectory !== null) {
+      const response = await fetch(`${urlOf(gateway)}/health/ready`, { signal: AbortSignal.timeout(1_000) }).catch(() => null);
+      return response?.status === 200;
+    }
+    // The gateways of a production deployment may be reachable only through a load balancer.
+    const state = await tryAdmin<AdminState>(this.cluster, gateway, 'state');
+    return state !== null && !state.draining && (state.notReadyReason ?? state.obstacle ?? null) === null;
+  }
+
   /** Returns the names of the processes that an active fault isolates. */
   #separated(): ReadonlySet<string> {
     const faults = this.spans.flatMap(({ fault, healMs }) => (Number.isNaN(healMs) ? [fault] : []));
     return new Set(
-      faults.flatMap((fault) =>
-        fault.kind !== 'load' && SEPARATING.has(fault.kind)
-          ? processesNamed(fault.target, this.processes).map(({ name }) => name)
-          : [],
-      ),
+      faults.flatMap((fault) => (SEPARATING.has(fault.kind) ? affectedBy(fault, this.processes).map(({ name }) => name) : [])),
     );
   }
 
@@ -296,39 +332,11 @@ export class FaultInjector {
 }
 
 interface AdminState {
+  readonly draining?: boolean;
+  readonly notReadyReason?: string | null;
+  /** What earlier releases call `notReadyReason`. */
+  readonly obstacle?: string | null;
   readonly storage?: { readonly state?: string };
   readonly peers?: Readonly<Record<string, { readonly state: string }>>;
   readonly store?: { readonly nodes?: readonly { readonly node: string; readonly connection: string }[] };
-}
-
-/** Returns the zones whose gateway is dead, paused, slow or cut off. A lost store node does not affect a zone's clients. */
-function harmedBy(fault: Fault, processes: readonly ProcessRecord[]): string[] {
-  if (fault.kind === 'load' || fault.kind === 'disk-full' || fault.kind === 'clock-skew' || fault.kind === 'rolling-restart')
-    return [];
-  return [...new Set(processes.filter(({ role }) => role === 'gateway').flatMap(({ zone }) => zone ?? []))];
-}
-
-export function describeFault(fault: Fault): string {
-  switch (fault.kind) {
-    case 'kill':
-      return `${fault.target} is killed`;
-    case 'stop':
-      return `${fault.target} is stopped`;
-    case 'pause':
-      return `${fault.target} hangs`;
-    case 'rolling-restart':
-      return `${fault.target}: rolling restart`;
-    case 'cut':
-      return `${fault.target} is cut off${fault.way === 'both' ? '' : fault.way === 'out' ? ', outgoing only' : ', incoming only'}`;
-    case 'slow':
-      return `${fault.target} is slow (+${fault.delayMs} ms)`;
-    case 'lossy':
-      return `${fault.target} loses ${Math.round(100 * fault.loss)}% of its messages`;
-    case 'disk-full':
-      return `the disk of ${fault.target} is full`;
-    case 'clock-skew':
-      return `the clocks of ${fault.target} are off by ${fault.skewMs > 0 ? '+' : ''}${Math.round(fault.skewMs / 1_000)} s`;
-    case 'load':
-      return `${fault.factor} times the rate`;
-  }
 }

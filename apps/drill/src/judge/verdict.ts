@@ -216,6 +216,12 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
   for (const { what, healMs } of evidence.spans)
     if (healMs > loadedUntilMs + TIMERS_APART_MS)
       faults.push(`${what}: the load ended before the fault did; use a longer --duration, or durationS in a script`);
+  for (const { fault, what, startMs, inForceMs, callsHit } of evidence.spans) {
+    if (callsHit === 0) faults.push(`${what}: the fault hit no call; add a route that uses the service to --mix`);
+    const forS = evidence.script.steps.find((step) => step.fault === fault)?.forS ?? Infinity;
+    if (fault.kind === 'exec' && inForceMs - startMs >= 1_000 * forS)
+      faults.push(`${what}: the run command took the whole step; use a longer forS`);
+  }
   for (const name of new Set(evidence.lapsed))
     faults.push(`a fault ended too early at ${name}: the process restarted, or its lease was not renewed in time`);
   if (

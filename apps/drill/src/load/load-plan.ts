@@ -18,6 +18,8 @@ export interface LoadPlan extends ArrivalPlan {
   readonly gateways: readonly string[];
   /** Prefix of the user names. It must be new, so that the lists start empty. */
   readonly userPrefix: string;
+  /** The start of every request's trace id, by which a service fault recognizes the load. Unset if there is no such fault. */
+  readonly tracePrefix?: string | undefined;
   readonly users: number;
   /** Zipf exponent of the users' activity. */
   readonly skew: number;

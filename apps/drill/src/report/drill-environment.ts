@@ -4,6 +4,7 @@ import { availableParallelism, cpus, loadavg, release, totalmem, type as systemT
 import path from 'node:path';
 import { commandToRepeat, type DrillOptions } from '../drill-options.js';
 import { readUserFile } from '../json-file.js';
+import { readScript, withoutArguments } from '../script/drill-script.js';
 import type { TestedCluster } from '../target/tested-cluster.js';
 
 export type DrillEnvironment = ReturnType<typeof environmentOf>;
@@ -12,7 +13,9 @@ export function environmentOf({ about, zones, processes }: TestedCluster, option
   const stores = processes.filter(({ role }) => role === 'store').length;
   const layout = stores > 0 && { zones: zones.length, nodesPerZone: Math.ceil(stores / zones.length) };
   const files = [options.script, options.slo].flatMap((file) =>
-    file === undefined ? [] : [[path.basename(file), readUserFile(file).toString()] as const],
+    file === undefined
+      ? []
+      : [[path.basename(file), file === options.script ? scriptText(file) : readUserFile(file).toString()] as const],
   );
   return {
     date: new Date().toISOString(),
@@ -28,4 +31,11 @@ export function environmentOf({ about, zones, processes }: TestedCluster, option
     command: commandToRepeat({ ...options, ...layout }),
     ...(files.length > 0 && { files: Object.fromEntries(files) }),
   };
+}
+
+function scriptText(file: string): string {
+  const content = readUserFile(file);
+  const script = readScript(content, file);
+  const hasCommands = script.steps.some(({ fault }) => fault.kind === 'exec');
+  return hasCommands ? JSON.stringify(withoutArguments(script), null, 2) : content.toString();
 }

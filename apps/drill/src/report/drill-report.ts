@@ -5,7 +5,7 @@ import type { Verdict } from '../judge/verdict.js';
 import { windowsOf, type Timed } from '../judge/windows.js';
 import type { Sample } from '../load/sample.js';
 import type { Stall } from '../load/stall-detector.js';
-import type { DrillScript } from '../script/drill-script.js';
+import { type DrillScript, withoutArguments } from '../script/drill-script.js';
 import type { DrillEnvironment } from './drill-environment.js';
 
 export type Outcome = 'passed' | 'failed' | 'not measured';
@@ -86,7 +86,7 @@ export function reportOf(
     answers,
     environment,
     startedAt: new Date(startedAtMs).toISOString(),
-    script,
+    script: withoutArguments(script),
     load: {
       ratePerS: plan.ratePerS,
       arrivals: plan.process,

@@ -12,6 +12,32 @@ import { parseJsonFile } from '../json-file.js';
 const target = z.string().regex(/^[a-z][a-z0-9-]*$/, { error: 'expected the name of a zone, a role or a process' });
 const delayMs = z.number().min(1).max(60_000);
 
+const seconds = z.number().min(0).max(3_600);
+
+const text = z.string().regex(/^[^\0]*$/, { error: 'an argument cannot contain a NUL character' });
+/** `{"env": "NAME"}` stands for the value of an environment variable, which keeps a secret out of the script. */
+const Argument = z.union([text, z.strictObject({ env: z.string().regex(/^[A-Za-z_]\w*$/) })], {
+  error: 'expected a string or {"env": "NAME"}',
+});
+const LIST = 'expected a program and its arguments, such as ["ssh", "b1", "reboot"]; no shell is used';
+const OMITTED = '(arguments omitted)';
+const Command = z
+  .array(Argument, { error: LIST })
+  .min(1, { error: LIST })
+  .refine((command) => !command.includes(OMITTED), {
+    error: 'a report omits the arguments of commands: use the original script',
+  });
+export type Command = z.output<typeof Command>;
+
+/** The fields of a fault that the drill does not make itself, and therefore knows only from the script. */
+const declared = {
+  /** The zone that is lost. Without it, the clients of every zone must still be served. */
+  zone: z.string().min(1).max(128).optional(),
+  about: z.string().min(1).max(200).optional(),
+  /** How long the zone still counts as affected after the fault has ended. */
+  recoverS: seconds.default(5),
+};
+
 const Fault = z.discriminatedUnion('kind', [
   /** SIGKILL. Undone by starting the processes again. */
   z.strictObject({ kind: z.literal('kill'), target }),
@@ -32,10 +58,26 @@ const Fault = z.discriminatedUnion('kind', [
   /** Shifts the wall clocks of the target. */
   z.strictObject({ kind: z.literal('clock-skew'), target, skewMs: z.int() }),
   z.strictObject({ kind: z.literal('load'), factor: z.number().gt(0).max(20) }),
+  /** Runs the operator's commands. `timeoutS` limits each of them. */
+  z.strictObject({ kind: z.literal('exec'), ...declared, run: Command, undo: Command, timeoutS: seconds.gt(0).default(30) }),
+  /** Someone else starts and ends the fault when the drill says so. */
+  z.strictObject({ kind: z.literal('external'), ...declared }),
+  /** Delays or fails a share of the calls to one service, in the gateways of `target`. */
+  z
+    .strictObject({
+      kind: z.literal('service'),
+      service: z.string().min(1).max(128),
+      target: target.default('gateway'),
+      share: z.number().gt(0).max(1).default(1),
+      delayMs: delayMs.optional(),
+      fail: z.boolean().default(false),
+      users: z.enum(['drill', 'all']).default('drill'),
+    })
+    .refine((fault) => fault.fail || fault.delayMs !== undefined, { error: 'expected delayMs, "fail": true, or both' }),
 ]);
 export type Fault = z.output<typeof Fault>;
+export type FaultOf<Kind extends Fault['kind']> = Extract<Fault, { kind: Kind }>;
 
-const seconds = z.number().min(0).max(3_600);
 const Step = z.strictObject({ atS: seconds, forS: seconds, fault: Fault });
 export type Step = z.output<typeof Step>;
 
@@ -67,4 +109,14 @@ export type DrillScript = z.output<typeof Script>;
 
 export function readScript(content: Uint8Array, name: string): DrillScript {
   return parseJsonFile(content, name, Script);
+}
+
+/** Returns the script for a report. Of each command only the program is kept, because arguments may contain secrets. */
+export function withoutArguments(script: DrillScript): DrillScript {
+  const hidden = (command: Command): Command => (command.length > 1 ? [command[0]!, OMITTED] : command);
+  const steps = script.steps.map(({ fault, ...step }) => ({
+    ...step,
+    fault: fault.kind === 'exec' ? { ...fault, run: hidden(fault.run), undo: hidden(fault.undo) } : fault,
+  }));
+  return { ...script, steps };
 }

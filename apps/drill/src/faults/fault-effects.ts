@@ -1,0 +1,58 @@
+/** What a fault affects, and how it is described to the user. */
+import type { ProcessRecord } from '@app/cluster-admin';
+import type { Fault } from '../script/drill-script.js';
+import { processesNamed } from '../target/cluster-processes.js';
+
+/** Returns the processes that a fault affects, as far as they are known. */
+export function affectedBy(fault: Fault, processes: readonly ProcessRecord[]): ProcessRecord[] {
+  if (fault.kind === 'load') return [];
+  if (fault.kind === 'exec' || fault.kind === 'external') return processes.filter(({ zone }) => zone === fault.zone);
+  const named = processesNamed(fault.target, processes);
+  return fault.kind === 'service' ? named.filter(({ role }) => role === 'gateway') : named;
+}
+
+const HARMLESS: ReadonlySet<Fault['kind']> = new Set(['load', 'disk-full', 'clock-skew', 'rolling-restart', 'service']);
+
+/**
+ * Returns the zones whose clients may fail: those whose gateway is dead, paused, slow or cut off. A lost store node does not affect
+ * a zone's clients, and a failing service must be covered by fallbacks.
+ */
+export function harmedBy(fault: Fault, affected: readonly ProcessRecord[]): string[] {
+  if (fault.kind === 'exec' || fault.kind === 'external') return fault.zone === undefined ? [] : [fault.zone];
+  if (HARMLESS.has(fault.kind)) return [];
+  return [...new Set(affected.filter(({ role }) => role === 'gateway').flatMap(({ zone }) => zone ?? []))];
+}
+
+export function describeFault(fault: Fault): string {
+  switch (fault.kind) {
+    case 'kill':
+      return `${fault.target} is killed`;
+    case 'stop':
+      return `${fault.target} is stopped`;
+    case 'pause':
+      return `${fault.target} hangs`;
+    case 'rolling-restart':
+      return `${fault.target}: rolling restart`;
+    case 'cut':
+      return `${fault.target} is cut off${fault.way === 'both' ? '' : fault.way === 'out' ? ', outgoing only' : ', incoming only'}`;
+    case 'slow':
+      return `${fault.target} is slow (+${fault.delayMs} ms)`;
+    case 'lossy':
+      return `${fault.target} loses ${Math.round(100 * fault.loss)}% of its messages`;
+    case 'disk-full':
+      return `the disk of ${fault.target} is full`;
+    case 'clock-skew':
+      return `the clocks of ${fault.target} are off by ${fault.skewMs > 0 ? '+' : ''}${Math.round(fault.skewMs / 1_000)} s`;
+    case 'load':
+      return `${fault.factor} times the rate`;
+    case 'exec':
+      return fault.about ?? `${fault.zone ?? 'the deployment'} has a scripted fault`;
+    case 'external':
+      return fault.about ?? `${fault.zone ?? 'the deployment'} has an external fault`;
+    case 'service': {
+      const effects = [fault.delayMs !== undefined && `is slow (+${fault.delayMs} ms)`, fault.fail && 'fails'].filter(Boolean);
+      const share = fault.share === 1 ? '' : ` in ${Number((100 * fault.share).toPrecision(3))}% of its calls`;
+      return `the service ${fault.service} ${effects.join(' and ')}${share}`;
+    }
+  }
+}

@@ -1,0 +1,30 @@
+/** The drill's side of a service fault. The gateways recognize the drill's requests by the start of their trace ids. */
+import { randomBytes } from 'node:crypto';
+import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
+import { assert } from '@app/contracts';
+import type { DrillScript, FaultOf } from '../script/drill-script.js';
+import { tryAdmin } from '../target/cluster-processes.js';
+
+/** Returns a new prefix of 16 hex digits, or undefined if the script needs none. */
+export const tracePrefixFor = ({ steps }: DrillScript): string | undefined =>
+  steps.some(({ fault }) => fault.kind === 'service') ? randomBytes(8).toString('hex') : undefined;
+
+/** Returns the body for `POST /admin/faults`, without a lease. */
+export function serviceFaultBody({ service, share, delayMs, fail, users }: FaultOf<'service'>, tracePrefix?: string): object {
+  assert(tracePrefix !== undefined, 'a service fault needs the trace prefix of the load');
+  return { service, share, delayMs, fail, requests: users === 'all' ? 'all' : { tracePrefix } };
+}
+
+/** Returns how many calls the injected faults have hit so far, in the gateways that respond. */
+export async function callsHitBy(
+  cluster: ClusterConnection,
+  injected: readonly { readonly process: ProcessRecord; readonly id: string }[],
+): Promise<number> {
+  const counts = await Promise.all(
+    injected.map(async ({ process, id }) => {
+      const active = await tryAdmin<{ faults: { id: string; callsHit?: number }[] }>(cluster, process, 'faults');
+      return active?.faults.find((fault) => fault.id === id)?.callsHit ?? 0;
+    }),
+  );
+  return counts.reduce((sum, count) => sum + count, 0);
+}
