@@ -67,7 +67,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'lost-basis-ignored',
     breaks: 'B6: a removal that is sent again after a restore is not acknowledged while the film stays',
-    file: 'libs/store-client/src/replicated-list-store.ts',
+    file: 'libs/store-client/src/write-item.ts',
     find: 'const answer = ({ achieved }: GetReply): boolean => achieved.tokenAhead;',
     replace: 'const answer = ({ achieved }: GetReply): boolean => achieved.versions < 0;',
     foundBy: 'test/simulation/repeated-after-restore.spec.ts',

@@ -229,7 +229,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'second-delta-for-one-operation',
     breaks: 'a retry sends the same delta again, so it stays the same operation',
-    file: 'libs/store-client/src/replicated-list-store.ts',
+    file: 'libs/store-client/src/write-item.ts',
     find: 'const isResumed = pending !== undefined && sameOperation(pending.operation, operation);',
     replace: 'const isResumed = false;',
     foundBy: 'libs/store-client/src/list-store-over-cluster.spec.ts',
@@ -237,9 +237,9 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'uncertain-write-said-to-have-failed',
     breaks: 'a write that is reported as not applied never takes effect',
-    file: 'libs/store-client/src/replicated-list-store.ts',
-    find: 'if (!failed.uncertain) return this.#plain(failed, terms);',
-    replace: 'if (failed.attempts.length > 0) return this.#plain(failed, terms);',
+    file: 'libs/store-client/src/write-item.ts',
+    find: 'if (!failed.uncertain) return calls.plain(failed, terms);',
+    replace: 'if (failed.attempts.length > 0) return calls.plain(failed, terms);',
     foundBy: 'libs/store-client/src/list-store-over-cluster.spec.ts',
   },
   {

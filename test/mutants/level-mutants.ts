@@ -241,7 +241,7 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
   {
     name: 'fallback-mints-anew',
     breaks: 'a write that falls back to a weaker level is still the same operation',
-    file: 'libs/store-client/src/replicated-list-store.ts',
+    file: 'libs/store-client/src/write-item.ts',
     find: 'if (known === null) return begin();',
     replace: 'if (known === null || !isResumed) return begin();',
     foundBy: 'libs/store-client/src/fallback.spec.ts',
@@ -249,7 +249,7 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
   {
     name: 'fallback-unsaid',
     breaks: 'L: a reply says so if it was given at the weaker level',
-    file: 'libs/store-client/src/replicated-list-store.ts',
+    file: 'libs/store-client/src/replica-calls.ts',
     find: 'achieved: { ...reply.achieved, fallback: true }',
     replace: 'achieved: reply.achieved',
     foundBy: 'libs/store-client/src/fallback.spec.ts',

@@ -1,8 +1,8 @@
 /** Pure functions that compute the mutation for a write from the current state of the row. */
-import { type Item, type NewItem, type Operation, TriptychError } from '@app/contracts';
+import { type Item, type Operation, TriptychError } from '@app/contracts';
 import type { Change, Mutation, Place, RowCells, StoredItem } from './cells.js';
 import type { ListTable } from './list-table.js';
-import { hasNeighbour, lastPosition, positionFor } from './position.js';
+import { hasNeighbour, positionFor } from './position.js';
 
 export const VALUE_MAX_BYTES = 8 * 1024;
 /**
@@ -125,27 +125,6 @@ function planNew(
     writtenAtMs: dateOf(writtenAtMs, nowMs),
   };
   return { mutation: mutationOf(stamp, itemCount + 1, [{ kind: 'put', item: result }]), result };
-}
-
-/**
- * Plans the addition of several items. Their positions come from consecutive stamps that end at `inputs.stamp`.
- * @returns null if nothing needs to change
- * @throws TriptychError LIST_FULL, STORE_VALUE_TOO_LARGE
- */
-export function planAddAll(items: readonly NewItem[], read: RowCells, inputs: WriteInputs): Mutation | null {
-  const { table, stamp, nowMs, mark, places } = inputs;
-  const present = new Map<string, StoredItem>(read.items.map((stored) => [stored.item, stored]));
-  for (const { item, value } of items) requireSize(item, value);
-  const written = items.filter(({ item }) => table.siblings === 'latest' || !present.has(item));
-  if (written.length === 0) return null;
-  const newCount = items.length - present.size;
-  const itemCount = (places?.length ?? read.head.itemCount) + newCount;
-  if (newCount > 0) requireRoom(itemCount, inputs);
-  const changes = written.map(({ item, value, writtenAtMs }, at): Change => {
-    const position = present.get(item)?.position ?? lastPosition(stamp - written.length + 1 + at, mark);
-    return { kind: 'put', item: { item, position, value, writtenAtMs: dateOf(writtenAtMs, nowMs) } };
-  });
-  return mutationOf(stamp, itemCount, changes);
 }
 
 const mutationOf = (stamp: number, itemCount: number, changes: readonly Change[]): Mutation => ({

@@ -5,7 +5,8 @@ import { zoneId, type TriptychError } from '@app/contracts';
 import { TestCluster } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
 import type { ItemCount } from '@app/list-store';
-import { defaultListStorePolicy, ReplicatedListStore } from './replicated-list-store.js';
+import { defaultListStorePolicy } from './list-store-policy.js';
+import { ReplicatedListStore } from './replicated-list-store.js';
 import { ClusterTransport } from './testing/cluster-transport.js';
 
 class Counting {

@@ -1,7 +1,7 @@
 /** Tests how connections, circuits, lateness and the ring together determine which replica gets a request. */
 import { describe, expect, it } from 'vitest';
 import type { WriteRequest } from '@app/list-store';
-import { defaultListStorePolicy } from './replicated-list-store.js';
+import { defaultListStorePolicy } from './list-store-policy.js';
 import { ClientScene, ringOf, rowPlaced } from './testing/client-scene.js';
 import { failing, scripted } from './testing/scripted-transport.js';
 

@@ -5,12 +5,9 @@ import { processIdentity, type TableSchema } from '@app/store';
 import { type Clock, type Random, systemClock, systemRandom } from '@app/time';
 import { type CallAccount, type ConnectionEvent, type LinkFaults, tcpNetwork, type WireNetwork, type WireState } from '@app/wire';
 import type { ListStore, TableScan } from '@app/list-store';
-import {
-  type AttemptStats,
-  defaultListStorePolicy,
-  type ListStorePolicy,
-  ReplicatedListStore,
-} from '../replicated-list-store.js';
+import { defaultListStorePolicy, type ListStorePolicy } from '../list-store-policy.js';
+import type { AttemptStats } from '../replica-calls.js';
+import { ReplicatedListStore } from '../replicated-list-store.js';
 import type { NodeAddress } from '../store-transport.js';
 import { DirectStoreTransport, type LocalNode } from './direct-store-transport.js';
 import { WireStoreTransport } from './wire-store-transport.js';

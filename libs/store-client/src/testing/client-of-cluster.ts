@@ -3,7 +3,8 @@ import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit
 import { zoneId } from '@app/contracts';
 import type { TestCluster } from '@app/store/testing';
 import { SeededRandom, type SimClock } from '@app/time';
-import { defaultListStorePolicy, ReplicatedListStore } from '../replicated-list-store.js';
+import { defaultListStorePolicy } from '../list-store-policy.js';
+import { ReplicatedListStore } from '../replicated-list-store.js';
 import { ClusterTransport } from './cluster-transport.js';
 
 export interface ClusterClient {

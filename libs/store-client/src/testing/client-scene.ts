@@ -4,7 +4,8 @@ import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit
 import { type Clock, SeededRandom, SimClock } from '@app/time';
 import type { Observable, Subscription } from 'rxjs';
 import { PlacedRing } from '../placed-ring.js';
-import { defaultListStorePolicy, type ListStorePolicy, ReplicatedListStore } from '../replicated-list-store.js';
+import { defaultListStorePolicy, type ListStorePolicy } from '../list-store-policy.js';
+import { ReplicatedListStore } from '../replicated-list-store.js';
 import { ScriptedTransport } from './scripted-transport.js';
 
 export function member(name: string, zone = `zone-${name[0]}`, region = 'region-1'): RingMember {

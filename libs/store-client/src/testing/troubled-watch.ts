@@ -9,7 +9,8 @@ import { favorites, TestCluster } from '@app/store/testing';
 import { type Clock, SeededRandom } from '@app/time';
 import type { Subscription } from 'rxjs';
 import type { RowEvent } from '@app/list-store';
-import { defaultListStorePolicy, ReplicatedListStore } from '../replicated-list-store.js';
+import { defaultListStorePolicy } from '../list-store-policy.js';
+import { ReplicatedListStore } from '../replicated-list-store.js';
 import { ClusterTransport } from './cluster-transport.js';
 
 /** Event counts, used to check that the runs covered each case. */

@@ -2,7 +2,8 @@ import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit
 import { type CallContext, zoneId } from '@app/contracts';
 import { TestCluster } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
-import { defaultListStorePolicy, ReplicatedListStore } from '../replicated-list-store.js';
+import { defaultListStorePolicy } from '../list-store-policy.js';
+import { ReplicatedListStore } from '../replicated-list-store.js';
 import { ClusterTransport } from './cluster-transport.js';
 
 /** The store client of zone a's gateway, over three real nodes in virtual time. The zone can be partitioned. */

@@ -1,0 +1,167 @@
+/** `writeAll`, `addAll` and `clear` for Cassandra. Call them at subscription, because they throw the errors of an invalid request. */
+import { type AddAllRequest, type CallContext, type RowKey, TriptychError } from '@app/contracts';
+import {
+  type AddAllReply,
+  batchItems,
+  type ClearReply,
+  type ClearRequest,
+  pendingBatch,
+  resumedState,
+  type RowReply,
+  UncertainBatch,
+  type WriteAllReply,
+  type WriteAllRequest,
+} from '@app/list-store';
+import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
+import { afterReading, type AtLevel, atLevels, type Levels, levelsOf, readTimeout } from './at-levels.js';
+import { batchRecord, clearRecord, repeatedBatch, repeatedClear } from './batch-record.js';
+import type { Mutation, RowCells } from './cells.js';
+import type { ListTable } from './list-table.js';
+import { requireDistinct } from './page.js';
+import { planBatch, planClear, type PlannedBatch, type PlannedClear } from './plan-batch.js';
+import { needsPlaces } from './plan-write.js';
+import { decodeSeen, encodeSeen } from './seen.js';
+import type { WriteSteps } from './write-steps.js';
+
+export function writeBatch(
+  steps: WriteSteps,
+  table: ListTable,
+  request: WriteAllRequest,
+  context: CallContext,
+): Observable<WriteAllReply> {
+  const names = batchItems(request);
+  if (names.includes('')) throw new TriptychError('REQUEST_INVALID', 'the item name must not be empty');
+  const [levels, seen, state] = [levelsOf(request), decodeSeen(request.seen), resumedState(request)];
+  const commit = (planned: PlannedBatch, at: Levels): Observable<WriteAllReply> =>
+    commitAll(steps, planned.mutation!, () => batchRecord(planned), request, at, context).pipe(
+      map((reply) => ({ ...reply, results: planned.results })),
+    );
+  if (state !== undefined)
+    return commit(
+      repeatedBatch(request, state, (after) => steps.stamps.next(after), steps.oldestRepeated()),
+      levels,
+    );
+  return withPlan(steps, table, request, names, context, (planned, { value: read, ...at }) =>
+    planned.mutation === null
+      ? of({ ...steps.unchanged(read, at, seen), results: planned.results })
+      : commit(planned, afterReading(at, levels)),
+  );
+}
+
+/** Plans the same mutation as `writeBatch`, and applies it only if every add is accepted. */
+export function addAll(
+  steps: WriteSteps,
+  table: ListTable,
+  request: AddAllRequest,
+  context: CallContext,
+): Observable<AddAllReply> {
+  const { row, level, items } = request;
+  const names = items.map(({ item }) => item);
+  requireDistinct(names);
+  const batch = { table: table.name, row, level, add: items };
+  return withPlan(
+    steps,
+    table,
+    batch,
+    names,
+    context,
+    ({ mutation, results }, { value: read, ...readAt }): Observable<AddAllReply> => {
+      for (const one of results) if (one.result === 'rejected') throw one.error;
+      if (mutation === null) return of({ achieved: steps.achieved(read, readAt) });
+      return steps
+        .mutate(batch, mutation, levelsOf(batch), context)
+        .pipe(map(({ value, ...at }) => ({ achieved: steps.achieved(value, at) })));
+    },
+  );
+}
+
+/** Reads the named items and plans the batch. If the plan needs an exact item count, `apply` runs before the next such plan. */
+function withPlan<T>(
+  steps: WriteSteps,
+  table: ListTable,
+  request: WriteAllRequest,
+  names: readonly string[],
+  context: CallContext,
+  apply: (planned: PlannedBatch, read: AtLevel<RowCells>) => Observable<T>,
+): Observable<T> {
+  const seen = decodeSeen(request.seen);
+  return steps.read(request, names, levelsOf(request), context).pipe(
+    concatMap((found) => {
+      const { value: read, level } = found;
+      const added = new Set(request.add?.map(({ item }) => item));
+      const isWhole = needsPlaces(table, { ...read, items: read.items.filter(({ item }) => added.has(item)) }, added.size);
+      return steps.inTurn(isWhole, request, context, () =>
+        steps
+          .inputs(table, request, read, isWhole, seen.pending, seen, level, context, names.length)
+          .pipe(concatMap((inputs) => apply(planBatch(request, read, inputs), found))),
+      );
+    }),
+  );
+}
+
+export function clearRow(steps: WriteSteps, request: ClearRequest, context: CallContext): Observable<ClearReply> {
+  const { cells, clock } = steps.options;
+  const [levels, seen, state] = [levelsOf(request), decodeSeen(request.seen), resumedState(request)];
+  const nextStamp = (after: number): number => steps.stamps.next(after);
+  const commit = (planned: PlannedClear, at: Levels): Observable<ClearReply> =>
+    commitAll(steps, planned.mutation, () => clearRecord(planned), request, at, context).pipe(
+      map((reply) => ({ ...reply, removed: planned.removed })),
+    );
+  if (state !== undefined) return commit(repeatedClear(state, nextStamp), levels);
+  // One replica may lack acknowledged items, so a clear at ONE reads from a quorum if a quorum is available.
+  const isAtOne = levels.level === 'ONE';
+  const readLevels = isAtOne ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels;
+  const read$ = defer(() =>
+    atLevels(clock, readLevels, context.deadlineMs, (consistency, timeoutMs) =>
+      cells.readPlaces(request, { consistency, timeoutMs }),
+    ),
+  );
+  const sessionStamp = Math.max(seen.stamp, seen.pending);
+  return read$.pipe(
+    concatMap((first) =>
+      first.value.head.stamp >= sessionStamp
+        ? of(first)
+        : advanceHead(steps, request, sessionStamp, levels, context).pipe(concatMap(() => read$)),
+    ),
+    concatMap(({ value: read, ...at }) => commit(planClear(read, seen, nextStamp), isAtOne ? levels : afterReading(at, levels))),
+  );
+}
+
+/** Applies a batch or a clear. `record` returns the state from which a retry rebuilds the mutation. */
+function commitAll(
+  steps: WriteSteps,
+  mutation: Mutation,
+  record: () => Uint8Array,
+  request: ClearRequest,
+  levels: Levels,
+  context: CallContext,
+): Observable<RowReply> {
+  const seen = decodeSeen(request.seen);
+  return steps.mutate(request, mutation, levels, context).pipe(
+    map(({ value, ...at }) => ({
+      achieved: steps.achieved(value, at),
+      seen: encodeSeen({ ...seen, stamp: Math.max(seen.stamp, mutation.head.stamp) }),
+    })),
+    catchError((error: unknown) => {
+      if (!(error instanceof TriptychError) || (error.applied === 'no' && request.pending === undefined)) throw error;
+      steps.uncertainWrites++;
+      // The tombstone of a clear also hides items with an equal stamp, so the session's next add must exceed the stamp.
+      const stamp = mutation.stamp + (mutation.changes[0]!.kind === 'clear' ? 1 : 0);
+      const unknown = encodeSeen({ ...seen, pending: Math.max(seen.pending, stamp) });
+      const code = error.code === 'DEADLINE_EXCEEDED' ? error.code : 'STORE_WRITE_UNCERTAIN';
+      throw new UncertainBatch(code, error.message, error.details, pendingBatch(request, record()), unknown, { cause: error });
+    }),
+  );
+}
+
+/**
+ * Advances the head to a stamp that only the session knows, so that every later write of the row exceeds it. The stamp may come
+ * from a clock that is ahead. No item changes, so a failure is never an unknown outcome.
+ */
+function advanceHead(steps: WriteSteps, key: RowKey, stamp: number, levels: Levels, context: CallContext): Observable<unknown> {
+  return steps.mutate(key, { stamp, head: { stamp, itemCount: null }, changes: [] }, levels, context).pipe(
+    catchError((error: unknown) => {
+      throw error instanceof TriptychError && error.applied === 'unknown' ? readTimeout() : error;
+    }),
+  );
+}

@@ -1,0 +1,83 @@
+/** `write` for Cassandra. Call it at subscription, because it throws the errors of an invalid request. */
+import { type CallContext, TriptychError } from '@app/contracts';
+import { type PendingWrite, sameOperation, UncertainWrite, type WriteReply, type WriteRequest } from '@app/list-store';
+import { catchError, concatMap, map, type Observable, of, throwError } from 'rxjs';
+import { afterReading, type Levels, levelsOf } from './at-levels.js';
+import type { ListTable } from './list-table.js';
+import { needsPlaces, planWrite, type PlannedWrite } from './plan-write.js';
+import { decodeSeen, encodeSeen, type Seen } from './seen.js';
+import { recordedStamp, recordOf, repeatedMutation } from './write-record.js';
+import type { WriteSteps } from './write-steps.js';
+
+export function writeItem(
+  steps: WriteSteps,
+  table: ListTable,
+  request: WriteRequest,
+  context: CallContext,
+): Observable<WriteReply> {
+  const { item, operation, pending } = request;
+  if (item === '') throw new TriptychError('REQUEST_INVALID', 'the item name must not be empty');
+  const seen = decodeSeen(request.seen);
+  const levels = levelsOf(request);
+  if (pending !== undefined) requireSameItem(request, pending);
+  if (pending !== undefined && sameOperation(pending.operation, operation)) {
+    const mutation = repeatedMutation(pending, steps.stamps.next(recordedStamp(pending)), steps.oldestRepeated());
+    return commit(steps, { mutation, result: pending.result }, request, levels, seen, context);
+  }
+  const overrides = Math.max(seen.pending, pending === undefined ? 0 : recordedStamp(pending));
+  return steps.read(request, [item], levels, context).pipe(
+    concatMap(({ value: read, ...achieved }) => {
+      const newCount = operation.kind === 'add' ? 1 : 0;
+      const isWhole = needsPlaces(table, read, newCount, operation);
+      return steps.inTurn(isWhole && newCount > 0, request, context, () =>
+        steps.inputs(table, request, read, isWhole, overrides, seen, achieved.level, context).pipe(
+          concatMap((inputs) => {
+            const planned = planWrite(item, operation, read, {
+              ...inputs,
+              writtenAtMs: request.writtenAtMs,
+              writtenBeforeMs: request.writtenBeforeMs,
+            });
+            if (planned.mutation === null) return of({ item: planned.result, ...steps.unchanged(read, achieved, seen) });
+            return commit(steps, planned, request, afterReading(achieved, levels), seen, context);
+          }),
+        ),
+      );
+    }),
+  );
+}
+
+function commit(
+  steps: WriteSteps,
+  planned: PlannedWrite,
+  request: WriteRequest,
+  levels: Levels,
+  seen: Seen,
+  context: CallContext,
+): Observable<WriteReply> {
+  const mutation = planned.mutation!;
+  return steps.mutate(request, mutation, levels, context).pipe(
+    map(({ value, ...at }) => ({
+      item: planned.result,
+      achieved: steps.achieved(value, at),
+      seen: encodeSeen({ stamp: Math.max(seen.stamp, mutation.head.stamp), pending: seen.pending }),
+    })),
+    catchError((error: unknown) => {
+      const isUnknown = error instanceof TriptychError && error.applied === 'unknown';
+      // A retried write has been sent before, so its outcome remains unknown even if this attempt sent nothing.
+      const isContinued = request.pending !== undefined && sameOperation(request.pending.operation, request.operation);
+      if (!(error instanceof TriptychError) || !(isUnknown || isContinued)) return throwError(() => error);
+      steps.uncertainWrites++;
+      const { table, row, item, operation } = request;
+      const pending: PendingWrite = { table, row, item, operation, delta: recordOf(mutation), result: planned.result };
+      const unknown = encodeSeen({ stamp: seen.stamp, pending: Math.max(seen.pending, mutation.stamp) });
+      const code = error.code === 'DEADLINE_EXCEEDED' ? error.code : 'STORE_WRITE_UNCERTAIN';
+      return throwError(() => new UncertainWrite(code, error.message, error.details, pending, unknown, { cause: error }));
+    }),
+  );
+}
+
+/** @throws TriptychError REQUEST_INVALID */
+function requireSameItem({ table, row, item }: WriteRequest, pending: PendingWrite): void {
+  if (pending.table === table && pending.row === row && pending.item === item) return;
+  throw new TriptychError('REQUEST_INVALID', 'the pending write is for another item');
+}

@@ -1,0 +1,138 @@
+/**
+ * A write has two steps. PREPARE computes a delta, and COMMIT applies it. Reads and PREPARE have no effect, so they can be
+ * repeated on any replica. A write remains one operation across all retries:
+ *
+ *     PREPARE ──> delta ──> COMMIT(delta) at the same coordinator, then at any other, always with the same bytes
+ *
+ * Combining both steps would halve the round trips, but the combined call could not be retried safely. If no COMMIT can have
+ * taken effect, a failed write reports a plain error. Otherwise, it reports an UncertainWrite that carries the delta.
+ *
+ * A request never prepares a second delta. A second delta would be a separate operation, which could arrive after a remove and
+ * bring the item back (a 33-step counterexample in the model). There is one exception. After a restore from a backup, the delta
+ * of a remove may refer to versions that no longer exist, and so miss the current versions. A retried write therefore starts over
+ * if no replica has its basis, which is the state from which the delta was prepared.
+ */
+import { deferThen } from '@app/circuit';
+import {
+  type CallContext,
+  type CommitReply,
+  type CommitRequest,
+  type GetReply,
+  type GetRequest,
+  type Item,
+  type NodeId,
+  type PrepareReply,
+  type PrepareRequest,
+  type RowReply,
+  type RowRequest,
+  TriptychError,
+} from '@app/contracts';
+import { type PendingWrite, sameOperation, type WriteRequest } from '@app/list-store';
+import { type Observable, of, throwError } from 'rxjs';
+import { uncertainFailure } from './attempt-failure.js';
+import type { AttemptsFailed } from './attempt-run.js';
+import type { ReplicaCalls } from './replica-calls.js';
+
+/** Like the port's WriteReply, but with every field of `achieved` present. */
+export interface WriteReply extends RowReply {
+  readonly item: Item | null;
+}
+
+interface KnownWrite {
+  readonly pending: PendingWrite;
+  /** The session's `seen`, which records this write as having an unknown outcome. */
+  readonly seen: Uint8Array | undefined;
+  readonly first?: NodeId;
+  /** 'sent-write' once a COMMIT may have had an effect. */
+  effect: 'write' | 'sent-write';
+}
+
+/** @throws TriptychError REQUEST_INVALID if `pending` belongs to another item */
+export function writeItem(
+  calls: ReplicaCalls,
+  { table, row, item, operation, pending, seen, level: asked, fallback, writtenAtMs, writtenBeforeMs }: WriteRequest,
+  context: CallContext,
+): Observable<WriteReply> {
+  if (pending !== undefined && !(pending.table === table && pending.row === row && pending.item === item)) {
+    throw new TriptychError('REQUEST_INVALID', 'the pending write belongs to another item');
+  }
+  const isResumed = pending !== undefined && sameOperation(pending.operation, operation);
+  let known: KnownWrite | null = isResumed ? { pending, seen, effect: 'sent-write' } : null;
+  let isChecked = !isResumed || pending.basis === undefined;
+  return calls.atLevels<WriteReply>(asked, fallback, context, (level, until) => {
+    const terms: RowRequest = { table, row, level, seen };
+    const begin = (): Observable<WriteReply> => {
+      const payload: PrepareRequest = {
+        table,
+        row,
+        level,
+        seen,
+        item,
+        operation,
+        pending: pending?.delta,
+        writtenAtMs,
+        writtenBeforeMs,
+      };
+      const prepare = () => calls.ask(calls.phases.prepare, payload, until, (value: PrepareReply, node) => ({ value, node }));
+      return deferThen(prepare, ({ value: { delta, item: result, achieved, seen: seenThen, isLimited }, node }) => {
+        if (delta === null) return of({ item: result, achieved, seen: seenThen });
+        if (writtenBeforeMs !== undefined && isLimited !== true) return throwError(() => cannotLimit(node));
+        const prepared: PendingWrite = { table, row, item, operation, delta, result };
+        known = {
+          pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
+          seen: seenThen,
+          first: node,
+          effect: 'write',
+        };
+        return commitDelta(calls, known, terms, until);
+      });
+    };
+    if (known === null) return begin();
+    const earlier = known;
+    // Skip the basis check at level ANY, because that level guarantees nothing and there may be no reachable replica to ask.
+    if (isChecked || level === 'ANY') return commitDelta(calls, earlier, terms, until);
+    return deferThen(
+      () => isBasisLost(calls, earlier, until),
+      (isLost) => {
+        isChecked = true;
+        if (!isLost) return commitDelta(calls, earlier, terms, until);
+        known = null;
+        calls.stats.begunAnew++;
+        return begin();
+      },
+    );
+  });
+}
+
+/**
+ * Checks whether the store has lost the state from which the delta was prepared. One replica is queried first, and the others
+ * only if that replica lacks the state. If too few replicas respond, the write's outcome remains unknown.
+ */
+function isBasisLost(calls: ReplicaCalls, { pending, seen }: KnownWrite, context: CallContext): Observable<boolean> {
+  const { table, row, item, basis } = pending;
+  const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: basis };
+  const answer = ({ achieved }: GetReply): boolean => achieved.tokenAhead;
+  const failure = (failed: AttemptsFailed): TriptychError => uncertainFailure(failed, pending, seen);
+  return calls.run(calls.phases.get, payload, context, { effect: 'none', answer, failure });
+}
+
+function commitDelta(calls: ReplicaCalls, known: KnownWrite, terms: RowRequest, context: CallContext): Observable<WriteReply> {
+  const { pending, seen, first, effect } = known;
+  const payload: CommitRequest = {
+    table: terms.table,
+    row: terms.row,
+    level: terms.level,
+    seen: seen ?? terms.seen,
+    delta: pending.delta,
+  };
+  const answer = (reply: CommitReply): WriteReply => ({ item: pending.result, achieved: reply.achieved, seen: reply.seen });
+  const failure = (failed: AttemptsFailed): TriptychError => {
+    if (!failed.uncertain) return calls.plain(failed, terms);
+    known.effect = 'sent-write';
+    return uncertainFailure(failed, pending, seen);
+  };
+  return calls.run(calls.phases.commit, payload, context, { effect, answer, failure }, first);
+}
+
+const cannotLimit = (node: NodeId): TriptychError =>
+  new TriptychError('STORE_QUORUM_UNAVAILABLE', `${node} cannot limit a removal by date; it may run an older release`);
