@@ -154,7 +154,7 @@ describe('an invalid drill exits with 2 and one line', () => {
   });
 
   it.each([
-    ['--target', 'http://127.0.0.1:1', 'zone-b', /cannot inject a fault into zone-b without/],
+    ['--target', 'http://127.0.0.1:1', 'zone-b', /a "kill" fault needs a local cluster.*"exec" or "external" step/],
     ['--data', '', 'zone-x', /unknown target "zone-x"/],
   ])('if its script has an unknown or unreachable target: %s', async (option, value, target, fault) => {
     const script = scriptOf('nothing-to-harm', 5, { atS: 2, forS: 1, fault: { kind: 'kill', target } });

@@ -20,10 +20,10 @@ export const DEFAULT_OPTIONS = {
 
 /** Each field is the flag of the same name; see `triptych drill --help`. */
 export type DrillOptions = Readonly<
-  typeof DEFAULT_OPTIONS & { drills: readonly DrillName[]; target?: readonly string[] } & Partial<
+  typeof DEFAULT_OPTIONS & { drills: readonly DrillName[]; target?: readonly string[]; maxErrorRate?: number | 'off' } & Partial<
       Record<'all' | 'peak' | 'brief', boolean> &
-        Record<'script' | 'slo' | 'data' | 'push', string> &
-        Record<'rate' | 'duration', number>
+        Record<'script' | 'slo' | 'data' | 'context' | 'ca' | 'clean' | 'push', string> &
+        Record<'rate' | 'duration' | 'patience', number>
     >
 >;
 

@@ -1,6 +1,9 @@
 /** Runs one drill: injects faults under load, waits for recovery, reads every list back, and returns the evidence. */
 import { unlessAborted } from '@app/runtime';
+import { addTestUsers } from './clean-up.js';
+import type { DrillOptions } from './drill-options.js';
 import { type DrillPorts, inPhase } from './drill-ports.js';
+import { ErrorRateLimit } from './error-rate-limit.js';
 import { FaultInjector } from './faults/fault-injector.js';
 import { timetableOf } from './faults/operator-faults.js';
 import { tracePrefixFor } from './faults/service-fault.js';
@@ -15,7 +18,7 @@ import { allUsers } from './load/population.js';
 import type { Load } from './plan-load.js';
 import type { DrillScript } from './script/drill-script.js';
 import { sleepUntil } from './sleep-until.js';
-import { copiesOf, type ListCopies } from './target/list-copies.js';
+import { copiesOf, type ListCopies, whyNoCopies } from './target/list-copies.js';
 import type { TestedCluster } from './target/tested-cluster.js';
 import { difference, volumesOf } from './target/volumes.js';
 
@@ -27,9 +30,12 @@ const COMPARED_MAX = 1_000;
 export async function runDrill(
   script: DrillScript,
   load: Load,
-  { cluster, zones, token }: TestedCluster,
-  { build, output, undoList, signal }: DrillPorts,
+  tested: TestedCluster,
+  options: Pick<DrillOptions, 'maxErrorRate'>,
+  ports: DrillPorts,
 ): Promise<Evidence> {
+  const { cluster, zones, access, processes } = tested;
+  const { build, output, undoList, signal } = ports;
   output.print(`\n== ${script.name}${script.about && `: ${script.about}`}`);
   const steps = script.steps.flatMap(({ atS, forS, fault }) =>
     fault.kind === 'load' ? [{ fromMs: 1_000 * atS, toMs: 1_000 * (atS + forS), factor: fault.factor }] : [],
@@ -38,31 +44,41 @@ export async function runDrill(
     ...load.plan,
     steps,
     durationMs: 1_000 * script.durationS,
-    userPrefix: `d${Date.now().toString(36)}-`,
+    userPrefix: addTestUsers(tested, load.plan, ports),
     tracePrefix: tracePrefixFor(script),
   };
-  const processes = (await cluster?.status())?.processes ?? [];
   const stores = processes.filter(({ role }) => role === 'store');
   const compared = allUsers(plan).slice(0, COMPARED_MAX);
-  const copiesNow = async (): Promise<ListCopies[]> => (cluster === null ? [] : copiesOf(cluster, stores, compared));
+  const notCompared = await whyNoCopies(cluster, stores, compared[0]!);
+  const copiesNow = async (): Promise<ListCopies[]> =>
+    notCompared === null ? copiesOf(cluster!, stores, compared, plan.setUpPerS) : [];
   const phase = <T>(label: string, work: Promise<T>): Promise<T> => inPhase(output, label, unlessAborted(work, signal));
-  const generator = startGenerator(build, token);
+  const generator = startGenerator(build, access);
   let injector: FaultInjector | null = null;
   let injecting: Promise<void> | null = null;
   try {
     const { lists, films } = await phase('filling lists', generator.prepare(plan));
     output.print(`      filled ${lists} lists with ${films} films`);
-    const copiesBefore = await copiesNow();
-    const volumesBefore = cluster && (await volumesOf(cluster));
+    const copiesBefore = await unlessAborted(copiesNow(), signal);
+    const volumesBefore = cluster && (await volumesOf(cluster, processes));
     const view = liveView(script, zones, output);
-    generator.onLive(view.onFigures);
-    injector = new FaultInjector(cluster, processes, undoList, view.onEvent, signal);
+    injector = new FaultInjector(cluster, processes, undoList, view.onEvent, signal, tested.isZoneBack);
+    const { spans } = injector;
+    const limit = new ErrorRateLimit(tested, options, plan.patience.giveUpMs);
+    generator.onLive((figures) => {
+      view.onFigures(figures);
+      limit.add(figures, spans, clock.monotonicMs());
+    });
+    limit.signal.addEventListener('abort', () => {
+      output.warn(`stopping: ${String(limit.signal.reason)}`);
+      generator.stop().catch(() => {});
+    });
     timetableOf(script, Date.now()).forEach(output.warn);
     const running = generator.run();
-    injecting = carryOutScript(script, injector, signal, plan.tracePrefix);
+    injecting = carryOutScript(script, injector, signal, limit.signal, plan.tracePrefix);
     const [run] = await unlessAborted(Promise.all([running, injecting]), signal).finally(view.end);
     const notUndone = [...injector.notRecovered, ...(await undoList.undoAll())];
-    const volumes = cluster && volumesBefore && difference(volumesBefore, await volumesOf(cluster));
+    const volumes = cluster && volumesBefore && difference(volumesBefore, await volumesOf(cluster, processes));
     const readBack = await phase('reading every list through every zone', generator.readLists('QUORUM'));
     const converging = converged(copiesBefore, () => generator.readLists('ONE'), copiesNow, signal);
     const settled = await phase('waiting for the replicas to converge', converging);
@@ -73,7 +89,9 @@ export async function runDrill(
       nodes: stores.map(({ name }) => name).filter((name) => copiesBefore.some(({ digests }) => digests.has(name))),
       run,
       history: await generator.history(),
-      spans: injector.spans,
+      spans,
+      ...(limit.signal.aborted && { stopReason: String(limit.signal.reason) }),
+      ...(notCompared !== null && { notCompared }),
       absences: injector.absences,
       readBack,
       copiesBefore,
@@ -91,22 +109,29 @@ export async function runDrill(
   }
 }
 
-/** Runs each step on its own schedule, and resolves when all are undone. If a step fails to start, all steps are aborted. */
+/**
+ * Runs each step on its own schedule, and resolves when all are undone. If a step fails to start, all steps are aborted.
+ * @param early ends the active steps at once, and skips the remaining ones
+ */
 async function carryOutScript(
   { steps }: DrillScript,
   injector: FaultInjector,
   signal: AbortSignal,
+  early: AbortSignal,
   tracePrefix?: string,
 ): Promise<void> {
   const startMs = clock.monotonicMs();
   const failure = new AbortController();
   const stopped = AbortSignal.any([signal, failure.signal]);
+  const sleep = (untilS: number): Promise<void> =>
+    sleepUntil(startMs + 1_000 * untilS, AbortSignal.any([stopped, early])).catch(() => stopped.throwIfAborted());
   await Promise.allSettled(
     steps.map(async ({ atS, forS, fault }) => {
       try {
-        await sleepUntil(startMs + 1_000 * atS, stopped);
+        await sleep(atS);
+        if (early.aborted) return;
         const activeFault = await injector.begin(fault, tracePrefix);
-        await sleepUntil(startMs + 1_000 * (atS + forS), stopped);
+        await sleep(atS + forS);
         await injector.end(activeFault);
       } catch (error) {
         failure.abort(error);
@@ -124,10 +149,12 @@ async function converged(
 ): Promise<Pick<Evidence, 'lists' | 'copies' | 'convergedAfterMs'>> {
   const startMs = clock.monotonicMs();
   for (;;) {
+    // Reading many lists can take longer than the limit, so only a round that starts after the limit is the last.
+    const isLast = clock.monotonicMs() - startMs > CONVERGE_WITHIN_MS;
     const [lists, copies] = await unlessAborted(Promise.all([read(), copiesNow()]), signal);
     const tookMs = clock.monotonicMs() - startMs;
     if (divergentLists({ lists, copies, copiesBefore }).size === 0) return { lists, copies, convergedAfterMs: tookMs };
-    if (tookMs > CONVERGE_WITHIN_MS) return { lists, copies, convergedAfterMs: null };
+    if (isLast) return { lists, copies, convergedAfterMs: null };
     await sleepUntil(clock.monotonicMs() + CONVERGE_POLL_MS, signal);
   }
 }

@@ -7,6 +7,7 @@ import path from 'node:path';
 import type { FromGenerator, GeneratorCalls, ToGenerator } from './load/generator-calls.js';
 import { joinRuns } from './load/join-runs.js';
 import { type LiveBatch, type LiveFigures, liveFiguresOf } from './load/live-figures.js';
+import type { Access } from './load/node-http.js';
 import { machineClock } from './load/machine-clock.js';
 
 export interface GeneratorProcess extends GeneratorCalls {
@@ -14,11 +15,8 @@ export interface GeneratorProcess extends GeneratorCalls {
   readonly end: () => void;
 }
 
-/**
- * `prepare` starts as many processes as its plan asks for.
- * @param token a service token, if the gateways require one
- */
-export function startGenerator(build: string, token: string | undefined): GeneratorProcess {
+/** `prepare` starts as many processes as its plan asks for. */
+export function startGenerator(build: string, access: Access): GeneratorProcess {
   let children: readonly Child[] = [];
   let onLive: (figures: readonly LiveFigures[]) => void = () => {};
   let batches: (readonly LiveBatch[])[] = [];
@@ -33,12 +31,13 @@ export function startGenerator(build: string, token: string | undefined): Genera
   return {
     prepare: async (plan) => {
       end();
-      children = Array.from({ length: plan.generators ?? 1 }, () => forkGenerator(build, token, onBatch));
+      children = Array.from({ length: plan.generators ?? 1 }, () => forkGenerator(build, access, onBatch));
       const filled = await all('prepare', (generatorIndex) => ({ ...plan, generatorIndex }));
       return { lists: sumOf(filled, 'lists'), films: sumOf(filled, 'films') };
     },
     peak: async (options) => ({ perSecond: sumOf(await all('peak', () => options), 'perSecond') }),
     run: async (startMs = machineClock.monotonicMs()) => joinRuns(await all('run', () => startMs)),
+    stop: async () => void (await all('stop')),
     readLists: async (level) => (await all('readLists', () => level)).flat(),
     history: async () => (await all('history')).flat(),
     onLive: (listener) => (onLive = listener),
@@ -54,9 +53,9 @@ interface Child {
   end(): void;
 }
 
-function forkGenerator(build: string, token: string | undefined, onBatch: (batch: readonly LiveBatch[]) => void): Child {
+function forkGenerator(build: string, { token, ca }: Access, onBatch: (batch: readonly LiveBatch[]) => void): Child {
   const child = fork(path.join(build, 'apps/drill/generator.js'), {
-    env: { ...process.env, TRIPTYCH_TOKEN: token },
+    env: { ...process.env, TRIPTYCH_TOKEN: token, DRILL_CA: ca },
     serialization: 'advanced',
     detached: true,
     execArgv: ['--max-old-space-size=2048'],

@@ -13,6 +13,7 @@ import { LINEARIZABLE_FILMS, type LoadPlan } from './load/load-plan.js';
 import { machineClock as clock } from './load/machine-clock.js';
 import { NodeHttp } from './load/node-http.js';
 import { OpenLoop } from './load/open-loop.js';
+import { pace } from './load/pace.js';
 import { filmName, linearizableUsers, ownUsers, Population, userName } from './load/population.js';
 import type { ClaimedAnswer, Sample } from './load/sample.js';
 import { Watchers } from './load/watchers.js';
@@ -22,12 +23,13 @@ const LIVE_EVERY_MS = 1_000;
 const AT_ONCE = 32;
 const READ_WITHIN_MS = 10_000;
 const READ_PAUSE_MS = 150;
-/** The token is kept out of the plan, because the plan appears in reports. */
-const TOKEN = process.env['TRIPTYCH_TOKEN'];
+const ACCESS = { token: process.env['TRIPTYCH_TOKEN'], ca: process.env['DRILL_CA'] };
 
 class Generator implements GeneratorCalls {
   #plan!: LoadPlan;
   #http!: NodeHttp;
+  #pace!: () => Promise<void>;
+  #loop: OpenLoop | null = null;
   #random!: SeededRandom;
   #population!: Population;
   readonly #recorder = new HistoryRecorder(() => clock.monotonicMs());
@@ -35,7 +37,8 @@ class Generator implements GeneratorCalls {
 
   async prepare(plan: LoadPlan): Promise<{ lists: number; films: number }> {
     this.#plan = plan;
-    this.#http = new NodeHttp(plan.gateways, TOKEN);
+    this.#http = new NodeHttp(plan.gateways, ACCESS);
+    this.#pace = pace(plan.setUpPerS && plan.setUpPerS / (plan.generators ?? 1));
     this.#random = new SeededRandom(plan.seed);
     const environment: DeviceEnvironment = {
       http: this.#http,
@@ -46,7 +49,7 @@ class Generator implements GeneratorCalls {
       onClaim: (answer) => void this.#claims.push(answer),
     };
     this.#population = new Population(plan, environment, this.#random);
-    const films = Array.from({ length: plan.listSize }, (_, index) => filmName(2 * index));
+    const films = Array.from({ length: plan.listSize }, (_, index) => filmName(plan, 2 * index));
     const own = new Set(ownUsers(plan));
     const adds = [
       ...Array.from({ length: plan.users }, (_, index) => ({ user: userName(plan, index), films, level: 'QUORUM' as Level })),
@@ -69,10 +72,11 @@ class Generator implements GeneratorCalls {
       } as const;
       const device = new Device(profile, { ...environment, patience: { ...plan.patience, patienceMs: 5_000, giveUpMs: 30_000 } });
       for (const film of films) {
+        await this.#pace();
         const { ok, status, code } = await new Promise<Sample>((resolve) =>
           device.perform({ kind: 'add', film }, clock.monotonicMs(), resolve),
         );
-        if (!ok) throw new Error(`could not fill the lists: ${status} ${code}`);
+        if (!ok) throw new Error(`could not fill the lists: ${status === null ? 'no response' : `${status} ${code ?? ''}`}`);
       }
     });
     return { lists: adds.length, films: adds.reduce((sum, { films }) => sum + films.length, 0) };
@@ -103,6 +107,7 @@ class Generator implements GeneratorCalls {
       live.add(sample);
     };
     const loop = new OpenLoop({ plan: this.#plan, population: this.#population, clock, random: this.#random, onSample });
+    this.#loop = loop;
     const loopBefore = performance.eventLoopUtilization();
     lateness.start();
     watchers?.start();
@@ -111,6 +116,10 @@ class Generator implements GeneratorCalls {
     lateness.stop();
     const busyShare = performance.eventLoopUtilization(loopBefore).utilization;
     return { startMs, samples, claims: this.#claims, stalls: lateness.stalls, busyShare, watchers: watchers?.stop() ?? null };
+  }
+
+  stop(): Promise<void> {
+    return Promise.resolve(this.#loop?.stop());
   }
 
   async readLists(level: 'QUORUM' | 'ONE'): Promise<readonly ListsByGateway[]> {
@@ -130,6 +139,7 @@ class Generator implements GeneratorCalls {
   /** QUORUM reads enter the history, where a missing film counts as lost. Linearizable lists are read at their own level. */
   async #readList(user: string, gateway: number, level: 'QUORUM' | 'ONE'): Promise<readonly string[] | null> {
     const asked: Level = level === 'QUORUM' && linearizableUsers(this.#plan).includes(user) ? 'LINEARIZABLE' : level;
+    await this.#pace();
     const untilMs = clock.monotonicMs() + READ_WITHIN_MS;
     while (clock.monotonicMs() < untilMs) {
       const record =
@@ -155,6 +165,7 @@ class Generator implements GeneratorCalls {
       }
       if (films !== null) return films;
       await new Promise((resolve) => setTimeout(resolve, READ_PAUSE_MS));
+      await this.#pace();
     }
     return null;
   }
@@ -167,11 +178,10 @@ class Generator implements GeneratorCalls {
   #watchers(): Watchers | null {
     const { watchersPerZone, gateways } = this.#plan;
     if (watchersPerZone === 0 || (this.#plan.generatorIndex ?? 0) > 0) return null;
+    const pathOf = (index: number): string => `/v1/users/${userName(this.#plan, index)}/favorites/events`;
     return new Watchers(
-      gateways.flatMap((url) =>
-        Array.from({ length: watchersPerZone }, (_, index) => `${url}/v1/users/${userName(this.#plan, index)}/favorites/events`),
-      ),
-      TOKEN,
+      this.#http,
+      gateways.flatMap((_, zone) => Array.from({ length: watchersPerZone }, (_, index) => ({ zone, path: pathOf(index) }))),
     );
   }
 }

@@ -1,18 +1,24 @@
 /** Fits the load to a cluster: the operations that its gateways serve, and a rate that it can sustain. */
 import { unlessAborted } from '@app/runtime';
-import { CommandError } from '@app/terminal';
+import { addTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { type DrillPorts, inPhase } from './drill-ports.js';
 import { startGenerator } from './generator-process.js';
-import { DEFAULT_PATIENCE } from './load/device.js';
+import { DEFAULT_PATIENCE, type PatiencePolicy } from './load/device.js';
 import type { LoadPlan } from './load/load-plan.js';
-import type { TestedCluster } from './target/tested-cluster.js';
+import type { DrillScript } from './script/drill-script.js';
+import { catalogOf, pathsOf, requireAccess } from './target/rest-api.js';
+import { isProduction, type TestedCluster } from './target/tested-cluster.js';
 
 const SHARE_OF_PEAK = 0.3;
 const PEAK_MS = 4_000;
 const PEAK_IN_FLIGHT = 32;
 const MIN_RATE_PER_S = 20;
 const WATCHERS_PER_ZONE = 8;
+/** Real users need the capacity that a search for the peak would take. The patience is that of the device client for writes. */
+export const PRODUCTION_DEFAULTS = { rate: 100, patience: 1_000 };
+const ATTEMPTS_LEAST = 5;
+const RECOVERY_S = 30;
 
 export interface Load {
   readonly plan: Omit<LoadPlan, 'durationMs' | 'userPrefix' | 'steps'>;
@@ -21,15 +27,19 @@ export interface Load {
 }
 
 export async function planLoad(
-  { gateways, token, isCassandra }: TestedCluster,
-  { seed, users, skew, listSize, mix, arrivals, rate, peak, generators }: DrillOptions,
-  { build, output, signal }: DrillPorts,
+  tested: TestedCluster,
+  { seed, users, skew, listSize, mix, arrivals, peak, generators, ...given }: DrillOptions,
+  ports: DrillPorts,
 ): Promise<Load> {
-  const paths = await pathsOf(gateways[0]!);
-  const hasHome = paths.some((one) => one.endsWith('/home'));
-  const hasEvents = paths.some((one) => one.endsWith('/favorites/events'));
+  const { gateways, access, isCassandra, isBalanced } = tested;
+  const { build, output, signal } = ports;
+  const { rate, patience } = { ...(isProduction(tested) && PRODUCTION_DEFAULTS), ...given };
+  await requireAccess(tested);
+  const paths = await pathsOf(tested);
+  const serves = (suffix: string): boolean => paths?.some((one) => one.endsWith(suffix)) ?? true;
+  const [hasHome, hasEvents] = [serves('/home'), serves('/favorites/events')];
   const missing = [!hasHome && 'home pages', !hasEvents && 'events'].filter(Boolean);
-  if (missing.length > 0) output.print(`the load omits ${missing.join(' and ')}, which ${gateways[0]} does not serve`);
+  if (missing.length > 0) output.print(`the load omits ${missing.join(' and ')}, which ${gateways[0]![0]} does not serve`);
   const plan = {
     seed,
     gateways,
@@ -37,36 +47,44 @@ export async function planLoad(
     skew,
     listSize,
     mix: hasHome ? mix : { ...mix, home: 0 },
-    roamingShare: 0.5,
+    // Behind a load balancer, no client belongs to a zone.
+    roamingShare: isBalanced ? 1 : 0.5,
+    isBalanced,
     readBackShare: 0.3,
-    patience: DEFAULT_PATIENCE,
+    patience: patience === undefined ? DEFAULT_PATIENCE : patienceOf(patience),
     watchersPerZone: hasEvents ? WATCHERS_PER_ZONE : 0,
     generators,
     process: arrivals,
     ratePerS: rate ?? 1,
     ...(isCassandra && { hasLinearizable: false }),
+    ...(isProduction(tested) && { films: await catalogOf(tested), setUpPerS: setUpRateOf(given) }),
   };
   if (rate !== undefined && !peak) return { plan, peakPerS: null };
-  const generator = startGenerator(build, token);
+  const generator = startGenerator(build, access);
   const measure = async (): Promise<{ readonly perSecond: number }> => {
-    await generator.prepare({ ...plan, ratePerS: 1, durationMs: 0, userPrefix: `peak-${Date.now().toString(36)}-` });
+    await generator.prepare({ ...plan, ratePerS: 1, durationMs: 0, userPrefix: addTestUsers(tested, plan, ports) });
     await generator.peak({ inFlight: PEAK_IN_FLIGHT, durationMs: PEAK_MS / 2 }); // Warm-up.
     return generator.peak({ inFlight: PEAK_IN_FLIGHT, durationMs: PEAK_MS });
   };
   const { perSecond } = await inPhase(output, 'measuring the peak', unlessAborted(measure(), signal).finally(generator.end));
-  const ratePerS = rate ?? Math.max(MIN_RATE_PER_S, Math.round(SHARE_OF_PEAK * perSecond));
+  const ratePerS = given.rate ?? Math.max(MIN_RATE_PER_S, Math.round(SHARE_OF_PEAK * perSecond));
   output.print(
     `peak: ${Math.round(perSecond)} operations per second with ${generators * PEAK_IN_FLIGHT} in flight; the drill sends ${ratePerS} per second`,
   );
   return { plan: { ...plan, ratePerS }, peakPerS: perSecond };
 }
 
-/** Returns the paths in a gateway's OpenAPI description. */
-async function pathsOf(gateway: string): Promise<string[]> {
-  try {
-    return Object.keys(((await (await fetch(`${gateway}/docs/json`)).json()) as { paths?: object }).paths ?? {});
-  } catch (error) {
-    const { message, cause } = error as Error & { cause?: NodeJS.ErrnoException };
-    throw new CommandError(`cannot read the API description at ${gateway}/docs/json: ${cause?.code ?? message}`);
-  }
+/** Returns the requests per second at which the lists of a production deployment are filled, read back and cleared. */
+export const setUpRateOf = ({ rate = 0 }: Pick<DrillOptions, 'rate'>): number => Math.max(rate, PRODUCTION_DEFAULTS.rate);
+
+const patienceOf = (patienceMs: number): PatiencePolicy => ({
+  ...DEFAULT_PATIENCE,
+  patienceMs,
+  giveUpMs: Math.max(DEFAULT_PATIENCE.giveUpMs, ATTEMPTS_LEAST * patienceMs),
+});
+
+/** Returns the time that the scripts need, including the requests that fill, read back (twice) and clear (twice) the lists. */
+export function expectedDurationS(scripts: readonly DrillScript[], { plan }: Load): number {
+  const setUpS = (plan.users * (plan.listSize + 2 * plan.gateways.length + 2)) / (plan.setUpPerS ?? Infinity);
+  return scripts.reduce((sum, { durationS }) => sum + setUpS + durationS + RECOVERY_S, 0);
 }

@@ -3,15 +3,17 @@ import path from 'node:path';
 import type { Environment } from '@app/environment';
 import { onStopSignals } from '@app/runtime';
 import { CommandError, type Output } from '@app/terminal';
+import { addTestUsers, removeTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { runDrill } from './drill.js';
 import { UndoList } from './faults/undo-list.js';
 import { readUserFile } from './json-file.js';
 import { readGoals } from './judge/goals-file.js';
+import { isMeasurable } from './judge/observability.js';
 import { appliesTo, DEFAULT_GOALS, judgeGoals, PROMISES } from './judge/slo.js';
 import { judge } from './judge/verdict.js';
 import { machineClock } from './load/machine-clock.js';
-import { planLoad } from './plan-load.js';
+import { expectedDurationS, planLoad, setUpRateOf } from './plan-load.js';
 import { pushFigures } from './push-figures.js';
 import { environmentOf } from './report/drill-environment.js';
 import { type DrillReport, reportOf } from './report/drill-report.js';
@@ -21,6 +23,9 @@ import { linesOf, linesOfAll } from './report/report-table.js';
 import { checkScript } from './script/check-script.js';
 import { type DrillScript, readScript } from './script/drill-script.js';
 import { BRIEF_TIMES, DEFAULT_TIMES, DRILL_NAMES, namedDrill } from './script/named-drills.js';
+import { requireLastingToken } from './target/access.js';
+import { rejectBuiltInFaults } from './target/built-in-faults.js';
+import { requireAccess } from './target/rest-api.js';
 import { connect, type TestedCluster } from './target/tested-cluster.js';
 
 export interface DrillsOutcome {
@@ -37,17 +42,27 @@ export async function runDrills(
 ): Promise<DrillsOutcome> {
   const customScript = options.script === undefined ? null : readScript(readUserFile(options.script), options.script);
   const customGoals = options.slo === undefined ? null : readGoals(readUserFile(options.slo), options.slo, customScript?.name);
-  const goals = customGoals === null ? DEFAULT_GOALS : [...customGoals, ...PROMISES];
+  await rejectBuiltInFaults(options, customScript, environment);
   const signal = interruption(output);
   const undoList = new UndoList(path.join(build, 'apps/drill/undo-guard.js'), output.warn);
   const ports = { build, environment, output, undoList, signal };
   let tested: TestedCluster | null = null;
   try {
     tested = await connect(options, ports);
+    if (options.clean !== undefined) {
+      await requireAccess(tested);
+      addTestUsers(tested, { ...options, setUpPerS: setUpRateOf(options) }, ports, options.clean);
+      return { exitCode: (await removeTestUsers(options, ports)) ? 0 : 1, result: null };
+    }
     const scripts = options.peak ? [] : customScript ? [checkScript(customScript, tested)] : namedScripts(options, tested);
     if (!options.peak && customGoals?.every((goal) => !scripts.some(({ name }) => appliesTo(goal, name))))
       throw new CommandError(`${options.slo} has no goal for ${scripts.map(({ name }) => name).join(', ')}`);
     const load = await planLoad(tested, options, ports);
+    requireLastingToken(tested.access, expectedDurationS(scripts, load));
+    const goals =
+      customGoals === null
+        ? DEFAULT_GOALS.filter(({ figure }) => isMeasurable(figure, load.plan))
+        : [...customGoals, ...PROMISES];
     if (options.peak) return { exitCode: 0, result: { peakPerS: load.peakPerS } };
     const latest = options.all ? 'all' : scripts[0]!.name;
     const files = { name: reportName(latest, new Date()), latest };
@@ -55,7 +70,7 @@ export async function runDrills(
     let page = '';
     for (const script of scripts) {
       const conditions = environmentOf(tested, { ...options, rate: load.plan.ratePerS });
-      const evidence = await runDrill(script, load, tested, ports);
+      const evidence = await runDrill(script, load, tested, options, ports);
       const verdict = judge(evidence);
       const judged = judgeGoals(script.name, verdict.figures, goals, verdict.bounds);
       const startedAtMs = Date.now() - (machineClock.monotonicMs() - evidence.run.startMs);
@@ -66,6 +81,7 @@ export async function runDrills(
         await pushFigures(options.push, report).catch((error: Error) => output.warn(`could not push metrics: ${error.message}`));
       // Write after each drill, so that a later failure does not lose earlier results.
       page = writeReport(options.report, files, options.all ? reports : report, pageOf(reports));
+      if (verdict.stopReason !== undefined) break;
     }
     if (reports.length > 1) linesOfAll(reports).forEach(output.print);
     output.print(`report: ${page}`);
@@ -78,9 +94,10 @@ export async function runDrills(
   } finally {
     const failures = await undoList.undoAll();
     for (const failure of failures) output.warn(`could not undo a fault: ${failure}`);
+    await removeTestUsers(options, ports);
     await tested?.end();
     // The guard retries failed undos, and stops a temporary cluster that never became ready.
-    undoList.close(tested === null || options.data !== undefined ? undoList.due : []);
+    undoList.close(tested?.kind !== 'temporary' ? undoList.due : []);
     const hasExternal = customScript?.steps.some(({ fault }) => fault.kind === 'external');
     if (failures.length === 0) output.print(hasExternal ? 'check that every external fault has ended' : 'all faults are undone');
   }
@@ -98,8 +115,7 @@ function interruption(output: Output): AbortSignal {
 }
 
 function namedScripts({ all, brief, drills, duration }: DrillOptions, { targets }: TestedCluster): DrillScript[] {
-  if (targets === null) throw new CommandError('cannot inject faults without --data DIR; to only measure throughput, use --peak');
   const times = { ...(all || brief ? BRIEF_TIMES : DEFAULT_TIMES), ...(duration !== undefined && { faultS: duration }) };
   const names = all ? DRILL_NAMES.filter((name) => drills.length === 0 || drills.includes(name)) : [drills[0] ?? 'zone-kill'];
-  return names.map((name) => namedDrill(name, targets, times));
+  return names.map((name) => namedDrill(name, targets!, times));
 }

@@ -26,6 +26,10 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 const failures = await carryOutAll(undos, { warn });
 for (const undo of undos) if (undo.kind === 'exec' && !failures.has(undo)) warn(`undone: ${undo.what}`);
+for (const undo of undos.filter((one) => one.kind === 'clear'))
+  warn(
+    failures.has(undo) ? `${failures.get(undo)}; run the drill with --clean ${undo.userPrefix}` : 'all test users are removed',
+  );
 // Remove the directory of a temporary cluster once its supervisor has exited.
 for (const { pid, directory } of undos.filter((undo) => undo.kind === 'end')) {
   const deadlineMs = performance.now() + EXIT_WITHIN_MS;

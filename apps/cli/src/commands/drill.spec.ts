@@ -32,6 +32,9 @@ it.each<[string[], object]>([
       target: ['http://127.0.0.1:1', 'http://127.0.0.1:2'],
     },
   ],
+  [['--max-error-rate', '2,5 %', '--target', 'https://lb.example:443'], { maxErrorRate: 0.025, target: ['https://lb.example'] }],
+  [['--max-error-rate', '0.1', '--context', 'films'], { maxErrorRate: 0.1, context: 'films' }],
+  [['--max-error-rate', '100%'], { maxErrorRate: 'off' }],
   [['--all', 'zone-kill', 'node-kill'], { all: true, drills: ['zone-kill', 'node-kill'] }],
 ])('runs a drill with %o, and exits with its code', async (args, options) => {
   expect(await stubbed(args)).toMatchObject({ code: 3, lines: ['peak: 9'], errors: [], options });
@@ -58,7 +61,11 @@ it.each<[args: string[], message: RegExp]>([
   [['--arrivals', 'never'], /expected poisson or uniform/],
   [['--target', 'here'], /--target is "here"/],
   [['--push', 'here'], /--push is "here": expected the URL of a Pushgateway/],
-  [['--target', 'https://127.0.0.1:1'], /expected http:\/\/HOST:PORT/],
+  [['--target', 'ftp://127.0.0.1:1'], /expected http:\/\/HOST:PORT/],
+  [['--max-error-rate', '1'], /--max-error-rate is "1": expected a percentage such as 5%/],
+  [['--max-error-rate', '101%'], /expected a percentage/],
+  [['--clean', 'user-'], /--clean is "user-": expected the prefix that the drill printed/],
+  [['--context', 'films', '--data', 'here'], /cannot be used with/],
   [['--target', 'http://127.0.0.1:1/v1'], /expected http:\/\/HOST:PORT/],
   [['--nope'], /unknown option '--nope'/],
   [['zone-kill', 'node-kill'], /to run several drills, add --all/],

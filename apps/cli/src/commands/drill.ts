@@ -2,10 +2,13 @@ import { Command, Option } from '@commander-js/extra-typings';
 import {
   addResults,
   compareRuns,
+  DEFAULT_MAX_ERROR_RATE,
   DEFAULT_MIX,
   DEFAULT_OPTIONS,
   DRILL_NAMES,
   isDrillName,
+  isUserPrefix,
+  PRODUCTION_DEFAULTS,
   runDrills,
   textOfMix,
 } from '@app/drill';
@@ -30,12 +33,37 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
     .option('--script <file>', 'inject the faults of this JSON timeline instead of a named drill')
     .option('--slo <file>', 'use the goals in this JSON file instead of the default goals')
     .option('--peak', "only measure the cluster's peak throughput")
-    .option('--data <dir>', 'data directory of a running local cluster (default: start a temporary cluster)', path('--data'))
-    .option('--target <urls>', 'gateways to load, one per zone, separated by commas; faults also need --data', readOrigins)
+    .option(
+      '--data <dir>',
+      'data directory of a running local cluster or of a host (default: start a temporary cluster)',
+      path('--data'),
+    )
+    .addOption(new Option('--context <name>', 'the production deployment to drill').conflicts('data'))
+    .option('--target <urls>', 'URL of a load balancer, or URLs of gateways, separated by commas', readOrigins)
+    .option('--ca <file>', 'certificate authority to trust for https URLs', path('--ca'))
+    .option(
+      '--max-error-rate <share>',
+      `stop and undo the fault above this error rate, or off (default: ${100 * DEFAULT_MAX_ERROR_RATE}% in production, otherwise off)`,
+      readErrorRate,
+    )
+    .option(
+      '--patience <ms>',
+      `time after which a device tries another gateway (default: ${PRODUCTION_DEFAULTS.patience} in production, otherwise 150)`,
+      integer('--patience', 10, 60_000),
+    )
+    .addOption(
+      new Option('--clean <prefix>', 'only remove the test users of an earlier drill')
+        .argParser(readUserPrefix)
+        .conflicts(['all', 'script', 'peak']),
+    )
     .option('--zones <n>', 'zones of the temporary cluster', integer('--zones', 1, 9), zones)
     .option('--nodes-per-zone <n>', 'store nodes in each of those zones', integer('--nodes-per-zone', 1, 9), nodesPerZone)
     .option('--engine <name>', 'engine of the temporary cluster: triptych or cassandra', oneOf('--engine', ENGINES), engine)
-    .option('--rate <n>', 'requests per second (default: 30% of the measured peak)', number('--rate', 1, 50_000))
+    .option(
+      '--rate <n>',
+      `requests per second (default: ${PRODUCTION_DEFAULTS.rate} in production, otherwise 30% of the measured peak)`,
+      number('--rate', 1, 50_000),
+    )
     .option('--arrivals <kind>', 'spacing of the requests: poisson or uniform', oneOf('--arrivals', ARRIVALS), arrivals)
     .option('--users <n>', 'number of users', integer('--users', 1, 100_000), users)
     .option('--list-size <n>', 'films in each list at the start', integer('--list-size', 1, 200), listSize)
@@ -59,6 +87,11 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
         if ([drills.length > 0 || options.all, options.script !== undefined, options.peak].filter(Boolean).length > 1)
           throw new UsageError('choose only one: a drill, --all, --script or --peak');
         if (options.generators > options.users) throw new UsageError('--generators cannot exceed --users');
+        if (
+          options.clean !== undefined &&
+          (drills.length > 0 || (options.context ?? options.data ?? options.target) === undefined)
+        )
+          throw new UsageError('--clean takes no drill, and needs --context, --data or --target');
         const { exitCode, result } = await run({ ...DEFAULT_OPTIONS, ...options, drills }, { ...context, output });
         context.exitCode = exitCode;
         return result;
@@ -116,12 +149,27 @@ function readDrillName(name: string): DrillName {
   throw new UsageError(`unknown drill ${JSON.stringify(name)}: expected one of ${DRILL_NAMES.join(', ')}`);
 }
 
-/** Accepts only a host and a port: the drill adds the paths, and does not support TLS. */
+/** Accepts only a host and a port: the drill adds the paths. */
 function readOrigins(text: string): string[] {
   const urls = text.split(',').map((url) => URL.parse(url));
-  if (urls.every((url) => url?.protocol === 'http:' && url.pathname === '/')) return urls.map((url) => url!.origin);
-  return invalid('--target', text, 'http://HOST:PORT of each gateway, separated by commas');
+  if (urls.every((url) => /^https?:$/.test(url?.protocol ?? '') && url!.pathname === '/')) return urls.map((url) => url!.origin);
+  return invalid(
+    '--target',
+    text,
+    'http://HOST:PORT or https://HOST:PORT of a load balancer or of each gateway, separated by commas',
+  );
 }
+
+/** Rejects a bare `1` or `5`, which could mean a percentage or switch the limit off. */
+function readErrorRate(text: string): number | 'off' {
+  const [, number, unit] = /^\s*(\d*[.,]?\d+(?:e-\d+)?)\s*(%?)\s*$/.exec(text) ?? [];
+  const share = Number(number?.replace(',', '.')) / (unit ? 100 : 1);
+  if (text.toLowerCase() === 'off' || (unit && share === 1)) return 'off';
+  return share < 1 ? share : invalid('--max-error-rate', text, 'a percentage such as 5%, a fraction such as 0.05, or off');
+}
+
+const readUserPrefix = (text: string): string =>
+  isUserPrefix(text) ? text : invalid('--clean', text, 'the prefix that the drill printed, such as drill-0123456789abcdef-');
 
 function readPushUrl(text: string): string {
   if (/^https?:$/.test(URL.parse(text)?.protocol ?? '')) return text;

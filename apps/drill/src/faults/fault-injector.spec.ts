@@ -32,6 +32,7 @@ function scene() {
     undoList as unknown as UndoList,
     () => {},
     new AbortController().signal,
+    async () => true,
     async (_directory, _action, target) => void dead.add(target),
   );
   injectors.push(injector);

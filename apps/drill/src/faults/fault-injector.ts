@@ -35,6 +35,7 @@ export interface FaultSpan {
 const LEASE_MS = 8_000;
 const RENEW_MS = 2_000;
 const POLL_MS = 50;
+const ZONE_POLL_MS = 250;
 const RECOVER_WITHIN_MS = 60_000;
 /** Faults that isolate a process from its peers in at least one direction. */
 const SEPARATING: ReadonlySet<Fault['kind']> = new Set<Fault['kind']>(['kill', 'stop', 'pause', 'cut', 'exec', 'external']);
@@ -76,6 +77,7 @@ export class FaultInjector {
     private readonly undoList: UndoList,
     private readonly log: (line: string) => void,
     private readonly signal: AbortSignal,
+    private readonly isZoneBack: (zone: string) => Promise<boolean>,
     private readonly supervise: typeof act = act,
   ) {
     this.#renewing = setInterval(() => void this.#renew(), RENEW_MS);
@@ -115,7 +117,7 @@ export class FaultInjector {
       if (kind === 'kill' || kind === 'stop' || kind === 'disk-full') await this.#untilBack(processes);
       if (kind === 'exec' || kind === 'external') {
         await sleepUntil(clock.monotonicMs() + 1_000 * fault.recoverS, this.signal);
-        await this.#untilBack(processes);
+        for (const zone of span.harmedZones) await this.#untilZoneBack(zone);
       }
     });
   }
@@ -267,6 +269,12 @@ export class FaultInjector {
     await this.undoList.undo(undos.filter((undo) => !lifts.includes(undo)));
   }
 
+  async #untilZoneBack(zone: string): Promise<void> {
+    const isStillFaulty = (): boolean =>
+      this.spans.some(({ healMs, harmedZones }) => Number.isNaN(healMs) && harmedZones.includes(zone));
+    await this.#until(async () => isStillFaulty() || this.isZoneBack(zone), `zone ${zone} serves again`, ZONE_POLL_MS);
+  }
+
   /** Waits until each gateway is ready, and each store node and its peers see each other as up. Ignores isolated processes. */
   async #untilBack(processes: readonly ProcessRecord[]): Promise<void> {
     const members = this.processes.filter(({ role }) => role === 'store' || role === 'gateway');
@@ -311,13 +319,13 @@ export class FaultInjector {
     );
   }
 
-  async #until(holds: () => Promise<boolean>, what: string): Promise<void> {
+  async #until(holds: () => Promise<boolean>, what: string, pollMs: number = POLL_MS): Promise<void> {
     const deadlineMs = clock.monotonicMs() + RECOVER_WITHIN_MS;
     while (!(await holds())) {
       this.signal.throwIfAborted();
       if (clock.monotonicMs() > deadlineMs)
         throw new Error(`timed out after ${RECOVER_WITHIN_MS / 1_000} s while waiting until ${what}`);
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+      await new Promise((resolve) => setTimeout(resolve, pollMs));
     }
   }
 

@@ -41,9 +41,9 @@ export class UndoList implements UndoPorts {
     this.#change(this.due.filter((one) => !undos.includes(one)));
   }
 
-  /** Undoes every fault, but leaves a temporary cluster running. Returns the error message of each failed undo. */
+  /** Undoes every fault, but leaves a temporary cluster and the test users. Returns the error message of each failed undo. */
   async undoAll(): Promise<string[]> {
-    const due = this.due.filter(({ kind }) => kind !== 'end');
+    const due = this.due.filter(({ kind }) => kind !== 'end' && kind !== 'clear');
     const failures = await carryOutAll(due, this);
     this.forget(due.filter((undo) => !failures.has(undo)));
     return [...failures.values()];

@@ -11,6 +11,7 @@ import {
 import { CommandError } from '@app/terminal';
 import type { Command } from '../script/drill-script.js';
 import { isUnreachable } from '../target/cluster-processes.js';
+import { clearTestUsers, type TestUsers } from '../target/test-users.js';
 import { commandLineOf, type CommandOptions, runCommand, stopCommand } from './run-command.js';
 import { sendSignal } from './send-signal.js';
 
@@ -28,7 +29,8 @@ export type Undo =
   | { readonly kind: 'exec'; readonly what: string; readonly command: Command; readonly timeoutMs: number }
   /** Ends a command that is still running, so that it cannot apply a fault after the undo. */
   | { readonly kind: 'stop-command'; readonly pid: number }
-  | { readonly kind: 'remind'; readonly what: string };
+  | { readonly kind: 'remind'; readonly what: string }
+  | ({ readonly kind: 'clear' } & TestUsers);
 
 export interface UndoPorts {
   /** Writes to the operator's terminal, and never into a report. */
@@ -59,6 +61,8 @@ export async function carryOut(undo: Undo, ports: UndoPorts): Promise<void> {
       return runUndoCommand(undo, ports);
     case 'stop-command':
       return stopCommand(undo.pid);
+    case 'clear':
+      return clearTestUsers(undo);
     case 'remind':
       return ports.warn(`>>> END THE FAULT NOW: ${undo.what}`);
   }

@@ -6,7 +6,10 @@ export function divergentLists({
   copies,
   copiesBefore,
 }: Pick<Evidence, 'lists' | 'copies' | 'copiesBefore'>): ReadonlySet<string> {
-  const holders = new Map(copiesBefore.map(({ user, digests }) => [user, [...digests.keys()]]));
+  // A node that did not respond before the run may not be a replica.
+  const holders = new Map(
+    copiesBefore.map(({ user, digests }) => [user, [...digests.keys()].filter((node) => digests.get(node) !== null)]),
+  );
   const seen = lists.map(({ user, films }) => ({ user, each: films.map((list) => list?.join() ?? null) }));
   const held = copies.map(({ user, digests }) => ({
     user,

@@ -16,6 +16,10 @@ export interface Evidence {
   readonly run: RunRecord;
   readonly history: readonly Operation[];
   readonly spans: readonly FaultSpan[];
+  /** Why the load and the faults ended early. */
+  readonly stopReason?: string;
+  /** Why the copies of the store nodes could not be read. */
+  readonly notCompared?: string;
   readonly absences: readonly Absence[];
   /** Every list, read at QUORUM through every gateway after recovery; null where a read failed. */
   readonly readBack: readonly ListsByGateway[];

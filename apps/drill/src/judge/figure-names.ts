@@ -5,6 +5,7 @@ const GROUPS = {
   device: 'operations failed slowestMs longestDarkMs baselineWindowMs backWithinMs',
   survivors: 'operations failed slowestMs longestDarkMs baselineWindowMs worstWindowMs worstWindowTimesBaseline backWithinMs',
   cutOff: 'operations unanswered slowestMs slowestPageMs answeredShare backWithinMs',
+  faultyZone: 'servedShare',
   promises: 'addsLost removedReturned readsWentBack ownWritesUnseen sessionsWentBack notLinearizable fromNowhere falseClaims',
   divergence: 'lists settledAfterMs',
   linearizable: 'notJudged',

@@ -10,6 +10,7 @@ import type { Stall } from '../load/stall-detector.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
 import { overallFigures } from './overall-figures.js';
+import { isOperatorFault } from './observability.js';
 import { longestDarkMs, slowestMs } from './waiting.js';
 import { backWithinMs, windowsOf, worstWindowMs, type Window } from './windows.js';
 
@@ -135,7 +136,8 @@ function figuresIn(evidence: Evidence, { samples, stalls, baselineStalls }: View
 }
 
 const warmMsOf = ({ run, script }: Evidence): number => run.startMs + 1_000 * script.warmUpS;
-const cutsOf = ({ spans }: Evidence): readonly FaultSpan[] => spans.filter(({ fault }) => fault.kind === 'cut');
+const cutsOf = ({ spans }: Evidence): readonly FaultSpan[] =>
+  spans.filter(({ fault, harmedZones }) => fault.kind === 'cut' || (isOperatorFault(fault) && harmedZones.length > 0));
 const failedIn = (samples: readonly Sample[]): number => samples.filter(({ ok }) => !ok).length;
 
 export const isHarmed = (sample: Sample, { spans, zones }: Evidence): boolean =>

@@ -12,10 +12,12 @@ import {
   type Rule,
   type Violation,
 } from '@app/history';
+import { zoneIn } from '../load/node-http.js';
 import type { Sample } from '../load/sample.js';
 import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
+import { isMeasurable, notesOn, servedByFaultyZone } from './observability.js';
 import { isHarmed, populationsOf, serviceFigures } from './service-figures.js';
 import { unmeasuredShare } from './windows.js';
 
@@ -26,6 +28,10 @@ export interface Verdict {
   readonly violations: readonly Violation[];
   /** Gaps in the run's coverage that make it inconclusive. Empty for a valid run. */
   readonly faultsOfTheDrill: readonly string[];
+  /** Why the load and the faults ended early, which fails the drill. */
+  readonly stopReason?: string;
+  /** What the drill could not check or measure on this cluster. The verdict holds without it. */
+  readonly notes?: readonly string[];
   /** Failures after the warm-up, grouped by client, operation and last response, most frequent first. */
   readonly failures: readonly FailureCount[];
   /** Unexpected failures, and the slowest operations in a zone that was cut off. */
@@ -63,7 +69,8 @@ export function judge(evidence: Evidence): Verdict {
   const stale = staleReads(evidence.history);
   const service = serviceFigures(evidence);
   const figures: Record<string, number | null> = {
-    ...service.figures,
+    ...Object.fromEntries(Object.entries(service.figures).filter(([name]) => isMeasurable(name, plan))),
+    'faultyZone.servedShare': servedByFaultyZone(evidence),
     'promises.addsLost': rules.get('add-lost') ?? 0,
     'promises.removedReturned': rules.get('removed-came-back') ?? 0,
     'promises.readsWentBack': rules.get('read-went-back') ?? 0,
@@ -99,6 +106,8 @@ export function judge(evidence: Evidence): Verdict {
     bounds: service.bounds,
     violations: violations.slice(0, VIOLATIONS_KEPT),
     faultsOfTheDrill: faultsOfTheDrill(evidence),
+    ...(evidence.stopReason !== undefined && { stopReason: evidence.stopReason }),
+    notes: notesOn(evidence),
     failures: failuresIn(counted, evidence),
     operations: notable([...devices, ...survivors], cutOff, evidence),
   };
@@ -110,7 +119,7 @@ function notable(surviving: readonly Sample[], cutOff: readonly Sample[], eviden
     .sort((a, b) => a.dueMs - b.dueMs)
     .slice(0, FAILURES_SHOWN);
   const slowest = cutOff.toSorted((a, b) => b.endMs - b.dueMs - (a.endMs - a.dueMs)).slice(0, SLOWEST_SHOWN);
-  const { zones, run } = evidence;
+  const { zones, run, plan } = evidence;
   return [...failed, ...slowest].map((sample) => ({
     who: whoOf(sample, evidence),
     kind: sample.kind,
@@ -119,7 +128,8 @@ function notable(surviving: readonly Sample[], cutOff: readonly Sample[], eviden
     tookMs: Math.round(sample.endMs - sample.dueMs),
     ok: sample.ok,
     trail: (sample.trail ?? []).map(
-      ({ gateway, said, sentMs, endMs }) => `${zones[gateway]} ${said ?? 'no response'} in ${Math.round(endMs - sentMs)} ms`,
+      ({ gateway, said, sentMs, endMs }) =>
+        `${plan.isBalanced ? 'load balancer' : zones[gateway]} ${said ?? 'no response'} in ${Math.round(endMs - sentMs)} ms`,
     ),
   }));
 }
@@ -200,7 +210,8 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
   for (const kind of planned)
     if (!run.samples.some((sample) => sample.kind === kind && sample.ok)) faults.push(`no ${kind} succeeded`);
   for (const [gateway, zone] of zones.entries())
-    if (!run.claims.some((claim) => claim.gateway === gateway)) faults.push(`no request was served through ${zone}`);
+    if (!run.claims.some((claim) => (plan.isBalanced ? zoneIn(claim.servedBy) === zone : claim.gateway === gateway)))
+      faults.push(`no request was served through ${zone}`);
   const served = new Set(run.claims.map(({ servedBy }) => /node=([^;\s]+)/.exec(servedBy)?.[1]));
   for (const node of nodes) if (!served.has(node)) faults.push(`no request was coordinated by ${node}`);
   // The session rules apply only to operations that carried a token.

@@ -12,6 +12,8 @@ export interface GeneratorCalls {
   peak(options: { readonly inFlight: number; readonly durationMs: number }): Promise<{ readonly perSecond: number }>;
   /** @param startMs the time from which arrivals are scheduled, on the machine's clock; default: now */
   run(startMs?: number): Promise<RunRecord>;
+  /** Ends the load early. `run` then resolves once the operations in flight have ended. */
+  stop(): Promise<void>;
   /** Reads every list through every gateway. A list is null if it cannot be read within ten seconds. */
   readLists(level: 'QUORUM' | 'ONE'): Promise<readonly ListsByGateway[]>;
   /** Returns all operations since `prepare`, including the QUORUM reads of `readLists`. */

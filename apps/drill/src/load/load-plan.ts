@@ -1,6 +1,7 @@
 /** The load of a run. The same plan and seed produce the same requests at the same times, regardless of the responses. */
 import type { ArrivalPlan } from './arrivals.js';
 import type { PatiencePolicy } from './device.js';
+import type { Gateways } from './node-http.js';
 
 export interface Mix {
   /** Relative weights of the operations. A weight of 0 disables the operation. */
@@ -15,7 +16,13 @@ export const DEFAULT_MIX: Mix = { list: 60, add: 20, remove: 12, move: 3, home: 
 
 export interface LoadPlan extends ArrivalPlan {
   readonly seed: number;
-  readonly gateways: readonly string[];
+  readonly gateways: Gateways;
+  /** Whether a load balancer chooses the zone of each request. */
+  readonly isBalanced?: boolean;
+  /** Films of the deployment's catalog. The load makes up ids once it has used all of these. */
+  readonly films?: readonly string[];
+  /** Limit on the requests per second that fill, read back and clear the lists; default: no limit. */
+  readonly setUpPerS?: number;
   /** Prefix of the user names. It must be new, so that the lists start empty. */
   readonly userPrefix: string;
   /** The start of every request's trace id, by which a service fault recognizes the load. Unset if there is no such fault. */

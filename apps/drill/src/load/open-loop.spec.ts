@@ -12,7 +12,7 @@ import type { Sample } from './sample.js';
 
 const PLAN: LoadPlan = {
   seed: 1,
-  gateways: ['a', 'b', 'c'],
+  gateways: [['a'], ['b'], ['c']],
   userPrefix: 'u-',
   users: 20,
   skew: 0.8,

@@ -17,6 +17,7 @@ export class OpenLoop {
   inFlight = 0;
   sent = 0;
   #isOver = false;
+  #isStopped = false;
 
   constructor(private readonly ports: OpenLoopPorts) {}
 
@@ -29,6 +30,7 @@ export class OpenLoop {
       if (this.#isOver && this.inFlight === 0) done();
     };
     const step = (): void => {
+      if (this.#isStopped) next = { done: true, value: undefined };
       // Start everything that is due by now. Arrivals are never dropped because the generator was late.
       while (next.done !== true && startMs + next.value <= clock.monotonicMs()) {
         this.#arrive(startMs + next.value, settle);
@@ -40,6 +42,11 @@ export class OpenLoop {
       } else clock.after(Math.max(0, startMs + next.value - clock.monotonicMs()), step);
     };
     step();
+  }
+
+  /** Starts no further operations. */
+  stop(): void {
+    this.#isStopped = true;
   }
 
   #arrive(dueMs: number, settle: () => void): void {

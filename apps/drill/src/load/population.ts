@@ -103,16 +103,17 @@ export class Population {
       // Leave room for the other films, so that the list still fits in one page.
       if (kept < PAGE - 2 * plan.listSize) {
         this.#kept.set(user, kept + 1);
-        return { kind, film: `kept-${kept}` };
+        return { kind, film: plan.films?.[2 * plan.listSize + kept] ?? `kept-${kept}` };
       }
     }
-    return { kind, film: filmName(random.below(isLinearizable ? LINEARIZABLE_FILMS : 2 * plan.listSize)) };
+    return { kind, film: filmName(plan, random.below(isLinearizable ? LINEARIZABLE_FILMS : 2 * plan.listSize)) };
   }
 }
 
 type Names = Pick<LoadPlan, 'userPrefix' | 'hasLinearizable'>;
 export const userName = ({ userPrefix }: Names, index: number): string => `${userPrefix}${index}`;
-export const filmName = (index: number): string => `film-${index}`;
+export const filmName = ({ films }: Pick<LoadPlan, 'films'>, index: number): string => films?.[index] ?? `film-${index}`;
+export const isMadeUpFilm = (id: string): boolean => /^(film|kept)-\d+$/.test(id);
 /** Returns all users: first those with linearizable lists, then the others from most to least active. */
 export const allUsers = (plan: Names & Pick<LoadPlan, 'users'>): string[] => [
   ...linearizableUsers(plan),

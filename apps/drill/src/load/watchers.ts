@@ -1,12 +1,17 @@
 /** Subscribes to list events, as a second screen would. This adds load; only events and reconnects are counted. */
-import { get, type ClientRequest, type IncomingMessage } from 'node:http';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import { eventParser } from '@app/client/core';
-import { bearing } from './node-http.js';
+import type { NodeHttp } from './node-http.js';
 
 export interface WatcherFigures {
   readonly listeners: number;
   readonly events: number;
   readonly reconnects: number;
+}
+
+interface Stream {
+  readonly zone: number;
+  readonly path: string;
 }
 
 const RETRY_MS = 250;
@@ -18,21 +23,21 @@ export class Watchers {
   readonly #requests = new Set<ClientRequest>();
 
   constructor(
-    private readonly urls: readonly string[],
-    private readonly token?: string,
+    private readonly http: Pick<NodeHttp, 'open'>,
+    private readonly streams: readonly Stream[],
   ) {}
 
   start(): void {
-    for (const url of this.urls) this.#watch(url);
+    for (const stream of this.streams) this.#watch(stream);
   }
 
   stop(): WatcherFigures {
     this.#isOver = true;
     for (const request of this.#requests) request.destroy();
-    return { listeners: this.urls.length, events: this.#events, reconnects: this.#reconnects };
+    return { listeners: this.streams.length, events: this.#events, reconnects: this.#reconnects };
   }
 
-  #watch(url: string, lastEventId?: string): void {
+  #watch(stream: Stream, lastEventId?: string): void {
     if (this.#isOver) return;
     let last = lastEventId;
     let isClosed = false;
@@ -42,7 +47,7 @@ export class Watchers {
       this.#requests.delete(request);
       if (this.#isOver) return;
       this.#reconnects++;
-      setTimeout(() => this.#watch(url, last), RETRY_MS);
+      setTimeout(() => this.#watch(stream, last), RETRY_MS);
     };
     const read = (response: IncomingMessage): void => {
       if (response.statusCode !== 200) {
@@ -61,14 +66,9 @@ export class Watchers {
       response.on('close', reconnect);
       response.on('error', reconnect);
     };
-    const request = get(
-      url,
-      {
-        agent: false,
-        headers: { accept: 'text/event-stream', ...bearing(this.token), ...(last !== undefined && { 'last-event-id': last }) },
-      },
-      read,
-    );
+    const headers = { accept: 'text/event-stream', ...(last !== undefined && { 'last-event-id': last }) };
+    const request = this.http.open(stream.zone, { method: 'GET', path: stream.path, headers });
+    request.on('response', read);
     request.on('error', reconnect);
     this.#requests.add(request);
   }

@@ -76,7 +76,10 @@ export function reportOf(
   startedAtMs: number,
 ): DrillReport {
   const { script, plan, run, spans } = evidence;
-  const answers = answersOf(verdict.faultsOfTheDrill, goals);
+  const answers = {
+    ...answersOf(verdict.faultsOfTheDrill, goals),
+    ...(verdict.stopReason !== undefined && { service: 'bad' as const }),
+  };
   const seconds = (ms: number): number => Math.round((ms - run.startMs) / 10) / 100;
   return {
     format: 1,
@@ -126,7 +129,9 @@ function allSeries({ run, plan, zones }: Evidence): Series[] {
     seriesOf(population, run.samples.filter(isOne), span);
   return [
     of('devices that fail over', ({ device }) => device === 'roaming'),
-    ...zones.map((name, index) => of(`clients of ${name}`, ({ device, zone }) => device === 'zone' && zone === index)),
+    ...(plan.isBalanced ? [] : zones).map((name, index) =>
+      of(`clients of ${name}`, ({ device, zone }) => device === 'zone' && zone === index),
+    ),
   ];
 }
 

@@ -50,6 +50,7 @@ function section(report: DrillReport): string {
     `<p class="answers">Guarantees: <b class="${cssOf(answers.promises)}">${escaped(texts.promises)}</b><br>Service: <b class="${cssOf(answers.service)}">${escaped(texts.service)}</b></p>`,
     ...(about === '' ? [] : [`<p>Fault: ${escaped(about)}.</p>`]),
     `<p>Load: ${Math.round(load.ratePerS)} requests per second${peak}; ${load.arrivals} arrivals, ${load.users} users, seed ${load.seed}.</p>`,
+    ...(report.notes ?? []).map((note) => `<p class="open">Note: ${escaped(note)}</p>`),
     ...faultsOfTheDrill.map((fault) => `<p class="open">Not measured: ${escaped(fault)}</p>`),
     ...plotsOf(report),
     '<h3>Goals</h3>',

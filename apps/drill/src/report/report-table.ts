@@ -19,6 +19,7 @@ export const KEY_FIGURES = [
   'survivors.worstWindowMs',
   'survivors.backWithinMs',
   'cutOff.slowestPageMs',
+  'faultyZone.servedShare',
   'reads.one.stale',
   'divergence.settledAfterMs',
   'volumes.hedges',
@@ -46,11 +47,12 @@ export const resultText = ({ result }: Judged): string => ({ pass: 'pass', misse
 const KEPT = 'kept: no acknowledged add was lost, and no removed film came back';
 
 /** Returns the two verdicts of a drill, each with a short reason. */
-export function answerTexts({ answers: { promises: kept, service }, goals, figures }: DrillReport): {
+export function answerTexts({ answers: { promises: kept, service }, goals, figures, stopReason }: DrillReport): {
   promises: string;
   service: string;
 } {
   const promises = kept === 'kept' ? KEPT : kept;
+  if (stopReason !== undefined) return { promises, service: `bad: the drill was stopped, because ${stopReason}` };
   const open = goals.filter(({ result, worst }) => result === 'open' && worst !== undefined).map(({ figure }) => figure);
   const lateShare = figures['generator.unmeasuredShare'] ?? 0;
   const late = `the load generator stalled during ${(100 * lateShare).toFixed(1)}% of the run, which makes ${open.join(' and ')} inconclusive: repeat the drill on a less busy machine, or with a lower --rate`;
@@ -80,6 +82,7 @@ export function linesOf(report: DrillReport): string[] {
     ...(failed.length === 0 ? [] : ['', 'most frequent failures', ...tableOf(failed)]),
     ...(notable.length === 0 ? [] : ['', 'attempts of failed or slow operations', ...tableOf(notable)]),
     ...violations.slice(0, 10).map(({ rule, what }) => `BROKEN  ${rule}: ${what.slice(0, 300)}`),
+    ...(report.notes ?? []).map((note) => `NOTE  ${note}`),
     ...faultsOfTheDrill.map((fault) => `NOT MEASURED  ${fault}`),
     '',
     `guarantees: ${promises}`,

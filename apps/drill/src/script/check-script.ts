@@ -38,13 +38,15 @@ function checkFault(fault: Fault, { zones, processes, cluster }: ScriptTarget): 
   }
   if (fault.kind === 'service' && cluster === null)
     throw new CommandError('a service fault needs admin access to the gateways: add --context NAME or --data DIR');
-  if (fault.kind !== 'service' && (cluster?.dataDirectory ?? null) === null)
-    throw new CommandError(
-      `cannot inject a fault into ${fault.target} without --data DIR; for other deployments, use an exec or external step`,
-    );
+  if (fault.kind !== 'service' && (cluster?.dataDirectory ?? null) === null) throw needsLocalCluster(`a "${fault.kind}" fault`);
   if (affectedBy(fault, processes).length === 0) throw new CommandError(`${fault.target} has no gateway`);
   return fault;
 }
+
+export const needsLocalCluster = (what: string): CommandError =>
+  new CommandError(
+    `${what} needs a local cluster. To drill a production deployment, pass --script FILE with an "exec" or "external" step; see docs/operate/drill-deployment.md`,
+  );
 
 /** Accepts `b` for `zone-b`, and the reverse. */
 function zoneNamed(name: string, zones: readonly string[]): string {

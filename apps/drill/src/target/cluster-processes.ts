@@ -1,4 +1,5 @@
 /** Selects and queries the processes of the cluster under test. */
+import { isIPv6 } from 'node:net';
 import type { AdminCall, ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 
@@ -30,4 +31,4 @@ export function processesNamed(target: string, processes: readonly ProcessRecord
 /** Returns the name that gateways use for a node. They identify Cassandra nodes by address. */
 export const nodeNameOf = ({ role, name, host }: ProcessRecord): string => (role === 'cassandra' ? host : name);
 export const isNode = ({ role }: ProcessRecord): boolean => role === 'store' || role === 'cassandra';
-export const urlOf = ({ host, port }: ProcessRecord): string => `http://${host}:${port}`;
+export const urlOf = ({ host, port }: ProcessRecord): string => `http://${isIPv6(host) ? `[${host}]` : host}:${port}`;

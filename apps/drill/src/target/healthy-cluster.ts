@@ -1,5 +1,12 @@
-import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
-import { CommandError, commandTo } from '@app/terminal';
+import {
+  type ClusterConnection,
+  type ProcessRecord,
+  surveyCluster,
+  survivalVerdict,
+  verdictLines,
+  waitForVerdict,
+} from '@app/cluster-admin';
+import { CommandError, commandTo, type Output } from '@app/terminal';
 import { processesNamed, tryAdmin } from './cluster-processes.js';
 
 /** @throws CommandError if a process is not running or already has an injected fault, which would distort the verdict */
@@ -18,4 +25,28 @@ export async function requireHealthy(
   throw new CommandError(
     `a drill needs a healthy cluster, but ${problems.join(', ')}. Heal the zone in the console, or use ${commandTo('process', 'start|resume')}`,
   );
+}
+
+const HEALTHY_WITHIN_MS = 15_000;
+
+/**
+ * Returns the processes of a deployment that have no problem, and warns about the others.
+ * @param mustSurvive whether to require the positive verdict of `triptych status`, without which a fault would be an outage
+ * @throws CommandError if the deployment is unreachable, or lacks the required verdict
+ */
+export async function readyProcesses(
+  cluster: Pick<ClusterConnection, 'admin' | 'status'>,
+  mustSurvive: boolean,
+  output: Output,
+  withinMs: number = HEALTHY_WITHIN_MS,
+): Promise<ProcessRecord[]> {
+  const check = async () => {
+    const survey = await surveyCluster(cluster);
+    return { processes: survey.record.processes, verdict: survivalVerdict(survey) };
+  };
+  const { processes, verdict } = await waitForVerdict(check, mustSurvive ? withinMs : 0, output);
+  if (mustSurvive && !verdict.ok)
+    throw new CommandError(verdictLines(verdict, 'the drill did not start, because a fault could cause an outage: ').join('\n'));
+  for (const { detail } of verdict.findings) output.warn(`${detail}; the drill ignores this process`);
+  return processes.filter(({ name }) => !verdict.findings.some(({ process }) => process === name));
 }

@@ -1,75 +1,114 @@
-/** The cluster under test: a temporary cluster, a running local cluster, or only the URLs of some gateways. */
-import { type ClusterConnection, connectCluster, type ProcessRecord, supervisorOf } from '@app/cluster-admin';
+/** The cluster under test: a temporary or running local cluster, a production deployment, or only some URLs. */
+import { type ClusterConnection, connectCluster, openCluster, type ProcessRecord, supervisorOf } from '@app/cluster-admin';
 import { unlessAborted } from '@app/runtime';
 import { counted } from '@app/terminal';
 import type { DrillOptions } from '../drill-options.js';
 import { type DrillPorts, inPhase } from '../drill-ports.js';
+import type { Access } from '../load/node-http.js';
 import type { DrillTargets } from '../script/named-drills.js';
-import { isNode, urlOf } from './cluster-processes.js';
-import { requireHealthy } from './healthy-cluster.js';
+import { readAccess } from './access.js';
+import { isNode } from './cluster-processes.js';
+import { type Entrance, entranceAt, entranceOf } from './entrance.js';
+import { readyProcesses, requireHealthy } from './healthy-cluster.js';
 import { startTemporaryCluster } from './temporary-cluster.js';
+import { isZoneBack } from './zone-recovery.js';
 
 /** Index of the zone that named drills target. The first zone would be a special case, since it comes first in every list. */
 const FAULTY_ZONE = 1;
 
-export interface TestedCluster {
-  readonly gateways: readonly string[];
-  readonly zones: readonly string[];
-  /** Null if only gateway URLs are known. No faults can be injected in that case. */
+export interface TestedCluster extends Entrance {
+  /** A `deployment` is reached with a credential. Of `urls`, only the REST API is known. */
+  readonly kind: 'temporary' | 'local' | 'deployment' | 'urls';
+  /** Null if only URLs are known. */
   readonly cluster: ClusterConnection | null;
   readonly processes: readonly ProcessRecord[];
+  /** The targets of the named drills. Null unless the cluster is local, because built-in faults need its supervisor. */
   readonly targets: DrillTargets | null;
   readonly about: string;
   readonly isCassandra: boolean;
-  /** A token that may act for every user, if the gateways require one. */
-  readonly token: string | undefined;
+  readonly access: Access;
+  /** Checks once whether a zone serves again after a fault. */
+  readonly isZoneBack: (zone: string) => Promise<boolean>;
   readonly end: () => Promise<void>;
+}
+
+/** Whether the cluster may have real users. */
+export const isProduction = ({ kind }: Pick<TestedCluster, 'kind'>): boolean => kind === 'deployment' || kind === 'urls';
+
+/**
+ * Selects the cluster without contacting or starting it. Only the flags count: a variable or the current context must never turn
+ * a drill of a temporary cluster into a drill of production.
+ */
+export async function selectCluster(
+  { data, context, target }: DrillOptions,
+  { environment }: Pick<DrillPorts, 'environment'>,
+): Promise<Pick<TestedCluster, 'kind' | 'cluster'>> {
+  if (data === undefined && context === undefined) return { kind: target === undefined ? 'temporary' : 'urls', cluster: null };
+  const cluster = await openCluster({ data, context }, environment);
+  return { kind: cluster.dataDirectory === null ? 'deployment' : 'local', cluster };
 }
 
 /** @throws CommandError if the cluster is not running, is unhealthy or does not start */
 export async function connect(options: DrillOptions, ports: DrillPorts): Promise<TestedCluster> {
-  const { data, target } = options;
+  const access = readAccess(options, ports.environment);
+  const { kind, cluster } = await selectCluster(options, ports);
+  const found = isProduction({ kind })
+    ? await unlessAborted(production(cluster, options, access, ports), ports.signal)
+    : await local(cluster?.dataDirectory ?? null, options, access, ports);
+  return { ...found, kind, isZoneBack: (zone) => isZoneBack(found, zone) };
+}
+
+type Found = Omit<TestedCluster, 'kind' | 'isZoneBack'>;
+const leaveRunning = async (): Promise<void> => {};
+/** Whether the run will judge the cluster, which must then be healthy at the start. */
+const isJudged = ({ peak, clean }: DrillOptions): boolean => !peak && clean === undefined;
+
+async function production(
+  cluster: ClusterConnection | null,
+  options: DrillOptions,
+  access: Access,
+  { output }: DrillPorts,
+): Promise<Found> {
+  const processes = cluster === null ? [] : await readyProcesses(cluster, isJudged(options), output);
+  const entrance = options.target ? await entranceAt(options.target, access, processes) : entranceOf(processes);
+  const urls = [...new Set(entrance.gateways.flat())];
+  const stores = processes.filter(isNode).length;
+  const about = [
+    counted(entrance.zones.length, 'zone'),
+    ...(stores > 0 ? [counted(stores, 'store node')] : []),
+    `${counted(urls.length, entrance.isBalanced ? 'load balancer' : 'gateway')} at ${urls.join(', ')}`,
+  ].join(', ');
+  output.print(`drilling ${about}`);
+  const isCassandra = cluster !== null && stores === 0;
+  return { ...entrance, cluster, processes, targets: null, isCassandra, about, access, end: leaveRunning };
+}
+
+/** @param data the directory of a running cluster, or null to start a temporary one */
+async function local(data: string | null, options: DrillOptions, access: Access, ports: DrillPorts): Promise<Found> {
   const { environment, output, signal } = ports;
-  const token = environment['TRIPTYCH_TOKEN'] || undefined;
-  const leaveRunning = async (): Promise<void> => {};
-  if (data === undefined && target !== undefined) {
-    const zones = target.map((_, index) => `zone-${String.fromCharCode(97 + index)}`);
-    const about = `${counted(target.length, 'gateway')} at ${target.join(', ')}`;
-    return {
-      gateways: target,
-      zones,
-      cluster: null,
-      processes: [],
-      targets: null,
-      isCassandra: false,
-      about,
-      token,
-      end: leaveRunning,
-    };
-  }
   const { directory, end } =
-    data === undefined
+    data === null
       ? await inPhase(output, 'starting a temporary cluster', unlessAborted(startTemporaryCluster(options, ports), signal))
       : { directory: data, end: leaveRunning };
   const cluster = connectCluster(directory, environment);
   const { processes, supervisor, engine } = await cluster.status();
-  if (data !== undefined && !options.peak) await requireHealthy(cluster, processes);
+  if (data !== null && isJudged(options)) await requireHealthy(cluster, processes);
   const gateways = processes.filter(({ role }) => role === 'gateway');
   const gateway = gateways[Math.min(FAULTY_ZONE, gateways.length - 1)]!;
   const nodes = processes.filter(isNode);
   const node = nodes.find(({ zone }) => zone === gateway.zone) ?? gateway;
   const size = `${counted(gateways.length, 'zone')}, ${counted(nodes.length, nodes[0]?.role === 'store' ? 'store node' : 'Cassandra node')}`;
+  const token =
+    access.token ??
+    (supervisor?.auth && (await supervisorOf(connectCluster(directory, {})).tokenFor({ user: 'drill', role: 'service' })));
   return {
-    gateways: target ?? gateways.map(urlOf),
-    zones: gateways.map(({ zone, name }) => zone ?? name),
+    ...(options.target ? await entranceAt(options.target, access, processes) : entranceOf(processes)),
     cluster,
     processes,
     targets: { zone: gateway.zone!, gateway: gateway.name, node: node.name },
     isCassandra: engine === 'cassandra',
-    about: data === undefined ? `${size}, started by the drill` : `${size} in ${directory}`,
-    token:
-      token ??
-      (supervisor?.auth && (await supervisorOf(connectCluster(directory, {})).tokenFor({ user: 'drill', role: 'service' }))),
+    about: data === null ? `${size}, started by the drill` : `${size} in ${directory}`,
+    access: { ...access, token },
     end,
   };
 }

@@ -1,5 +1,5 @@
 /** Measures background work, such as hedges, hints and repairs, from the counters of the processes. */
-import type { ClusterConnection } from '@app/cluster-admin';
+import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { tryAdmin } from './cluster-processes.js';
 
 export type Volumes = Readonly<ReturnType<typeof volumesIn>>;
@@ -9,11 +9,10 @@ interface AdminState {
   readonly store?: Partial<Record<'attempts' | 'hints' | 'antiEntropy', Readonly<Record<string, number>>>>;
 }
 
-/** Returns the counters by process name and pid, because a restarted process counts from zero. */
-export async function volumesOf(cluster: ClusterConnection): Promise<Counts> {
-  const processes = (await cluster.status()).processes.filter(
-    ({ role, adminPort }) => role !== 'round-robin' && adminPort !== null,
-  );
+/** Returns the counters by process name and pid, because a restarted process counts from zero. Only a local cluster reports pids. */
+export async function volumesOf(cluster: ClusterConnection, known: readonly ProcessRecord[]): Promise<Counts> {
+  const now = cluster.dataDirectory === null ? known : (await cluster.status()).processes;
+  const processes = now.filter(({ role, adminPort }) => role !== 'round-robin' && adminPort !== null);
   const states = await Promise.all(processes.map((process) => tryAdmin<AdminState>(cluster, process, 'state')));
   return new Map(
     processes.flatMap(({ name, pid }, at) => (states[at] ? [[`${name}/${pid}`, volumesIn(states[at])] as const] : [])),
@@ -34,7 +33,11 @@ const volumesIn = ({ store }: AdminState) => ({
 /** Returns the work done between two readings. The counts of a killed process are lost. */
 export function difference(before: Counts, after: Counts): Volumes {
   const sum = volumesIn({});
-  for (const [key, counts] of after)
-    for (const name of Object.keys(sum) as (keyof Volumes)[]) sum[name] += counts[name] - (before.get(key)?.[name] ?? 0);
+  const names = Object.keys(sum) as (keyof Volumes)[];
+  for (const [key, counts] of after) {
+    const earlier = before.get(key);
+    const isRestarted = earlier === undefined || names.some((name) => counts[name] < earlier[name]);
+    for (const name of names) sum[name] += counts[name] - (isRestarted ? 0 : earlier[name]);
+  }
   return sum;
 }

@@ -123,7 +123,7 @@ export function evidence({
     script: { name: 'zone-kill', about: '', warmUpS: 2, durationS: 20, steps: [{ atS: 10, forS: 4, fault: kill }] },
     plan: {
       seed: 1,
-      gateways: ZONES,
+      gateways: ZONES.map((zone) => [zone]),
       userPrefix: 'u-',
       users: 1,
       skew: 0,

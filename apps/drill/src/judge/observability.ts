@@ -1,0 +1,38 @@
+/** What a drill can observe of a cluster that it does not control, and what it cannot. */
+import type { LoadPlan } from '../load/load-plan.js';
+import { zoneIn } from '../load/node-http.js';
+import type { Fault } from '../script/drill-script.js';
+import type { Evidence } from './evidence.js';
+
+/** Whether the operator causes the fault, so that the drill knows only its zone. */
+export const isOperatorFault = ({ kind }: Fault): boolean => kind === 'exec' || kind === 'external';
+
+/** Behind a load balancer, no client belongs to a zone. */
+export const isMeasurable = (figure: string, { isBalanced }: Pick<LoadPlan, 'isBalanced'>): boolean =>
+  !isBalanced || !/^(survivors|cutOff)\./.test(figure);
+
+/**
+ * Of the successful requests that were sent and completed during a fault, returns the fraction that a gateway of the faulty zone
+ * served. Returns null if there were none. This shows whether a fault took effect, also behind a load balancer.
+ */
+export function servedByFaultyZone({ run, spans }: Evidence): number | null {
+  const faulty = spans.filter(({ harmedZones }) => harmedZones.length > 0);
+  let [all, served] = [0, 0];
+  for (const { sentMs, endMs, servedBy } of run.claims) {
+    const active = faulty.filter(({ inForceMs, healMs }) => sentMs >= inForceMs && endMs < healMs);
+    if (active.length > 0) all++;
+    if (active.some(({ harmedZones }) => harmedZones.includes(zoneIn(servedBy)!))) served++;
+  }
+  return all === 0 ? null : served / all;
+}
+
+export function notesOn(evidence: Evidence): string[] {
+  const { plan, notCompared, spans, zones } = evidence;
+  const share = spans.some(({ fault }) => isOperatorFault(fault)) ? (servedByFaultyZone(evidence) ?? 0) : 0;
+  return [
+    plan.isBalanced && 'survivors.* and cutOff.* cannot be measured through a load balancer, so their default goals do not apply',
+    notCompared !== undefined && `the replicas were not compared, only the responses of the gateways: ${notCompared}`,
+    share > 0.5 / zones.length &&
+      `the faulty zone served ${Math.round(100 * share)}% of the requests during the fault: check that the fault took effect`,
+  ].filter((note) => typeof note === 'string');
+}

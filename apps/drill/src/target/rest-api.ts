@@ -1,0 +1,50 @@
+/** Checks that the drill can use the REST API, and reads what the API offers. These requests change nothing. */
+import { codeIn, type HttpAnswer } from '@app/client/core';
+import { CommandError } from '@app/terminal';
+import { PAGE } from '../load/device.js';
+import { isMadeUpFilm } from '../load/population.js';
+import { requestOnce } from './entrance.js';
+import { newUserPrefix } from './test-users.js';
+import type { TestedCluster } from './tested-cluster.js';
+
+type Api = Pick<TestedCluster, 'gateways' | 'access'>;
+
+const get = ({ gateways, access }: Api, path: string, url = gateways[0]![0]!): Promise<HttpAnswer> =>
+  requestOnce(url, access, { method: 'GET', path, headers: {} });
+
+/** @throws CommandError unless every gateway lets the drill read the list of a test user */
+export async function requireAccess(api: Api): Promise<void> {
+  const check = async (url: string): Promise<void> => {
+    const { status, body } = await get(api, `/v1/users/${newUserPrefix()}0/favorites`, url);
+    // A server error may be temporary. If it is not, filling the lists reports it.
+    if ((status === 200 && body.includes('"items"')) || status === 429 || status >= 500) return;
+    const remedy = 'set TRIPTYCH_TOKEN to a token with the role triptych-service';
+    if (status === 401 && api.access.token === undefined) throw new CommandError(`${url} requires an access token: ${remedy}`);
+    if (status === 401) throw new CommandError(`${url} rejected the token in TRIPTYCH_TOKEN; the gateway's log has the reason`);
+    if (status === 403) throw new CommandError(`${url} denied access to the lists of the test users: ${remedy}`);
+    throw new CommandError(
+      `${url} did not return a list, but ${status} ${codeIn(body) ?? ''}`.trim() + ': is it the URL of a gateway?',
+    );
+  };
+  await Promise.all([...new Set(api.gateways.flat())].map(check));
+}
+
+/** Returns the paths in the OpenAPI description, or null if a proxy hides the description. */
+export async function pathsOf(api: Api): Promise<string[] | null> {
+  const paths = jsonIn<{ paths?: object }>(await get(api, '/docs/json'))?.paths;
+  return paths === undefined ? null : Object.keys(paths);
+}
+
+/** Returns the ids of the first films in the catalog. A list never has more films than one page. */
+export async function catalogOf(api: Api): Promise<string[]> {
+  const films = jsonIn<{ items?: { id: string }[] }>(await get(api, `/v1/films?limit=${PAGE}`))?.items ?? [];
+  return films.map(({ id }) => id).filter((id) => !isMadeUpFilm(id));
+}
+
+function jsonIn<T>({ status, body }: HttpAnswer): T | null {
+  try {
+    return status === 200 ? (JSON.parse(body) as T) : null;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Names and removes the users of a drill. Their ids have a random prefix, so they cannot belong to real users. Their lists are
+ * cleared rather than erased, because a cluster keeps the record of an erasure forever and has room for a limited number.
+ */
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { codeIn, type HttpAnswer, type HttpRequest } from '@app/client/core';
+import { CommandError, counted } from '@app/terminal';
+import { concurrently } from '../concurrently.js';
+import { filmsIn, PAGE } from '../load/device.js';
+import { type Access, type Gateways, NodeHttp } from '../load/node-http.js';
+import { pace } from '../load/pace.js';
+import { allUsers } from '../load/population.js';
+
+export const newUserPrefix = (): string => `drill-${randomBytes(8).toString('hex')}-`;
+export const isUserPrefix = (text: string): boolean => /^drill-[0-9a-f]{16}-$/.test(text);
+
+/** Everything that is needed to remove the users, as plain data for the guard process. */
+export interface TestUsers {
+  readonly userPrefix: string;
+  readonly users: number;
+  readonly gateways: Gateways;
+  readonly access: Access;
+  /** Limit on the requests per second. */
+  readonly setUpPerS?: number | undefined;
+  /** Whether the load may have written to lists other than the favorites. */
+  readonly hasOtherLists: boolean;
+}
+
+const AT_ONCE = 8;
+const PASS_PAUSE_MS = 1_000;
+/** How long to wait for a zone that is still recovering. */
+const RETRY_FOR_MS = 60_000;
+
+/**
+ * Clears the lists until every replica reports them empty. A list is checked in a second pass even if it was empty in the first,
+ * because a write may have been in flight.
+ * @throws CommandError if some lists may still have items
+ */
+export async function clearTestUsers(testUsers: TestUsers, retryForMs: number = RETRY_FOR_MS): Promise<void> {
+  const cleaner = new ListCleaner(testUsers);
+  const left = new Set(allUsers(testUsers));
+  let problem = '';
+  let progressMs = performance.now();
+  const isGivenUp = (): boolean => cleaner.isDenied || performance.now() - progressMs > retryForMs;
+  const cleared = new Set<string>();
+  const clear = async (user: string): Promise<void> => {
+    if (isGivenUp()) return;
+    try {
+      const { removed, isComplete } = await cleaner.clear(user);
+      const isFirst = !cleared.has(user);
+      cleared.add(user);
+      const isDone = !isFirst && isComplete && removed === 0;
+      if (isDone) left.delete(user);
+      else problem = isComplete ? 'the lists are still being written' : 'a replica is unreachable';
+      if (isFirst || isDone) progressMs = performance.now();
+    } catch (error) {
+      problem = (error as Error).message;
+    }
+  };
+  for (; ; await sleep(PASS_PAUSE_MS)) {
+    await concurrently([...left], AT_ONCE, clear);
+    if (left.size === 0 || isGivenUp()) break;
+  }
+  cleaner.http.close();
+  if (left.size > 0) throw new CommandError(`${counted(left.size, 'test user')} may still have data: ${problem}`);
+}
+
+/** The lists of `GET /v1/users/{user}/export`. */
+interface ExportedLists {
+  readonly bookmarks: readonly { readonly filmId: string }[];
+  readonly ratings: readonly { readonly filmId: string }[];
+  readonly lists: Readonly<Record<string, readonly { readonly itemId: string }[]>>;
+}
+
+class ListCleaner {
+  readonly http: NodeHttp;
+  /** Set once the token has been rejected, which a retry does not change. */
+  isDenied = false;
+  readonly #pace: () => Promise<void>;
+  #turn = 0;
+
+  constructor(private readonly testUsers: TestUsers) {
+    this.http = new NodeHttp(testUsers.gateways, testUsers.access);
+    this.#pace = pace(testUsers.setUpPerS);
+  }
+
+  /** `isComplete` is false if only a quorum took part, since the remaining replica may hold a write that was never acknowledged. */
+  async clear(user: string): Promise<{ readonly removed: number; readonly isComplete: boolean }> {
+    const path = `/v1/users/${user}/favorites`;
+    const batch = await this.#send({ method: 'POST', path, body: '{"clear":true}' }, true);
+    // Older releases have no batches.
+    const response = batch.status === 200 ? batch : await this.#send({ method: 'GET', path: `${path}?limit=${PAGE}` });
+    const items = [
+      ...(response === batch ? [] : filmsIn(response.body).map((film) => `favorites/${film}`)),
+      ...(this.testUsers.hasOtherLists ? await this.#otherItemsOf(user) : []),
+    ];
+    for (const item of items) await this.#send({ method: 'DELETE', path: `/v1/users/${user}/${item}` });
+    return {
+      removed: items.length + (response === batch ? (JSON.parse(batch.body) as { removed: number }).removed : 0),
+      isComplete: !response.headers['consistency-achieved']?.includes('fallback=yes'),
+    };
+  }
+
+  async #otherItemsOf(user: string): Promise<string[]> {
+    const { status, body } = await this.#send({ method: 'GET', path: `/v1/users/${user}/export`, headers: {} }, true);
+    if (status !== 200) return [];
+    const { bookmarks, ratings, lists } = JSON.parse(body) as ExportedLists;
+    return [
+      ...bookmarks.map(({ filmId }) => `bookmarks/${filmId}`),
+      ...ratings.map(({ filmId }) => `ratings/${filmId}`),
+      ...Object.entries(lists).flatMap(([list, items]) => items.map(({ itemId }) => `${list}/${itemId}`)),
+    ];
+  }
+
+  /** @param isOptional whether the gateway may lack the route */
+  async #send(request: Omit<HttpRequest, 'headers'> & Partial<HttpRequest>, isOptional = false): Promise<HttpAnswer> {
+    await this.#pace();
+    const zone = this.#turn++ % this.testUsers.gateways.length;
+    const response = await this.http.request(zone, { headers: { consistency: 'all, quorum' }, ...request });
+    const { status, body } = response;
+    if (status < 300 || (isOptional && (status === 404 || status === 405))) return response;
+    this.isDenied ||= status === 401 || status === 403;
+    throw new Error(`${status} ${codeIn(body) ?? ''}`.trim());
+  }
+}

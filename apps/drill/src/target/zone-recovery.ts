@@ -1,0 +1,29 @@
+import { surveyCluster, survivalVerdict } from '@app/cluster-admin';
+import { zoneIn } from '../load/node-http.js';
+import { requestOnce } from './entrance.js';
+import type { TestedCluster } from './tested-cluster.js';
+
+const READY = { method: 'GET', path: '/health/ready', headers: {} } as const;
+const PROBE_TIMEOUT_MS = 2_000;
+
+/**
+ * Checks once whether a zone has recovered: its gateways are ready, a load balancer sends requests to it again, and, if the
+ * cluster can be asked, none of its processes has a problem that it did not have before the drill.
+ */
+export async function isZoneBack(
+  { zones, gateways, isBalanced, access, cluster, processes }: Omit<TestedCluster, 'kind' | 'isZoneBack'>,
+  zone: string,
+): Promise<boolean> {
+  const urls = gateways[zones.indexOf(zone)] ?? [];
+  const isReady = (url: string): Promise<boolean> =>
+    requestOnce(url, access, READY, PROBE_TIMEOUT_MS).then(
+      ({ status, headers }) => status === 200 && (!isBalanced || zoneIn(headers['served-by']) === zone),
+      () => false,
+    );
+  const ready = await Promise.all((isBalanced ? gateways.flat() : urls).map(isReady));
+  if (isBalanced ? !ready.includes(true) : ready.includes(false)) return false;
+  if (cluster === null) return true;
+  const survey = await surveyCluster(cluster).catch(() => null);
+  const names = processes.flatMap((process) => (process.zone === zone ? process.name : []));
+  return survey !== null && survivalVerdict(survey).findings.every(({ process }) => !names.includes(process));
+}
