@@ -15,6 +15,7 @@ export type Capability =
   | 'cassandra'
   | 'debian'
   | 'namespaces'
+  | 'sshd'
   | 'kubernetes'
   | 'schemathesis'
   | 'node20';
