@@ -93,17 +93,17 @@ export const SCRUB_MUTANTS: readonly Mutant[] = [
   {
     name: 'count-without-vote',
     breaks: 'N: a node counts only rows for which it has a vote',
-    file: 'libs/store/src/node/rows/item-counts.ts',
+    file: 'libs/store/src/node/summary/item-counts.ts',
     find: 'sets.filter(({ isIn }) => hasVoteForAll(isIn))',
     replace: 'sets',
-    foundBy: 'libs/store/src/node/rows/item-counts.spec.ts',
+    foundBy: 'libs/store/src/node/summary/item-counts.spec.ts',
   },
   {
     name: 'counted-twice',
     breaks: 'N: a row that changes during a count is counted once',
-    file: 'libs/store/src/node/rows/item-counts.ts',
-    find: '    if (leaf >= this.countedTo) return;\n',
+    file: 'libs/store/src/node/summary/summary-scan.ts',
+    find: '    if (rowId(key) > this.#lastId) return;\n',
     replace: '',
-    foundBy: 'libs/store/src/node/rows/item-counts.spec.ts',
+    foundBy: 'libs/store/src/node/summary/item-counts.spec.ts',
   },
 ];

@@ -10,7 +10,6 @@ import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
 import { featuresKnown, featuresOnDemand, isTableInUse } from '../core/membership/features.js';
 import type { Membership } from '../core/membership/membership.js';
 import { RowHasher } from '../core/row/row-header.js';
-import { namesOf } from '../core/row/row-names.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { backgroundCall } from './ask-peer.js';
@@ -33,7 +32,6 @@ import {
   type PeerStanding,
 } from './membership/failure-detector.js';
 import { HINT_SETTINGS, HintedHandoff, type HintSettings, type HintStats } from './replication/hinted-handoff.js';
-import { ItemCounts } from './rows/item-counts.js';
 import { LatencyTracker, type PeerLatency } from './replication/latency-tracker.js';
 import { PeerAnswers } from './replication/peer-answers.js';
 import { PeerCalls } from './replication/peer-calls.js';
@@ -42,7 +40,7 @@ import { RowRebuild } from './repair/row-rebuild.js';
 import { RowRelease, type RowReleaseStats } from './membership/row-release.js';
 import { notSynced } from './rows/row-records.js';
 import { RowStore } from './rows/row-store.js';
-import { RowTree } from './repair/row-tree.js';
+import { RowSummary, type SummarySettings, type SummaryStats } from './summary/row-summary.js';
 import { RowWatches, type RowWatchLimits, type RowWatchStats } from './rows/row-watch.js';
 import { allSlots, SlotSync, type SlotSyncSettings, type SlotSyncStats } from './repair/slot-sync.js';
 import { watchRefusal } from './rows/watch-refusal.js';
@@ -63,6 +61,7 @@ export interface StoreNodeOptions {
   readonly hints?: HintSettings;
   readonly antiEntropy?: AntiEntropySettings;
   readonly scrub?: ScrubSettings;
+  readonly summary?: SummarySettings;
   readonly slotSync?: SlotSyncSettings;
   readonly watches?: RowWatchLimits;
   readonly inlineRowBytes?: number;
@@ -83,6 +82,7 @@ export interface StoreNodeStats {
   readonly hints: HintStats;
   readonly antiEntropy: AntiEntropyStats;
   readonly scrub: ScrubStats;
+  readonly summary: SummaryStats;
   readonly slotSync: SlotSyncStats;
   readonly witness: WitnessStats;
   readonly membership: MembershipStatus;
@@ -106,9 +106,10 @@ export class NodeParts {
   readonly answers: PeerAnswers;
   readonly rebuild: RowRebuild;
   readonly #handoff: HintedHandoff;
-  readonly #tree: RowTree;
+  readonly summary: RowSummary;
+  /** Requests from clients and peers so far. Background work yields to them. */
+  requestCount = 0;
   readonly #antiEntropy: AntiEntropy;
-  readonly counts: ItemCounts;
   readonly #scrubber: Scrubber;
   readonly slotSync: SlotSync;
   readonly #release: RowRelease;
@@ -175,7 +176,7 @@ export class NodeParts {
         this.slotSync.sourcesChanged();
         this.#release.epochChanged();
         this.operations.epochChanged();
-        this.counts.ringChanged();
+        this.summary.ringChanged();
         this.watches.recheckAll();
       },
     });
@@ -186,8 +187,7 @@ export class NodeParts {
       if (!isNew) return this.rebuild.marked(key);
       this.coordinator.rowDamaged(key);
       this.rebuild.damaged(key);
-      this.#tree.rereadLeafOf(key);
-      this.counts.recount();
+      this.summary.damaged(key);
     };
     const minter = new DotMinter(random);
     const hasher = new RowHasher(options.digestKey);
@@ -197,16 +197,31 @@ export class NodeParts {
       siblingRuleOf,
       onDamage,
       (key, before, after, gains) => {
-        const { leaf } = namesOf(key);
         minter.rowDurable(key, after.context);
-        this.#tree.changed(key, before, after, leaf);
-        this.counts.rowChanged(key, leaf, gains);
+        this.summary.changed(key, before, after, gains);
         this.watches.rowChanged(key);
       },
       (table) => tables.get(table)?.durability ?? 'commit',
       options.inlineRowBytes,
     );
-    this.#tree = new RowTree(this.rows, hasher, options.digestKey, clock, () => this.slotSync.waitingSlots > 0);
+    this.summary = new RowSummary(
+      {
+        engine,
+        rows: this.rows,
+        hasher,
+        hashKey: options.digestKey,
+        clock,
+        self: view.self,
+        ring: () => (view.epoch === 0 ? null : ringOf(view.describe().members, view.replicationFactor)),
+        countedTables: [...tables.values()].filter(({ counted }) => counted === true).map(({ name }) => name),
+        hasVoteForAll: (slots) => this.slotSync.hasVoteForAll(slots),
+        damagedRows: () => this.rebuild.damagedRows,
+        isAwaited: () => this.slotSync.waitingSlots > 0,
+        requestCount: () => this.requestCount,
+      },
+      options.summary,
+    );
+    const { tree } = this.summary;
     const shared = { view, rows: this.rows, clock, ask, hasTable: this.hasTable };
     this.detector = new FailureDetector(
       {
@@ -239,9 +254,9 @@ export class NodeParts {
         wasPeriodic: (table) => !hasPeriodic || tables.get(table)?.durability === 'periodic',
         renewActor: () => minter.renewActor(),
         isDirectoryKnown: () => this.witness.isKnown,
-        isTreeReady: () => this.#tree.isReady,
+        isTreeReady: () => tree.isReady,
         // The tree excludes damaged rows, so its hash is usable only when no row is damaged.
-        hashOver: (slots) => (this.#tree.isReady && this.rebuild.waitingCount === 0 ? this.#tree.over(slots).hash(0, 0) : null),
+        hashOver: (slots) => (tree.isReady && this.rebuild.waitingCount === 0 ? tree.over(slots).hash(0, 0) : null),
       },
       options.slotSync,
     );
@@ -288,7 +303,7 @@ export class NodeParts {
     this.#antiEntropy = new AntiEntropy(
       {
         ...shared,
-        tree: this.#tree,
+        tree,
         askTree: send,
         random,
         isDown,
@@ -297,14 +312,6 @@ export class NodeParts {
       },
       options.antiEntropy ?? ANTI_ENTROPY_SETTINGS,
     );
-    this.counts = new ItemCounts({
-      rows: this.rows,
-      clock,
-      self: view.self,
-      ring: () => (view.epoch === 0 ? null : ringOf(view.describe().members, view.replicationFactor)),
-      isCounted: (table) => tables.get(table)?.counted === true,
-      hasVoteForAll: (slots) => this.slotSync.hasVoteForAll(slots),
-    });
     this.watches = new RowWatches(
       {
         rows: this.rows,
@@ -333,12 +340,9 @@ export class NodeParts {
         engine,
         hasher,
         siblingRuleOf,
-        tree: this.#tree,
+        tree,
         isReplica: (key) => view.placementOf(key) !== null,
-        indexesRewritten: (key) => {
-          this.#tree.rereadLeafOf(key);
-          this.counts.recount();
-        },
+        indexesRewritten: (key) => this.summary.damaged(key),
         dropHint: (recordKey) => this.#handoff.dropDamaged(recordKey),
         rewriteNodeRecords: () => {
           this.members.rewriteRecords();
@@ -399,6 +403,7 @@ export class NodeParts {
       hints: this.#handoff.stats(),
       antiEntropy: this.#antiEntropy.stats(),
       scrub: this.#scrubber.stats(),
+      summary: this.summary.stats(),
       slotSync: this.slotSync.stats(),
       witness: this.witness.stats(),
       membership: this.members.status(),
@@ -427,8 +432,7 @@ export class NodeParts {
     this.#scrubber.stop();
     this.detector.stop();
     this.#antiEntropy.stop();
-    this.counts.stop();
-    this.#tree.stop();
+    this.summary.stop();
     this.#handoff.stop();
     this.rebuild.stop();
   }

@@ -115,13 +115,14 @@ export class StoreNode {
   }
 
   peer = (request: PeerRequest, _context: CallContext): Observable<PeerReply> => {
+    this.#parts.requestCount++;
     if ('from' in request) this.#parts.detector.requestReceived(request.from);
     return isFenced(request) ? this.#whenKnown(() => this.#parts.answers.answer(request)) : this.#parts.answers.answer(request);
   };
 
   ring = (): RingReply => this.options.view.describe();
 
-  count = (request: CountRequest): CountReply => this.#parts.counts.answer(request);
+  count = (request: CountRequest): CountReply => this.#parts.summary.count(request);
 
   /** Lists local rows (see scanRows). Throws STORE_NOT_SYNCED if any requested slot may be missing rows. */
   scan = (request: ScanRequest): ScanReply => {
@@ -204,6 +205,7 @@ export class StoreNode {
   #coordinate<T>(key: RowKey, begin: (call: ClientCall<T>) => void, isCommit = false): Observable<T> {
     const rejection$ = this.#rejection(key);
     if (rejection$ !== null) return rejection$;
+    this.#parts.requestCount++;
     const { operations, witness } = this.#parts;
     return operations.run<T>(
       (call) => (witness.isHoldingRequests ? call.onCancel(witness.whenKnown(() => call.attempt(begin))) : begin(call)),

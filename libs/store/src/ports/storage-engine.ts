@@ -67,6 +67,16 @@ export interface StorageEngine {
    * @throws a system error if the write fails
    */
   raiseFormat(): void;
+  /**
+   * Registers the source of the stop note (stop-note.ts). During a clean stop, `note` is called once, after the last write has
+   * settled. It may still read. It returns null to leave no note.
+   */
+  onCleanStop(note: () => Uint8Array | null): void;
+  /**
+   * Returns the previous run's stop note, if the records are exactly as they were when it was made. Otherwise, and on every later
+   * call, returns null.
+   */
+  takeStopNote(): Uint8Array | null;
   /** Waits for writes in flight, leaves a clean-stop marker unless the engine has failed, and closes. Idempotent. */
   close(settled: (error?: Error) => void): void;
 }

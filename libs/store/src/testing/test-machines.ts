@@ -38,7 +38,16 @@ export interface TestClusterOptions {
 
 type NodeSettings = Pick<
   StoreNodeOptions,
-  'antiEntropy' | 'failureDetector' | 'hedgeBudget' | 'hints' | 'inlineRowBytes' | 'slotSync' | 'scrub' | 'tables' | 'watches'
+  | 'antiEntropy'
+  | 'failureDetector'
+  | 'hedgeBudget'
+  | 'hints'
+  | 'inlineRowBytes'
+  | 'slotSync'
+  | 'scrub'
+  | 'summary'
+  | 'tables'
+  | 'watches'
 >;
 
 class Machine {

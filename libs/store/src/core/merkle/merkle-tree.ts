@@ -75,6 +75,10 @@ export class MerkleTree {
     return this.#leaves.firstNonEmpty(leaf);
   }
 
+  differingLeaves(other: MerkleTree): number[] {
+    return this.#leaves.differing(other.#leaves);
+  }
+
   /** Returns a leaf's hash as a view, valid until the next change. */
   leaf(leaf: number): Uint8Array {
     return this.#leaves.at(leaf);
@@ -109,6 +113,14 @@ class Hashes {
     let at = start * WORDS;
     while (at < words.length && words[at] === 0) at++;
     return Math.floor(at / WORDS);
+  }
+
+  differing(other: Hashes): number[] {
+    const [ours, theirs] = [this.#words, other.#words];
+    const indexes: number[] = [];
+    for (let at = 0; at < ours.length; at++)
+      if (ours[at] !== theirs[at] && indexes.at(-1) !== Math.floor(at / WORDS)) indexes.push(Math.floor(at / WORDS));
+    return indexes;
   }
 
   recompute(index: number, others: Hashes, start: number, end: number): boolean {

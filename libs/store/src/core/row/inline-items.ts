@@ -91,16 +91,8 @@ export class InlineItems {
 
   /** Returns the names of the items that are present, in record order, without decoding their versions. */
   names(): string[] {
-    const reader = this.#readItems();
     const names: string[] = [];
-    while (reader.remaining > 0) {
-      const item = reader.string();
-      const length = reader.varint();
-      const end = reader.offset + length;
-      if (reader.varint() > 0) names.push(item); // the number of cells
-      if (reader.offset > end) corrupt(`${item} has the wrong length`);
-      reader.skip(end - reader.offset);
-    }
+    this.visitShown((_, start, end) => names.push(this.#record.toString('utf8', start, end)));
     return names;
   }
 
@@ -114,6 +106,21 @@ export class InlineItems {
       if (shown !== null) items.push(asItem(shown));
     }
     return items;
+  }
+
+  /** Passes the name of each item that readers see, as the UTF-8 bytes record[start, end). Call `check` first. */
+  visitShown(visit: (record: Uint8Array, start: number, end: number) => void): void {
+    const record = this.#record;
+    const reader = this.#readItems();
+    while (reader.remaining > 0) {
+      const nameBytes = reader.varint();
+      const start = reader.offset;
+      reader.skip(nameBytes);
+      const restBytes = reader.varint();
+      // The rest starts with the number of cells. An item without a cell has only positions.
+      if (record[reader.offset] !== 0) visit(record, start, start + nameBytes);
+      reader.skip(restBytes);
+    }
   }
 
   /** Returns a copy with `changes` applied, or null if it would exceed `maxBytes`. An item without versions is removed. */

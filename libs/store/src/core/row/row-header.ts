@@ -72,6 +72,26 @@ export class RowHasher {
     this.#digests.set(header, digest);
     return digest;
   }
+
+  /**
+   * Returns the same as `digest(decodeHeader(record))`, without decoding the contexts. Returns null if the row is marked damaged
+   * or has seen no operation.
+   * @throws TriptychError STORE_RECORD_CORRUPT
+   */
+  digestOfRecord(record: Uint8Array): Uint8Array | null {
+    const reader = new ByteReader(record);
+    skipItems(reader);
+    if (reader.u8() === 1) return null;
+    reader.varint();
+    const hashAt = reader.offset;
+    reader.skip(HASH_BYTES);
+    if (reader.remaining <= EMPTY_CONTEXTS_BYTES) return null;
+    const writer = this.#writer;
+    writer.clear();
+    writer.copy(record, reader.offset, record.length);
+    writer.copy(record, hashAt, reader.offset);
+    return sipHash128(this.key, writer.finish());
+  }
 }
 
 /** Derives the hash key from the cluster's name, so that identical rows in different clusters have different hashes. */
@@ -91,6 +111,7 @@ export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
 
 const HEADER_FORMAT = 1;
 const WITH_ITEMS = 2;
+const EMPTY_CONTEXTS_BYTES = 2;
 
 /** @param items the encoded items (inline-items.ts) if the row is inline, otherwise null */
 export function encodeHeader(header: RowHeader, items: Uint8Array | null = null): Uint8Array {

@@ -104,9 +104,15 @@ export class RowKeys {
 
 /** Returns the row that a record belongs to, or null for an internal record or a malformed key. */
 export function rowOfRecordKey(key: Uint8Array): RowKey | null {
-  const [table, row, rest] = latin1(key).split('\0', 3);
-  return table && row && rest !== undefined ? { table, row } : null;
+  const text = latin1(key);
+  const tableEnd = text.indexOf('\0');
+  const rowEnd = text.indexOf('\0', tableEnd + 1);
+  return tableEnd > 0 && rowEnd > tableEnd + 1 ? { table: text.slice(0, tableEnd), row: text.slice(tableEnd + 1, rowEnd) } : null;
 }
+
+/** @param row the result of `rowOfRecordKey(key)` */
+export const isHeaderKey = (key: Uint8Array, { table, row }: RowKey): boolean =>
+  key.length === table.length + row.length + 3 && key[key.length - 1] === HEADER;
 
 /** Name prefixes of the node's internal records. Any other name indicates a corrupted key. */
 const OWN_RECORDS = ['epoch-', 'hint', 'membership', 'n\0', 'scrub', 't\0'];

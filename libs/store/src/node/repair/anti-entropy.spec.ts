@@ -14,13 +14,15 @@ import type { TestClusterOptions } from '../../testing/test-machines.js';
 import { ANTI_ENTROPY_SETTINGS, type AntiEntropySettings, type AntiEntropyStats } from './anti-entropy.js';
 import { HINT_SETTINGS } from '../replication/hinted-handoff.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
+import { SUMMARY_SETTINGS } from '../summary/row-summary.js';
 
 interface Options extends Omit<TestClusterOptions, 'settings'>, Partial<AntiEntropySettings> {}
 
 function clusterWithoutHints({ roundEveryMs, lookEveryMs, bytesPerSecond, ...options }: Options = {}): TestCluster {
   const given = Object.entries({ roundEveryMs, lookEveryMs, bytesPerSecond }).filter(([, value]) => value !== undefined);
   const antiEntropy = { ...ANTI_ENTROPY_SETTINGS, ...Object.fromEntries(given) };
-  return testCluster({ ...options, settings: { antiEntropy, hints: { ...HINT_SETTINGS, maxBytes: 0 } } });
+  const summary = { ...SUMMARY_SETTINGS, stepBytes: 2_048 }; // building a tree takes a while
+  return testCluster({ ...options, settings: { antiEntropy, summary, hints: { ...HINT_SETTINGS, maxBytes: 0 } } });
 }
 
 /** Messages that members exchange regardless of their rows: heartbeats, gossip, and reports about their data directories. */

@@ -40,6 +40,11 @@ export class RowRebuild {
     return [...this.#waiting.values()].filter(({ key }) => this.ports.view.placementOf(key) !== null).length;
   }
 
+  /** All rows that are known to be damaged, including those that have moved to other nodes. */
+  get damagedRows(): RowKey[] {
+    return [...this.#waiting.values()].map(({ key }) => key);
+  }
+
   /** Queues a newly damaged row. If the row is already queued, its wait restarts. */
   damaged(key: RowKey): void {
     this.#waiting.set(rowId(key), {

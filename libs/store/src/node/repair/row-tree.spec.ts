@@ -13,8 +13,10 @@ import { RowKeys } from '../../core/row/row-keys.js';
 import { openMemoryEngine, type OpenedMemoryEngine } from '../../testing/memory-engine.js';
 import { MemoryRow } from '../../testing/memory-row.js';
 import { SimDisk } from '../../testing/sim-disk.js';
+import { summaryOf } from '../../testing/summary-of.js';
 import { RowStore } from '../rows/row-store.js';
-import { RowTree } from './row-tree.js';
+import type { RowSummary } from '../summary/row-summary.js';
+import type { RowTree } from './row-tree.js';
 
 const KEY = new Uint8Array(16).fill(1);
 const ALL = new Uint8Array(SLOT_COUNT).fill(1);
@@ -26,6 +28,7 @@ class Held {
   readonly disk = new SimDisk(this.clock, new SeededRandom(1));
   engine!: OpenedMemoryEngine;
   rows!: RowStore;
+  summary!: RowSummary;
   tree!: RowTree;
 
   constructor() {
@@ -40,12 +43,13 @@ class Held {
       this.engine.engine,
       hasher,
       () => 'latest',
-      (key) => this.tree.rereadLeafOf(key),
-      (key, before, after) => this.tree.changed(key, before, after),
+      (key) => this.summary.damaged(key),
+      (...change) => this.summary.changed(...change),
       undefined,
       0,
     );
-    this.tree = new RowTree(this.rows, hasher, KEY, this.clock);
+    this.summary = summaryOf({ engine: this.engine.engine, rows: this.rows, hasher, hashKey: KEY, clock: this.clock });
+    this.tree = this.summary.tree;
   }
 
   ready(tree: RowTree): void {
@@ -54,7 +58,8 @@ class Held {
 
   /** A tree built from the current records. */
   rebuilt(): RowTree {
-    const tree = new RowTree(this.rows, new RowHasher(KEY), KEY, this.clock);
+    const { rows, clock } = this;
+    const { tree } = summaryOf({ engine: this.engine.engine, rows, hasher: new RowHasher(KEY), hashKey: KEY, clock });
     this.ready(tree);
     return tree;
   }

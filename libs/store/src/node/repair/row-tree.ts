@@ -3,15 +3,14 @@
  * is deferred until the tree is next read, so many writes to one row cost only one update (row model, C9). Rows that are damaged
  * or were never written are excluded.
  *
- * The tree is kept in memory. After startup it is rebuilt from the records, leaf by leaf, as a throttled background task. The
- * node takes no part in anti-entropy until the tree is complete.
+ * The tree is kept in memory, and row-summary.ts loads or builds it after startup. The node takes no part in anti-entropy until
+ * then.
  *
  * When a row is found damaged, its old hash may have been lost along with its header, so the row's leaf is recomputed from the
  * records. The recomputation is also deferred until the tree is next read. It never runs inside an engine callback, where the
  * records can be ahead of the changes reported so far.
  */
-import { TriptychError, type RowKey } from '@app/contracts';
-import type { Cancel, Clock } from '@app/time';
+import type { RowKey } from '@app/contracts';
 import type { LeafRow } from '../../core/merkle/leaf-rows.js';
 import type { SharedTree } from '../../core/merkle/merkle-diff.js';
 import { EMPTY_HASH, firstTokenOf, LEAF_COUNT, leafOf, MerkleTree, rowHash, slotOfLeaf } from '../../core/merkle/merkle-tree.js';
@@ -21,14 +20,10 @@ import { tokenIndexKey } from '../../core/row/token-index.js';
 import { rowId } from '../rows/row-records.js';
 import { isEmpty, type RowStore } from '../rows/row-store.js';
 
-/** Rows per build step (about 3 ms of work), and the pause between steps. A million rows take two minutes. */
-const BUILD_ROWS = 256;
-const BUILD_PAUSE_MS = 25;
-/** A shorter pause, used while reads are waiting for the tree to be complete. */
-const SHORT_PAUSE_MS = 1;
-const BUILD_RETRY_MS = 1_000;
+/** Rows that one call of `recheck` reads. */
+const RECHECK_ROWS = 256;
 /** Maximum number of changed rows waiting to be hashed. */
-const CHANGES_MAX = 4_096;
+const CHANGES_MAX = 512;
 
 export interface LeafPage {
   readonly rows: LeafRow[];
@@ -36,8 +31,8 @@ export interface LeafPage {
 }
 
 export class RowTree {
-  readonly #tree = new MerkleTree();
-  #builtCount = 0;
+  #tree = new MerkleTree();
+  #isReady = false;
   readonly #stale = new Set<number>();
   readonly #changes = new Map<
     string,
@@ -45,35 +40,52 @@ export class RowTree {
   >();
   /** Caches hashes by header, because the `after` header of one write is the `before` header of the next. */
   readonly #hashes = new WeakMap<RowHeader, Uint8Array>();
-  #cancelBuild: Cancel;
 
-  /**
-   * @param hashKey 16 bytes, identical on all nodes of the cluster
-   * @param isAwaited whether the node needs the tree before it can vote
-   */
+  /** @param hashKey 16 bytes, identical on all nodes of the cluster */
   constructor(
     private readonly rows: RowStore,
     private readonly hasher: RowHasher,
     private readonly hashKey: Uint8Array,
-    private readonly clock: Clock,
-    private readonly isAwaited: () => boolean = () => false,
-  ) {
-    this.#cancelBuild = clock.after(0, () => this.#build());
-  }
+  ) {}
 
   get isReady(): boolean {
-    return this.#builtCount === LEAF_COUNT;
+    return this.#isReady;
   }
 
-  stop(): void {
-    this.#cancelBuild();
+  /** Starts following changes, from the given leaves or from none. */
+  load(leaves = this.#tree): void {
+    this.#tree = leaves;
+    this.#isReady = true;
+  }
+
+  /** Takes over a tree that was built from the records. Returns the number of leaves that were wrong without a known cause. */
+  replaceWith(built: RowTree): number {
+    this.#hashChanges();
+    built.#hashChanges();
+    for (const leaf of built.#stale) this.#stale.add(leaf);
+    const wrong = this.#isReady ? this.#tree.differingLeaves(built.#tree).filter((leaf) => !this.#stale.has(leaf)) : [];
+    this.load(built.#tree);
+    return wrong.length;
+  }
+
+  /** Returns the current leaves, which the caller must not change. Must not be called inside an engine callback. */
+  leaves(): MerkleTree {
+    this.#refresh();
+    return this.#tree;
+  }
+
+  /** Adds a row that the tree does not contain yet. */
+  added(key: RowKey, leaf: number, digest: Uint8Array): void {
+    this.#tree.toggle(leaf, rowHash(this.hashKey, key.table, key.row, digest));
   }
 
   changed(key: RowKey, before: RowHeader, after: RowHeader, leaf = leafOf(tokenOf(key.table, key.row))): void {
-    if (leaf >= this.#builtCount) return;
+    if (!this.#isReady) return;
     const id = rowId(key);
     const change = this.#changes.get(id);
     if (change !== undefined) change.after = after;
+    // New rows arrive in bulk during a sync, and deferring their hashes would only keep their headers in memory.
+    else if (isEmpty(before) && hasHash(after)) this.added(key, leaf, this.hasher.digest(after));
     else this.#changes.set(id, { key, leaf, before, after });
     if (this.#changes.size >= CHANGES_MAX) this.#hashChanges();
   }
@@ -152,26 +164,12 @@ export class RowTree {
   }
 
   /**
-   * Reads the durable headers of about BUILD_ROWS rows, in whole leaves, starting at leaf `from`.
+   * Reads the durable headers of about RECHECK_ROWS rows, in whole leaves, starting at leaf `from`.
    * @throws STORE_RECORD_CORRUPT
    */
   #readFrom(from: number): { rows: { leaf: number; key: RowKey; header: RowHeader }[]; upTo: number } {
-    const { rows, upTo } = this.rows.rowsOfLeaves(from, BUILD_ROWS);
+    const { rows, upTo } = this.rows.rowsOfLeaves(from, RECHECK_ROWS);
     return { rows: rows.map(({ leaf, key }) => ({ leaf, key, header: this.rows.header(key, false) })), upTo };
-  }
-
-  #build(): void {
-    try {
-      const { rows, upTo } = this.#readFrom(this.#builtCount);
-      for (const { leaf, key, header } of rows) this.#toggle(leaf, key, header);
-      this.#builtCount = upTo;
-    } catch (error) {
-      if (!(error instanceof TriptychError)) throw error;
-      this.#cancelBuild = this.clock.after(BUILD_RETRY_MS, () => this.#build());
-      return;
-    }
-    if (!this.isReady)
-      this.#cancelBuild = this.clock.after(this.isAwaited() ? SHORT_PAUSE_MS : BUILD_PAUSE_MS, () => this.#build());
   }
 
   #hashChanges(): void {
@@ -193,7 +191,7 @@ export class RowTree {
         const header = this.rows.header(key); // may detect damage, which marks the leaf stale again
         if (hasHash(header)) xorInto(hash, this.#hash(key, header));
       }
-      if (leaf < this.#builtCount) this.#tree.set(leaf, hash);
+      this.#tree.set(leaf, hash);
     }
   }
 }

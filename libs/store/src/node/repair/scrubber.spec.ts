@@ -25,7 +25,9 @@ import { favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { RowStore } from '../rows/row-store.js';
-import { RowTree } from './row-tree.js';
+import type { RowTree } from './row-tree.js';
+import type { RowSummary } from '../summary/row-summary.js';
+import { summaryOf } from '../../testing/summary-of.js';
 import { SCRUB_SETTINGS, Scrubber, type ScrubSettings, type ScrubStats } from './scrubber.js';
 
 const KEY = new Uint8Array(16).fill(1);
@@ -52,6 +54,7 @@ class Scrubbed {
   ours: (key: RowKey) => boolean = () => true;
   opened!: OpenedMemoryEngine;
   rows!: RowStore;
+  summary!: RowSummary;
   tree!: RowTree;
   scrubber!: Scrubber;
 
@@ -69,18 +72,19 @@ class Scrubbed {
     const { engine } = this.opened;
     const onDamage = (key: RowKey): void => {
       this.found.push(key.row);
-      this.tree.rereadLeafOf(key);
+      this.summary.damaged(key);
     };
     this.rows = new RowStore(
       engine,
       hasher,
       () => 'latest',
       onDamage,
-      (key, before, after) => this.tree.changed(key, before, after),
+      (...change) => this.summary.changed(...change),
       undefined,
       this.inlineRowBytes,
     );
-    this.tree = new RowTree(this.rows, hasher, KEY, this.clock);
+    this.summary = summaryOf({ engine, rows: this.rows, hasher, hashKey: KEY, clock: this.clock });
+    this.tree = this.summary.tree;
     const dropHint = (recordKey: Uint8Array): void => {
       this.dropped.push(hex(recordKey));
       engine.write([{ key: recordKey, value: null }], () => {});
@@ -90,7 +94,7 @@ class Scrubbed {
       {
         ...ports,
         isReplica: (key) => this.ours(key),
-        indexesRewritten: (key) => this.tree.rereadLeafOf(key),
+        indexesRewritten: (key) => this.summary.damaged(key),
         rewriteNodeRecords: () => {},
         dropHint,
       },
@@ -100,7 +104,7 @@ class Scrubbed {
 
   restart(): void {
     this.scrubber.stop();
-    this.tree.stop();
+    this.summary.stop();
     this.disk.crash();
     this.open();
   }

@@ -13,6 +13,9 @@ import { rowDamaged, rowId } from './row-records.js';
 /** Called once, when the write is durable or has failed. Called synchronously if there was nothing to write. */
 export type Settle = (error?: Error) => void;
 
+/** 1 for each added item and -1 for each removed item, or the items of a new row, all of which were added. */
+export type ItemGains = ReadonlyMap<string, number> | InlineItems;
+
 export interface Draft {
   header: RowHeader;
   inline: InlineItems | null;
@@ -27,8 +30,7 @@ export interface Draft {
 export interface DraftChange {
   readonly items: RowItems;
   readonly inline: InlineItems | null;
-  /** 1 for each added item, -1 for each removed item. */
-  readonly gains: ReadonlyMap<string, number>;
+  readonly gains: ItemGains;
   readonly onDurable?: () => void;
   /** Set for a row that arrives in bulk, so that it does not evict hot rows from the caches. */
   readonly isCold?: boolean;

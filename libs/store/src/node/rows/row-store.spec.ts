@@ -46,7 +46,8 @@ class Held {
       new RowHasher(new Uint8Array(16)),
       () => 'latest',
       (key) => this.damaged.push(key),
-      (_key, _before, _after, gains) => this.gains.push(...gains),
+      (_key, _before, _after, gains) =>
+        this.gains.push(...('names' in gains ? gains.names().map((item): [string, number] => [item, 1]) : gains)),
       undefined,
       this.inlineRowBytes,
     );

@@ -38,7 +38,7 @@ import type { Durability, Mutation, StorageEngine } from '../../ports/storage-en
 import { failureOf } from '../store-error.js';
 import { RecentDeltas } from './recent-deltas.js';
 import { RowBatch, type RowBatchPorts } from './row-batch.js';
-import { RowDrafts, writeRefused, type Draft, type DraftChange, type Settle } from './row-drafts.js';
+import { RowDrafts, writeRefused, type Draft, type DraftChange, type ItemGains, type Settle } from './row-drafts.js';
 import { RowDifferences } from './row-differences.js';
 import { FirstPageCache } from './first-page-cache.js';
 import { isCorruption, keysOf, rowDamaged, rowId, RowRecords, unlessCorrupt, type Page, type Place } from './row-records.js';
@@ -67,7 +67,7 @@ export class RowStore {
 
   /**
    * @param onDamage called for each damaged row before any of it is served; `isNew` is false if the row was marked earlier
-   * @param onChange called once a change is durable; `gains` has 1 for each added item and -1 for each removed item
+   * @param onChange called once a change is durable
    * @param inlineRowBytes maximum size of a single-record row; 0 to always split rows
    */
   constructor(
@@ -75,7 +75,7 @@ export class RowStore {
     private readonly hasher: RowHasher,
     private readonly siblingRuleOf: (table: string) => SiblingRule,
     private readonly onDamage: (key: RowKey, isNew: boolean) => void,
-    onChange: (key: RowKey, before: RowHeader, after: RowHeader, gains: ReadonlyMap<string, number>) => void = () => {},
+    onChange: (key: RowKey, before: RowHeader, after: RowHeader, gains: ItemGains) => void = () => {},
     durabilityOf: (table: string) => Durability = () => 'commit',
     inlineRowBytes = INLINE_ROW_BYTES,
   ) {

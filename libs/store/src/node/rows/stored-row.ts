@@ -13,6 +13,7 @@ import type { InlineItems } from '../../core/row/inline-items.js';
 import { decodeItem } from '../../core/row/item-record.js';
 import { decodeHeader, sameBytes, type RowHeader } from '../../core/row/row-header.js';
 import { RowNames } from '../../core/row/row-names.js';
+import type { ItemGains } from './row-drafts.js';
 import { inlineOf, type RecordReader } from './row-records.js';
 
 /** A record without its checksum, which must already have been verified. */
@@ -73,13 +74,10 @@ export class StoredRow {
     return this.records.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
   }
 
-  /**
-   * Returns 1 for each item that is present.
-   * @throws STORE_RECORD_CORRUPT
-   */
-  gains(): Map<string, number> {
+  /** Returns the items that are present. */
+  gains(): ItemGains {
+    if (this.inline !== null) return this.inline;
     const gains = new Map<string, number>();
-    for (const item of this.inline?.names() ?? []) gains.set(item, 1);
     for (const [item, versions] of this.splitItems) if (versions.some(isCell)) gains.set(item, 1);
     return gains;
   }

@@ -31,6 +31,8 @@ interface Identity extends DirectoryOwner {
   readonly fingerprint: string;
   /** LSN of the last batch at a clean stop. Null while the node is running and after an unclean stop. */
   readonly cleanStopLsn: number | null;
+  /** Checksum of the note that the clean stop left (stop-note.ts). */
+  readonly stopNote?: number;
   /** Set if any table has been periodic since the last clean stop. This flag changes how the log is recovered. */
   readonly periodic?: boolean;
 }
@@ -38,6 +40,8 @@ interface Identity extends DirectoryOwner {
 export interface OpenedDirectory extends Pick<Recovery, 'isNew' | 'sameDirectory' | 'wasPeriodic'> {
   /** Null if there was no clean-stop marker, or if the directory is a copy. */
   readonly cleanStopLsn: number | null;
+  /** Checksum of the stop note, or null. It is valid only together with `cleanStopLsn`. */
+  readonly stopNote: number | null;
 }
 
 export function openDirectory(disk: Disk, owner: DirectoryOwner, isPeriodic: boolean): OpenedDirectory {
@@ -47,15 +51,22 @@ export function openDirectory(disk: Disk, owner: DirectoryOwner, isPeriodic: boo
   const wasPeriodic = found?.periodic ?? false;
   const format = Math.max(DIRECTORY_FORMAT, found?.format ?? 0);
   writeIdentity(disk, { format, ...owner, fingerprint, cleanStopLsn: null, periodic: wasPeriodic || isPeriodic });
-  if (found === null) return { isNew: true, sameDirectory: true, cleanStopLsn: null, wasPeriodic };
+  if (found === null) return { isNew: true, sameDirectory: true, cleanStopLsn: null, stopNote: null, wasPeriodic };
   const sameDirectory = found.fingerprint === fingerprint;
-  return { isNew: false, sameDirectory, cleanStopLsn: sameDirectory ? found.cleanStopLsn : null, wasPeriodic };
+  const stopNote = found.stopNote ?? null;
+  return { isNew: false, sameDirectory, cleanStopLsn: sameDirectory ? found.cleanStopLsn : null, stopNote, wasPeriodic };
 }
 
 /** Durably marks a clean stop: everything up to `lsn` is in the log and in the live table. */
-export function markCleanStop(disk: Disk, owner: DirectoryOwner, lsn: number): void {
+export function markCleanStop(disk: Disk, owner: DirectoryOwner, lsn: number, stopNote: number | null = null): void {
   const format = readIdentity(disk)?.format ?? DIRECTORY_FORMAT;
-  writeIdentity(disk, { format, ...owner, fingerprint: disk.fingerprint(), cleanStopLsn: lsn });
+  writeIdentity(disk, {
+    format,
+    ...owner,
+    fingerprint: disk.fingerprint(),
+    cleanStopLsn: lsn,
+    ...(stopNote !== null && { stopNote }),
+  });
 }
 
 /** Durably raises an open directory's format, so that releases without feature support reject it. */
@@ -99,10 +110,12 @@ function checkOwner(found: Identity, owner: DirectoryOwner): void {
 }
 
 function writeIdentity(disk: Disk, identity: Identity): void {
-  const { format, clusterId, nodeId, fingerprint, cleanStopLsn, periodic } = identity;
+  const { format, clusterId, nodeId, fingerprint, cleanStopLsn, stopNote, periodic } = identity;
   disk.replace(
     IDENTITY_FILE,
-    Buffer.from(`${JSON.stringify({ format, clusterId, nodeId, fingerprint, cleanStopLsn, ...(periodic && { periodic }) })}\n`),
+    Buffer.from(
+      `${JSON.stringify({ format, clusterId, nodeId, fingerprint, cleanStopLsn, stopNote, ...(periodic && { periodic }) })}\n`,
+    ),
   );
 }
 

@@ -30,6 +30,7 @@ import { CommitLog, type Segment } from './commit-log.js';
 import { markCleanStop, openDirectory, raiseFormat, type DirectoryOwner } from './data-directory.js';
 import { checkFiles } from './file-check.js';
 import { listSegments, reachesBackTo, replayLog, type LogReplay } from './log-recovery.js';
+import { consumeStopNote, writeStopNote } from './stop-note.js';
 
 export interface EngineSettings {
   readonly segmentBytes: number;
@@ -83,14 +84,15 @@ const REPLAY_CHUNK = 4096;
 export function openLogEngine(options: EngineOptions): OpenedEngine {
   const { disk, settings } = options;
   const cutsTail = settings?.cutsTail ?? DEFAULT_SETTINGS.cutsTail;
-  const { cleanStopLsn, ...entry } = openDirectory(disk, options, cutsTail);
+  const { cleanStopLsn, stopNote, ...entry } = openDirectory(disk, options, cutsTail);
   const files: StoredFiles = { segments: listSegments(disk), checkpoints: listCheckpoints(disk) };
   const stopped = cleanStopLsn === null ? null : openAfterCleanStop(options, files, cleanStopLsn);
   const found = stopped ?? recover(options, files, cutsTail || entry.wasPeriodic);
   removeOtherCheckpoints(disk, found.checkpoints);
   const { durableLsn, replayedBatches, tornBytes, isCut } = found;
   const recovery: Recovery = { ...entry, cleanStop: stopped !== null, durableLsn, replayedBatches, tornBytes, isCut };
-  return { engine: new LogEngine(options, found, files.segments), recovery };
+  const note = consumeStopNote(disk, recovery.cleanStop ? stopNote : null);
+  return { engine: new LogEngine(options, found, files.segments, note), recovery };
 }
 
 interface StoredFiles {
@@ -210,6 +212,7 @@ class LogEngine implements StorageEngine {
   #isScanning = false;
   #corruptRecords = 0;
   #onDamage: (keys: readonly Uint8Array[]) => void = () => {};
+  #makeStopNote: () => Uint8Array | null = () => null;
   #onClosed: Settled[] = [];
   #closeOutcome: { error: Error | undefined } | null = null;
 
@@ -217,6 +220,7 @@ class LogEngine implements StorageEngine {
     private readonly options: EngineOptions,
     found: RecoveredState,
     segments: readonly Segment[],
+    private stopNote: Uint8Array | null,
   ) {
     const { disk, compressor, clock, atTurnEnd } = options;
     const settings = { ...DEFAULT_SETTINGS, ...options.settings };
@@ -358,6 +362,16 @@ class LogEngine implements StorageEngine {
     raiseFormat(this.options.disk);
   }
 
+  onCleanStop(note: () => Uint8Array | null): void {
+    this.#makeStopNote = note;
+  }
+
+  takeStopNote(): Uint8Array | null {
+    const note = this.#log.settledLsn === this.#openedLsn ? this.stopNote : null;
+    this.stopNote = null;
+    return note;
+  }
+
   close(settled: Settled): void {
     const outcome = this.#closeOutcome;
     if (outcome !== null) return this.options.atTurnEnd(() => settled(outcome.error));
@@ -369,13 +383,14 @@ class LogEngine implements StorageEngine {
   }
 
   #closeTable(): void {
+    const note = this.failure === null ? this.#makeStopNote() : null;
     this.#isTableOpen = false;
     const lsn = this.failure !== null ? null : this.#log.durableLsn;
     this.#table.close(lsn, (tableError) => {
       let error = tableError;
       if (error === undefined && lsn !== null) {
         try {
-          markCleanStop(this.options.disk, this.options, lsn);
+          markCleanStop(this.options.disk, this.options, lsn, writeStopNote(this.options.disk, note));
         } catch (cause) {
           error = cause as Error; // without the marker, the next start runs recovery
         }

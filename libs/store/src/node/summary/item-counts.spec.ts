@@ -4,19 +4,20 @@ import { describe, expect, it } from 'vitest';
 import { nodeId, zoneId, type NodeId, type RingMember, type RowKey } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { actorIdFrom } from '../../core/causality/dot.js';
-import { leafOf } from '../../core/merkle/merkle-tree.js';
 import { replicaSets } from '../../core/ring/replica-sets.js';
 import { tokenOf } from '../../core/ring/token.js';
 import { TokenRing } from '../../core/ring/token-ring.js';
 import type { Delta } from '../../core/row/delta.js';
 import { NOTHING_KNOWN } from '../../core/row/causal-map.js';
-import { RowHasher } from '../../core/row/row-header.js';
+import { EMPTY_HEADER, RowHasher } from '../../core/row/row-header.js';
 import { RowKeys } from '../../core/row/row-keys.js';
 import { openMemoryEngine, type OpenedMemoryEngine } from '../../testing/memory-engine.js';
 import { MemoryRow } from '../../testing/memory-row.js';
 import { SimDisk } from '../../testing/sim-disk.js';
-import { ItemCounts, ITEMS_MAX } from './item-counts.js';
-import { RowStore } from './row-store.js';
+import { summaryOf } from '../../testing/summary-of.js';
+import { RowStore } from '../rows/row-store.js';
+import { ITEMS_MAX } from './item-tally.js';
+import type { RowSummary } from './row-summary.js';
 
 const member = (node: string, zone: string): RingMember => ({
   node: nodeId(node),
@@ -42,7 +43,7 @@ class Counted {
   isSure: (slots: Uint8Array) => boolean = () => true;
   engine!: OpenedMemoryEngine;
   rows!: RowStore;
-  counts!: ItemCounts;
+  counts!: RowSummary;
 
   constructor(readonly self: NodeId = nodeId('a1')) {
     this.open();
@@ -51,39 +52,39 @@ class Counted {
 
   open(): void {
     this.engine = openMemoryEngine({ disk: this.disk, clusterId: 'c', nodeId: 'n' });
-    const onChange = (key: RowKey, _before: unknown, _after: unknown, gains: ReadonlyMap<string, number>): void =>
-      this.counts.rowChanged(key, leafOf(tokenOf(key.table, key.row)), gains);
     this.rows = new RowStore(
       this.engine.engine,
       new RowHasher(new Uint8Array(16)),
       () => 'latest',
-      () => this.counts.recount(),
-      onChange,
+      (key) => this.counts.damaged(key),
+      (...change) => this.counts.changed(...change),
     );
     this.counts = this.#made();
   }
 
   /** Counts made from the current records. */
-  recounted(): ItemCounts {
+  recounted(): RowSummary {
     const counts = this.#made();
-    expect(this.clock.runUntil(() => counts.isReady, 600_000)).toBe(true);
+    expect(this.clock.runUntil(() => counts.stats().areCountsReady, 600_000)).toBe(true);
     return counts;
   }
 
-  #made(): ItemCounts {
+  #made(): RowSummary {
     const hasVoteForAll = (slots: Uint8Array): boolean => this.isSure(slots);
-    return new ItemCounts({
+    return summaryOf({
+      engine: this.engine.engine,
+      hasher: new RowHasher(new Uint8Array(16)),
+      hashKey: new Uint8Array(16),
       rows: this.rows,
       clock: this.clock,
       self: this.self,
       ring: () => this.ring,
-      isCounted: (table) => table === 'favorites',
       hasVoteForAll,
     });
   }
 
   ready(): void {
-    expect(this.clock.runUntil(() => this.counts.isReady, 600_000)).toBe(true);
+    expect(this.clock.runUntil(() => this.counts.stats().areCountsReady, 600_000)).toBe(true);
   }
 
   apply(key: RowKey, ...deltas: Delta[]): void {
@@ -95,7 +96,7 @@ class Counted {
   }
 
   total(item: string, counts = this.counts): number {
-    return counts.answer({ table: 'favorites', item }).sets.reduce((sum, { count }) => sum + count, 0);
+    return counts.count({ table: 'favorites', item }).sets.reduce((sum, { count }) => sum + count, 0);
   }
 }
 
@@ -172,14 +173,14 @@ describe('[N1] the counts of a node', () => {
     counted.apply({ table: 'catalog', row: ours!.row }, writer().add('x'));
     counted.settle();
     expect(counted.total('x')).toBe(1);
-    expect(() => counted.counts.answer({ table: 'catalog', item: 'x' })).toThrow('not counted');
+    expect(() => counted.counts.count({ table: 'catalog', item: 'x' })).toThrow('not counted');
   });
 
   it('are returned for each set of replicas, if the node has a vote for all of it', () => {
     const counted = new Counted();
     for (let number = 0; number < 200; number++) counted.apply(user(number), writer().add('x'));
     counted.settle();
-    const { ring, sets } = counted.counts.answer({ table: 'favorites', item: 'x' });
+    const { ring, sets } = counted.counts.count({ table: 'favorites', item: 'x' });
     const cut = replicaSets(SIX);
     expect(ring).toBe(cut.name);
     expect(sets).toHaveLength(4);
@@ -198,23 +199,23 @@ describe('[N1] the counts of a node', () => {
     }
     const first = cut.setOfSlot.findIndex((set) => cut.sets[set]!.nodes.includes(counted.self));
     counted.isSure = (slots) => slots[first] !== 1;
-    expect(counted.counts.answer({ table: 'favorites', item: 'x' }).sets).toHaveLength(3);
+    expect(counted.counts.count({ table: 'favorites', item: 'x' }).sets).toHaveLength(3);
   });
 
   it('are rebuilt when the replica sets change, while the old ones still answer', () => {
     const counted = new Counted();
     for (let number = 0; number < 600; number++) counted.apply(user(number), writer().add('x'));
     counted.settle();
-    const before = counted.counts.answer({ table: 'favorites', item: 'x' });
+    const before = counted.counts.count({ table: 'favorites', item: 'x' });
     counted.ring = ringOf('a1', 'b1', 'b2', 'c1', 'c2');
     counted.counts.ringChanged();
     counted.counts.ringChanged();
-    expect(counted.counts.isReady).toBe(false);
-    expect(counted.counts.answer({ table: 'favorites', item: 'x' })).toEqual(before);
+    expect(counted.counts.stats().areCountsReady).toBe(false);
+    expect(counted.counts.count({ table: 'favorites', item: 'x' })).toEqual(before);
     counted.apply(user(700), writer().add('x'));
     counted.ready();
     counted.settle();
-    const after = counted.counts.answer({ table: 'favorites', item: 'x' });
+    const after = counted.counts.count({ table: 'favorites', item: 'x' });
     expect(after.ring).toBe(replicaSets(counted.ring).name);
     expect(counted.total('x')).toBe(601);
   });
@@ -226,7 +227,7 @@ describe('[N1] the counts of a node', () => {
     counted.disk.crash();
     counted.counts.stop();
     counted.open();
-    expect(counted.counts.answer({ table: 'favorites', item: 'x' })).toEqual({ ring: '', sets: [] });
+    expect(counted.counts.count({ table: 'favorites', item: 'x' })).toEqual({ ring: '', sets: [] });
     counted.ready();
     expect(counted.total('x')).toBeGreaterThan(100);
   });
@@ -234,22 +235,21 @@ describe('[N1] the counts of a node', () => {
   it('are bounded: beyond the limit they stay right for counted items, and the node says that it does not know the others', () => {
     const counted = new Counted();
     const key = [...Array(50).keys()].map(user).find((each) => isHeld(SIX, counted.self, each))!;
-    const leaf = leafOf(tokenOf(key.table, key.row));
-    counted.counts.rowChanged(key, leaf, new Map(Array.from({ length: ITEMS_MAX }, (_, number) => [`film-${number}`, 1])));
+    const gain = (gains: Map<string, number>): void => counted.counts.changed(key, EMPTY_HEADER, EMPTY_HEADER, gains);
+    gain(new Map(Array.from({ length: ITEMS_MAX }, (_, number) => [`film-${number}`, 1])));
     expect(counted.total('film-7')).toBe(1);
-    expect(counted.counts.answer({ table: 'favorites', item: 'other' }).sets).not.toEqual([]);
-    counted.counts.rowChanged(key, leaf, new Map([['other', 1]]));
-    expect(counted.counts.answer({ table: 'favorites', item: 'other' }).sets).toEqual([]);
-    counted.counts.rowChanged(
-      key,
-      leaf,
+    expect(counted.counts.count({ table: 'favorites', item: 'other' }).sets).not.toEqual([]);
+    gain(new Map([['other', 1]]));
+    expect(counted.counts.count({ table: 'favorites', item: 'other' }).sets).toEqual([]);
+    gain(
       new Map([
         ['film-7', -1],
         ['other', -1],
       ]),
     );
-    counted.counts.rowChanged(key, leaf, new Map([['film-7', 1]]));
-    expect(counted.counts.answer({ table: 'favorites', item: 'film-7' }).sets).toEqual([]);
+    gain(new Map([['film-7', 1]]));
+    expect(counted.counts.count({ table: 'favorites', item: 'other' }).sets).toEqual([]);
+    expect(counted.total('film-7')).toBe(1);
     expect(counted.total('film-8')).toBe(1);
   });
 });

@@ -1,0 +1,223 @@
+/**
+ * Keeps the two things that a node derives from all of its rows: the Merkle tree (row-tree.ts) and the item counts
+ * (item-counts.ts). Both live in memory and follow every durable change.
+ *
+ * A clean stop stores them, and the next start loads them (stored-summary.ts). After any other stop, a scan rebuilds them
+ * (summary-scan.ts). Storing them with checkpoints would not help after a crash: the log holds only the new value of each record,
+ * and bringing a hash or a count up to date needs the old one too.
+ *
+ * A scan also runs when the replica sets change, a minute after damage was found, and slowly after a load. The last of these
+ * keeps an error from outliving restarts, and finds rows that were corrupted while the node was down. The previous values are
+ * served until a scan ends.
+ */
+import { TriptychError, type CountReply, type CountRequest, type NodeId, type RowKey } from '@app/contracts';
+import type { Cancel, Clock } from '@app/time';
+import { replicaSets } from '../../core/ring/replica-sets.js';
+import type { TokenRing } from '../../core/ring/token-ring.js';
+import type { RowHeader } from '../../core/row/row-header.js';
+import { namesOf } from '../../core/row/row-names.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import { RowTree } from '../repair/row-tree.js';
+import type { ItemGains } from '../rows/row-drafts.js';
+import { unlessCorrupt } from '../rows/row-records.js';
+import { ItemCounts, type CountScope } from './item-counts.js';
+import { decodeSummary, encodeSummary } from './stored-summary.js';
+import { SummaryScan, type SummaryScanPorts } from './summary-scan.js';
+
+export interface RowSummaryPorts extends SummaryScanPorts {
+  readonly engine: Pick<StorageEngine, 'scan' | 'onCleanStop' | 'takeStopNote'>;
+  readonly clock: Clock;
+  readonly self: NodeId;
+  readonly ring: () => TokenRing | null;
+  readonly countedTables: readonly string[];
+  readonly hasVoteForAll: (slots: Uint8Array) => boolean;
+  /** The rows that are known to be damaged, including those that have moved to other nodes. */
+  readonly damagedRows: () => readonly RowKey[];
+  /** Whether the node needs the tree before it can vote. */
+  readonly isAwaited: () => boolean;
+  /** The number of requests that the node has received so far. */
+  readonly requestCount: () => number;
+}
+
+export interface SummarySettings {
+  /** The work of one event loop turn, in bytes of records. A scan that nothing waits for does a quarter of it. */
+  readonly stepBytes: number;
+  /** The delay between loading a stored summary and verifying it. */
+  readonly verifyAfterMs: number;
+}
+
+export const SUMMARY_SETTINGS: SummarySettings = { stepBytes: 256 * 1024, verifyAfterMs: 60_000 };
+
+/** Counts since the node started. */
+export interface SummaryStats {
+  readonly isTreeReady: boolean;
+  /** Whether the node has item counts for the current replica sets. */
+  readonly areCountsReady: boolean;
+  /** 1 if this run began with a stored summary, otherwise 0. */
+  readonly loads: number;
+  /** Completed scans. */
+  readonly scans: number;
+  readonly rowsScanned: number;
+  /** Leaves and items that a scan found wrong although no known damage explained it. */
+  readonly leavesCorrected: number;
+  readonly countsCorrected: number;
+}
+
+/** The pause between steps grows by a millisecond for each request since the previous step. */
+const PAUSE_MIN_MS = 1;
+const PAUSE_MAX_MS = 10;
+const SLOW_PAUSE_MS = 25;
+const RETRY_MS = 1_000;
+/** By this time, a damaged row has usually been rebuilt, and any related damage has been found. */
+const RECOUNT_AFTER_MS = 60_000;
+
+export class RowSummary {
+  readonly tree: RowTree;
+  /** Null while the node is not a member. */
+  #scope: CountScope | null;
+  #counts: ItemCounts | null = null;
+  /** Incremented by each damage. The counts are exact if their scan began after the last one. */
+  #damageCount = 0;
+  #countedAtDamage = 0;
+  #scan: SummaryScan | null = null;
+  #requestsSeen = 0;
+  #cancelStep: Cancel = () => {};
+  #cancelRescan: Cancel | null = null;
+  #isStopped = false;
+  readonly #stats = { loads: 0, scans: 0, rowsScanned: 0, leavesCorrected: 0, countsCorrected: 0 };
+
+  constructor(
+    private readonly ports: RowSummaryPorts,
+    private readonly settings: SummarySettings = SUMMARY_SETTINGS,
+  ) {
+    const { engine, rows, hasher, hashKey, clock } = ports;
+    this.tree = new RowTree(rows, hasher, hashKey);
+    this.#scope = this.#scopeOfRing();
+    const note = engine.takeStopNote();
+    const stored = note === null ? null : decodeSummary(note, hashKey, this.#scope);
+    if (stored !== null) {
+      this.tree.load(stored.leaves);
+      this.#counts = stored.counts;
+      this.#stats.loads++;
+    }
+    engine.onCleanStop(() => unlessCorrupt(() => this.#encode(), null));
+    this.#cancelStep = clock.after(this.#isReady ? settings.verifyAfterMs : 0, () => this.#beginScan());
+  }
+
+  stats(): SummaryStats {
+    return { isTreeReady: this.tree.isReady, areCountsReady: this.#isCurrent(this.#counts), ...this.#stats };
+  }
+
+  /** Stops scanning. Changes are still followed, because writes in flight complete before the summary is stored. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelStep();
+    this.#cancelRescan?.();
+  }
+
+  /** Must be called for every durable change. */
+  changed(key: RowKey, before: RowHeader, after: RowHeader, gains: ItemGains): void {
+    const { leaf } = namesOf(key);
+    this.tree.changed(key, before, after, leaf);
+    this.#counts?.add(key.table, leaf, gains);
+    this.#scan?.changed(key, leaf, before, after, gains);
+  }
+
+  /** Must be called when a row is found damaged or its indexes are repaired, because it is then unknown what the row contributed. */
+  damaged(key: RowKey): void {
+    this.tree.rereadLeafOf(key);
+    this.#scan?.tree.rereadLeafOf(key);
+    this.#damageCount++;
+    if (this.#isStopped) return;
+    this.#cancelRescan ??= this.ports.clock.after(RECOUNT_AFTER_MS, () => {
+      this.#cancelRescan = null;
+      // A running scan is not restarted, because frequent damage would keep it from ever ending.
+      if (this.#scan === null) this.#beginScan();
+    });
+  }
+
+  ringChanged(): void {
+    this.#scope = this.#scopeOfRing();
+    // The first scan checks the ring when it ends. Restarting it would delay the tree.
+    if (this.#isStopped || !this.tree.isReady || this.#isCurrent(this.#scan === null ? this.#counts : this.#scan.counts)) return;
+    this.#beginScan();
+  }
+
+  /** @throws TriptychError REQUEST_INVALID if the table is not counted */
+  count(request: CountRequest): CountReply {
+    if (!this.ports.countedTables.includes(request.table))
+      throw new TriptychError('REQUEST_INVALID', `items of table ${String(request.table)} are not counted`);
+    return this.#counts?.answer(request, this.ports.hasVoteForAll) ?? { ring: '', sets: [] };
+  }
+
+  /** A node that is not a member yet has nothing to count. */
+  get #isReady(): boolean {
+    return this.tree.isReady && (this.#isCurrent(this.#counts) || this.#scope === null);
+  }
+
+  #isCurrent(counts: ItemCounts | null): boolean {
+    return counts !== null && counts.scope.division.name === this.#scope?.division.name;
+  }
+
+  #scopeOfRing(): CountScope | null {
+    const { self, countedTables: tables, hashKey } = this.ports;
+    const ring = this.ports.ring();
+    return ring === null ? null : { division: replicaSets(ring), self, tables, seed: Buffer.from(hashKey).readInt32LE() };
+  }
+
+  #beginScan(): void {
+    const scope = this.#scope;
+    const scan = (this.#scan = new SummaryScan(this.ports, scope === null ? null : new ItemCounts(scope)));
+    // The damage marks of these rows may not be on disk yet.
+    for (const key of this.ports.damagedRows()) scan.tree.rereadLeafOf(key);
+    this.#stepAfter(0, scan, this.#damageCount);
+  }
+
+  #stepAfter(delayMs: number, scan: SummaryScan, damageCount: number): void {
+    this.#cancelStep();
+    this.#cancelStep = this.ports.clock.after(delayMs, () => {
+      const { rowCount } = scan;
+      const isDone = unlessCorrupt(() => scan.step(this.settings.stepBytes / (this.#isReady ? 4 : 1)), null);
+      this.#stats.rowsScanned += scan.rowCount - rowCount;
+      if (isDone === true) this.#endScan(scan, damageCount);
+      else this.#stepAfter(isDone === null ? RETRY_MS : this.#pauseMs(), scan, damageCount);
+    });
+  }
+
+  #pauseMs(): number {
+    const requests = this.ports.requestCount() - this.#requestsSeen;
+    this.#requestsSeen += requests;
+    if (this.#isReady) return SLOW_PAUSE_MS;
+    return !this.tree.isReady && this.ports.isAwaited() ? PAUSE_MIN_MS : Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS + requests);
+  }
+
+  /** @param damageCount at the time when the scan began */
+  #endScan({ tree, counts }: SummaryScan, damageCount: number): void {
+    const previous = this.#counts;
+    this.#scan = null;
+    this.#stats.scans++;
+    this.#stats.leavesCorrected += this.tree.replaceWith(tree);
+    if (
+      this.#countedAtDamage === this.#damageCount &&
+      previous !== null &&
+      previous.scope.division.name === counts?.scope.division.name
+    )
+      this.#stats.countsCorrected += previous.differences(counts);
+    this.#counts = counts;
+    this.#countedAtDamage = damageCount;
+    const isRecountDue = damageCount !== this.#damageCount && this.#cancelRescan === null;
+    if (!this.#isReady || isRecountDue) this.#beginScan();
+  }
+
+  /**
+   * Stores nothing while a row is damaged. Only a scan tells the next run about that row, and until then the run would take its
+   * tree for a complete one.
+   */
+  #encode(): Uint8Array | null {
+    if (!this.tree.isReady) return null;
+    const leaves = this.tree.leaves(); // may find damage
+    if (this.ports.damagedRows().length > 0) return null;
+    const counts = this.#countedAtDamage === this.#damageCount ? this.#counts : null;
+    return encodeSummary({ leaves, counts }, this.ports.hashKey);
+  }
+}

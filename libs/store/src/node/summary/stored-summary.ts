@@ -1,0 +1,69 @@
+/**
+ * The encoding of a node's Merkle leaves and item counts in the engine's stop note (stop-note.ts). The engine verifies the note's
+ * checksum and binds it to the state of the records. This format binds it to the settings that the values depend on.
+ *
+ *     format u8
+ *     fingerprint of the hash key, 16 bytes
+ *     number of non-empty leaves; for each, the number of empty leaves before it and its hash
+ *     scope of the counts: the name of the replica sets, the node and the counted tables; empty if there are no counts
+ *     the counts (item-tally.ts)
+ */
+import { ByteReader } from '../../core/codec/byte-reader.js';
+import { ByteWriter } from '../../core/codec/byte-writer.js';
+import { sipHash128 } from '../../core/codec/sip-hash.js';
+import { LEAF_COUNT, MerkleTree } from '../../core/merkle/merkle-tree.js';
+import { HASH_BYTES, sameBytes } from '../../core/row/row-header.js';
+import { unlessCorrupt } from '../rows/row-records.js';
+import { ItemCounts, type CountScope } from './item-counts.js';
+
+/** Raise this number when the encoding changes, or the way in which rows are hashed or counted. */
+const FORMAT = 1;
+
+export interface StoredSummary {
+  readonly leaves: MerkleTree;
+  readonly counts: ItemCounts | null;
+}
+
+export function encodeSummary({ leaves, counts }: StoredSummary, hashKey: Uint8Array): Uint8Array {
+  const writer = new ByteWriter(4_096);
+  writer.u8(FORMAT);
+  writer.fixed(fingerprintOf(hashKey));
+  const used: number[] = [];
+  for (let leaf = leaves.firstNonEmpty(0); leaf < LEAF_COUNT; leaf = leaves.firstNonEmpty(leaf + 1)) used.push(leaf);
+  let next = 0;
+  writer.list(used, (leaf) => {
+    writer.varint(leaf - next);
+    writer.fixed(leaves.leaf(leaf));
+    next = leaf + 1;
+  });
+  writer.string(counts === null ? '' : nameOf(counts.scope));
+  counts?.encode(writer);
+  return writer.finish();
+}
+
+/**
+ * Returns null if the bytes are malformed, or were made with another format or hash key. The counts are null unless they were
+ * made for `scope`.
+ */
+export function decodeSummary(bytes: Uint8Array, hashKey: Uint8Array, scope: CountScope | null): StoredSummary | null {
+  return unlessCorrupt(() => {
+    const reader = new ByteReader(bytes);
+    reader.format('row summary', FORMAT);
+    if (!sameBytes(reader.fixed(HASH_BYTES), fingerprintOf(hashKey))) return null;
+    const leaves = new MerkleTree();
+    for (let left = reader.varint(), leaf = 0; left > 0; left--, leaf++) {
+      leaf += reader.varint();
+      if (leaf >= LEAF_COUNT) throw reader.corrupt('a leaf is outside the tree');
+      leaves.toggle(leaf, reader.fixed(HASH_BYTES));
+    }
+    const scopeName = reader.string();
+    if (scope === null || scopeName !== nameOf(scope)) return { leaves, counts: null };
+    const counts = ItemCounts.decode(reader, scope);
+    reader.end();
+    return { leaves, counts };
+  }, null);
+}
+
+const fingerprintOf = (hashKey: Uint8Array): Uint8Array => sipHash128(hashKey, Buffer.from('row summary'));
+
+const nameOf = ({ division, self, tables }: CountScope): string => [division.name, self, ...tables].join(' ');
