@@ -52,6 +52,8 @@ const MECHANISMS = [
   'session escalated',
   'read at LINEARIZABLE with different replicas',
   'start: from the log',
+  'start: on the table of a crashed process',
+  'start: on a rebuilt table',
   'start: of a torn log',
   'start: after a clean stop',
   'membership.gossip.rounds',

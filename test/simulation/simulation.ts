@@ -239,11 +239,13 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
 
   /** Collects the statistics of an ending process, including how it recovered at startup. */
   collectStats(name: string): void {
-    const { isNew, cleanStop, replayedBatches, tornBytes } = this.cluster.recovery(name);
+    const { method, isNew, cleanStop, replayedBatches, tornBytes } = this.cluster.recovery(name);
     collectCounts(this.cluster.node(name).stats(), this.coverage);
     this.count('start: on an empty disk', Number(isNew));
     this.count('start: after a clean stop', Number(cleanStop));
     this.count('start: from the log', Number(replayedBatches > 0));
+    this.count('start: on the table of a crashed process', Number(method === 'log-tail'));
+    this.count('start: on a rebuilt table', Number(method === 'checkpoint'));
     this.count('start: of a torn log', Number(tornBytes > 0));
   }
 

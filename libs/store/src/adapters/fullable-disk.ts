@@ -17,9 +17,9 @@ export class FullableDisk implements Disk {
   readonly remove: Disk['remove'] = (...file) => this.disk.remove(...file);
   readonly close: Disk['close'] = (released) => this.disk.close(released);
 
-  replace(name: string, bytes: Uint8Array): void {
+  replace(name: string, bytes: Uint8Array, durableBytes?: number): void {
     if (this.isFull) throw noSpace('open');
-    this.disk.replace(name, bytes);
+    this.disk.replace(name, bytes, durableBytes);
   }
 
   freeBytes(): number {

@@ -2,7 +2,9 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '@app/time';
+import { describe } from 'vitest';
 import type { StorageEngine } from '../ports/storage-engine.js';
+import { describeCrashRecovery } from '../testing/engine-crash-contract.js';
 import { describeStorageEngine } from '../testing/engine-contract.js';
 import type { EngineBench } from '../testing/engine-use.js';
 import { FaultDisk } from '../testing/fault-disk.js';
@@ -10,11 +12,18 @@ import { openLmdbEngine } from './lmdb-engine.js';
 
 const OWN_FILES = ['LOCK', 'live.table', 'live.table-lock'];
 
+const NAME = 'LMDB on a real disk';
+/** Whether temporary directories are on ext4 or XFS. Elsewhere, a table is never reused after a crash. */
+const HAS_KNOWN_CACHE = process.platform === 'linux' && [0xef53, 0x58465342].includes(fs.statfsSync(tmpdir()).type);
+
+describeStorageEngine(NAME, makeBench);
+describe.runIf(HAS_KNOWN_CACHE)('on ext4 or XFS', () => describeCrashRecovery(NAME, makeBench));
+
 /**
- * A test cannot kill its own process. To simulate a crash, the next engine opens a copy of the live directory, including data
- * that is still in the page cache.
+ * A test cannot kill its own process. After `kill`, the next engine opens a copy of the live directory, including data that is
+ * still in the page cache. After `crash`, it opens the same directory, and the old engine is abandoned with its buffer.
  */
-describeStorageEngine('LMDB on a real disk', (): EngineBench => {
+function makeBench(): EngineBench {
   const root = fs.mkdtempSync(join(tmpdir(), 'triptych-engine-'));
   const opened: StorageEngine[] = [];
   let directory = join(root, '0');
@@ -56,6 +65,10 @@ describeStorageEngine('LMDB on a real disk', (): EngineBench => {
       }
     },
     kill: () => copy(),
+    crash() {
+      opened.pop();
+      return new Promise((resolve) => disk.close(resolve));
+    },
     copy: () => copy(),
     hold: () => disk.hold(),
     release: () => disk.release(),
@@ -79,4 +92,4 @@ describeStorageEngine('LMDB on a real disk', (): EngineBench => {
       fs.rmSync(root, { recursive: true });
     },
   };
-});
+}

@@ -10,9 +10,10 @@ import { join } from 'node:path';
 import { open, type RootDatabase, type Transaction } from 'lmdb';
 import type { Mutation } from '../core/codec/log-record.js';
 import type { Settled } from '../ports/disk.js';
-import type { OrderedTable, TableFiles } from '../ports/ordered-table.js';
+import type { OrderedTable, TableCache, TableFiles } from '../ports/ordered-table.js';
 import { MAX_KEY_BYTES, type KeyRange } from '../ports/storage-engine.js';
 import { MapSize } from './map-size.js';
+import { cacheOf, checkWriteBack } from './page-cache.js';
 
 const LIVE_FILE = 'live.table';
 /** Key of the table's LSN. It is longer than any record key, and sorts last. */
@@ -38,12 +39,39 @@ export class LmdbTables implements TableFiles {
   }
 
   openLive(lsn: number): OrderedTable {
-    if (!fs.existsSync(this.#path)) throw new Error(`${LIVE_FILE} does not exist`);
+    if (!this.exists()) throw new Error(`${LIVE_FILE} does not exist`);
     const table = new LmdbTable(this.#path);
     const found = table.lsn();
     if (found === lsn) return table;
     table.close(null, () => {});
     throw new Error(`${LIVE_FILE} is at batch ${found}, expected ${lsn}`);
+  }
+
+  openAfterCrash(): { table: OrderedTable; lsn: number } {
+    checkWriteBack(this.#path);
+    const table = new LmdbTable(this.#path);
+    try {
+      return { table, lsn: table.lsn() };
+    } catch (error) {
+      table.close(null, () => {});
+      throw error;
+    }
+  }
+
+  exists(): boolean {
+    return fs.existsSync(this.#path);
+  }
+
+  cache(): TableCache | null {
+    return cacheOf(this.#path);
+  }
+
+  discard(): void {
+    try {
+      fs.rmSync(this.#path, { force: true });
+    } catch {
+      // A file system that rejects this has shut down, and must be mounted again. That also ends the trust in the table.
+    }
   }
 }
 
@@ -90,13 +118,14 @@ class LmdbTable implements OrderedTable {
     }
   }
 
-  apply(mutations: readonly Mutation[]): void {
+  apply(mutations: readonly Mutation[], lsn?: number): void {
     const database = this.#database;
     this.#map.checkRoomFor(this.path);
     this.#endReading();
     database.transactionSync(() => {
       // In a synchronous transaction, `put` and `remove` take effect immediately and return settled promises.
       for (const { key, value } of mutations) void (value === null ? database.remove(key) : database.put(key, value));
+      if (lsn !== undefined) void database.put(LSN_KEY, encodeLsn(lsn));
     }, SYNCHRONOUS_COMMIT);
   }
 
@@ -118,11 +147,7 @@ class LmdbTable implements OrderedTable {
 
   async #shut(lsn: number | null): Promise<void> {
     this.#endReading();
-    if (lsn !== null) {
-      const value = Buffer.alloc(8);
-      value.writeBigUInt64BE(BigInt(lsn));
-      this.apply([{ key: LSN_KEY, value }]);
-    }
+    if (lsn !== null) this.apply([], lsn);
     await this.#database.close();
     if (lsn === null) return;
     const file = await fs.promises.open(this.path, 'r+');
@@ -132,6 +157,12 @@ class LmdbTable implements OrderedTable {
       await file.close();
     }
   }
+}
+
+function encodeLsn(lsn: number): Uint8Array {
+  const value = Buffer.alloc(8);
+  value.writeBigUInt64BE(BigInt(lsn));
+  return value;
 }
 
 /**

@@ -73,7 +73,8 @@ export class NodeDisk implements Disk {
     }
   }
 
-  replace(name: string, bytes: Uint8Array): void {
+  replace(name: string, bytes: Uint8Array, durableBytes = 0): void {
+    if (durableBytes > 0) return rewriteFrom(this.#path(name), bytes, durableBytes);
     const temporary = this.#path(`${name}.tmp`);
     try {
       const descriptor = fs.openSync(temporary, 'w', 0o600);
@@ -225,6 +226,18 @@ export class NodeDisk implements Disk {
     this.#files.clear();
     this.#lock.release();
     for (const released of this.#onReleased.splice(0)) released();
+  }
+}
+
+/** Makes the file equal to `bytes`, durably. Writing the same bytes again makes the kernel retry pages whose write failed. */
+function rewriteFrom(path: string, bytes: Uint8Array, offset: number): void {
+  const descriptor = fs.openSync(path, 'r+');
+  try {
+    fs.ftruncateSync(descriptor, bytes.length);
+    for (let at = offset; at < bytes.length;) at += fs.writeSync(descriptor, bytes, at, bytes.length - at, at);
+    fs.fsyncSync(descriptor);
+  } finally {
+    fs.closeSync(descriptor);
   }
 }
 

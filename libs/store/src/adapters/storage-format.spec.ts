@@ -75,6 +75,8 @@ describe('the formats on disk', () => {
     // Opening upgrades the directory to format 3, because older releases cannot read what is written from now on.
     expect(JSON.parse(fs.readFileSync(join(directory, 'identity.json'), 'utf8'))).toMatchObject({ format: 3 });
     expect(recovery).toEqual({
+      method: 'checkpoint',
+      reason: 'the directory is a copy',
       isNew: false,
       cleanStop: false,
       sameDirectory: false,

@@ -15,8 +15,12 @@ export interface Disk {
   sizeBytes(name: string): number;
   /** Reads the whole file, or up to `length` bytes at `offset`. The caller owns the result. */
   read(name: string, offset?: number, length?: number): Uint8Array;
-  /** Writes a small file atomically and durably (temporary file, sync, rename, directory sync). */
-  replace(name: string, bytes: Uint8Array): void;
+  /**
+   * Writes a small file atomically and durably (temporary file, sync, rename, directory sync).
+   * @param durableBytes if positive, the file already begins with `bytes`, and this many of them are durable. The disk may then
+   *   truncate the file and rewrite only the remaining bytes, in place.
+   */
+  replace(name: string, bytes: Uint8Array, durableBytes?: number): void;
   freeBytes(): number;
   /** Returns an id that is stable for this directory on this device, and differs for a copy or another disk. */
   fingerprint(): string;

@@ -1,7 +1,7 @@
 /**
  * The ordered table that serves the engine's `get` and `scan`. It receives a group of batches only after the commit log has made
- * them durable, so it exposes only durable data. It never has to sync, because it is rebuilt from a checkpoint and the log after
- * an unclean stop. `apply` can therefore be synchronous, atomic and cheap.
+ * them durable, so it exposes only durable data. It never has to sync, because it can be rebuilt from a checkpoint and the log
+ * after an unclean stop. `apply` can therefore be synchronous, atomic and cheap.
  *
  * Values are opaque to the table. They include the record's checksum, which the engine verifies.
  */
@@ -13,8 +13,12 @@ export interface OrderedTable {
   get(key: Uint8Array): Uint8Array | undefined;
   /** The key and value are views that are valid only within `visit`. */
   scan(range: KeyRange, visit: (key: Uint8Array, value: Uint8Array) => boolean | void): void;
-  /** Applies all mutations in order and atomically, or throws and applies none. Does not retain the given bytes. */
-  apply(mutations: readonly Mutation[]): void;
+  /**
+   * Applies all mutations in order and atomically, or throws and applies none. Does not retain the given bytes. The mutations may
+   * be buffered in the process. A call without mutations writes the buffer to the file.
+   * @param lsn the last batch that the table then holds. It reaches the file together with the mutations, for `openAfterCrash`.
+   */
+  apply(mutations: readonly Mutation[], lsn?: number): void;
   /**
    * Closes the table and makes it durable, with `lsn` as its last batch, so that `openLive(lsn)` can reopen it. If `lsn` is null,
    * nothing is kept.
@@ -28,4 +32,25 @@ export interface TableFiles {
   create(): OrderedTable;
   /** Reopens the table that was closed with `close(lsn)`. Throws if there is no table or it has a different LSN. */
   openLive(lsn: number): OrderedTable;
+  /**
+   * Reopens a table that was not closed, and returns the last batch that reached its file. The file is intact only if `cache` is
+   * the same as when it was written.
+   * @throws if the table cannot be opened, or the system failed to write it back. Such a failure is reported only once.
+   */
+  openAfterCrash(): { readonly table: OrderedTable; readonly lsn: number };
+  exists(): boolean;
+  /** Identifies the page cache that holds the table's file. Returns null if the system cannot identify it. */
+  cache(): TableCache | null;
+  /** Deletes the table's file, even on a full disk. An open table remains readable. Never throws. */
+  discard(): void;
+}
+
+/** Each field is an opaque id. If any of them changes, writes that were not synced may have been lost. */
+export interface TableCache {
+  /** Changes when the machine restarts, and differs between machines. */
+  readonly boot: string;
+  /** Changes when the file system is mounted again. */
+  readonly mount: string;
+  /** Changes when another program replaces the file. */
+  readonly file: string;
 }

@@ -116,6 +116,14 @@ export interface FileDamage {
  * on.
  */
 export interface Recovery {
+  /**
+   * How the table was recovered. With 'none', the directory is new or was closed cleanly. With 'log-tail', the table survived a
+   * process crash, and only the batches that it lacked were replayed. With 'checkpoint', the table was rebuilt from the newest
+   * intact checkpoint, if there is one, and the log. Only that method takes longer the more data the node has.
+   */
+  readonly method: 'none' | 'log-tail' | 'checkpoint';
+  /** Why that method was used, for operators. The wording may change. */
+  readonly reason: string;
   /** The directory was empty: the node is new, or lost its disk. */
   readonly isNew: boolean;
   /** False after a crash, kill or power loss, and for a copied or new directory. Acknowledged writes may then be missing. */

@@ -22,6 +22,8 @@ export function describeEngineRecovery(name: string, makeBench: () => EngineBenc
       await use.close();
       expect(last).toEqual({ settled: true, error: undefined });
       expect(use.reopen()).toEqual({
+        method: 'none',
+        reason: 'the node stopped cleanly',
         isNew: false,
         cleanStop: true,
         sameDirectory: true,

@@ -9,8 +9,10 @@ export interface EngineBench {
   open(settings?: Partial<EngineSettings>, owner?: { clusterId?: string; nodeId?: string }): OpenedEngine;
   /** Waits until the condition holds, or fails after a timeout. */
   until(condition: () => boolean): Promise<void>;
-  /** Kills the process that has the directory open. Its writes remain readable. */
+  /** Kills the process that has the directory open. Its log remains readable, but its table cannot be reused. */
   kill(): void;
+  /** Kills the process, and leaves the page cache as it is. */
+  crash(): Promise<void>;
   /** Replaces the closed directory with a copy of itself. */
   copy(): void;
   /** Blocks all disk operations until `release`. */

@@ -35,8 +35,8 @@ export class FaultDisk implements Disk {
     return this.inner.read(name, offset, length);
   }
 
-  replace(name: string, bytes: Uint8Array): void {
-    this.inner.replace(name, bytes);
+  replace(name: string, bytes: Uint8Array, durableBytes?: number): void {
+    this.inner.replace(name, bytes, durableBytes);
   }
 
   freeBytes(): number {

@@ -1,11 +1,16 @@
 import { SeededRandom, SimClock } from '@app/time';
 import { expect } from 'vitest';
+import { describeCrashRecovery } from './engine-crash-contract.js';
 import { describeStorageEngine } from './engine-contract.js';
 import type { EngineBench } from './engine-use.js';
 import { openMemoryEngine, type OpenedMemoryEngine } from './memory-engine.js';
 import { SimDisk } from './sim-disk.js';
 
-describeStorageEngine('memory table on a simulated disk', (): EngineBench => {
+const NAME = 'memory table on a simulated disk';
+describeStorageEngine(NAME, makeBench);
+describeCrashRecovery(NAME, makeBench);
+
+function makeBench(): EngineBench {
   const clock = new SimClock();
   const disk = new SimDisk(clock, new SeededRandom(7));
   let opened: OpenedMemoryEngine;
@@ -19,7 +24,13 @@ describeStorageEngine('memory table on a simulated disk', (): EngineBench => {
     },
     kill: () => {
       disk.crash();
+      disk.cache.reboot();
       disk.failSyncs(null);
+    },
+    crash() {
+      disk.crash();
+      disk.failSyncs(null);
+      return Promise.resolve();
     },
     copy: () => disk.restore(disk.snapshot(), 'copy'),
     hold: () => disk.stall(),
@@ -31,4 +42,4 @@ describeStorageEngine('memory table on a simulated disk', (): EngineBench => {
     overwrite: (name, bytes) => (bytes === null ? disk.erase(name) : disk.replace(name, bytes)),
     dispose: () => Promise.resolve(),
   };
-});
+}

@@ -18,7 +18,7 @@ export interface OpenedMemoryEngine extends OpenedEngine {
 /** Opens the engine as a new process on the disk's machine. If that process crashes, its pending callbacks never run. */
 export function openMemoryEngine({ disk, clusterId, nodeId, settings }: MemoryEngineOptions): OpenedMemoryEngine {
   const mount = disk.mount();
-  const tables = new MemoryTables(mount);
+  const tables = new MemoryTables(mount, disk.cache);
   try {
     const atTurnEnd = (task: () => void) => void disk.clock.after(0, task);
     return {

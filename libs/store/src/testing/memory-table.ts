@@ -10,43 +10,79 @@ import { ByteReader } from '../core/codec/byte-reader.js';
 import { ByteWriter } from '../core/codec/byte-writer.js';
 import type { Mutation } from '../core/codec/log-record.js';
 import type { Disk, Settled } from '../ports/disk.js';
-import type { OrderedTable, TableFiles } from '../ports/ordered-table.js';
+import type { OrderedTable, TableCache, TableFiles } from '../ports/ordered-table.js';
 import type { KeyRange } from '../ports/storage-engine.js';
+import { SimPageCache, type SimTableFile } from './sim-page-cache.js';
 
 const LIVE_FILE = 'live.table';
 const BLOCK_KEYS = 256;
+/** Like BufferedTable, the table loses its latest mutations in a crash: up to this many. */
+const BUFFERED_MUTATIONS = 16;
 
 export class MemoryTables implements TableFiles {
   #live: MemoryTable | null = null;
 
-  constructor(private readonly disk: Disk) {}
+  constructor(
+    private readonly disk: Disk,
+    private readonly pageCache = new SimPageCache(),
+  ) {}
 
   /** The most recently opened table, exposed so that tests can damage records. */
   get live(): MemoryTable | null {
     return this.#live;
   }
 
-  create(): OrderedTable {
-    return (this.#live = new MemoryTable(this.disk));
+  create(): MemoryTable {
+    return (this.#live = new MemoryTable(this.disk, this.pageCache.createTable()));
   }
 
   openLive(lsn: number): OrderedTable {
     const reader = new ByteReader(this.disk.read(LIVE_FILE));
     const found = reader.varint();
     if (found !== lsn) throw new Error(`the table is at batch ${found}, expected ${lsn}`);
-    const table = new MemoryTable(this.disk);
+    const table = this.create();
     for (let count = reader.varint(); count > 0; count--) table.put(reader.bytes(), reader.bytes());
-    return (this.#live = table);
+    return table;
+  }
+
+  openAfterCrash(): { table: OrderedTable; lsn: number } {
+    const file = this.pageCache.table;
+    if (file === null) throw new Error('the table does not exist');
+    const error = takeError(file);
+    if (error !== undefined) throw error;
+    const values = new Map<string, Uint8Array | undefined>([...file.values, ...file.unflushed.toReversed()]);
+    const table = this.create();
+    for (const [index, [name, value]] of [...values].entries())
+      if (value !== undefined && !(file.isTorn && index % 2 === 1)) table.put(Buffer.from(name, 'latin1'), value);
+    return { table, lsn: file.lsn };
+  }
+
+  exists(): boolean {
+    return this.pageCache.table !== null;
+  }
+
+  cache(): TableCache | null {
+    const { isIdentified, boots, mounts, table } = this.pageCache;
+    return isIdentified ? { boot: `${boots}`, mount: `${mounts}`, file: `${table?.id}` } : null;
+  }
+
+  discard(): void {
+    if (this.pageCache.table === this.#live?.file) this.pageCache.table = null;
   }
 }
 
 export class MemoryTable implements OrderedTable {
-  readonly #values = new Map<string, Uint8Array>();
+  readonly #values: Map<string, Uint8Array>;
   #blocks: string[][] = [[]];
   #scratch = new Uint8Array(1024);
   #scratchLength = 0;
 
-  constructor(private readonly disk: Disk) {}
+  constructor(
+    private readonly disk: Disk,
+    readonly file = new SimPageCache().createTable(),
+  ) {
+    this.#values = file.values;
+  }
 
   get(key: Uint8Array): Uint8Array | undefined {
     const value = this.#values.get(nameOf(key));
@@ -77,11 +113,17 @@ export class MemoryTable implements OrderedTable {
     this.#scratch.fill(0xdd, 0, this.#scratchLength);
   }
 
-  apply(mutations: readonly Mutation[]): void {
+  apply(mutations: readonly Mutation[], lsn?: number): void {
+    const { unflushed } = this.file;
+    const isBuffered = mutations.length > 0 && unflushed.length + mutations.length <= BUFFERED_MUTATIONS;
     for (const { key, value } of mutations) {
+      if (lsn !== undefined && isBuffered) unflushed.push([nameOf(key), this.#values.get(nameOf(key))]);
       if (value === null) this.#remove(key);
       else this.put(key, value);
     }
+    if (lsn === undefined || isBuffered) return;
+    unflushed.length = 0;
+    this.file.lsn = lsn;
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
@@ -101,10 +143,11 @@ export class MemoryTable implements OrderedTable {
       return;
     }
     // Remove the old image first, so that the file never mixes the two.
+    const writeBackError = takeError(this.file);
     let appendError: Error | undefined;
     this.disk.remove(LIVE_FILE);
     this.disk.append(LIVE_FILE, this.#image(lsn), (error) => (appendError = error));
-    this.disk.sync(LIVE_FILE, (syncError) => settled(appendError ?? syncError));
+    this.disk.sync(LIVE_FILE, (syncError) => settled(writeBackError ?? appendError ?? syncError));
   }
 
   /** Flips a bit of a stored record. */
@@ -154,6 +197,12 @@ export class MemoryTable implements OrderedTable {
     }
     return writer.finish();
   }
+}
+
+function takeError(file: SimTableFile): Error | undefined {
+  const { error } = file;
+  file.error = null;
+  return error ?? undefined;
 }
 
 function nameOf(key: Uint8Array): string {

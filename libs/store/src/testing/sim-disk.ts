@@ -10,6 +10,7 @@
 import { assert } from '@app/contracts';
 import type { Cancel, Clock, SeededRandom } from '@app/time';
 import type { Disk, Settled } from '../ports/disk.js';
+import { SimPageCache } from './sim-page-cache.js';
 
 const SECTOR_BYTES = 512;
 
@@ -46,6 +47,7 @@ interface Operation {
 }
 
 export class SimDisk {
+  readonly cache = new SimPageCache();
   #files = new Map<string, SimFile>();
   /** Files that were removed since the directory was last synced. */
   #removed = new Map<string, SimFile>();
@@ -85,6 +87,7 @@ export class SimDisk {
   /** Cuts the power. The seed decides how much unsynced data survives. */
   powerLoss(): void {
     this.crash();
+    this.cache.reboot();
     for (const [name, file] of this.#removed) {
       if (!this.#files.has(name) && this.random.fraction() < 0.5) this.#files.set(name, file);
     }
@@ -157,6 +160,7 @@ export class SimDisk {
     assert(this.#mount === null, 'a process holds this directory');
     this.#files = new Map([...snapshot.files].map(([name, file]) => [name, cloneFile(file)]));
     this.#removed.clear();
+    this.cache.remount();
     this.#fingerprint = as === 'copy' ? this.#newFingerprint() : snapshot.fingerprint;
   }
 
@@ -194,16 +198,18 @@ export class SimDisk {
     if (this.#mount === mount) this.#mount = null;
   }
 
-  replace(name: string, bytes: Uint8Array): void {
+  replace(name: string, bytes: Uint8Array, durableBytes = 0): void {
     const held = this.#files.get(name)?.length ?? 0;
     if (this.#usedBytes() - held + bytes.length > this.#capacityBytes) throw systemError('ENOSPC', 'no space left on device');
     if (this.#syncError !== null) throw this.#syncError;
+    // Bytes that are not written again stay in doubt after a failed sync.
+    const doubtful = durableBytes === 0 ? [] : this.file(name).doubtful.filter(([start]) => start < durableBytes);
     this.#files.set(name, {
       bytes: new Uint8Array(bytes),
       length: bytes.length,
       durableLength: bytes.length,
       isNameDurable: true,
-      doubtful: [],
+      doubtful: doubtful.map(([start, end]) => [start, Math.min(end, durableBytes)]),
     });
     this.#removed.clear();
   }
@@ -328,8 +334,8 @@ class SimMount implements Disk {
     return file.bytes.slice(offset, Math.min(offset + length, file.length));
   }
 
-  replace(name: string, bytes: Uint8Array): void {
-    if (!this.#isStopped) this.disk.replace(name, bytes);
+  replace(name: string, bytes: Uint8Array, durableBytes?: number): void {
+    if (!this.#isStopped) this.disk.replace(name, bytes, durableBytes);
   }
 
   freeBytes(): number {

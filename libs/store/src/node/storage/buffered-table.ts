@@ -28,6 +28,13 @@ const LIMITS: BufferLimits = { mutations: 128, bytes: 96 * 1024 };
 export const bufferedTables = (tables: TableFiles, limits?: BufferLimits): TableFiles => ({
   create: () => new BufferedTable(tables.create(), limits),
   openLive: (lsn) => new BufferedTable(tables.openLive(lsn), limits),
+  openAfterCrash: () => {
+    const { table, lsn } = tables.openAfterCrash();
+    return { table: new BufferedTable(table, limits), lsn };
+  },
+  exists: () => tables.exists(),
+  cache: () => tables.cache(),
+  discard: () => tables.discard(),
 });
 
 export class BufferedTable implements OrderedTable {
@@ -72,10 +79,11 @@ export class BufferedTable implements OrderedTable {
     while (goesOn && next < buffered.length) visitNext();
   }
 
-  apply(mutations: readonly Mutation[]): void {
+  apply(mutations: readonly Mutation[], lsn?: number): void {
     let bytes = this.#copies.length;
     for (const { key, value } of mutations) bytes += key.length + (value?.length ?? 0);
-    if (bytes > this.limits.bytes || this.#count + mutations.length > this.limits.mutations) return this.#flushWith(mutations);
+    const isFull = bytes > this.limits.bytes || this.#count + mutations.length > this.limits.mutations;
+    if (isFull || mutations.length === 0) return this.#flushWith(mutations, lsn);
     for (const { key, value } of mutations) {
       const slot = this.#slotOf(key);
       if (this.#slots[slot] === null) this.#count++;
@@ -92,8 +100,8 @@ export class BufferedTable implements OrderedTable {
     this.table.close(lsn, settled);
   }
 
-  #flushWith(mutations: readonly Mutation[]): void {
-    this.table.apply([...this.#slots.filter((mutation) => mutation !== null), ...mutations]);
+  #flushWith(mutations: readonly Mutation[], lsn?: number): void {
+    this.table.apply([...this.#slots.filter((mutation) => mutation !== null), ...mutations], lsn);
     this.#slots.fill(null);
     this.#count = 0;
     this.#copies.clear();

@@ -1,6 +1,6 @@
 /**
  * Schedules checkpoints, which bound the size of the log and the recovery time. The table's own file is not synced, so it is
- * never trusted after an unclean stop.
+ * rebuilt from a checkpoint after a power loss (table-recovery.ts).
  *
  * The log is trimmed only after a checkpoint has been fully written, synced and read back. Two checkpoints are kept, along with
  * the log since the older one, so recovery still works if the newer one is corrupt. If there is no room to write a third

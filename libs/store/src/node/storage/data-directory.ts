@@ -7,6 +7,7 @@
  */
 import { TriptychError } from '@app/contracts';
 import type { Disk } from '../../ports/disk.js';
+import type { TableCache } from '../../ports/ordered-table.js';
 import type { Recovery } from '../../ports/storage-engine.js';
 
 /**
@@ -35,6 +36,15 @@ interface Identity extends DirectoryOwner {
   readonly stopNote?: number;
   /** Set if any table has been periodic since the last clean stop. This flag changes how the log is recovered. */
   readonly periodic?: boolean;
+  /** Absent after a clean stop, and if an earlier release opened the directory last. */
+  readonly table?: TableMark;
+}
+
+/** Whether the table may be reused after a crash (table-trust.ts). Has either `doubt` or the other fields. */
+export interface TableMark {
+  readonly cache?: TableCache;
+  readonly crashesAtMs?: readonly number[];
+  readonly doubt?: string;
 }
 
 export interface OpenedDirectory extends Pick<Recovery, 'isNew' | 'sameDirectory' | 'wasPeriodic'> {
@@ -42,6 +52,7 @@ export interface OpenedDirectory extends Pick<Recovery, 'isNew' | 'sameDirectory
   readonly cleanStopLsn: number | null;
   /** Checksum of the stop note, or null. It is valid only together with `cleanStopLsn`. */
   readonly stopNote: number | null;
+  readonly tableMark?: TableMark | undefined;
 }
 
 export function openDirectory(disk: Disk, owner: DirectoryOwner, isPeriodic: boolean): OpenedDirectory {
@@ -50,11 +61,23 @@ export function openDirectory(disk: Disk, owner: DirectoryOwner, isPeriodic: boo
   if (found !== null) checkOwner(found, owner);
   const wasPeriodic = found?.periodic ?? false;
   const format = Math.max(DIRECTORY_FORMAT, found?.format ?? 0);
-  writeIdentity(disk, { format, ...owner, fingerprint, cleanStopLsn: null, periodic: wasPeriodic || isPeriodic });
+  const table = { doubt: 'the previous start did not complete its recovery' };
+  writeIdentity(disk, { format, ...owner, fingerprint, cleanStopLsn: null, periodic: wasPeriodic || isPeriodic, table });
   if (found === null) return { isNew: true, sameDirectory: true, cleanStopLsn: null, stopNote: null, wasPeriodic };
   const sameDirectory = found.fingerprint === fingerprint;
-  const stopNote = found.stopNote ?? null;
-  return { isNew: false, sameDirectory, cleanStopLsn: sameDirectory ? found.cleanStopLsn : null, stopNote, wasPeriodic };
+  return {
+    isNew: false,
+    sameDirectory,
+    cleanStopLsn: sameDirectory ? found.cleanStopLsn : null,
+    wasPeriodic,
+    stopNote: found.stopNote ?? null,
+    tableMark: found.table,
+  };
+}
+
+/** Durably replaces the mark of an open directory's table. */
+export function markTable(disk: Disk, table: TableMark): void {
+  writeIdentity(disk, { ...readIdentity(disk)!, table });
 }
 
 /** Durably marks a clean stop: everything up to `lsn` is in the log and in the live table. */
@@ -110,11 +133,11 @@ function checkOwner(found: Identity, owner: DirectoryOwner): void {
 }
 
 function writeIdentity(disk: Disk, identity: Identity): void {
-  const { format, clusterId, nodeId, fingerprint, cleanStopLsn, stopNote, periodic } = identity;
+  const { format, clusterId, nodeId, fingerprint, cleanStopLsn, stopNote, periodic, table } = identity;
   disk.replace(
     IDENTITY_FILE,
     Buffer.from(
-      `${JSON.stringify({ format, clusterId, nodeId, fingerprint, cleanStopLsn, stopNote, ...(periodic && { periodic }) })}\n`,
+      `${JSON.stringify({ format, clusterId, nodeId, fingerprint, cleanStopLsn, stopNote, ...(periodic && { periodic }), table })}\n`,
     ),
   );
 }

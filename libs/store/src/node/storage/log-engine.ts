@@ -3,16 +3,15 @@
  * syncing the table) and acknowledged. Reads use only the table, so they return only durable data and can ignore writes in
  * flight.
  *
- * The trade-off is that every write goes to disk twice, and recovery must load a checkpoint and replay the log. Two alternatives
- * were rejected. Syncing the table for each group doubled the measured cost of a write, and a memtable with sorted files would
- * need compaction.
+ * The trade-off is that every write goes to disk twice, and that recovery from a power loss must load a checkpoint and replay the
+ * log (table-recovery.ts). Two alternatives were rejected. Syncing the table for each group doubled the measured cost of a write,
+ * and a memtable with sorted files would need compaction.
  */
 import type { Clock } from '@app/time';
 import { assert, TriptychError } from '@app/contracts';
 import { unseal, type Mutation, type WriteBatch } from '../../core/codec/log-record.js';
-import { START_RECORDS } from '../../core/row/row-keys.js';
 import type { Compressor } from '../../ports/compressor.js';
-import { type Disk, isUnreadable, type Settled } from '../../ports/disk.js';
+import type { Disk, Settled } from '../../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
 import {
   MAX_KEY_BYTES,
@@ -24,13 +23,14 @@ import {
   type Recovery,
   type StorageEngine,
 } from '../../ports/storage-engine.js';
-import { readCheckpoint, type CheckpointFiles } from './checkpoint-file.js';
-import { Checkpoints, listCheckpoints, removeOtherCheckpoints, type Checkpoint, type CheckpointPolicy } from './checkpoints.js';
+import { Checkpoints, listCheckpoints, removeOtherCheckpoints, type CheckpointPolicy } from './checkpoints.js';
 import { CommitLog, type Segment } from './commit-log.js';
 import { markCleanStop, openDirectory, raiseFormat, type DirectoryOwner } from './data-directory.js';
 import { checkFiles } from './file-check.js';
-import { listSegments, reachesBackTo, replayLog, type LogReplay } from './log-recovery.js';
+import { listSegments } from './log-recovery.js';
 import { consumeStopNote, writeStopNote } from './stop-note.js';
+import { recoverTable, type RecoveredTable } from './table-recovery.js';
+import { TableTrust } from './table-trust.js';
 
 export interface EngineSettings {
   readonly segmentBytes: number;
@@ -69,11 +69,6 @@ export interface OpenedEngine {
  * checkpoint.
  */
 const SEGMENTS_MAX = 1_000;
-/**
- * Number of mutations per transaction during replay. Groups are combined because they may be tiny, and transactions are
- * expensive.
- */
-const REPLAY_CHUNK = 4096;
 
 /**
  * Opens a data directory, recovering it if the last stop was unclean.
@@ -84,121 +79,18 @@ const REPLAY_CHUNK = 4096;
 export function openLogEngine(options: EngineOptions): OpenedEngine {
   const { disk, settings } = options;
   const cutsTail = settings?.cutsTail ?? DEFAULT_SETTINGS.cutsTail;
-  const { cleanStopLsn, stopNote, ...entry } = openDirectory(disk, options, cutsTail);
-  const files: StoredFiles = { segments: listSegments(disk), checkpoints: listCheckpoints(disk) };
-  const stopped = cleanStopLsn === null ? null : openAfterCleanStop(options, files, cleanStopLsn);
-  const found = stopped ?? recover(options, files, cutsTail || entry.wasPeriodic);
+  const directory = openDirectory(disk, options, cutsTail);
+  const { isNew, sameDirectory, wasPeriodic } = directory;
+  const trust = new TableTrust(disk, options.tables, directory, options.clock.wallMs());
+  const segments = listSegments(disk);
+  const files = { ...options, segments, checkpoints: listCheckpoints(disk), cutsTail: cutsTail || wasPeriodic };
+  const found = recoverTable(files, directory, trust);
   removeOtherCheckpoints(disk, found.checkpoints);
-  const { durableLsn, replayedBatches, tornBytes, isCut } = found;
-  const recovery: Recovery = { ...entry, cleanStop: stopped !== null, durableLsn, replayedBatches, tornBytes, isCut };
-  const note = consumeStopNote(disk, recovery.cleanStop ? stopNote : null);
-  return { engine: new LogEngine(options, found, files.segments, note), recovery };
-}
-
-interface StoredFiles {
-  readonly segments: readonly Segment[];
-  readonly checkpoints: readonly Checkpoint[];
-}
-
-interface RecoveredState extends LogReplay {
-  readonly table: OrderedTable;
-  readonly checkpoints: readonly Checkpoint[];
-}
-
-function openAfterCleanStop(
-  { tables }: EngineOptions,
-  { segments, checkpoints }: StoredFiles,
-  lsn: number,
-): RecoveredState | null {
-  if ((segments.at(-1)?.firstLsn ?? 0) > lsn + 1) return null;
-  try {
-    const table = tables.openLive(lsn);
-    if (hasStartRecords(table)) return { table, durableLsn: lsn, replayedBatches: 0, tornBytes: 0, isCut: false, checkpoints };
-    table.close(null, () => {});
-  } catch {
-    // The live table is missing, unreadable or not the one that was closed.
-  }
-  return null; // recover from checkpoint and log
-}
-
-/**
- * Verifies the records needed at startup, because they can be restored only from the log. Other records are repaired while the
- * node runs.
- */
-function hasStartRecords(table: OrderedTable): boolean {
-  let isIntact = true;
-  for (const range of START_RECORDS) table.scan(range, (key, sealed) => (isIntact &&= unseal(key, sealed) !== null));
-  return isIntact;
-}
-
-function recover(
-  { disk, compressor, tables }: EngineOptions,
-  { segments, checkpoints }: StoredFiles,
-  cutsTail: boolean,
-): RecoveredState {
-  const refusals: string[] = [];
-  for (const [index, candidate] of [...checkpoints, null].entries()) {
-    const lsn = candidate?.lsn ?? 0;
-    if (!reachesBackTo(lsn, segments)) {
-      refusals.push(`the log does not reach back to batch ${lsn + 1}`);
-      continue;
-    }
-    const table = tables.create();
-    try {
-      const throughLsn = candidate === null ? 0 : loadCheckpoint(table, { disk, compressor }, candidate);
-      if (throughLsn === null) {
-        refusals.push(`${candidate!.name} is damaged`);
-        table.close(null, () => {});
-        continue;
-      }
-      const replay = replayInto(table, disk, segments, lsn, cutsTail);
-      const neededLsn = Math.max(throughLsn, checkpoints[0]?.lsn ?? 0);
-      if (replay.durableLsn < neededLsn) {
-        throw new TriptychError(
-          'STORE_RECORD_CORRUPT',
-          `the log ends at batch ${replay.durableLsn}, but a checkpoint holds batch ${neededLsn}`,
-        );
-      }
-      return { table, ...replay, checkpoints: checkpoints.slice(index) };
-    } catch (error) {
-      table.close(null, () => {});
-      throw error;
-    }
-  }
-  throw new TriptychError('STORE_RECORD_CORRUPT', `nothing to recover from: ${refusals.join('; ')}`, { reasons: refusals });
-}
-
-/** Fills the table from a checkpoint. Returns the LSN that the log must reach, or null if the checkpoint is damaged. */
-function loadCheckpoint(table: OrderedTable, files: CheckpointFiles, { name, lsn }: Checkpoint): number | null {
-  try {
-    const reading = readCheckpoint(files, name, (records) => table.apply(records));
-    let step = reading.next();
-    while (!step.done) step = reading.next();
-    return step.value.lsn === lsn ? step.value.throughLsn : null;
-  } catch (error) {
-    if (isUnreadable(error) || (error instanceof TriptychError && error.code === 'STORE_RECORD_CORRUPT')) return null;
-    throw error;
-  }
-}
-
-function replayInto(table: OrderedTable, disk: Disk, segments: readonly Segment[], lsn: number, cutsTail: boolean): LogReplay {
-  let chunk: Mutation[] = [];
-  const apply = () => {
-    if (chunk.length > 0) table.apply(chunk);
-    chunk = [];
-  };
-  const replay = replayLog(
-    disk,
-    segments,
-    lsn,
-    (mutations) => {
-      for (const mutation of mutations) chunk.push(mutation);
-      if (chunk.length >= REPLAY_CHUNK) apply();
-    },
-    cutsTail,
-  );
-  apply();
-  return replay;
+  const { table, checkpoints: _, ...outcome } = found;
+  trust.grant(table, found.durableLsn, found.method === 'log-tail');
+  const recovery: Recovery = { ...outcome, isNew, sameDirectory, wasPeriodic, cleanStop: found.method === 'none' && !isNew };
+  const note = consumeStopNote(disk, recovery.cleanStop ? directory.stopNote : null);
+  return { engine: new LogEngine(options, found, segments, trust, note), recovery };
 }
 
 class LogEngine implements StorageEngine {
@@ -218,8 +110,9 @@ class LogEngine implements StorageEngine {
 
   constructor(
     private readonly options: EngineOptions,
-    found: RecoveredState,
+    found: RecoveredTable,
     segments: readonly Segment[],
+    private readonly trust: TableTrust,
     private stopNote: Uint8Array | null,
   ) {
     const { disk, compressor, clock, atTurnEnd } = options;
@@ -252,7 +145,7 @@ class LogEngine implements StorageEngine {
       durableLsn: () => this.#log.settledLsn,
       whenSynced: (synced: () => void) => this.#log.whenSynced(synced),
       onDamage: (keys: readonly Uint8Array[]) => {
-        this.#corruptRecords += keys.length;
+        this.#foundDamage(keys.length);
         this.#onDamage(keys);
       },
       wallMs: () => clock.wallMs(),
@@ -277,7 +170,7 @@ class LogEngine implements StorageEngine {
     if (sealed === undefined) return undefined;
     const value = unseal(key, sealed);
     if (value !== null) return Buffer.from(value);
-    this.#corruptRecords++;
+    this.#foundDamage(1);
     throw new TriptychError('STORE_RECORD_CORRUPT', 'a record fails its checksum', { key: Buffer.from(key).toString('hex') });
   }
 
@@ -290,7 +183,7 @@ class LogEngine implements StorageEngine {
       this.#readTable(() =>
         this.#table.scan(range, (key, sealed) => {
           const value = unseal(key, sealed);
-          if (value === null) this.#corruptRecords++;
+          if (value === null) this.#foundDamage(1);
           try {
             return visit(key, value);
           } catch (error) {
@@ -386,6 +279,7 @@ class LogEngine implements StorageEngine {
     const note = this.failure === null ? this.#makeStopNote() : null;
     this.#isTableOpen = false;
     const lsn = this.failure !== null ? null : this.#log.durableLsn;
+    this.trust.revoke('the process ended while it was syncing the table, or the sync failed');
     this.#table.close(lsn, (tableError) => {
       let error = tableError;
       if (error === undefined && lsn !== null) {
@@ -429,7 +323,7 @@ class LogEngine implements StorageEngine {
   /** If the table rejects a logged write, for example on a full disk, the next start recovers the write from the log. */
   #applyToTable(mutations: readonly Mutation[]): void {
     try {
-      this.#table.apply(mutations);
+      this.#table.apply(mutations, this.#log.settledLsn);
     } catch (cause) {
       throw new TriptychError(
         'STORE_RECORD_CORRUPT',
@@ -440,7 +334,14 @@ class LogEngine implements StorageEngine {
     }
   }
 
+  /** Other records may be damaged too, and a crash is an opportunity to restore them all from the checkpoint and the log. */
+  #foundDamage(recordCount: number): void {
+    this.#corruptRecords += recordCount;
+    this.trust.revoke('the previous run found a damaged record');
+  }
+
   #fail(error: Error): void {
+    if (this.failure === null) this.trust.storageFailed();
     this.failure ??= error;
     if (this.state === 'open') this.state = 'failed';
     this.#checkpoints.stop();

@@ -13,8 +13,9 @@
  * Corruption of the very last acknowledged group looks exactly like a torn tail. The node detects this case by comparing
  * `durableLsn` with the position that its peers witnessed (row model, F11).
  *
- * Finally, the last segment is rewritten in full, because its tail may exist only in the page cache. Syncing it is not enough: if
- * an earlier sync failed, the kernel has marked those pages clean and will not write them again.
+ * Finally, the last segment is rewritten, except for any part that is known to be durable, because its tail may exist only in the
+ * page cache. Syncing it is not enough: if an earlier sync failed, the kernel has marked those pages clean and will not write
+ * them again.
  */
 import { TriptychError } from '@app/contracts';
 import {
@@ -31,6 +32,14 @@ import type { Segment } from './commit-log.js';
 
 export type LogReplay = Pick<Recovery, 'durableLsn' | 'replayedBatches' | 'tornBytes' | 'isCut'>;
 
+/** What the previous run is known to have achieved. */
+export interface KnownProgress {
+  /** The log must reach this batch. */
+  readonly writtenLsn: number;
+  /** The log was synced up to this batch. */
+  readonly durableLsn: number;
+}
+
 export function listSegments(disk: ReadableFiles): Segment[] {
   const segments: Segment[] = [];
   for (const name of disk.list()) {
@@ -45,7 +54,7 @@ export function reachesBackTo(lsn: number, segments: readonly Segment[]): boolea
 }
 
 /**
- * Calls `apply` with every batch after `lsn`, in order, and truncates any torn tail.
+ * Calls `apply` with every batch after `lsn`, in order, and truncates any torn tail. Changes no file if it finds damage.
  * @throws TriptychError STORE_RECORD_CORRUPT, with the file and offset, if acknowledged writes may be missing
  */
 export function replayLog(
@@ -54,7 +63,9 @@ export function replayLog(
   lsn: number,
   apply: (mutations: readonly Mutation[]) => void,
   cutsTail = false,
+  known: KnownProgress = { writtenLsn: 0, durableLsn: 0 },
 ): LogReplay {
+  if (segments.length === 0 && known.writtenLsn > 0) throw new TriptychError('STORE_RECORD_CORRUPT', 'the log is missing');
   let durableLsn = lsn;
   let replayedBatches = 0;
   let tornBytes = 0;
@@ -65,16 +76,19 @@ export function replayLog(
     const bytes = disk.read(segment.name);
     let expectedLsn = segment.firstLsn;
     const mayCut = cutsTail && next === undefined;
-    const end = readGroups(segment, bytes, mayCut, (group) => {
+    let durableBytes = 0;
+    const end = readGroups(segment, bytes, mayCut, (group, groupEnd) => {
       expectedLsn += group.batchCount;
+      if (expectedLsn - 1 <= known.durableLsn) durableBytes = groupEnd;
       if (expectedLsn - 1 <= lsn) return;
       apply(group.mutations);
       replayedBatches += group.batchCount;
     });
     if (next === undefined) {
+      if (expectedLsn <= known.writtenLsn) throw damaged(segment, end, `it ends before batch ${known.writtenLsn}`);
       tornBytes = bytes.length - end;
       isCut = mayCut && findGroup(bytes, end) >= 0;
-      disk.replace(segment.name, bytes.subarray(0, end));
+      disk.replace(segment.name, bytes.subarray(0, end), durableBytes);
       segment.sizeBytes = end;
     } else {
       if (end < bytes.length) throw damaged(segment, end, 'incomplete group, but another segment follows');
@@ -88,7 +102,7 @@ export function replayLog(
 }
 
 /** Visits the intact groups in order. Returns the offset after the last one, or 0 if there is none or the header is damaged. */
-function readGroups(segment: Segment, bytes: Uint8Array, mayCut: boolean, visit: (group: Group) => void): number {
+function readGroups(segment: Segment, bytes: Uint8Array, mayCut: boolean, visit: (group: Group, end: number) => void): number {
   const headerLsn = decodeFileHeader('log', bytes);
   if (headerLsn !== segment.firstLsn) {
     if (!mayCut && findGroup(bytes, 0) >= 0) throw damaged(segment, 0, 'its header is damaged');
@@ -99,9 +113,9 @@ function readGroups(segment: Segment, bytes: Uint8Array, mayCut: boolean, visit:
   for (;;) {
     const group = decodeGroup(bytes, offset);
     if (group === null || group.firstLsn !== expectedLsn) break;
-    visit(group);
     expectedLsn += group.batchCount;
     offset += group.byteLength;
+    visit(group, offset);
   }
   const later = findGroup(bytes, offset);
   if (later >= 0 && !mayCut) throw damaged(segment, offset, `incomplete group, but an intact one follows at ${later}`);
