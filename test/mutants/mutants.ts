@@ -7,6 +7,7 @@ import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
 import type { Mutant } from './mutant.js';
 import { PEER_MUTANTS } from './peer-mutants.js';
 import { REPAIR_MUTANTS } from './repair-mutants.js';
+import { RECOVERY_MUTANTS } from './recovery-mutants.js';
 import { ROW_MUTANTS } from './row-mutants.js';
 import { SCRUB_MUTANTS } from './scrub-mutants.js';
 import { STORAGE_MUTANTS } from './storage-mutants.js';
@@ -16,6 +17,7 @@ import { WATCH_MUTANTS } from './watch-mutants.js';
 export const MUTANTS: readonly Mutant[] = [
   ...ROW_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...RECOVERY_MUTANTS,
   ...COORDINATION_MUTANTS,
   ...REPAIR_MUTANTS,
   ...LEVEL_MUTANTS,

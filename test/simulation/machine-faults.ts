@@ -1,6 +1,6 @@
 /**
  * Machine faults that lose no synced data: crashes, restarts, paused processes, power loss (even during a write), slow, stalled
- * or full disks, failing syncs, and clock jumps of up to a month.
+ * or full disks, failing syncs and write-backs, volumes that are detached by force, and clock jumps of up to a month.
  */
 import { NOTHING_TO_UNDO, ifPresent, restartIfFailed, startIfDown, type Fault } from './fault.js';
 
@@ -9,6 +9,7 @@ export const MACHINE_FAULTS: readonly Fault[] = [
     name: 'crash',
     lastsMs: [200, 8_000],
     begin: ({ cluster }, victim) => {
+      if (cluster.starts(victim) % 4 === 2) cluster.disk(victim).cache.failWriteBack();
       cluster.crash(victim);
       return () => startIfDown(cluster, victim);
     },
@@ -27,7 +28,7 @@ export const MACHINE_FAULTS: readonly Fault[] = [
     begin: (scene, victim) => {
       const { cluster } = scene;
       if (!scene.mayLosePowerAt(victim)) return null;
-      cluster.powerLoss(victim);
+      cluster.powerLoss(victim, cluster.starts(victim) % 3 === 2 ? 'volume' : 'machine');
       return () => startIfDown(cluster, victim);
     },
   },

@@ -17,7 +17,9 @@ const NAME = 'LMDB on a real disk';
 const HAS_KNOWN_CACHE = process.platform === 'linux' && [0xef53, 0x58465342].includes(fs.statfsSync(tmpdir()).type);
 
 describeStorageEngine(NAME, makeBench);
-describe.runIf(HAS_KNOWN_CACHE)('on ext4 or XFS', () => describeCrashRecovery(NAME, makeBench));
+describe.runIf(HAS_KNOWN_CACHE)('on ext4 or XFS', () => {
+  describeCrashRecovery(NAME, makeBench);
+});
 
 /**
  * A test cannot kill its own process. After `kill`, the next engine opens a copy of the live directory, including data that is

@@ -84,10 +84,11 @@ export class SimDisk {
     this.#mount = null;
   }
 
-  /** Cuts the power. The seed decides how much unsynced data survives. */
-  powerLoss(): void {
+  /** Cuts the power of the machine, or only of the volume, which is then mounted again. The seed decides what survives. */
+  powerLoss(of: 'machine' | 'volume' = 'machine'): void {
     this.crash();
-    this.cache.reboot();
+    if (of === 'machine') this.cache.reboot();
+    else this.cache.remount();
     for (const [name, file] of this.#removed) {
       if (!this.#files.has(name) && this.random.fraction() < 0.5) this.#files.set(name, file);
     }

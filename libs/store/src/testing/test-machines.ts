@@ -211,10 +211,10 @@ export class TestMachines {
     return this.#machine(name).starts;
   }
 
-  /** Cuts the machine's power. The seed decides how much unsynced data survives. */
-  powerLoss(name: string): void {
+  /** Cuts the power of the machine, or only of its volume. The seed decides how much unsynced data survives. */
+  powerLoss(name: string, of?: 'machine' | 'volume'): void {
     this.crash(name);
-    this.disk(name).powerLoss();
+    this.disk(name).powerLoss(of);
   }
 
   /** Kills the process and replaces its disk with an empty one. Call `start` afterwards. */

@@ -52,14 +52,14 @@ class Machine {
 describe('the table after a crash', () => {
   it.each<[string, (machine: Machine) => void, RegExp]>([
     ['a power loss', ({ disk }) => disk.powerLoss(), /machine restarted/],
-    ['a forced remount', ({ disk }) => disk.cache.remount(), /mounted again/],
+    ['a volume was detached by force', ({ disk }) => disk.powerLoss('volume'), /mounted again/],
     ['a replaced file', ({ disk }) => disk.cache.createTable(), /replaced or changed/],
     ['a failed write-back', ({ disk }) => disk.cache.failWriteBack(), /EIO/],
     [
       'a failed write-back that a clean stop has reported',
       ({ disk, opened, clock }) => {
         disk.cache.failWriteBack();
-        const settled = vi.fn();
+        const settled = vi.fn<(error?: Error) => void>();
         opened.engine.close(settled);
         clock.advance(100);
         expect(settled).toHaveBeenCalledWith(expect.objectContaining({ code: 'EIO' }));
