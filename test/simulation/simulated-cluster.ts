@@ -5,6 +5,8 @@ import type { TestClusterOptions } from '@app/store/testing';
 import { REPAIR, SCRUB, type SeedProfile } from './seed-profile.js';
 
 const ZONES = ['a', 'b', 'c', 'd', 'e'];
+/** A scan reads about one row at a time, so that writes and faults happen while it runs. */
+const SUMMARY = { stepBytes: 512, verifyAfterMs: 3_000 };
 
 export function tablesIn({ isSloppy, isSet, isPeriodic }: SeedProfile): readonly TableSchema[] {
   const kind = {
@@ -29,7 +31,7 @@ export function clusterOptions({
     replicationFactor: copies,
     nodesPerZone,
     witnesses,
-    settings: { scrub: SCRUB, inlineRowBytes, ...REPAIR[repair] },
+    settings: { scrub: SCRUB, summary: SUMMARY, inlineRowBytes, ...REPAIR[repair] },
     engine: { ...engine, ...(isPeriodic && { cutsTail: true }) },
   };
 }

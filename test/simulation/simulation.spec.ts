@@ -60,6 +60,9 @@ const MECHANISMS = [
   'asked.promise',
   'asked.keep',
   'scrub.passes',
+  'summary.scans',
+  'stored tree checked',
+  'stored counts checked',
   'slotSync.syncedSlots',
   'slotSync.rowsPulled',
 ];

@@ -24,6 +24,7 @@ import { historyUntil } from './restored-history.js';
 import { profileOf, restoredProfile, type SeedProfile } from './seed-profile.js';
 import { clusterOptions, profileCounts, tablesIn } from './simulated-cluster.js';
 import { withRestored, type SimulationResult } from './simulation-result.js';
+import { checkLoadedSummary, checkNothingCorrected } from './summary-checks.js';
 
 /** Every seed runs at least this long. */
 export const MIN_OPERATIONS = 300;
@@ -123,6 +124,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
       const atMs = this.cluster.clock.wallMs();
       restoreInto(this.cluster, restored.chains, this.#erases ? restored.former.#leavers.editOfBackup(atMs) : undefined);
     }
+    this.cluster.onStart = (name) => checkLoadedSummary(this, name);
     this.cluster.onEnd = (name) => {
       this.#endedProcesses++;
       this.collectStats(name);
@@ -241,6 +243,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   collectStats(name: string): void {
     const { method, isNew, cleanStop, replayedBatches, tornBytes } = this.cluster.recovery(name);
     collectCounts(this.cluster.node(name).stats(), this.coverage);
+    checkNothingCorrected(this, name);
     this.count('start: on an empty disk', Number(isNew));
     this.count('start: after a clean stop', Number(cleanStop));
     this.count('start: from the log', Number(replayedBatches > 0));

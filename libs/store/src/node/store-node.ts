@@ -46,6 +46,7 @@ import type { ClientCall } from './replication/client-call.js';
 import { isFenced } from './replication/peer-calls.js';
 import type { RowStore } from './rows/row-store.js';
 import { UNLIMITED_DEMAND, type Demand } from './rows/row-watch.js';
+import type { RowSummary } from './summary/row-summary.js';
 import type { Standing } from './membership/witness.js';
 
 export class StoreNode {
@@ -58,6 +59,10 @@ export class StoreNode {
 
   get rows(): RowStore {
     return this.#parts.rows;
+  }
+
+  get summary(): RowSummary {
+    return this.#parts.summary;
   }
 
   get members(): ClusterMembers {

@@ -78,6 +78,8 @@ export class TestMachines {
   readonly founding: Membership;
   /** Called before a process ends for any reason, so that a test can read its counters. */
   onEnd: ((name: string, node: StoreNode) => void) | null = null;
+  /** Called after a process has started, before it does any work. */
+  onStart: ((name: string) => void) | null = null;
   readonly #machines = new Map<string, Machine>();
   /** Overrides the initial membership of individual nodes, to simulate a configuration mistake. */
   readonly toldOtherwise = new Map<string, Membership>();
@@ -167,6 +169,7 @@ export class TestMachines {
     machine.process = { engine, node, clock };
     machine.starts++;
     this.network.up(name, (pattern, payload, context) => answerOf(node, pattern, payload, context));
+    this.onStart?.(name);
   }
 
   /** Kills the process, like SIGKILL. Its writes remain in the machine's page cache. */

@@ -143,11 +143,14 @@ export class RowSummary {
     this.#beginScan();
   }
 
-  /** @throws TriptychError REQUEST_INVALID if the table is not counted */
-  count(request: CountRequest): CountReply {
+  /**
+   * @param isSure selects the replica sets to report, by their slots
+   * @throws TriptychError REQUEST_INVALID if the table is not counted
+   */
+  count(request: CountRequest, isSure = this.ports.hasVoteForAll): CountReply {
     if (!this.ports.countedTables.includes(request.table))
       throw new TriptychError('REQUEST_INVALID', `items of table ${String(request.table)} are not counted`);
-    return this.#counts?.answer(request, this.ports.hasVoteForAll) ?? { ring: '', sets: [] };
+    return this.#counts?.answer(request, isSure) ?? { ring: '', sets: [] };
   }
 
   /** A node that is not a member yet has nothing to count. */
