@@ -66,6 +66,8 @@ export function addAll(
     names,
     context,
     ({ mutation, results }, { value: read, ...readAt }): Observable<AddAllReply> => {
+      if (request.onlyIfNew === true && read.items.length > 0)
+        return of({ achieved: steps.achieved(read, readAt), isSkipped: true });
       for (const one of results) if (one.result === 'rejected') throw one.error;
       if (mutation === null) return of({ achieved: steps.achieved(read, readAt) });
       return steps

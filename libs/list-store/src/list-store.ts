@@ -151,6 +151,8 @@ export interface PendingBatch {
 
 export interface AddAllReply {
   readonly achieved: Achieved;
+  /** Set if nothing was added because of `onlyIfNew`: the row has one of the items, or a node of an older release cannot tell. */
+  readonly isSkipped?: true;
 }
 
 export interface ListReply extends RowReply, Omit<StoredPage, keyof RowReply> {}

@@ -45,6 +45,34 @@ const clear = (pending?: PendingBatch) => run(gateway.clear({ ...KEY, pending },
 const lists = (): Item[][] => [stores.old, stores.new].map((store) => run(readList(store, KEY, context)).reply!);
 const names = (): string[] => lists().map((items) => items.map(({ item }) => item).join(''));
 
+describe.each<Partial<MigrationPlan>>([{ writesBoth: true }, { writesBoth: false, shadowWrites: 1 }])(
+  'adds with onlyIfNew, under %o,',
+  (to) => {
+    function addIfNew(): void {
+      change(to);
+      run(
+        gateway.addAll(
+          { ...KEY, items: Array.from('ab', (item) => ({ item, value: Uint8Array.of(1) })), onlyIfNew: true },
+          context(),
+        ),
+      );
+      clock.advance(100);
+    }
+
+    it('reach neither store if the serving store has one of the items', () => {
+      batch('a', '', undefined, stores.old);
+      addIfNew();
+      expect(names()).toEqual(['a', '']);
+    });
+
+    it('reach both stores if only the other store has one of the items', () => {
+      batch('a', '', undefined, stores.new);
+      addIfNew();
+      expect(names()).toEqual(['ab', 'ab']);
+    });
+  },
+);
+
 describe('under dual writes', () => {
   it('a batch leaves the same order, values and dates in both stores', () => {
     batch('ab', '', undefined, stores.old);

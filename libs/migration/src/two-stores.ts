@@ -91,9 +91,16 @@ export class TwoStores implements ListStore {
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {
     return this.#underPlan(context, ({ serving, writesBoth }) => {
       const { sides } = this.ports;
-      const reply$ = sides[serving].store.addAll(request, context);
-      if (!writesBoth) return reply$.pipe(tap(() => this.shadow.addAll(request)));
-      return reply$.pipe(concatMap((reply) => sides[otherSide(serving)].store.addAll(request, context).pipe(map(() => reply))));
+      // The serving store alone decides whether the items are new.
+      const { onlyIfNew: _, ...copy } = request;
+      return sides[serving].store.addAll(request, context).pipe(
+        concatMap((reply) => {
+          if (reply.isSkipped === true) return of(reply);
+          if (writesBoth) return sides[otherSide(serving)].store.addAll(copy, context).pipe(map(() => reply));
+          this.shadow.addAll(copy);
+          return of(reply);
+        }),
+      );
     });
   }
 

@@ -9,7 +9,6 @@ import { deferMap } from '@app/circuit';
 import {
   type AddAllRequest,
   type CallContext,
-  type CommitAllReply,
   type CountReply,
   type CountRequest,
   type GetReply,
@@ -29,6 +28,7 @@ import {
   type WatchRequest,
 } from '@app/contracts';
 import {
+  type AddAllReply,
   type ClearReply,
   type ClearRequest,
   foreignCursorError,
@@ -117,7 +117,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return clearRow(this.#batchCalls, request, context);
   }
 
-  addAll(request: AddAllRequest, context: CallContext): Observable<CommitAllReply> {
+  addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {
     return addAll(this.#calls, request, context);
   }
 

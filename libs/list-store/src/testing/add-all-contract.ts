@@ -44,6 +44,19 @@ export function addAllContract(clause: Clause): void {
     }
   });
 
+  for (const table of ['favorites', 'catalog']) {
+    clause(`adds to ${table} with onlyIfNew only if the row has none of the items`, (list) => {
+      list.table = table;
+      list.added('a', 'b', 'gone');
+      list.answer(list.write('gone', { kind: 'remove' }));
+      const before = list.itemsInFull();
+      expect(list.answer(list.addAllIfNew('c', 'b')).isSkipped).toBe(true);
+      expect(list.itemsInFull()).toEqual(before);
+      expect(list.answer(list.addAllIfNew('gone', 'c')).isSkipped).toBeUndefined();
+      expect(list.items()).toEqual(['a', 'b', 'gone', 'c']);
+    });
+  }
+
   clause('rejects a batch that is empty, has a duplicate or exceeds 200 items, and adds nothing', (list) => {
     for (const wanted of [[], ['a', 'b', 'a'], names(201)])
       expect(list.endingOf(list.addAll(...wanted))).toEqual(['REQUEST_INVALID']);

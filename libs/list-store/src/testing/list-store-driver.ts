@@ -141,6 +141,11 @@ export class ListStoreDriver {
     return this.#harness.store.addAll({ table: this.table, row: this.row, items: newItems }, this.#context());
   }
 
+  addAllIfNew(...names: readonly string[]): ReturnType<ListStore['addAll']> {
+    const items = names.map((item) => ({ item, value: this.add().value }));
+    return this.#harness.store.addAll({ table: this.table, row: this.row, items, onlyIfNew: true }, this.#context());
+  }
+
   /** An add that is given by name gets a unique value, which differs between a batch and its retry. */
   writeAll(
     { add = [], remove = [] }: { readonly add?: readonly (string | NewItem)[]; readonly remove?: readonly string[] },

@@ -111,10 +111,12 @@ export class MemoryListStore implements ListStore, TableScan {
     });
   }
 
-  addAll({ items, ...row }: AddAllRequest, context: CallContext): Observable<AddAllReply> {
+  addAll({ items, onlyIfNew, ...row }: AddAllRequest, context: CallContext): Observable<AddAllReply> {
     return this.#answer(row, context, (level) => {
-      for (const delta of this.#rows.prepareAll({ items, ...row })) this.#rows.apply(row, delta);
-      return { achieved: achieved(level), seen: this.#rows.seenAfter(row) };
+      const { deltas, areNew } = this.#rows.prepareAll({ items, onlyIfNew, ...row });
+      for (const delta of deltas) this.#rows.apply(row, delta);
+      const isSkipped = onlyIfNew === true && areNew !== true;
+      return { achieved: achieved(level), seen: this.#rows.seenAfter(row), ...(isSkipped && { isSkipped }) };
     });
   }
 

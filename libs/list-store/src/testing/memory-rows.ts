@@ -12,6 +12,7 @@ import {
   ITEMS_AT_ONCE_MAX,
   type GetRequest,
   type Item,
+  type PrepareAllReply,
   type ItemChange,
   type ListReply,
   type ListRequest,
@@ -187,11 +188,12 @@ export class MemoryRows {
   }
 
   /** Like `prepareBatch`, for adds that are all accepted or all rejected. */
-  prepareAll({ items, ...key }: AddAllRequest): readonly Uint8Array[] {
-    this.get({ ...key, items: items.map(({ item }) => item) }); // validates the names
+  prepareAll({ items, onlyIfNew, ...key }: AddAllRequest): Omit<PrepareAllReply, 'achieved'> {
+    const found = this.get({ ...key, items: items.map(({ item }) => item) }); // also validates the names
+    if (onlyIfNew === true && found.some((item) => item !== null)) return { deltas: [] };
     const { results, deltas } = this.prepareBatch({ ...key, add: items });
     for (const each of results) if (each.result === 'rejected') throw errorOf(each.error);
-    return deltas;
+    return { deltas, ...(onlyIfNew === true && { areNew: true }) };
   }
 
   /** Prepares the removal of every item, including those that the session may have added. */

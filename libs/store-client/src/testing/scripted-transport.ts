@@ -163,7 +163,7 @@ export class ScriptedTransport implements StoreTransport {
           return { achieved, seen: this.rows.seenAfter(payload as CommitRequest) };
         case PATTERNS.prepareAll:
           return {
-            deltas: this.rows.prepareAll(payload as AddAllRequest),
+            ...this.rows.prepareAll(payload as AddAllRequest),
             achieved,
             seen: this.rows.seenAfter(payload as AddAllRequest),
           };

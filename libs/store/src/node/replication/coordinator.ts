@@ -224,12 +224,15 @@ export class Coordinator {
   prepareAll(request: AddAllRequest, context: CallContext, call: ClientCall<PrepareAllReply>): void {
     const terms = writeTermsOf(request, this.ports);
     refuseLevel(terms.level === 'ANY', 'ANY is not supported for batch adds');
-    const { table, row, items } = request;
+    const { table, row, items, onlyIfNew = false } = request;
     checkNewItems(items);
     const names = items.map(({ item }) => item);
     this.#readBatch(call, request, names, terms, context, (read) => {
+      const { achieved } = this.#basisOf(terms, read);
+      if (onlyIfNew && read.value.some((versions) => versions.some(isCell))) return call.answer({ achieved, deltas: [] });
       const batch = this.#batches.prepare({ table, row, add: items, remove: [] }, terms, read, true);
-      call.answer({ achieved: this.#basisOf(terms, read).achieved, deltas: deltasOf(batch).map((delta) => encodeDelta(delta)) });
+      const deltas = deltasOf(batch).map((delta) => encodeDelta(delta));
+      call.answer(onlyIfNew ? { achieved, deltas, areNew: true } : { achieved, deltas });
     });
   }
 
