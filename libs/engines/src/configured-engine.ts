@@ -2,7 +2,7 @@
 import type { Address, GatewayConfiguration } from '@app/environment';
 import type { ListStore } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
-import { guardedStore } from '@app/privacy';
+import { guardedStore, type GuardOptions } from '@app/privacy';
 import type { LiveSettings } from '@app/settings';
 import { systemClock, systemRandom } from '@app/time';
 import type { ListStoreConnectionOptions } from '@app/store-client';
@@ -30,9 +30,11 @@ export function configuredEngine(
   configuration: EngineConfiguration,
   {
     warn,
+    sharesErasureReads,
     ...own
   }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection' | 'localNode' | 'currentSeeds'> &
-    Pick<CassandraEngineOptions, 'warn'>,
+    Pick<CassandraEngineOptions, 'warn'> &
+    GuardOptions,
   settings: Pick<LiveSettings, 'current' | 'version' | 'take'>,
   reportsAs: string | null = configuration.nodeId,
 ): ConfiguredEngine {
@@ -42,7 +44,8 @@ export function configuredEngine(
   const overCassandra = (nodes: readonly Address[], access: NonNullable<typeof cassandra>): ListEngine =>
     cassandraEngine({ ...access, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor });
   const old = cassandra === null ? triptych(seeds) : overCassandra(seeds, cassandra);
-  if (migration === null) return { ...old, store: guardedStore(old, systemClock), migration: null, sides: { old } };
+  if (migration === null)
+    return { ...old, store: guardedStore(old, systemClock, { sharesErasureReads }), migration: null, sides: { old } };
   const next = migration.cassandra === null ? triptych(migration.seeds) : overCassandra(migration.seeds, migration.cassandra);
   const sides = { old, new: next };
   const engine = migratingEngine(sides, {
@@ -52,5 +55,5 @@ export function configuredEngine(
     random: systemRandom,
     isReporting: reportsAs !== null,
   });
-  return { ...engine, store: guardedStore(engine, systemClock), sides };
+  return { ...engine, store: guardedStore(engine, systemClock, { sharesErasureReads }), sides };
 }

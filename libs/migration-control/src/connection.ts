@@ -47,7 +47,7 @@ export async function withConnection<T>(options: ConnectOptions, use: (connectio
   settings.versions$.subscribe(() => engine.migration?.settingsChanged());
   // The gateways already warn about Cassandra's configuration.
   const ports = { network: cluster.network(), ...(release !== null && { release }), warn: () => {} };
-  const engine: ConfiguredEngine = configuredEngine(configuration, ports, settings, reportsAs);
+  const engine: ConfiguredEngine = configuredEngine(configuration, { ...ports, sharesErasureReads: true }, settings, reportsAs);
   engine.begin();
   const following = followSettings(settings, { store: engine.store, clock }).subscribe();
   const record: Connection['record'] = (change) =>

@@ -23,6 +23,7 @@ import type { Clock } from '@app/time';
 import { closeErasure, erasedAt, openErasures } from './erasure-records.js';
 import { CLOCK_SKEW_MAX_MS } from './erasure-rows.js';
 import { registryOf } from './list-registry.js';
+import { RecentErasures } from './recent-erasures.js';
 import { addItem, completeBatch } from './repeated-adds.js';
 import { sweepErasure } from './sweep.js';
 import type { UserStores } from './user-stores.js';
@@ -30,15 +31,32 @@ import type { UserStores } from './user-stores.js';
 /** The state of a pending batch is prefixed with the time of the first attempt. */
 const TIME_BYTES = 6;
 
-export function guardedStore(stores: UserStores, clock: Pick<Clock, 'wallMs'>): ListStore {
+export interface GuardOptions {
+  /** Whether writes share their reads of the open erasures (recent-erasures.ts). Only for a command. Default: false. */
+  readonly sharesErasureReads?: boolean;
+}
+
+export function guardedStore(
+  stores: UserStores,
+  clock: Pick<Clock, 'wallMs' | 'monotonicMs'>,
+  { sharesErasureReads = false }: GuardOptions = {},
+): ListStore {
   const { store } = stores;
+  const recent = sharesErasureReads ? new RecentErasures(store, clock) : null;
+
+  const closeErasures = (key: RowKey, context: CallContext): Observable<unknown> => {
+    const user = ownerOfRow(key);
+    if (user === null) return of(null);
+    const mayBeOpen$ = recent?.has(user, context) ?? of(true);
+    return mayBeOpen$.pipe(concatMap((mayBeOpen) => (mayBeOpen ? closeErasuresOf(stores, user, context) : of(null))));
+  };
 
   /** Fails without a `pending`, because the caller's own write has not been sent. */
   const prepare = (key: RowKey, isDated: boolean, context: CallContext): Observable<unknown> =>
     registry
       .register(key, () => context)
       .pipe(
-        concatMap(() => (isDated ? closeErasuresOf(stores, key, context) : of(null))),
+        concatMap(() => (isDated ? closeErasures(key, context) : of(null))),
         catchError((error: unknown) => throwError(() => notSent(error))),
       );
 
@@ -100,9 +118,7 @@ export function guardedStore(stores: UserStores, clock: Pick<Clock, 'wallMs'>): 
 
 const hasDates = (items: readonly NewItem[]): boolean => items.some(({ writtenAtMs }) => writtenAtMs !== undefined);
 
-function closeErasuresOf(stores: UserStores, key: RowKey, context: CallContext): Observable<unknown> {
-  const user = ownerOfRow(key);
-  if (user === null) return of(null);
+function closeErasuresOf(stores: UserStores, user: string, context: CallContext): Observable<unknown> {
   const next = (): CallContext => context;
   return openErasures(stores.store, next, user).pipe(
     concatMap((open) => open),

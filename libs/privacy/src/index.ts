@@ -4,7 +4,7 @@ export { backupRowsOfUser, ErasedInBackup, erasuresIn } from './erased-in-backup
 export { erasedAt, listErasures } from './erasure-records.js';
 export { type Erasure, isErasureRow, isOpenErasureRow } from './erasure-rows.js';
 export { exportUser, storedValue } from './export-user.js';
-export { guardedStore } from './guarded-store.js';
+export { guardedStore, type GuardOptions } from './guarded-store.js';
 export { registryOf } from './list-registry.js';
 export { erasureView, parseErasures, parseUserIds } from './saved-files.js';
 export { sweepContinuously } from './sweep.js';
