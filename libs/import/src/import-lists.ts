@@ -2,11 +2,12 @@
 import type { OpenCqlSession } from '@app/cassandra-store';
 import { openCassandra } from '@app/engines';
 import type { ListStore } from '@app/list-store';
-import { type Checkpoints, isComplete, partsOf } from '@app/migration';
-import { callContext, copyRounds, type JobPorts } from '@app/migration-control';
+import { type Checkpoints, type CopyRound, isComplete, partsOf } from '@app/migration';
+import { callContext, copyRounds, type JobPorts, pacedPorts, repeatRound } from '@app/migration-control';
 import { unlessAborted } from '@app/runtime';
 import { repeat } from '@app/time';
 import { lastValueFrom } from 'rxjs';
+import { copyFile } from './copy-file.js';
 import { catalogGenres } from './sources/catalog-genres.js';
 import { type OpenedSource, openSource, type SourceOptions } from './sources/open-source.js';
 
@@ -57,17 +58,22 @@ export async function importLists(from: string, options: SourceOptions, ports: I
   }
 }
 
-async function copyFrom(
-  { source, table, keepsExtra }: OpenedSource,
-  follow: boolean,
-  ports: ImportPorts,
-): Promise<ImportSummary> {
-  const { target, clock, output } = ports;
-  const parts = partsOf([table], PARTS);
-  const job = { source, target, keepsExtra, parts, checkpoints: memoryCheckpoints(), pauseMs: ROUND_PAUSE_MS };
+function roundsOf({ source, table }: OpenedSource, ports: ImportPorts): AsyncGenerator<CopyRound> {
+  const { target } = ports;
+  if ('listsIn' in source)
+    return repeatRound(copyFile(source, { ...pacedPorts(ports), target }), source.groupCount, ROUND_PAUSE_MS, ports);
+  return copyRounds(
+    { source, target, parts: partsOf([table], PARTS), checkpoints: memoryCheckpoints(), pauseMs: ROUND_PAUSE_MS },
+    ports,
+  );
+}
+
+async function copyFrom(opened: OpenedSource, follow: boolean, ports: ImportPorts): Promise<ImportSummary> {
+  const { clock, output } = ports;
+  const { table } = opened;
   const summary = { table, isComplete: false, lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0 };
   let rounds = 0;
-  for await (const round of copyRounds(job, ports)) {
+  for await (const round of roundsOf(opened, ports)) {
     summary.isComplete = isComplete(round);
     summary.lists = round.lists;
     summary.failedLists = round.left;

@@ -2,26 +2,33 @@
 import { pause } from '@app/circuit';
 import { type CopyCounts, type CopyPorts, copyRound, type CopyRound, isComplete, type TablePart } from '@app/migration';
 import { counted } from '@app/terminal';
-import { tap } from 'rxjs';
+import { type Observable, tap } from 'rxjs';
 import { type JobPorts, lastUnlessAborted, pacedPorts, withoutLocalRows } from './job.js';
 import { ListsGone } from './lists-gone.js';
 
-export interface CopyJob extends Pick<CopyPorts, 'source' | 'target' | 'checkpoints' | 'keepsExtra'> {
+export interface CopyJob extends Pick<CopyPorts, 'source' | 'target' | 'checkpoints'> {
   readonly parts: readonly TablePart[];
   /** The pause between two rounds, which limits the load: every round scans the whole source. */
   readonly pauseMs: number;
 }
 
 /** Prints and yields each finished round, until the caller leaves the loop or the signal is aborted. */
-export async function* copyRounds({ parts, pauseMs, ...job }: CopyJob, ports: JobPorts): AsyncGenerator<CopyRound> {
-  const { clock, output, pace, signal } = ports;
+export function copyRounds({ parts, pauseMs, ...job }: CopyJob, ports: JobPorts): AsyncGenerator<CopyRound> {
   const copyPorts = { ...job, ...pacedPorts(ports), source: withoutLocalRows(job.source) };
+  return repeatRound(copyRound(copyPorts, parts, ports.pace.workers), parts.length, pauseMs, ports);
+}
+
+/** Like `copyRounds`, for any copy. Each subscription to `round$` is one round. */
+export async function* repeatRound(
+  round$: Observable<CopyRound>,
+  parts: number,
+  pauseMs: number,
+  { clock, output, signal }: JobPorts,
+): AsyncGenerator<CopyRound> {
   for (let isFirst = true; ; isFirst = false) {
-    const progress = output.progress({ label: 'copying lists', unit: 'parts', total: parts.length });
-    const round$ = copyRound(copyPorts, parts, pace.workers).pipe(
-      tap((round) => progress.update({ done: round.partsDone, detail: countsText(round) })),
-    );
-    const round = await lastUnlessAborted(round$, signal).finally(progress.end);
+    const progress = output.progress({ label: 'copying lists', unit: 'parts', total: parts });
+    const shown$ = round$.pipe(tap((round) => progress.update({ done: round.partsDone, detail: countsText(round) })));
+    const round = await lastUnlessAborted(shown$, signal).finally(progress.end);
     if (round === null) return;
     if (isFirst || round.copied > 0 || !isComplete(round)) roundLines(round).forEach(output.print);
     yield round;

@@ -4,9 +4,9 @@
  */
 import type { CallContext, RowKey } from '@app/contracts';
 import type { ListStore, ScannedRow, TableScan, TableScanReply } from '@app/list-store';
-import { catchError, concatMap, defer, EMPTY, expand, from, map, mergeMap, type Observable, of, reduce } from 'rxjs';
+import { catchError, concatMap, defer, EMPTY, expand, from, map, mergeMap, type Observable, of, reduce, tap } from 'rxjs';
 import { KnownVersions } from './known-versions.js';
-import { type ListCopyPorts, type RepairedList, repairList } from './repair-list.js';
+import { type ListCopyPorts, repairList } from './repair-list.js';
 
 export interface TablePart {
   readonly table: string;
@@ -64,10 +64,13 @@ export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCoun
   return defer(() => {
     const saved = ports.checkpoints.load(part);
     const known = saved === null ? new KnownVersions() : KnownVersions.decode(saved);
+    const copy = (row: ScannedRow): Observable<CopyCounts> =>
+      // This version was read before the copy, so any later change is detected in the next round.
+      copyList(ports, { table: part.table, row: row.row }).pipe(tap(({ left }) => left === 0 && known.set(row)));
     return scanPart(ports.source, part, ports.context).pipe(
       concatMap(({ rows }) =>
         from(rows.filter((row) => !known.has(row))).pipe(
-          mergeMap((row) => ports.turn().pipe(concatMap(() => copyList(ports, part.table, row, known))), ports.concurrency),
+          mergeMap((row) => ports.turn().pipe(concatMap(() => copy(row))), ports.concurrency),
           reduce(addCounts, { ...NO_COPIES, lists: rows.length }),
         ),
       ),
@@ -87,15 +90,19 @@ export function scanPart(scan: TableScan, part: TablePart, context: () => CallCo
     .pipe(expand(({ next }) => (next === null ? EMPTY : scan.scan({ ...part, after: next }, context()))));
 }
 
-function copyList(ports: CopyPorts, table: string, row: ScannedRow, known: KnownVersions): Observable<CopyCounts> {
-  const changed = { ...NO_COPIES, changed: 1 };
-  const key = { table, row: row.row };
+/** Emits the counts for one changed list. Never fails: an error leaves the list for the next round. */
+export function copyList(ports: ListCopyPorts, key: RowKey): Observable<CopyCounts> {
   return repairList(ports, key).pipe(
-    map(({ found, isEqual }: RepairedList) => {
-      // This version was read before the copy, so any later change is detected in the next round.
-      if (isEqual) known.set(row);
-      return { ...changed, copied: found.steps.length > 0 ? 1 : 0, items: found.steps.length, left: isEqual ? 0 : 1 };
-    }),
-    catchError((error: unknown) => of({ ...changed, left: 1, failedList: { key, error } })),
+    map(({ found, isEqual }) => ({ ...countsOfCopied(found.steps.length), left: isEqual ? 0 : 1 })),
+    catchError((error: unknown) => of(countsOfFailed(key, error))),
   );
 }
+
+export const countsOfCopied = (items: number): CopyCounts => ({ ...NO_COPIES, changed: 1, copied: items > 0 ? 1 : 0, items });
+
+export const countsOfFailed = (key: RowKey, error: unknown): CopyCounts => ({
+  ...NO_COPIES,
+  changed: 1,
+  left: 1,
+  failedList: { key, error },
+});

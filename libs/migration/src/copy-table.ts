@@ -19,18 +19,26 @@ export const partsOf = (tables: readonly string[], parts: number): TablePart[] =
   tables.flatMap((table) => Array.from({ length: parts }, (_, part) => ({ table, part, parts })));
 
 /** Emits the running totals after each part. `workers` is the number of parts to copy concurrently. */
-export function copyRound(
+export const copyRound = (
   ports: CopyPorts & { readonly clock: Clock },
   parts: readonly TablePart[],
   workers: number,
+): Observable<CopyRound> => roundOf((part) => copyPart(ports, part), parts, workers, ports.clock);
+
+/** Like `copyRound`, with another way to copy a part. */
+export function roundOf(
+  copyOne: (part: TablePart) => Observable<CopyCounts>,
+  parts: readonly TablePart[],
+  workers: number,
+  clock: Clock,
 ): Observable<CopyRound> {
   const copy = (part: TablePart): Observable<PartResult> =>
-    copyPart(ports, part).pipe(
+    copyOne(part).pipe(
       map((counts) => ({ counts, failedParts: [] })),
       catchError((error: unknown) => of({ counts: NO_COPIES, failedParts: [{ part, error }] })),
     );
   return defer(() => {
-    const began = { beganMs: ports.clock.monotonicMs(), beganWallMs: ports.clock.wallMs() };
+    const began = { beganMs: clock.monotonicMs(), beganWallMs: clock.wallMs() };
     const none: CopyRound = { ...NO_COPIES, ...began, partsDone: 0, parts: parts.length, failedParts: [] };
     return from(parts).pipe(mergeMap(copy, workers), scan(addPart, none), startWith(none));
   });

@@ -104,15 +104,15 @@ export async function readPersonalList(
   const fieldRows = {
     names: {},
     notes: () => [],
-    async *rows() {
-      yield* described;
+    async *batches() {
+      yield described;
     },
   };
   const scale = options.scale ?? service?.scale ?? (plainName(rows[0]!.nameOf('stars')) === 'rating10' ? 10 : undefined);
   const parser = new RowParser(file, fieldRows, { ...options, table, nowMs, scale });
   const records: (FilmRecord & { readonly description: Description })[] = [];
   for (const row of described) {
-    await parser.learnDates(row);
+    if (parser.observe(row)) await parser.learnDates(row);
     errors.collect(() => records.push({ ...parser.recordOf(row), user: options.user, description: row.description }));
   }
   errors.raise();

@@ -34,21 +34,36 @@ export interface CsvDialect {
  */
 export async function* csvRecords(
   file: Pick<TextFile, 'name' | 'stream'>,
-  { separator, escapes, isUnquoted = false }: CsvDialect,
+  dialect: CsvDialect,
   lastLine = Infinity,
 ): AsyncGenerator<CsvRecord> {
+  for await (const records of csvChunks(file, dialect, lastLine)) yield* records;
+}
+
+/**
+ * Like `csvRecords`, but yields the records of a whole chunk, which saves a promise for each. The records are parsed as they are
+ * iterated, so iterate them to the end before taking the next chunk.
+ */
+export async function* csvChunks(
+  file: Pick<TextFile, 'name' | 'stream'>,
+  { separator, escapes, isUnquoted = false }: CsvDialect,
+  lastLine = Infinity,
+): AsyncGenerator<Iterable<CsvRecord>> {
   let [line, rest] = [1, ''];
-  for await (const { chunk, isLast } of chunksOf(file)) {
-    if (typeof escapes === 'function' && chunk.includes('\\')) escapes = await escapes();
-    const scanner = new RecordScanner(rest + chunk, isLast, separator, escapes === 'backslash', isUnquoted);
+  function* recordsOf(scanner: RecordScanner): Generator<CsvRecord> {
     for (;;) {
       line += scanner.skipEmptyLines();
-      if (line > lastLine) return;
-      const cells = within(file, line, () => scanner.next());
-      if (cells === null) break;
+      const cells = line > lastLine ? null : within(file, line, () => scanner.next());
+      if (cells === null) return;
       if (cells.some((cell) => /[^ \t]/.test(cell))) yield { cells, line, hasLineEnd: scanner.hasLineEnd };
       line += 1 + scanner.innerLineEnds;
     }
+  }
+  for await (const { chunk, isLast } of chunksOf(file)) {
+    if (typeof escapes === 'function' && chunk.includes('\\')) escapes = await escapes();
+    const scanner = new RecordScanner(rest + chunk, isLast, separator, escapes === 'backslash', isUnquoted);
+    yield recordsOf(scanner);
+    if (line > lastLine) return;
     rest = scanner.rest;
   }
 }

@@ -5,9 +5,17 @@ import { ID_PATTERN } from '@app/contracts';
 import { columnsOf, type Field } from './columns.js';
 import { escapesOf } from './csv-escapes.js';
 import { findHeader, givenHeader, type Header, type HeaderRule } from './csv-header.js';
-import { type CsvRecord, csvRecords } from './csv-records.js';
+import { type CsvRecord, csvChunks } from './csv-records.js';
 import { looksLikeDate } from './date-order.js';
-import { asksForDate, type Escapes, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
+import {
+  asksForDate,
+  type Escapes,
+  type FieldRow,
+  type FieldRows,
+  type TableOptions,
+  unknownDates,
+  within,
+} from './field-rows.js';
 import { bare, isEmpty, isPlaceholder } from './film-record.js';
 import { quoted, SourceError } from './source-error.js';
 import { nameOf, type TextFile, textOf } from './text-file.js';
@@ -42,31 +50,36 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
     return escapes;
   };
   const cleaned = (field: Field, text: string, line: number): string => {
-    const [value, note] = clean(field, text, options.exactIds === true);
-    if (value !== text && note !== undefined && !notes.has(note)) notes.set(note, `${note} (line ${line}: ${quoted(text)})`);
+    const value = clean(field, text, options.exactIds === true);
+    const note = value === text ? undefined : noteOn(field, text);
+    if (note !== undefined && !notes.has(note)) notes.set(note, `${note} (line ${line}: ${quoted(text)})`);
     return value;
   };
+  const names = cells.map(bare);
+  function* rowsOf(records: Iterable<CsvRecord>): Generator<FieldRow> {
+    for (const { cells: row, line, hasLineEnd } of records) {
+      // Concatenated files repeat their header.
+      if (line <= headerLine || used.every((at) => bare(nameOf(row[at] ?? '')) === names[at])) continue;
+      const texts: Partial<Record<Field, string>> = {};
+      within(file, line, () => {
+        for (const [field, at] of fields) texts[field] = cleaned(field, textOf(row[at] ?? ''), line);
+        if (row.length > cells.length || !isEmpty(texts)) checkWidth({ cells: row, hasLineEnd }, { cells, separator }, used);
+        if (isHeaderName(texts.user) && isHeaderName(texts.film)) {
+          throw new SourceError(
+            'this looks like a header with a different column order: import the concatenated files separately',
+          );
+        }
+        const dated = others.find((at) => at < row.length && looksLikeDate(nameOf(row[at]!)));
+        if (dated !== undefined && !isEmpty(texts)) throw unknownDates('column', cells[dated]!);
+      });
+      if (!isEmpty(texts)) yield { texts, line };
+    }
+  }
   return {
     names: Object.fromEntries(fields.map(([field, at]) => [field, cells[at]!])),
     notes: () => [...notes.values()],
-    async *rows() {
-      for await (const { cells: row, line, hasLineEnd } of csvRecords(file, { separator, escapes: options.escapes ?? detect })) {
-        // Concatenated files repeat their header.
-        if (line <= headerLine || used.every((at) => bare(nameOf(row[at] ?? '')) === bare(cells[at]!))) continue;
-        const texts: Partial<Record<Field, string>> = {};
-        within(file, line, () => {
-          for (const [field, at] of fields) texts[field] = cleaned(field, textOf(row[at] ?? ''), line);
-          if (row.length > cells.length || !isEmpty(texts)) checkWidth({ cells: row, hasLineEnd }, { cells, separator }, used);
-          if (isHeaderName(texts.user) && isHeaderName(texts.film)) {
-            throw new SourceError(
-              'this looks like a header with a different column order: import the concatenated files separately',
-            );
-          }
-          const dated = others.find((at) => at < row.length && looksLikeDate(nameOf(row[at]!)));
-          if (dated !== undefined && !isEmpty(texts)) throw unknownDates('column', cells[dated]!);
-        });
-        if (!isEmpty(texts)) yield { texts, line };
-      }
+    async *batches() {
+      for await (const records of csvChunks(file, { separator, escapes: options.escapes ?? detect })) yield rowsOf(records);
     },
   };
 }
@@ -95,16 +108,19 @@ function headerNames(cells: readonly string[]): (text?: string) => boolean {
   return (text = '') => text !== '' && names.has(text.toLowerCase());
 }
 
-/**
- * Removes padding, and the markers in `="007"` and `'007` that stop a spreadsheet from reformatting an id.
- * @returns the value, and a note to print if the value differs from the text
- */
-function clean(field: Field, text: string, exactIds: boolean): [value: string, note?: string] {
+const isId = (field: Field): boolean => field === 'user' || field === 'film';
+
+/** Removes padding, and the markers in `="007"` and `'007` that stop a spreadsheet from reformatting an id. */
+function clean(field: Field, text: string, exactIds: boolean): string {
   const content = bare(text);
-  if (field === 'device' && isPlaceholder(content)) return ['', 'placeholders in the device column are ignored'];
-  if (content === '' || (field !== 'user' && field !== 'film')) return [content];
-  return [
-    exactIds ? content : content.replace(/^="(.*)"$/, '$1').replace(/^'/, ''),
-    'spaces and spreadsheet marks around ids are removed',
-  ];
+  if (field === 'device' && isPlaceholder(content)) return '';
+  const isMarked = isId(field) && !exactIds && (content[0] === '=' || content[0] === "'");
+  return isMarked ? content.replace(/^="(.*)"$/, '$1').replace(/^'/, '') : content;
+}
+
+/** Returns the note to print for a text that `clean` has changed, if the change is worth one. */
+function noteOn(field: Field, text: string): string | undefined {
+  const content = bare(text);
+  if (field === 'device' && isPlaceholder(content)) return 'placeholders in the device column are ignored';
+  return isId(field) && content !== '' ? 'spaces and spreadsheet marks around ids are removed' : undefined;
 }

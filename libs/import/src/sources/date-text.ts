@@ -90,7 +90,8 @@ function timeOf(hour: number, minute: string, second: string, fraction: string):
 /** Returns null for a day that does not exist, such as 30 February. */
 function dayOf(year: number, month: number, day: number): number | null {
   const ms = Date.UTC(year, month - 1, day);
-  return year >= 1_000 && new Date(ms).getUTCMonth() === month - 1 && day >= 1 ? ms : null;
+  const exists = month >= 1 && month <= 12 && day >= 1 && (day <= 28 || ms < Date.UTC(year, month, 1));
+  return year >= 1_000 && exists ? ms : null;
 }
 
 const YEAR_FIRST = /^(\d{4})([-/.])(\d{1,2})\2(\d{1,2})\.?$/;

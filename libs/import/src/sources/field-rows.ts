@@ -14,8 +14,11 @@ export interface FieldRows {
   readonly names: Readonly<Partial<Record<Field, string>>>;
   /** Returns lines that tell the user how the rows read so far were changed or interpreted. */
   notes(): readonly string[];
-  /** @throws SourceError */
-  rows(): AsyncIterable<FieldRow>;
+  /**
+   * Yields the rows in batches. Iterate each batch to its end before taking the next.
+   * @throws SourceError
+   */
+  batches(): AsyncIterable<Iterable<FieldRow>>;
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { ListStore, TableScan } from '@app/list-store';
+import type { Item } from '@app/contracts';
 import type { NamedColumns } from './columns.js';
 import type { Escapes } from './field-rows.js';
 import type { ListOptions } from './film-list.js';
@@ -27,12 +27,22 @@ export interface FileOptions
   readonly undatedMs?: number | undefined;
 }
 
-export interface FileSource extends Pick<ListStore, 'list'>, TableScan {
+export interface FileList {
+  readonly row: string;
+  /** Returns at least one item, in list order. */
+  items(): Item[];
+}
+
+export interface FileSource {
   readonly table: ListTable;
   readonly lists: number;
   readonly films: number;
   /** Lines that tell the user how the file was interpreted. */
   readonly reading: readonly string[];
+  /** The lists are divided into groups that fit in memory. */
+  readonly groupCount: number;
+  /** Reads a group's lists, in the same order on every call. */
+  listsIn(group: number): FileList[];
   /** Frees the temporary disk space. */
   close(): void;
 }

@@ -8,6 +8,7 @@ import { SimClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { copied, copiedLists, type Lists, NOW_MS } from '../testing/copied-lists.js';
+import { itemsIn } from '../testing/imported.js';
 import type { FileOptions, FileSource } from './file-options.js';
 import { fileSource } from './file-source.js';
 
@@ -24,10 +25,8 @@ const open = async (content: string | Buffer, options: Options = {}): Promise<Fi
 /** Reads the lists directly from the source, without copying them to a store. */
 const read = async (content: string | Buffer, options?: Options): Promise<Lists> => {
   const source = await open(content, options);
-  const { rows } = await firstValueFrom(source.scan({ table: source.table, part: 0, parts: 1 }, undefined as never));
   const lists: Record<string, string[]> = {};
-  for (const { row } of rows) {
-    const { items } = await firstValueFrom(source.list({ table: source.table, row, limit: 500 }, undefined as never));
+  for (const [row, items] of Object.entries(await itemsIn(source, source.table))) {
     lists[row] = items.map(
       ({ item, writtenAtMs, value }) =>
         `${item} ${new Date(writtenAtMs).toISOString().replace('.000Z', 'Z')} ${Buffer.from(value).toString().slice(1)}`,
@@ -343,7 +342,7 @@ describe('a copy from a file', () => {
       await firstValueFrom(
         target.write({ table: 'favorites', row, item: 'own', operation: { kind: 'add', value: Buffer.from(' ') } }, context),
       );
-    const lists = await copied(source, target, clock, 'favorites', true);
+    const lists = await copied(source, target, clock, 'favorites');
     expect(Object.keys(lists)).toHaveLength(101);
     expect(lists['zoe']).toHaveLength(1);
     expect(lists['user-7']!.map((film) => film.split(' ')[0])).toEqual([

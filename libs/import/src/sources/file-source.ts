@@ -13,7 +13,7 @@ import { sortRows } from './sort-rows.js';
 import { openText } from './text-file.js';
 
 /** The number of input bytes per group. */
-const GROUP_BYTES = 1 << 21;
+const GROUP_BYTES = 1 << 20;
 const GROUPS_MAX = 4_096;
 /** The typical compression ratio for such files. */
 const GZIP_RATIO = 8;

@@ -1,7 +1,7 @@
 /** Builds a user's list from film records, in the format in which the services store it. */
 import { hash } from 'node:crypto';
 import type { Item, ListRequest } from '@app/contracts';
-import type { ListReply, TableScanRequest } from '@app/list-store';
+import type { ListReply } from '@app/list-store';
 import { encodeAddedFrom, encodeMark } from '@app/services';
 import { placeOf } from '@app/settings';
 import { type FilmRecord, type ListTable, MARKS, maxFilmsOf } from './film-record.js';
@@ -144,5 +144,3 @@ export function pageOf(items: readonly Item[], { limit, after }: Pick<ListReques
 
 /** Assigns users to groups evenly and deterministically. */
 export const groupOf = (user: string, groups: number): number => Math.floor(placeOf('copy', user) * groups);
-export const isInPart = (user: string, { part, parts }: Pick<TableScanRequest, 'part' | 'parts'>): boolean =>
-  groupOf(user, parts) === part;

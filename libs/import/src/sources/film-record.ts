@@ -56,12 +56,16 @@ const NOTHING = /^(?:null|\(null\)|\\n|nan|n\/a|#n\/a|none|nil|undefined|-|0000-
 export const isPlaceholder = (text: string): boolean => NOTHING.test(text);
 
 const PADDING = /[\s\0\u200B-\u200D\u2060\uFEFF]/;
+const isPadding = (text: string, at: number): boolean => {
+  const code = text.charCodeAt(at);
+  return (code <= 0x20 || code > 0x7e) && PADDING.test(text[at]!);
+};
 
 /** Trims whitespace, including invisible characters. A single regular expression would take quadratic time. */
 export function bare(text: string): string {
   let [start, end] = [0, text.length];
-  while (start < end && PADDING.test(text[start]!)) start++;
-  while (start < end && PADDING.test(text[end - 1]!)) end--;
+  while (start < end && isPadding(text, start)) start++;
+  while (start < end && isPadding(text, end - 1)) end--;
   return text.slice(start, end);
 }
 

@@ -15,9 +15,9 @@ export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
   return {
     names: options.columns,
     notes: () => [],
-    async *rows() {
+    async *batches() {
       for await (const { object, line } of jsonRecords(file)) {
-        yield { line, texts: within(file, line, () => shapes.textsOf(object)) };
+        yield [{ line, texts: within(file, line, () => shapes.textsOf(object)) }];
       }
       const missing = missingKey(options.columns, [shapes]);
       if (missing !== null) throw new SourceError(`no record of ${file.name} has ${missing}`);

@@ -7,7 +7,7 @@ import { aFilm, catalogWrites } from '@app/services/testing';
 import { SimClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
-import { sourceOptions } from '../testing/imported.js';
+import { itemsIn, sourceOptions } from '../testing/imported.js';
 import { catalogGenres } from './catalog-genres.js';
 import { type OpenedSource, openSource } from './open-source.js';
 
@@ -38,7 +38,6 @@ describe('a source on the command line', () => {
     const { source, ...about } = await open('Kunde;Nr;Datum;Date\nann;a;;1/2/2024\nann;b;;\nann;c;;1/1/2023', line);
     expect(about).toEqual({
       table: 'favorites',
-      keepsExtra: true,
       reading: [
         '3 films in 1 list',
         'columns: user = "Kunde", film = "Nr", date = "Date"',
@@ -47,7 +46,7 @@ describe('a source on the command line', () => {
         'default date for 1 film: 2024-01-01T00:00:00.000Z',
       ],
     });
-    const { items } = await firstValueFrom(source.list({ table: 'favorites', row: 'ann', limit: 5 }, context));
+    const { ann: items = [] } = await itemsIn(source, 'favorites');
     expect(items.map(({ item, writtenAtMs }) => `${item} ${new Date(writtenAtMs).toISOString()}`)).toEqual([
       'c 2022-12-31T23:00:00.000Z',
       'b 2024-01-01T00:00:00.000Z',
@@ -61,7 +60,7 @@ describe('a source on the command line', () => {
       await firstValueFrom(store.write(request, context));
     const genreOf = await firstValueFrom(catalogGenres(store, () => context));
     const { source } = await open('user,film\nann,emma-1996\nann,new', '', { clock, genreOf });
-    const { items } = await firstValueFrom(source.list({ table: 'favorites', row: 'ann', limit: 5 }, context));
+    const { ann: items = [] } = await itemsIn(source, 'favorites');
     expect(items.map(({ value }) => Buffer.from(value).toString())).toEqual([
       '\u0001{"zone":null,"device":null,"genre":"romantic-comedy"}',
       '\u0001{"zone":null,"device":null}',

@@ -33,8 +33,6 @@ export interface SourceOptions extends Pick<
 export interface OpenedSource {
   readonly source: FileSource | LiveSource;
   readonly table: ListTable;
-  /** Whether to keep films that only the target has. True for a file, which does not necessarily contain every film of a list. */
-  readonly keepsExtra: boolean;
   /** Lines that tell the user how the source was interpreted. */
   readonly reading: readonly string[];
 }
@@ -115,7 +113,7 @@ export async function openSource(from: string, options: SourceOptions, ports: So
     undatedMs: undated === undefined ? undefined : readUndated(undated, clock.wallMs()),
   };
   const table = chosen ?? 'favorites';
-  const live = (source: LiveSource): OpenedSource => ({ source, table, keepsExtra: false, reading: source.reading });
+  const live = (source: LiveSource): OpenedSource => ({ source, table, reading: source.reading });
   switch (kindOf(from)) {
     case 'Redis':
       return live(await redisSource(from, { ...common, table, isTableAssumed: chosen === undefined, keyPattern, print }));
@@ -125,7 +123,7 @@ export async function openSource(from: string, options: SourceOptions, ports: So
     case 'files': {
       const source = await fileSource(withHome(from), { ...common, nowMs: clock.wallMs(), signal });
       const size = `${counted(source.films, 'film')} in ${counted(source.lists, 'list')}`;
-      return { source, table: source.table, keepsExtra: true, reading: [size, ...source.reading] };
+      return { source, table: source.table, reading: [size, ...source.reading] };
     }
   }
 }

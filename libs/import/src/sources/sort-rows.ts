@@ -5,7 +5,7 @@ import { type FieldRow, type FieldRows, within } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
 import { groupOf } from './film-list.js';
 import { bare, type FilmRecord, type ListTable, recordOf, type RecordOptions } from './film-record.js';
-import { encodeRecord, type GroupedScratch } from './grouped-scratch.js';
+import type { GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
 import { quoted } from './source-error.js';
 import { rejectUnclearTable } from './table-choice.js';
@@ -30,11 +30,11 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
   const errors = new ErrorCollector();
   const parser = new RowParser(file, rows, options);
   try {
-    for await (const row of rows.rows()) {
-      await parser.learnDates(row);
-      const record = errors.collect(() => parser.recordOf(row));
-      if (record !== undefined) {
-        within(file, row.line, () => scratch.add(groupOf(record.user, scratch.groupCount), encodeRecord(record)));
+    for await (const batch of rows.batches()) {
+      for (const row of batch) {
+        if (parser.observe(row)) await parser.learnDates(row);
+        const record = errors.collect(() => parser.recordOf(row));
+        if (record !== undefined) within(file, row.line, () => scratch.add(groupOf(record.user, scratch.groupCount), record));
       }
     }
   } catch (error) {
@@ -83,28 +83,34 @@ export class RowParser implements SortedRows {
   }
 
   /**
-   * When it meets the first ambiguous date, this scans the file's dates until only one order of day, month and year remains
-   * possible.
+   * Call this for each row before `recordOf`. Returns true for the first ambiguous date, which needs `learnDates`.
+   * @throws SourceError if the row does not show which table it is for
    */
-  async learnDates({ texts }: FieldRow): Promise<void> {
+  observe({ texts }: FieldRow): boolean {
     if (this.options.table === undefined) rejectUnclearTable(this.file.name, texts);
-    const { date } = texts;
-    if (date === undefined) return;
+    if (texts.date === undefined) return false;
     this.#hasDates = true;
-    if (this.#recordOptions.dates !== undefined || this.#recordOptions.possibleOrders !== undefined || !dependsOnOrder(date))
-      return;
+    return (
+      this.#recordOptions.dates === undefined && this.#recordOptions.possibleOrders === undefined && dependsOnOrder(texts.date)
+    );
+  }
+
+  /** Scans the file's dates until only one order of day, month and year remains possible. */
+  async learnDates({ texts }: FieldRow): Promise<void> {
     let possibleOrders: readonly DayOrder[] = DAY_ORDERS;
-    if (isDotted(date)) this.#meaning = 'dates with dots are read day first: 1.2.2024 means 1 February';
-    for await (const row of this.rows.rows()) {
-      const text = bare(row.texts.date ?? '');
-      const left = dependsOnOrder(text)
-        ? ordersOf(text, this.options.nowMs).filter((order) => possibleOrders.includes(order))
-        : [];
-      // A date that fits no order is rejected later, when its own row is parsed.
-      if (left.length > 0) possibleOrders = left;
-      if (left.length !== 1) continue;
-      this.#meaning = `${MEANINGS[left[0]!]} (line ${row.line}: ${quoted(text)})`;
-      break;
+    if (isDotted(texts.date!)) this.#meaning = 'dates with dots are read day first: 1.2.2024 means 1 February';
+    scan: for await (const batch of this.rows.batches()) {
+      for (const row of batch) {
+        const text = bare(row.texts.date ?? '');
+        const left = dependsOnOrder(text)
+          ? ordersOf(text, this.options.nowMs).filter((order) => possibleOrders.includes(order))
+          : [];
+        // A date that fits no order is rejected later, when its own row is parsed.
+        if (left.length > 0) possibleOrders = left;
+        if (left.length !== 1) continue;
+        this.#meaning = `${MEANINGS[left[0]!]} (line ${row.line}: ${quoted(text)})`;
+        break scan;
+      }
     }
     this.#recordOptions = { ...this.#recordOptions, possibleOrders };
   }

@@ -1,25 +1,17 @@
 /** Serves the lists of a file from its groups on disk. */
 import { setImmediate } from 'node:timers/promises';
-import type { Item, ListRequest } from '@app/contracts';
-import type { ListReply, TableScanReply, TableScanRequest } from '@app/list-store';
-import { defer, type Observable, of } from 'rxjs';
 import { counted } from '@app/terminal';
-import type { FileSource } from './file-options.js';
-import { filmsOf, groupOf, isInPart, itemsOf, type ListOptions, orderWithoutEffect, pageOf, versionOf } from './film-list.js';
+import type { FileList, FileSource } from './file-options.js';
+import { filmsOf, itemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
 import type { FilmRecord, ListTable } from './film-record.js';
-import { decodeRecord, type GroupedScratch } from './grouped-scratch.js';
+import type { GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
 import { SourceError } from './source-error.js';
-
-/** The cache holds one group per worker, assuming the default number of workers. */
-const GROUPS_CACHED = 8;
 
 export class SortedLists implements FileSource {
   readonly table: ListTable;
   lists = 0;
   films = 0;
-  /** An LRU cache, with the most recently used group last. */
-  readonly #groups = new Map<number, ReadonlyMap<string, readonly Item[]>>();
 
   constructor(
     private readonly name: string,
@@ -59,50 +51,32 @@ export class SortedLists implements FileSource {
     return this;
   }
 
-  list({ table, row, limit, after }: ListRequest): Observable<ListReply> {
-    return defer(() => {
-      const items = table === this.table ? this.#group(groupOf(row, this.scratch.groupCount)).get(row) : undefined;
-      return of(pageOf(items ?? [], { limit, ...(after && { after }) }));
-    });
+  get groupCount(): number {
+    return this.scratch.groupCount;
   }
 
-  /** A part (a range of users) can span several groups. Each page holds the part's lists from one group. */
-  scan(request: TableScanRequest): Observable<TableScanReply> {
-    return defer(() => {
-      const { table, part, parts, after } = request;
-      if (table !== this.table) return of({ rows: [], next: null });
-      const { groupCount } = this.scratch;
-      const group = after === undefined ? Math.floor((part * groupCount) / parts) : Number(after);
-      const rows = [...this.#group(group)]
-        .filter(([row]) => isInPart(row, request))
-        .map(([row, items]) => ({ row, version: versionOf(items) }));
-      return of({ rows, next: group + 1 < ((part + 1) * groupCount) / parts ? String(group + 1) : null });
-    });
+  listsIn(group: number): FileList[] {
+    return Array.from(this.#recordsIn(group), ([row, records]) => ({
+      row,
+      items: () => itemsOf(this.#filmsOf(records), this.options),
+    }));
   }
 
   close(): void {
-    this.#groups.clear();
     this.scratch.close();
-  }
-
-  #group(at: number): ReadonlyMap<string, readonly Item[]> {
-    const lists =
-      this.#groups.get(at) ??
-      new Map([...this.#recordsIn(at)].map(([user, records]) => [user, itemsOf(this.#filmsOf(records), this.options)]));
-    this.#groups.delete(at);
-    this.#groups.set(at, lists);
-    if (this.#groups.size > GROUPS_CACHED) this.#groups.delete(this.#groups.keys().next().value!);
-    return lists;
   }
 
   #recordsIn(group: number): Map<string, FilmRecord[]> {
     const lists = new Map<string, FilmRecord[]>();
-    for (const line of this.scratch.lines(group)) {
-      const record = decodeRecord(line);
-      const list = lists.get(record.user);
-      if (list === undefined) lists.set(record.user, [record]);
-      else list.push(record);
-    }
+    let list: FilmRecord[] = [];
+    this.scratch.forEach(group, (record) => {
+      // Most files have each user's records together.
+      if (list[0]?.user !== record.user) {
+        list = lists.get(record.user) ?? [];
+        lists.set(record.user, list);
+      }
+      list.push(record);
+    });
     return lists;
   }
 

@@ -9,6 +9,8 @@ import { SimClock } from '@app/time';
 import { from, lastValueFrom, type Observable, of } from 'rxjs';
 import { expect } from 'vitest';
 import { clientOf } from '../../../store-client/src/testing/client-of-cluster.js';
+import { copyFile } from '../copy-file.js';
+import type { OpenedSource } from '../sources/open-source.js';
 
 export type Lists = Readonly<Record<string, readonly string[]>>;
 
@@ -19,7 +21,7 @@ const PARTS = 4;
 export const NOW_MS = new SimClock().wallMs();
 
 /** Returns each list's items, dates and values after the copy, and checks that both stores agree. */
-export async function copiedLists(source: CopyPorts['source'], table = 'favorites'): Promise<Lists> {
+export async function copiedLists(source: OpenedSource['source'], table = 'favorites'): Promise<Lists> {
   const cluster = new TestCluster({ seed: 5 });
   const memory = new MemoryListStore(cluster.clock);
   const inMemory = await copied(source, memory, cluster.clock, table);
@@ -27,13 +29,7 @@ export async function copiedLists(source: CopyPorts['source'], table = 'favorite
   return inMemory;
 }
 
-export async function copied(
-  source: CopyPorts['source'],
-  target: Target,
-  clock: SimClock,
-  table: string,
-  keepsExtra = false,
-): Promise<Lists> {
+export async function copied(source: OpenedSource['source'], target: Target, clock: SimClock, table: string): Promise<Lists> {
   const context = (): CallContext => ({
     deadlineMs: clock.monotonicMs() + 60_000,
     traceId: 'test',
@@ -41,16 +37,15 @@ export async function copied(
     principal: { kind: 'service', name: 'test' },
   });
   const ports = {
-    source,
     target,
     clock,
     context,
-    keepsExtra,
     checkpoints: { load: () => null, save: () => {} },
     turn: () => of(null),
     concurrency: 2,
   };
-  const round = await inVirtualTime(clock, copyRound(ports, partsOf([table], PARTS), 2));
+  const round$ = 'listsIn' in source ? copyFile(source, ports) : copyRound({ ...ports, source }, partsOf([table], PARTS), 2);
+  const round = await inVirtualTime(clock, round$);
   expect(round.failedParts).toEqual([]);
   expect(isComplete(round)).toBe(true);
   return await listsIn(target, clock, context, table);
@@ -84,7 +79,7 @@ async function listsIn(
 }
 
 /** Advances virtual time and also yields to the event loop, because the source may be a real server. */
-async function inVirtualTime<T>(clock: SimClock, work$: Observable<T>): Promise<T> {
+export async function inVirtualTime<T>(clock: SimClock, work$: Observable<T>): Promise<T> {
   let isOver = false;
   const result = lastValueFrom(from(work$)).finally(() => (isOver = true));
   // Avoid an unhandled rejection. The caller gets the error when it awaits the result.

@@ -5,7 +5,7 @@ import path from 'node:path';
 import type { Item } from '@app/contracts';
 import { firstValueFrom } from 'rxjs';
 import { importSyntax } from '../../../../apps/cli/src/commands/import.js';
-import { openSource, type SourceOptions, type SourcePorts } from '../sources/open-source.js';
+import { type OpenedSource, openSource, type SourceOptions, type SourcePorts } from '../sources/open-source.js';
 
 export interface Imported {
   /** For each user, one `film date value` string per film. The value is the device, the seconds or the stars. */
@@ -26,20 +26,31 @@ export const sourceOptions = (options: string): SourceOptions =>
 export async function imported(from: string, options = '', ports: Partial<SourcePorts> = {}): Promise<Imported> {
   const { source, table, reading } = await openSource(from, sourceOptions(options), { clock, ...ports });
   try {
-    const lists: [string, string[]][] = [];
-    let after: string | null | undefined;
-    do {
-      const page = await firstValueFrom(source.scan({ table, part: 0, parts: 1, ...(after && { after }) }, undefined as never));
-      for (const { row } of page.rows) {
-        const { items } = await firstValueFrom(source.list({ table, row, limit: 500 }, undefined as never));
-        lists.push([row, items.map(itemText)]);
-      }
-      after = page.next;
-    } while (after !== null);
+    const lists = Object.entries(await itemsIn(source, table)).map(([row, items]) => [row, items.map(itemText)]);
     return { lists: Object.fromEntries(lists), reading };
   } finally {
     source.close();
   }
+}
+
+/** Returns each user's items. */
+export async function itemsIn(source: OpenedSource['source'], table: string): Promise<Record<string, readonly Item[]>> {
+  const lists: [string, readonly Item[]][] = [];
+  if ('listsIn' in source) {
+    for (let group = 0; group < source.groupCount; group++)
+      for (const list of source.listsIn(group)) lists.push([list.row, list.items()]);
+    return Object.fromEntries(lists);
+  }
+  let after: string | null | undefined;
+  do {
+    const page = await firstValueFrom(source.scan({ table, part: 0, parts: 1, ...(after && { after }) }, undefined as never));
+    for (const { row } of page.rows) {
+      const { items } = await firstValueFrom(source.list({ table, row, limit: 500 }, undefined as never));
+      lists.push([row, items]);
+    }
+    after = page.next;
+  } while (after !== null);
+  return Object.fromEntries(lists);
 }
 
 /** Like `imported`, for a temporary file with this content. Error messages refer to the file as FILE. */

@@ -1,0 +1,74 @@
+/**
+ * Copies the lists of a file. Unlike a live source, a file cannot change during the copy, so a list that is new to the target needs
+ * one write and no comparison. Any other list is compared and repaired, as in a migration, except that the target keeps the films
+ * that the file lacks.
+ */
+import { ITEMS_AT_ONCE_MAX, type ListRequest } from '@app/contracts';
+import {
+  addCounts,
+  type CopyCounts,
+  copyList,
+  type CopyPorts,
+  type CopyRound,
+  countsOfCopied,
+  countsOfFailed,
+  NO_COPIES,
+  partsOf,
+  roundOf,
+  type TablePart,
+} from '@app/migration';
+import type { Clock } from '@app/time';
+import { asapScheduler, catchError, concatMap, defer, from, mergeMap, type Observable, of, reduce, subscribeOn, tap } from 'rxjs';
+import type { FileList, FileSource } from './sources/file-options.js';
+import { pageOf } from './sources/film-list.js';
+
+export interface FileCopyPorts extends Pick<CopyPorts, 'target' | 'context' | 'turn' | 'concurrency'> {
+  readonly clock: Clock;
+}
+
+/** One group alone would leave the store idle while the group's last lists finish. Each group is held in memory. */
+const GROUPS_AT_ONCE = 2;
+/** The lists in flight are all that a device's request can find queued ahead of it at a node, so they are kept few. */
+const LISTS_PER_WORKER = 4;
+
+/** Each subscription is one round over the file's groups. A later round copies only the lists that earlier rounds have left. */
+export function copyFile(source: FileSource, ports: FileCopyPorts): Observable<CopyRound> {
+  const { table, groupCount } = source;
+  const listsAtOnce = (ports.concurrency * LISTS_PER_WORKER) / GROUPS_AT_ONCE;
+  /** For each group that a round has finished, the indexes of the lists that were not copied. */
+  const leftIn = new Map<number, ReadonlySet<number>>();
+  const copyGroup = ({ part: group }: TablePart): Observable<CopyCounts> =>
+    defer(() => {
+      const lists = source.listsIn(group);
+      const left = new Set<number>();
+      const copy = (at: number): Observable<CopyCounts> =>
+        ports.turn().pipe(
+          // A store that is unreachable fails at once. Without this break, each list would start the next on the same stack.
+          subscribeOn(asapScheduler),
+          concatMap(() => copyFileList(table, lists[at]!, ports)),
+          tap((counts) => counts.left > 0 && left.add(at)),
+        );
+      return from(leftIn.get(group) ?? lists.keys()).pipe(
+        mergeMap(copy, listsAtOnce),
+        reduce(addCounts, { ...NO_COPIES, lists: lists.length }),
+        tap(() => leftIn.set(group, left)),
+      );
+    });
+  return roundOf(copyGroup, partsOf([table], groupCount), GROUPS_AT_ONCE, ports.clock);
+}
+
+function copyFileList(table: string, list: FileList, { target, context }: FileCopyPorts): Observable<CopyCounts> {
+  const key = { table, row: list.row };
+  const items = list.items();
+  const compare = (): Observable<CopyCounts> => {
+    const source = { list: (request: ListRequest) => of(pageOf(items, request)) };
+    return copyList({ source, target, context, keepsExtra: true }, key);
+  };
+  // A longer list takes several writes, whose order depends on the clocks of their coordinators and must be checked.
+  if (items.length > ITEMS_AT_ONCE_MAX) return compare();
+  const added = items.map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
+  return target.addAll({ ...key, level: 'QUORUM', items: added, onlyIfNew: true }, context()).pipe(
+    concatMap(({ isSkipped }) => (isSkipped === true ? compare() : of(countsOfCopied(items.length)))),
+    catchError((error: unknown) => of(countsOfFailed(key, error))),
+  );
+}

@@ -1,0 +1,51 @@
+/**
+ * The encoding of a validated film record in the temporary file. Numbers are binary, because formatting and parsing them would cost
+ * about as much as reading the source again.
+ *
+ *     date, position, line, numeric value    four doubles; NaN stands for null
+ *     lengths of the user and the film       one byte each
+ *     length of the text                     two bytes
+ *     text                                   the user, the film and any device, in UTF-8
+ */
+import type { FilmRecord } from './film-record.js';
+
+const [DATE, ORDER, LINE, NUMBER, USER_LENGTH, FILM_LENGTH, TEXT_LENGTH, TEXT] = [0, 8, 16, 24, 32, 33, 34, 36];
+
+/** Ids have at most 128 ASCII characters. A device has 1 to 128 characters of at most three bytes. */
+export const RECORD_MAX_BYTES = TEXT + 5 * 128;
+
+/** Returns the offset after the record. The buffer must have room for RECORD_MAX_BYTES at `at`. */
+export function writeRecord({ user, film, atMs, order, value, line }: FilmRecord, buffer: Buffer, at: number): number {
+  buffer.writeDoubleLE(atMs ?? NaN, at + DATE);
+  buffer.writeDoubleLE(order ?? NaN, at + ORDER);
+  buffer.writeDoubleLE(line, at + LINE);
+  buffer.writeDoubleLE(typeof value === 'number' ? value : NaN, at + NUMBER);
+  buffer[at + USER_LENGTH] = user.length;
+  buffer[at + FILM_LENGTH] = film.length;
+  const textBytes = buffer.write(user + film + (typeof value === 'string' ? value : ''), at + TEXT);
+  buffer.writeUInt16LE(textBytes, at + TEXT_LENGTH);
+  return at + TEXT + textBytes;
+}
+
+export function readRecords(block: Buffer, visit: (record: FilmRecord) => void): void {
+  const view = new DataView(block.buffer, block.byteOffset, block.length);
+  const numberAt = (at: number): number | null => {
+    const number = view.getFloat64(at, true);
+    return Number.isNaN(number) ? null : number;
+  };
+  for (let at = 0; at < block.length;) {
+    const end = at + TEXT + view.getUint16(at + TEXT_LENGTH, true);
+    const text = block.toString('utf8', at + TEXT, end);
+    const userEnd = block[at + USER_LENGTH]!;
+    const filmEnd = userEnd + block[at + FILM_LENGTH]!;
+    visit({
+      user: text.slice(0, userEnd),
+      film: text.slice(userEnd, filmEnd),
+      atMs: numberAt(at + DATE),
+      order: numberAt(at + ORDER),
+      value: filmEnd < text.length ? text.slice(filmEnd) : numberAt(at + NUMBER),
+      line: numberAt(at + LINE)!,
+    });
+    at = end;
+  }
+}
