@@ -6,7 +6,7 @@ import { faultRoutes, type InjectableFaults } from './fault-routes.js';
 
 function scene(more: Partial<InjectableFaults> = {}) {
   const clock = new SimClock();
-  const faults = { links: new LinkFaults(), ...more };
+  const faults = { ...more, links: new LinkFaults() };
   const routes = faultRoutes(faults, { warn: () => {} }, clock);
   const route = (method: string, path: string): AdminRoute => routes.find((one) => one.method === method && one.path === path)!;
   const ask = (method: string, path: string, body?: unknown, parameters = {}): any => {

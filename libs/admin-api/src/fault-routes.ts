@@ -5,10 +5,17 @@ import type { Cancel, Clock } from '@app/time';
 import type { LinkFaults, LinkRule } from '@app/wire';
 import type { AdminRoute } from './admin-route.js';
 
+/** The faults that a process allows. Without `links`, it allows only service faults. */
 export interface InjectableFaults {
-  readonly links: LinkFaults;
+  readonly links?: LinkFaults | undefined;
+  readonly services?: { add(fault: Omit<z.infer<typeof ServiceFaultBody>, 'leaseMs'>): Injection };
   readonly clock?: { wallSkewMs: number };
   readonly disk?: { isFull: boolean };
+}
+
+interface Injection {
+  readonly lift: () => void;
+  readonly callsHit?: () => number;
 }
 
 export interface FaultLog {
@@ -46,12 +53,28 @@ const LinkFaultBody = z
   });
 const ClockFaultBody = z.strictObject({ clockSkewMs: z.int().min(-SKEW_MAX_MS).max(SKEW_MAX_MS), leaseMs: leaseMs.optional() });
 const DiskFaultBody = z.strictObject({ disk: z.literal('full'), leaseMs: leaseMs.optional() });
-type FaultBody = z.infer<typeof LinkFaultBody> | z.infer<typeof ClockFaultBody> | z.infer<typeof DiskFaultBody>;
+const ServiceFaultBody = z
+  .strictObject({
+    service: z.string().min(1).max(128),
+    share: z.number().gt(0).max(1).default(1),
+    delayMs: delayMs.optional(),
+    fail: z.boolean().default(false),
+    requests: z.union([z.literal('all'), z.strictObject({ tracePrefix: z.string().min(8).max(64) })], {
+      error: '"all", or {"tracePrefix": 8 to 64 characters}',
+    }),
+    // Production gateways accept this fault, so it must end by itself.
+    leaseMs,
+  })
+  .refine((fault) => fault.fail || fault.delayMs !== undefined, { error: 'expected delayMs, "fail": true, or both' });
+
+/** The bodies other than that of a link fault, by the field that identifies them. */
+const BODIES = { clockSkewMs: ClockFaultBody, disk: DiskFaultBody, service: ServiceFaultBody };
+type FaultBody = z.infer<typeof LinkFaultBody | (typeof BODIES)[keyof typeof BODIES]>;
 
 /** Selects the schema by the fields of the body, because a union would report only that no alternative matched. */
 const Fault: z.ZodType<FaultBody> = z.unknown().transform((body, context): FaultBody => {
   const isNamed = (field: string): boolean => typeof body === 'object' && body !== null && field in body;
-  const schema: z.ZodType<FaultBody> = isNamed('clockSkewMs') ? ClockFaultBody : isNamed('disk') ? DiskFaultBody : LinkFaultBody;
+  const schema: z.ZodType<FaultBody> = Object.entries(BODIES).find(([field]) => isNamed(field))?.[1] ?? LinkFaultBody;
   const read = schema.safeParse(body);
   if (read.success) return read.data;
   for (const { message, path } of read.error.issues) context.addIssue({ code: 'custom', message, path: [...path] });
@@ -66,17 +89,21 @@ const INJECTION = `Injects a fault and returns \`{"id": "1"}\`. The body has one
     {"peer": "*", "fault": {"delayMs": 20, "jitterMs": 5, "loss": 0.02}}    a slow link
     {"clockSkewMs": 3600000}                                                shift the wall clock (store nodes only)
     {"disk": "full"}                                                        a full disk (store nodes only)
+    {"service": "rows", "fail": true, "requests": "all", "leaseMs": 8000}   a failing service (gateways only)
 
 \`peer\` is a process name, an array of names, or \`*\`. The first link fault that matches a peer applies. An optional
 \`patternPrefix\`, such as \`store.peer\`, limits a link fault other than \`refuse\` to matching calls. With the optional \`leaseMs\`
 (1 to ${LEASE_MAX_MS}), a fault ends unless its lease is renewed. Faults are kept in memory and end with the process.
 
-All fault routes fail with \`ACCESS_DENIED\` unless the process was started with \`TRIPTYCH_FAULTS=on\` or \`--faults\`.`;
+A service fault needs a lease, and \`delayMs\`, \`fail\` or both. \`share\` (default 1) is the fraction of calls that it hits. \`requests\`
+is \`"all"\`, or \`{"tracePrefix": "..."}\` for the requests whose trace id starts with those 8 to 64 characters.
 
-interface Injected {
+All fault routes fail with \`ACCESS_DENIED\` unless the process was started with \`TRIPTYCH_FAULTS=on\` or \`--faults\`. A gateway with
+\`TRIPTYCH_SERVICE_FAULTS=on\` accepts only service faults.`;
+
+interface Injected extends Injection {
   /** The request body, without its lease. */
   readonly body: object;
-  readonly lift: () => void;
   cancelLease?: Cancel;
 }
 
@@ -84,11 +111,12 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
   const injected = new Map<string, Injected>();
   let count = 0;
 
-  const add = ({ leaseMs: lease, ...body }: FaultBody): { id: string } => {
+  const add = (request: FaultBody): { id: string } => {
+    const { leaseMs: lease, ...body } = request;
     const id = String(++count);
     const fault: Injected = {
       body,
-      lift: inject(allowed(faults), body, () => [...injected.values()].some((other) => 'disk' in other.body)),
+      ...inject(allowed(faults), request, () => [...injected.values()].some((other) => 'disk' in other.body)),
     };
     injected.set(id, fault);
     log.warn({ id, fault: body }, 'fault injected');
@@ -99,7 +127,9 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
     fault.cancelLease?.();
     fault.cancelLease = clock.after(lease, () => void lift([id]));
   };
-  const list = () => ({ faults: [...injected].map(([id, { body }]) => ({ id, ...body })) });
+  const list = () => ({
+    faults: [...injected].map(([id, { body, callsHit }]) => ({ id, ...body, ...(callsHit && { callsHit: callsHit() }) })),
+  });
   const lift = (ids: readonly string[]): { lifted: readonly string[] } => {
     for (const id of ids) {
       const fault = injected.get(id);
@@ -138,7 +168,7 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
     {
       method: 'GET',
       path: 'faults',
-      description: 'Returns the active faults with their ids, as `{"faults": [...]}`.',
+      description: 'Returns the active faults with their ids, as `{"faults": [...]}`. A service fault also has `callsHit`.',
       handle: list,
     },
     {
@@ -160,30 +190,38 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
 }
 
 /**
- * Injects a fault, and returns a function that removes it.
+ * Injects a fault.
  * @param isDiskHarmed whether another disk fault is still active
  * @throws REQUEST_INVALID if this process does not support the fault
  */
-function inject({ links, clock, disk }: InjectableFaults, body: FaultBody, isDiskHarmed: () => boolean): () => void {
+function inject({ links, services, clock, disk }: InjectableFaults, body: FaultBody, isDiskHarmed: () => boolean): Injection {
+  if ('service' in body) {
+    if (services === undefined) throw new TriptychError('REQUEST_INVALID', 'only a gateway supports service faults');
+    return services.add(body);
+  }
+  if (links === undefined) throw new TriptychError('ACCESS_DENIED', 'this gateway allows only service faults');
   if ('clockSkewMs' in body) {
     if (clock === undefined) throw new TriptychError('REQUEST_INVALID', 'this process does not support clock faults');
     clock.wallSkewMs += body.clockSkewMs;
-    return () => (clock.wallSkewMs -= body.clockSkewMs);
+    return { lift: () => (clock.wallSkewMs -= body.clockSkewMs) };
   }
   if ('disk' in body) {
     if (disk === undefined) throw new TriptychError('REQUEST_INVALID', 'this process has no disk');
     disk.isFull = true;
-    return () => (disk.isFull = isDiskHarmed());
+    return { lift: () => (disk.isFull = isDiskHarmed()) };
   }
   const { peer, fault, patternPrefix } = body;
   const names = typeof peer === 'string' ? [peer] : peer;
   const lifts = names.map((name) =>
     links.add({ peer: name, fault, ...(patternPrefix !== undefined && { patternPrefix }) } as LinkRule),
   );
-  return () => lifts.forEach((liftRule) => liftRule());
+  return { lift: () => lifts.forEach((liftRule) => liftRule()) };
 }
 
 function allowed(faults: InjectableFaults | null): InjectableFaults {
   if (faults !== null) return faults;
-  throw new TriptychError('ACCESS_DENIED', 'fault injection is off: start the process with TRIPTYCH_FAULTS=on');
+  throw new TriptychError(
+    'ACCESS_DENIED',
+    'fault injection is off: start the process with TRIPTYCH_FAULTS=on, or a gateway with TRIPTYCH_SERVICE_FAULTS=on for service faults only',
+  );
 }

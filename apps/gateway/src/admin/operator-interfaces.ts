@@ -80,6 +80,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     const { connection, settings, readiness, drain, counters, admission, clock, random } = this;
     const { engine, faults } = connection;
     const store = engine.migration?.unheld ?? engine.store;
+    const hasFaults = faults !== null || this.configuration.serviceFaults;
     const copies = this.configuration.replicationFactor;
     return [
       adminState({ process: this.process, connection, settings, readiness, drain, counters, admission, monitor }),
@@ -88,7 +89,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       loopDelayRoute(),
       ...settingsRoutes(settings, this.options.environment ?? process.env, { store, clock, random, copies }),
       ...catalogRoutes({ store: engine.store, clock, followed: this.services.catalog.source }),
-      ...faultRoutes(faults && { links: faults }, this.log, clock),
+      ...faultRoutes(hasFaults ? { links: faults ?? undefined, services: this.services.registry.faults } : null, this.log, clock),
     ];
   }
 

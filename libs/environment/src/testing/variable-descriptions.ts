@@ -122,6 +122,8 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_LOG_LEVEL: 'The minimum level to log. `debug` logs every request.',
     TRIPTYCH_WARM_UP:
       'Whether to exercise the request code before serving. With `off`, the process starts faster, but its first requests are slow.',
+    TRIPTYCH_SERVICE_FAULTS:
+      '`on` lets an administrator make a service slow or failing for a [drill](../operate/drill-services.md), and allows no other fault. `TRIPTYCH_FAULTS=on` includes it.',
     TRIPTYCH_FAULTS:
       '`on` allows fault injection through the admin API, for drills and the console. Never enable it in production.',
   },

@@ -124,10 +124,17 @@ export function invalidating(next: Step): Step {
   };
 }
 
+/** The state of a method's fallback. */
+export interface FallbackState {
+  /** Cumulative number of replies that came from the fallback. */
+  count: number;
+  last?: LastAnswers<string, unknown>;
+}
+
 /** Emits `Served` replies. Unlike `withFallback`, this step reports a bug in the fallback function. */
-export function fallingBack(method: MethodDeclaration, clock: Clock, onFallback: () => void, next: Step): Step {
+export function fallingBack(method: MethodDeclaration, clock: Clock, state: FallbackState, next: Step): Step {
   const { fallback } = method;
-  const last = new LastAnswers<string, unknown>(LAST_REPLIES, clock);
+  const last = (state.last ??= new LastAnswers(LAST_REPLIES, clock));
   return (request, context): Observable<Served<unknown>> => {
     const key = fallback === 'last' ? `${method.public ? '' : callerOf(context)} ${keyOf(request)}` : null;
     return next(request, context).pipe(
@@ -139,7 +146,7 @@ export function fallingBack(method: MethodDeclaration, clock: Clock, onFallback:
         if (!isUnavailable(cause)) throw cause;
         const substitute = typeof fallback === 'function' ? { value: fallback(request) as unknown } : last.last(key!);
         if (substitute === null) throw cause;
-        onFallback();
+        state.count++;
         return of({ value: substitute.value, degraded: true, cause } as const);
       }),
     );

@@ -12,7 +12,17 @@ import { isUnhandled } from '../transports/service-errors.js';
 import { BatchedMethod } from './batched-method.js';
 import { indirect, processContext, unscoped } from './call-contexts.js';
 import type { CallScope, ScopedContext } from './call-scope.js';
-import { fallingBack, inSession, invalidating, logging, parsed, sharing, type Step, traced } from './call-steps.js';
+import {
+  type FallbackState,
+  fallingBack,
+  inSession,
+  invalidating,
+  logging,
+  parsed,
+  sharing,
+  type Step,
+  traced,
+} from './call-steps.js';
 import type { ClientEnvironment } from './client-environment.js';
 import type { ServiceProtection } from './service-protection.js';
 
@@ -32,8 +42,8 @@ export interface ProtectedService {
 }
 
 export class ClientMethod {
-  /** Cumulative number of replies that came from the fallback. */
-  fallbacks = 0;
+  /** Set only while a fault is active (service-faults.ts). Returns the copy of this method that takes a request's calls, if any. */
+  divert: ((traceId: string | undefined) => ClientMethod | undefined) | undefined;
   readonly #pattern: string;
   readonly #action: 'read' | 'write';
   /** Defined if the method reads or writes the store. */
@@ -46,6 +56,7 @@ export class ClientMethod {
     private readonly name: string,
     private readonly method: MethodDeclaration,
     private readonly environment: ClientEnvironment,
+    readonly fallbacks: FallbackState = { count: 0 },
   ) {
     const { clock, log, tracing } = environment;
     this.#pattern = `${service.name}.${name}`;
@@ -57,12 +68,14 @@ export class ClientMethod {
     if (batches) steps = (request, context) => batches.call(request, context);
     if (method.kind === 'read') steps = sharing(this.#pattern, clock, steps);
     if (method.kind === 'write') steps = invalidating(steps);
-    if (method.fallback) steps = fallingBack(method, clock, () => this.fallbacks++, steps);
+    if (method.fallback) steps = fallingBack(method, clock, fallbacks, steps);
     this.#steps = steps;
   }
 
   /** Cold; unsubscribing cancels a read. */
   call(request: any, given?: ScopedContext): Observable<unknown> {
+    const diverted = this.divert?.(given?.traceId);
+    if (diverted !== undefined) return diverted.call(request, given);
     const { method, environment } = this;
     if (given?.scope?.isDirect === true && this.#rowOf !== undefined && method.fallback === undefined)
       return this.#callDirectly(request, given, given.scope);
@@ -74,6 +87,11 @@ export class ClientMethod {
       if (this.#rowOf !== undefined) this.#allowedRow(valid, context);
       return this.#steps(valid, context);
     });
+  }
+
+  /** Returns this method for another implementation or protection. The copy has its own batches, and shares the fallback. */
+  copyFor(service: ProtectedService): ClientMethod {
+    return new ClientMethod(service, this.name, this.method, this.environment, this.fallbacks);
   }
 
   /** Returns undefined if the method is not batched. */

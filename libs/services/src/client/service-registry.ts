@@ -15,6 +15,7 @@ import { type Client, methodsOf, type ServiceDeclaration } from '../declaration/
 import { isTransport } from '../transports/transport.js';
 import type { ClientEnvironment } from './client-environment.js';
 import { ClientMethod, type ProtectedService } from './client-method.js';
+import { type FaultableService, ServiceFaults } from './service-faults.js';
 import { type PolicyInForce, ServiceProtection } from './service-protection.js';
 
 export interface ServiceStatistics {
@@ -36,17 +37,19 @@ export interface RegistryStatistics {
   readonly services: readonly ServiceStatistics[];
 }
 
-interface Registered extends ProtectedService {
-  readonly methods: readonly (readonly [string, ClientMethod])[];
+interface Registered extends FaultableService {
   readonly client: object;
 }
 
 export class ServiceRegistry {
+  readonly faults: ServiceFaults;
   readonly #services = new Map<string, Registered>();
   readonly #budget = new ExtraLoadBudget(tenPercentMore);
   readonly #connections: { close(): void | Promise<void> }[] = [];
 
-  constructor(private readonly environment: ClientEnvironment) {}
+  constructor(private readonly environment: ClientEnvironment) {
+    this.faults = new ServiceFaults(this.#services, environment);
+  }
 
   /**
    * Adds a service, and returns its protected client.
@@ -68,7 +71,7 @@ export class ServiceRegistry {
     const client = Object.fromEntries(
       methods.map(([key, method]) => [key, (request: unknown, context?: CallContext) => method.call(request, context)]),
     );
-    this.#services.set(name, { ...service, methods, client });
+    this.#services.set(name, { ...service, policy, methods, client });
     return client as Client<D>;
   }
 
@@ -92,7 +95,7 @@ export class ServiceRegistry {
   statistics(): RegistryStatistics {
     const all = [...this.#services.values()].map(({ name, transport, protection, methods }) => {
       const { circuit, bulkhead } = protection.statistics();
-      const fallbacks = methods.reduce((sum, [, method]) => sum + method.fallbacks, 0);
+      const fallbacks = methods.reduce((sum, [, method]) => sum + method.fallbacks.count, 0);
       const batches = methods.flatMap(([key, method]) => {
         const counts = method.batchStatistics();
         return counts === undefined ? [] : [[key, counts] as const];
@@ -113,6 +116,7 @@ export class ServiceRegistry {
   /** Stops the circuits and closes the transports. The result has a promise for each transport that needs time to close. */
   close(): Promise<void>[] {
     for (const { protection } of this.#services.values()) protection.stop();
+    this.faults.stop();
     return this.#connections.splice(0).flatMap((connection) => connection.close() ?? []);
   }
 
