@@ -22,7 +22,7 @@ export const DEFAULT_OPTIONS = {
 export type DrillOptions = Readonly<
   typeof DEFAULT_OPTIONS & { drills: readonly DrillName[]; target?: readonly string[]; maxErrorRate?: number | 'off' } & Partial<
       Record<'all' | 'peak' | 'brief', boolean> &
-        Record<'script' | 'slo' | 'data' | 'context' | 'ca' | 'clean' | 'push', string> &
+        Record<'script' | 'slo' | 'routes' | 'data' | 'context' | 'ca' | 'clean' | 'push', string> &
         Record<'rate' | 'duration' | 'patience', number>
     >
 >;
@@ -33,9 +33,13 @@ export const textOfMix = (mix: Mix): string =>
     .join(',');
 
 /** Returns a command that repeats the run on another machine. It has no local paths, and omits defaults other than the seed. */
-export function commandToRepeat({ drills, script, slo, target, mix, seed, ...options }: DrillOptions): string {
+export function commandToRepeat({ drills, script, slo, routes, target, mix, seed, ...options }: DrillOptions): string {
   const { data: _data, report: _report, push: _push, ...portable } = options;
-  const files = { script: script && path.basename(script), slo: slo && path.basename(slo) };
+  const files = {
+    script: script && path.basename(script),
+    slo: slo && path.basename(slo),
+    routes: routes && path.basename(routes),
+  };
   const defaults: Record<string, unknown> = { ...DEFAULT_OPTIONS, mix: textOfMix(DEFAULT_MIX), seed: undefined };
   const flags = Object.entries({ ...files, ...portable, target: target?.join(','), mix: textOfMix(mix), seed })
     .filter(([name, value]) => value !== defaults[name])

@@ -129,6 +129,8 @@ async function carryOutScript(
     steps.map(async ({ atS, forS, fault }) => {
       try {
         await sleep(atS);
+        if (!early.aborted) await injector.untilSafeToBegin();
+        stopped.throwIfAborted();
         if (early.aborted) return;
         const activeFault = await injector.begin(fault, tracePrefix);
         await sleep(atS + forS);

@@ -4,8 +4,9 @@ import { setPriority } from 'node:os';
 import { HistoryRecorder, type Level, type Operation } from '@app/history';
 import { SeededRandom } from '@app/time';
 import { concurrently } from './concurrently.js';
+import { PAGE } from './load/action.js';
 import { closedLoop } from './load/closed-loop.js';
-import { Device, type DeviceEnvironment, filmsIn, PAGE } from './load/device.js';
+import { Device, type DeviceEnvironment, filmsIn } from './load/device.js';
 import type { FromGenerator, GeneratorCalls, ListsByGateway, RunRecord, ToGenerator } from './load/generator-calls.js';
 import { StallDetector } from './load/stall-detector.js';
 import { LiveCounts } from './load/live-figures.js';
@@ -46,6 +47,7 @@ class Generator implements GeneratorCalls {
       recorder: this.#recorder,
       gateways: plan.gateways.length,
       patience: plan.patience,
+      tracePrefix: plan.tracePrefix,
       onClaim: (answer) => void this.#claims.push(answer),
     };
     this.#population = new Population(plan, environment, this.#random);

@@ -6,6 +6,7 @@ import { type DrillPorts, inPhase } from './drill-ports.js';
 import { startGenerator } from './generator-process.js';
 import { DEFAULT_PATIENCE, type PatiencePolicy } from './load/device.js';
 import type { LoadPlan } from './load/load-plan.js';
+import { routesOf } from './load/own-routes.js';
 import type { DrillScript } from './script/drill-script.js';
 import { catalogOf, pathsOf, requireAccess } from './target/rest-api.js';
 import { isProduction, type TestedCluster } from './target/tested-cluster.js';
@@ -47,6 +48,7 @@ export async function planLoad(
     skew,
     listSize,
     mix: hasHome ? mix : { ...mix, home: 0 },
+    routes: routesOf({ ...given, mix }),
     // Behind a load balancer, no client belongs to a zone.
     roamingShare: isBalanced ? 1 : 0.5,
     isBalanced,

@@ -39,7 +39,7 @@ export function metricsOf({ figures, answers, goals, environment }: DrillReport)
 
 /** Converts to Prometheus base units: `device.slowestMs` becomes device_slowest_seconds, and a share becomes a ratio. */
 function gaugeOf(figure: string, value: number): [name: string, help: string, value: number] {
-  const name = figure.replace(/\./g, '_').replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  const name = figure.replace(/[.-]/g, '_').replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
   const help = `Drill measurement ${figure}`;
   if (name.endsWith('_ms')) return [name.replace(/_ms$/, '_seconds'), help, value / 1_000];
   return [name.replace(/_share$/, '_ratio'), help, value];

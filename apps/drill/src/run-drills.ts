@@ -6,6 +6,7 @@ import { CommandError, type Output } from '@app/terminal';
 import { addTestUsers, removeTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { runDrill } from './drill.js';
+import { checkServiceFaults } from './faults/service-fault.js';
 import { UndoList } from './faults/undo-list.js';
 import { readUserFile } from './json-file.js';
 import { readGoals } from './judge/goals-file.js';
@@ -13,6 +14,7 @@ import { isMeasurable } from './judge/observability.js';
 import { appliesTo, DEFAULT_GOALS, judgeGoals, PROMISES } from './judge/slo.js';
 import { judge } from './judge/verdict.js';
 import { machineClock } from './load/machine-clock.js';
+import { routesOf } from './load/own-routes.js';
 import { expectedDurationS, planLoad, setUpRateOf } from './plan-load.js';
 import { pushFigures } from './push-figures.js';
 import { environmentOf } from './report/drill-environment.js';
@@ -41,7 +43,9 @@ export async function runDrills(
   { build, environment, output }: { readonly build: string; readonly environment: Environment; readonly output: Output },
 ): Promise<DrillsOutcome> {
   const customScript = options.script === undefined ? null : readScript(readUserFile(options.script), options.script);
-  const customGoals = options.slo === undefined ? null : readGoals(readUserFile(options.slo), options.slo, customScript?.name);
+  const routes = Object.keys(routesOf(options));
+  const customGoals =
+    options.slo === undefined ? null : readGoals(readUserFile(options.slo), options.slo, customScript?.name, routes);
   await rejectBuiltInFaults(options, customScript, environment);
   const signal = interruption(output);
   const undoList = new UndoList(path.join(build, 'apps/drill/undo-guard.js'), output.warn);
@@ -57,6 +61,7 @@ export async function runDrills(
     const scripts = options.peak ? [] : customScript ? [checkScript(customScript, tested)] : namedScripts(options, tested);
     if (!options.peak && customGoals?.every((goal) => !scripts.some(({ name }) => appliesTo(goal, name))))
       throw new CommandError(`${options.slo} has no goal for ${scripts.map(({ name }) => name).join(', ')}`);
+    for (const script of scripts) await checkServiceFaults(script, tested);
     const load = await planLoad(tested, options, ports);
     requireLastingToken(tested.access, expectedDurationS(scripts, load));
     const goals =

@@ -71,3 +71,34 @@ describe('other faults', () => {
     expect(ask('GET', 'faults')).toEqual({ faults: [] });
   });
 });
+
+describe('a process that allows only service faults', () => {
+  const FAULT = { service: 'rows', fail: true, requests: 'all' };
+  function gateway() {
+    const clock = new SimClock();
+    const active = new Set<object>();
+    const add = (fault: object) => (active.add(fault), { lift: () => void active.delete(fault), callsHit: () => 7 });
+    const routes = faultRoutes({ services: { add } }, { warn: () => {} }, clock).filter(({ path }) => path === 'faults');
+    const ask = (method: string, body?: object): unknown => {
+      const route = routes.find((one) => one.method === method)!;
+      return route.handle(route.body?.parse(body), {}, TOKEN_CALLER);
+    };
+    return { clock, active, ask };
+  }
+
+  it('ends them when their lease expires', () => {
+    const { clock, active, ask } = gateway();
+    ask('POST', { ...FAULT, leaseMs: 1_000 });
+    expect(ask('GET')).toEqual({ faults: [{ id: '1', ...FAULT, share: 1, callsHit: 7 }] });
+    clock.advance(1_001);
+    expect(active.size).toBe(0);
+  });
+
+  it.each([
+    [FAULT, /leaseMs/],
+    [{ service: 'rows', fail: true, leaseMs: 1 }, /requests/],
+    [{ ...FAULT, requests: { tracePrefix: '' }, leaseMs: 1 }, /requests/],
+    [{ ...FAULT, fail: false, leaseMs: 1 }, /expected delayMs/],
+    [{ peer: '*', fault: 'drop' }, /allows only service faults/],
+  ])('rejects %j', (body, message) => expect(() => gateway().ask('POST', body)).toThrow(message));
+});

@@ -55,7 +55,7 @@ it.each<[args: string[], message: RegExp]>([
   [['--all', 'zone-kill', 'zone-fire'], /unknown drill "zone-fire": expected one of zone-kill, .*overload$/],
   [['--rate', 'fast'], /--rate is "fast": expected a number from 1 to 50000/],
   [['--zones', '1.5'], /--zones is "1.5": expected a whole number from 1 to 9/],
-  [['--mix', 'list=1,sing=2'], /--mix is "list=1,sing=2": expected weights of list, add/],
+  [['--mix', 'list=1,add=x'], /--mix is "list=1,add=x": expected weights of list, add/],
   [['--report', 's3://reports'], /--report is "s3:..reports": expected a local path/],
   [['--data='], /--data is "": expected a local path/],
   [['--arrivals', 'never'], /expected poisson or uniform/],

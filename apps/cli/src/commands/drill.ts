@@ -68,7 +68,8 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
     .option('--users <n>', 'number of users', integer('--users', 1, 100_000), users)
     .option('--list-size <n>', 'films in each list at the start', integer('--list-size', 1, 200), listSize)
     .option('--skew <n>', 'Zipf exponent of user activity, from 0 (even) to 2', number('--skew', 0, 2), skew)
-    .option('--mix <weights>', `weights of the operations (default: ${textOfMix(DEFAULT_MIX)})`, readMix)
+    .option('--mix <weights>', `weights of the operations and of your routes (default: ${textOfMix(DEFAULT_MIX)})`, readMix)
+    .option('--routes <file>', 'JSON file with routes of your own gateway, which --mix can then name')
     .option('--seed <n>', 'seed of the generated load', integer('--seed', 0, 2 ** 31), seed)
     .option('--generators <n>', 'processes that generate the load', integer('--generators', 1, 64), DEFAULT_OPTIONS.generators)
     .option('--duration <seconds>', 'duration of the fault', number('--duration', 1, 3_600))
@@ -178,7 +179,7 @@ function readPushUrl(text: string): string {
 
 function readMix(text: string): Mix {
   const weights = text.split(',').map((part) => [part.split('=')[0]!, Number(part.split('=')[1])] as const);
-  if (weights.every(([kind, weight]) => kind in DEFAULT_MIX && weight >= 0) && weights.some(([, weight]) => weight > 0))
+  if (weights.every(([, weight]) => Number.isFinite(weight) && weight >= 0) && weights.some(([, weight]) => weight > 0))
     return { list: 0, add: 0, remove: 0, move: 0, home: 0, ...Object.fromEntries(weights) };
-  return invalid('--mix', text, `weights of ${Object.keys(DEFAULT_MIX).join(', ')}, such as list=60,add=20`);
+  return invalid('--mix', text, `weights of ${Object.keys(DEFAULT_MIX).join(', ')} or your --routes, such as list=60,add=20`);
 }

@@ -64,8 +64,8 @@ export class FaultInjector {
   readonly lapsed: string[] = [];
   readonly #injected = new Set<Injected>();
   readonly #renewing: NodeJS.Timeout;
-  /** A fault of the operator from which the deployment has not recovered. */
-  #stuck: string | null = null;
+  /** The operator's faults that are being undone or have ended. Each resolves to whether the deployment recovered. */
+  readonly #recoveries = new Map<FaultSpan, Promise<boolean>>();
 
   /**
    * @param cluster null if there is no admin access, in which case the script has only faults that need none (check-script.ts)
@@ -92,11 +92,18 @@ export class FaultInjector {
     return this.connection;
   }
 
+  /**
+   * Waits for the recovery from the operator's faults that are being undone. A second lost zone would take a real deployment down.
+   * @throws CommandError if the deployment has not recovered from one of them
+   */
+  async untilSafeToBegin(): Promise<void> {
+    for (const [{ what }, recovery] of this.#recoveries)
+      if (!(await recovery))
+        throw new CommandError(`the drill stops before its next step, because this fault has not ended: ${what}`);
+  }
+
   /** @param tracePrefix identifies the drill's requests, for a service fault */
   async begin(fault: Fault, tracePrefix?: string): Promise<ActiveFault> {
-    // A second lost zone would take a real deployment down.
-    if (fault.kind !== 'load' && this.#stuck !== null)
-      throw new CommandError(`the drill stops before its next fault, because this one has not ended: ${this.#stuck}`);
     const processes = affectedBy(fault, this.processes);
     const span = this.#startSpan(fault, describeFault(fault), processes);
     const { undos, injected } = await this.#inject(fault, processes, tracePrefix);
@@ -110,7 +117,7 @@ export class FaultInjector {
     const { kind } = fault;
     if (kind === 'service') span.callsHit = await callsHitBy(this.cluster, injected);
     for (const one of injected) this.#injected.delete(one);
-    return this.#recover(span, async () => {
+    const recovery = this.#recover(span, async () => {
       if (kind === 'kill' || kind === 'pause' || kind === 'stop') this.#recordAbsence(processes, span.inForceMs, span.healMs);
       if (kind === 'disk-full') await this.#recoverDisks(undos, processes);
       else await this.undoList.undo(undos);
@@ -120,6 +127,8 @@ export class FaultInjector {
         for (const zone of span.harmedZones) await this.#untilZoneBack(zone);
       }
     });
+    if (kind === 'exec' || kind === 'external') this.#recoveries.set(span, recovery);
+    await recovery;
   }
 
   #startSpan(fault: Fault, what: string, processes: readonly ProcessRecord[]): FaultSpan {
@@ -129,18 +138,21 @@ export class FaultInjector {
     return this.spans.at(-1)!;
   }
 
-  async #recover(span: FaultSpan, undoing: () => Promise<void>): Promise<void> {
+  /** Returns whether the recovery succeeded. */
+  async #recover(span: FaultSpan, undoing: () => Promise<void>): Promise<boolean> {
     span.healMs = clock.monotonicMs();
     try {
       await undoing();
       this.log(`${span.what}: recovered`);
+      return true;
     } catch (error) {
       this.signal.throwIfAborted();
       this.notRecovered.push(`${span.what}: ${(error as Error).message}`);
-      if (span.fault.kind === 'exec' || span.fault.kind === 'external') this.#stuck = span.what;
       this.log(`not recovered: ${this.notRecovered.at(-1)}`);
+      return false;
+    } finally {
+      span.endMs = clock.monotonicMs();
     }
-    span.endMs = clock.monotonicMs();
   }
 
   async #inject(fault: Fault, processes: readonly ProcessRecord[], tracePrefix?: string): Promise<Injection> {

@@ -1,9 +1,11 @@
 /** The drill's side of a service fault. The gateways recognize the drill's requests by the start of their trace ids. */
 import { randomBytes } from 'node:crypto';
-import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
+import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
 import { assert } from '@app/contracts';
+import { CommandError } from '@app/terminal';
 import type { DrillScript, FaultOf } from '../script/drill-script.js';
 import { tryAdmin } from '../target/cluster-processes.js';
+import { affectedBy } from './fault-effects.js';
 
 /** Returns a new prefix of 16 hex digits, or undefined if the script needs none. */
 export const tracePrefixFor = ({ steps }: DrillScript): string | undefined =>
@@ -13,6 +15,24 @@ export const tracePrefixFor = ({ steps }: DrillScript): string | undefined =>
 export function serviceFaultBody({ service, share, delayMs, fail, users }: FaultOf<'service'>, tracePrefix?: string): object {
   assert(tracePrefix !== undefined, 'a service fault needs the trace prefix of the load');
   return { service, share, delayMs, fail, requests: users === 'all' ? 'all' : { tracePrefix } };
+}
+
+/**
+ * Checks before any load is sent that the gateways accept each service fault, by injecting it for requests that nobody sends.
+ * @throws CommandError that names the step and the gateway
+ */
+export async function checkServiceFaults(
+  script: DrillScript,
+  { cluster, processes }: { readonly cluster: ClusterConnection | null; readonly processes: readonly ProcessRecord[] },
+): Promise<void> {
+  for (const [index, { fault }] of script.steps.entries()) {
+    if (fault.kind !== 'service') continue;
+    const body = { ...serviceFaultBody({ ...fault, users: 'drill' }, tracePrefixFor(script)), leaseMs: 1 };
+    for (const gateway of affectedBy(fault, processes))
+      await injectFault(cluster!, gateway, body).catch((error: Error) => {
+        throw new CommandError(`steps.${index}: ${gateway.name} does not accept the service fault: ${error.message}`);
+      });
+  }
 }
 
 /** Returns how many calls the injected faults have hit so far, in the gateways that respond. */

@@ -15,7 +15,7 @@ const GROUPS = {
   generator: 'unmeasuredShare busyShare',
   undo: 'failures',
   overload: 'goodputPerS goodputTimesPeak',
-  volumes: 'storeRequests attempts failovers hedges hintsStored hintsReplayed hintsDropped rowsRepaired',
+  volumes: 'storeRequests attempts failovers hedges hintsStored hintsReplayed hintsDropped rowsRepaired fallbacks',
   watchers: 'events reconnects',
 };
 

@@ -8,36 +8,39 @@ import { parseJsonFile } from '../json-file.js';
 import { DRILL_NAMES } from '../script/named-drills.js';
 import { suggestion } from '../suggestion.js';
 import { FIGURE_NAMES } from './figure-names.js';
+import { routeFigureNames } from './route-figures.js';
 import type { Goal } from './slo.js';
 
 const name = z.string().min(1);
 
-const GoalEntry = z
-  .strictObject({
-    drills: z.array(name).min(1),
-    except: z.array(name).default([]),
-    figure: name.refine((figure) => FIGURE_NAMES.includes(figure), {
-      error: ({ input }) => `unknown measurement ${JSON.stringify(input)}: ${suggestion(String(input), FIGURE_NAMES)}`,
-    }),
-    atMost: z.number().optional(),
-    atLeast: z.number().optional(),
-  })
-  .refine(({ atMost, atLeast }) => atMost !== undefined || atLeast !== undefined, { error: 'needs atMost or atLeast' })
-  .refine(({ atMost = Infinity, atLeast = -Infinity }) => atLeast <= atMost, { error: 'atLeast is greater than atMost' })
-  .refine(({ figure, atMost = 0 }) => figure !== 'overall.errorRate' || (atMost >= 0 && atMost < 1), {
-    error: 'overall.errorRate is a fraction below 1: write 0.01 for 1%',
-  });
+const goalEntry = (figures: readonly string[]) =>
+  z
+    .strictObject({
+      drills: z.array(name).min(1),
+      except: z.array(name).default([]),
+      figure: name.refine((figure) => figures.includes(figure), {
+        error: ({ input }) => `unknown measurement ${JSON.stringify(input)}: ${suggestion(String(input), figures)}`,
+      }),
+      atMost: z.number().optional(),
+      atLeast: z.number().optional(),
+    })
+    .refine(({ atMost, atLeast }) => atMost !== undefined || atLeast !== undefined, { error: 'needs atMost or atLeast' })
+    .refine(({ atMost = Infinity, atLeast = -Infinity }) => atLeast <= atMost, { error: 'atLeast is greater than atMost' })
+    .refine(({ figure, atMost = 0 }) => figure !== 'overall.errorRate' || (atMost >= 0 && atMost < 1), {
+      error: 'overall.errorRate is a fraction below 1: write 0.01 for 1%',
+    });
 
 /**
  * @param script the name of the script that is about to run, if any
+ * @param routes the names of the team's own routes in the mix
  * @throws CommandError with one line for each problem
  */
-export function readGoals(content: Uint8Array, file: string, script?: string): readonly Goal[] {
+export function readGoals(content: Uint8Array, file: string, script?: string, routes: readonly string[] = []): readonly Goal[] {
   const GoalsFile = z
     .strictObject({
       /** The names of other scripts that share this file. */
       scripts: z.array(name).default([]),
-      goals: z.array(GoalEntry).min(1),
+      goals: z.array(goalEntry([...FIGURE_NAMES, ...routeFigureNames(routes)])).min(1),
     })
     .superRefine(({ scripts, goals }, context) => {
       const known = [...DRILL_NAMES, 'capacity', ...(script === undefined ? [] : [script]), ...scripts];

@@ -10,6 +10,7 @@ import type { Stall } from '../load/stall-detector.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
 import { overallFigures } from './overall-figures.js';
+import { routeFigures } from './route-figures.js';
 import { isOperatorFault } from './observability.js';
 import { longestDarkMs, slowestMs } from './waiting.js';
 import { backWithinMs, windowsOf, worstWindowMs, type Window } from './windows.js';
@@ -102,6 +103,7 @@ function figuresIn(evidence: Evidence, { samples, stalls, baselineStalls }: View
     operations: counted.length,
     'operations.failed': failedIn(counted),
     ...overallFigures([...devices, ...survivors], stalls),
+    ...routeFigures(Object.keys(plan.routes ?? {}), [...devices, ...survivors], stalls),
     'device.operations': devices.length,
     'device.failed': failedIn(devices),
     'device.slowestMs': slowestMs(devices, stalls),

@@ -76,7 +76,7 @@ export const appliesTo = ({ drills, except }: Goal, drill: string): boolean =>
 /** Returns the number of operations below which a goal cannot pass. An error rate of 1 in n needs n operations. */
 export function samplesNeededBy({ figure, atMost }: Goal): number {
   const toResolve = figure === 'overall.errorRate' && atMost ? Math.ceil(1 / atMost) : 0;
-  return Math.max(LEAST_SAMPLES[figure] ?? 0, toResolve);
+  return Math.max(LEAST_SAMPLES[figure.replace(/^route\.[^.]+/, 'overall')] ?? 0, toResolve);
 }
 
 export function judgeGoals(drill: string, figures: Figures, goals: readonly Goal[], bounds: Bounds = {}): Judged[] {

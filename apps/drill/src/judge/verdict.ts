@@ -58,6 +58,8 @@ export interface FailureCount {
 
 /** Tolerance for a step that ends at the same time as the load, since the two use separate timers. */
 const TIMERS_APART_MS = 500;
+/** The fraction of its step for which an operator's fault must have been active. */
+const ACTIVE_SHARE_MIN = 0.1;
 const VIOLATIONS_KEPT = 50;
 const FAILURES_SHOWN = 40;
 const SLOWEST_SHOWN = 10;
@@ -89,7 +91,7 @@ export function judge(evidence: Evidence): Verdict {
     'reads.one.stale': stale.get('ONE')?.stale ?? 0,
     'reads.one.staleShare': share(stale.get('ONE')?.stale, stale.get('ONE')?.reads),
     'reads.one.worstMs': stale.get('ONE')?.worstMs ?? 0,
-    'home.degraded': counted.filter(({ degraded }) => degraded).length,
+    'home.degraded': counted.filter(({ kind, degraded }) => kind === 'home' && degraded).length,
     'generator.unmeasuredShare': unmeasuredShare(run.stalls, run.startMs + 1_000 * script.warmUpS, run.startMs + plan.durationMs),
     'generator.busyShare': run.busyShare,
     'undo.failures': evidence.notUndone.length,
@@ -206,7 +208,7 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
   const { run, zones, nodes, history, plan } = evidence;
   const planned = Object.entries(plan.mix)
     .filter(([, weight]) => weight > 0)
-    .map(([kind]) => kind);
+    .map(([kind]) => (Object.hasOwn(plan.routes ?? {}, kind) ? `route:${kind}` : kind));
   for (const kind of planned)
     if (!run.samples.some((sample) => sample.kind === kind && sample.ok)) faults.push(`no ${kind} succeeded`);
   for (const [gateway, zone] of zones.entries())
@@ -216,7 +218,7 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
   for (const node of nodes) if (!served.has(node)) faults.push(`no request was coordinated by ${node}`);
   // The session rules apply only to operations that carried a token.
   for (const isRead of [true, false]) {
-    const isPlanned = planned.some((kind) => kind !== 'home' && (kind === 'list') === isRead);
+    const isPlanned = planned.some((kind) => (isRead ? ['list'] : ['add', 'remove', 'move']).includes(kind));
     if (isPlanned && !history.some(({ kind, keptToken }) => keptToken && (kind === 'read') === isRead))
       faults.push(`no ${isRead ? 'read' : 'write'} returned a Session-Token`);
   }
@@ -227,11 +229,12 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
   for (const { what, healMs } of evidence.spans)
     if (healMs > loadedUntilMs + TIMERS_APART_MS)
       faults.push(`${what}: the load ended before the fault did; use a longer --duration, or durationS in a script`);
-  for (const { fault, what, startMs, inForceMs, callsHit } of evidence.spans) {
+  for (const { fault, what, inForceMs, healMs, callsHit } of evidence.spans) {
     if (callsHit === 0) faults.push(`${what}: the fault hit no call; add a route that uses the service to --mix`);
-    const forS = evidence.script.steps.find((step) => step.fault === fault)?.forS ?? Infinity;
-    if (fault.kind === 'exec' && inForceMs - startMs >= 1_000 * forS)
-      faults.push(`${what}: the run command took the whole step; use a longer forS`);
+    if (fault.kind !== 'exec' && fault.kind !== 'external') continue;
+    const forS = evidence.script.steps.find((step) => step.fault === fault)?.forS ?? 0;
+    if (evidence.stopReason === undefined && healMs - inForceMs < ACTIVE_SHARE_MIN * 1_000 * forS)
+      faults.push(`${what}: the fault started too late, after a slow command or an earlier recovery; use a longer forS`);
   }
   for (const name of new Set(evidence.lapsed))
     faults.push(`a fault ended too early at ${name}: the process restarted, or its lease was not renewed in time`);

@@ -2,10 +2,15 @@ import { HistoryRecorder } from '@app/history';
 import { SimClock } from '@app/time';
 import { describe, expect, it } from 'vitest';
 import { answer, list, lost, problem, refused, ScriptedHttp, type Scripted } from '../testing/scripted-http.js';
-import { DEFAULT_PATIENCE, Device, type Action, type DeviceProfile } from './device.js';
+import type { Action } from './action.js';
+import { DEFAULT_PATIENCE, Device, type DeviceProfile } from './device.js';
 import type { ClaimedAnswer, Sample } from './sample.js';
 
-function scene(script: (gateway: number, attempt: number) => Scripted, profile: Partial<DeviceProfile> = {}) {
+function scene(
+  script: (gateway: number, attempt: number) => Scripted,
+  profile: Partial<DeviceProfile> = {},
+  tracePrefix?: string,
+) {
   const clock = new SimClock();
   const http = new ScriptedHttp(clock, (gateway) => script(gateway, http.sent.length));
   const recorder = new HistoryRecorder(() => clock.monotonicMs());
@@ -22,7 +27,7 @@ function scene(script: (gateway: number, attempt: number) => Scripted, profile: 
       home: 0,
       ...profile,
     },
-    { http, clock, recorder, gateways: 3, patience: DEFAULT_PATIENCE, onClaim: (claim) => claims.push(claim) },
+    { http, clock, recorder, gateways: 3, patience: DEFAULT_PATIENCE, tracePrefix, onClaim: (claim) => claims.push(claim) },
   );
   const perform = (action: Action, dueMs = clock.monotonicMs()): Sample => {
     let sample: Sample | null = null;
@@ -203,4 +208,31 @@ describe('the recorded history', () => {
     expect(http.sent[0]!.request.headers['consistency']).toBe('quorum, one');
     expect(recorder.operations).toMatchObject([{ kind: 'read', level: 'ONE', films: ['x', 'y'], outcome: 'acknowledged' }]);
   });
+});
+
+describe("a team's own route", () => {
+  const route = { method: 'POST', path: '/v1/users/{user}/seen/{film}', body: '{"id":"{film}"}', okStatuses: [409] } as const;
+  const SEEN: Action = { kind: 'route:seen', route: { ...route, okStatuses: [...route.okStatuses] }, film: 'x' };
+
+  it('is sent for the user and film, and stays out of the history, the claims and the session', () => {
+    const headers = { 'session-token': 's', 'consistency-achieved': 'level=one' };
+    const { http, perform, recorded, claims, device } = scene(() => answer(200, { headers }), { keepsToken: true });
+    expect(perform(SEEN)).toMatchObject({ kind: 'route:seen', ok: true, degraded: false });
+    expect(http.sent[0]!.request).toEqual({ method: 'POST', path: '/v1/users/ann/seen/x', headers: {}, body: '{"id":"x"}' });
+    expect([recorded(), claims, device.token]).toEqual([[], [], null]);
+  });
+
+  it.each([
+    [answer(200, { body: '{"rows":[{"degraded":true}]}' }), { ok: true, degraded: true }],
+    [problem(409, 'REQUEST_CONFLICT'), { ok: true, degraded: false }],
+    [problem(404, 'ROUTE_UNKNOWN'), { ok: false, status: 404, code: 'ROUTE_UNKNOWN' }],
+  ])('is judged by its response: %#', (response, sample) => expect(scene(() => response).perform(SEEN)).toMatchObject(sample));
+});
+
+it('with a trace prefix, each request has a new trace id that starts with it', () => {
+  const { http, perform } = scene(() => list(), {}, '0123456789abcdef');
+  for (const action of [ADD, { kind: 'home' } as const]) perform(action);
+  const parents = http.sent.map(({ request }) => request.headers['traceparent']);
+  const valid = expect.stringMatching(/^00-0123456789abcdef[0-9a-f]{16}-[0-9a-f]{16}-00$/);
+  expect([parents, new Set(parents).size]).toEqual([[valid, valid], 2]);
 });

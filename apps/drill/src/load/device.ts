@@ -24,6 +24,7 @@ import {
 } from '@app/client/core';
 import type { HistoryRecorder, Level, Operation } from '@app/history';
 import type { Clock } from '@app/time';
+import { type Action, isDegraded, isExpectedError, isRead, levelOf, requestOf } from './action.js';
 import { type Attempt, type ClaimedAnswer, type DeviceKind, type Sample, TRAIL_FROM_MS } from './sample.js';
 
 export interface PatiencePolicy {
@@ -46,6 +47,7 @@ export interface DeviceEnvironment {
   readonly recorder: HistoryRecorder;
   readonly gateways: number;
   readonly patience: PatiencePolicy;
+  readonly tracePrefix?: string | undefined;
   readonly onClaim: (answer: ClaimedAnswer) => void;
 }
 
@@ -61,13 +63,6 @@ export interface DeviceProfile {
   readonly home: number;
 }
 
-export type Action =
-  | { readonly kind: 'add' | 'remove' | 'move'; readonly film: string }
-  | { readonly kind: 'list' }
-  | { readonly kind: 'home' };
-
-/** Page size. Every list of a drill fits into one page. */
-export const PAGE = 500;
 const FILM_ID = /"filmId":"([^"]+)"/g;
 
 export class Device {
@@ -159,9 +154,13 @@ class OperationRun {
   }
 
   #nextRequest(): HttpRequest {
-    const { token, profile } = this.device;
+    const { token, profile, environment } = this.device;
     if (!this.#isRead && this.#record === null) this.#record = this.#beginRecord();
-    return requestOf(this.action, profile, token, this.#call.retryToken);
+    return requestOf(this.action, profile, {
+      session: token,
+      retry: this.#call.retryToken,
+      tracePrefix: environment.tracePrefix,
+    });
   }
 
   #handleResult(result: HttpResult, { next, mayHaveApplied, code }: Verdict, { gateway, sentMs }: SentAttempt): void {
@@ -176,6 +175,8 @@ class OperationRun {
   }
 
   #succeed({ headers, body }: HttpAnswer, gateway: number, sentMs: number): void {
+    // The drill does not know which consistency a team's own route should have.
+    if ('route' in this.action) return;
     const { profile, environment } = this.device;
     const achieved = headers['consistency-achieved'] ?? '';
     const given = headers['session-token'];
@@ -214,8 +215,7 @@ class OperationRun {
     }
     const { profile, environment } = this.device;
     const endMs = environment.clock.monotonicMs();
-    // ITEM_NOT_FOUND is a correct response to a move, because the film may not be in the list.
-    const ok = answer !== null || (this.action.kind === 'move' && this.#code === 'ITEM_NOT_FOUND');
+    const ok = answer !== null || isExpectedError(this.action, this.#status, this.#code);
     this.done({
       kind: this.action.kind,
       device: profile.kind,
@@ -238,11 +238,11 @@ class OperationRun {
 
   #beginRecord(): Operation | null {
     const { profile } = this.device;
-    const { kind } = this.action;
-    if (kind === 'home') return null;
+    const { action } = this;
+    if ('route' in action || action.kind === 'home') return null;
     const base = { session: profile.name, user: profile.user };
-    if (kind === 'list') return this.#recorder.beginRead({ ...base, level: profile.readLevel });
-    return this.#recorder.beginWrite({ ...base, level: profile.writeLevel, kind, film: this.action.film });
+    if (!('film' in action)) return this.#recorder.beginRead({ ...base, level: profile.readLevel });
+    return this.#recorder.beginWrite({ ...base, level: profile.writeLevel, kind: action.kind, film: action.film });
   }
 
   get #recorder(): HistoryRecorder {
@@ -250,13 +250,8 @@ class OperationRun {
   }
 
   get #isRead(): boolean {
-    return this.action.kind === 'list' || this.action.kind === 'home';
+    return isRead(this.action);
   }
-}
-
-function levelOf({ kind }: Action, { readLevel, writeLevel, fallback }: DeviceProfile): string {
-  if (kind !== 'list' && kind !== 'home') return writeLevel;
-  return fallback === null ? readLevel : `${readLevel}, ${fallback}`;
 }
 
 function describeResult(result: HttpResult): string {
@@ -266,29 +261,5 @@ function describeResult(result: HttpResult): string {
   return status < 400 ? String(status) : `${status} ${codeIn(body) ?? ''}`.trim();
 }
 
-function requestOf(action: Action, profile: DeviceProfile, token: string | null, retryToken: string | null): HttpRequest {
-  const { user, name } = profile;
-  const list = `/v1/users/${user}/favorites`;
-  const headers = {
-    consistency: levelOf(action, profile).toLowerCase(),
-    ...(token !== null && { 'session-token': token }),
-    ...(retryToken !== null && { 'retry-token': retryToken }),
-  };
-  switch (action.kind) {
-    case 'list':
-      return { method: 'GET', path: `${list}?limit=${PAGE}`, headers };
-    case 'home':
-      return { method: 'GET', path: `/v1/users/${user}/home?rows=3&columns=10`, headers };
-    case 'add':
-      return { method: 'PUT', path: `${list}/${action.film}`, headers, body: JSON.stringify({ device: name }) };
-    case 'remove':
-      return { method: 'DELETE', path: `${list}/${action.film}`, headers };
-    case 'move':
-      return { method: 'PATCH', path: `${list}/${action.film}`, headers, body: '{"position":"first"}' };
-  }
-}
-
 /** Returns the film ids in order. Uses a regular expression, because parsing the JSON would cost the generator too much CPU. */
 export const filmsIn = (body: string): string[] => Array.from(body.matchAll(FILM_ID), ([, film]) => film!);
-
-const isDegraded = ({ kind }: Action, body: string): boolean => kind === 'home' && /"degraded":\[[^\]]/.test(body);

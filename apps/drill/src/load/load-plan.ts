@@ -2,6 +2,7 @@
 import type { ArrivalPlan } from './arrivals.js';
 import type { PatiencePolicy } from './device.js';
 import type { Gateways } from './node-http.js';
+import type { OwnRoutes } from './own-routes.js';
 
 export interface Mix {
   /** Relative weights of the operations. A weight of 0 disables the operation. */
@@ -10,6 +11,8 @@ export interface Mix {
   readonly remove: number;
   readonly move: number;
   readonly home: number;
+  /** A team's own routes, by name. */
+  readonly [route: string]: number;
 }
 
 export const DEFAULT_MIX: Mix = { list: 60, add: 20, remove: 12, move: 3, home: 5 };
@@ -33,6 +36,8 @@ export interface LoadPlan extends ArrivalPlan {
   /** Initial number of films per list. The size stays roughly constant during the run. */
   readonly listSize: number;
   readonly mix: Mix;
+  /** The team's own routes that the mix includes. */
+  readonly routes?: OwnRoutes;
   /** Fraction of requests that come from devices that fail over. The rest come from single-zone clients. */
   readonly roamingShare: number;
   /** Fraction of a roaming device's adds that it immediately reads back through the next zone. */

@@ -4,9 +4,10 @@
  */
 import type { Level } from '@app/history';
 import type { SeededRandom } from '@app/time';
-import { type Action, Device, type DeviceProfile, type DeviceEnvironment, PAGE } from './device.js';
+import { type Action, PAGE } from './action.js';
+import { Device, type DeviceProfile, type DeviceEnvironment } from './device.js';
 import { LINEARIZABLE_FILMS, LINEARIZABLE_SHARE, LINEARIZABLE_USERS, type LoadPlan, type Mix } from './load-plan.js';
-import type { DeviceKind, OperationKind } from './sample.js';
+import type { DeviceKind } from './sample.js';
 import { Zipf } from './zipf.js';
 
 /** Fraction of adds whose film is never removed, so that a lost add is still detectable at the end. */
@@ -96,8 +97,11 @@ export class Population {
 
   #action(user: string, isLinearizable: boolean): Action {
     const { plan, random } = this;
-    const kind = weightedKind(isLinearizable ? { ...plan.mix, move: 0, home: 0 } : plan.mix, random);
+    const { list, add, remove } = plan.mix;
+    const kind = weightedKind(isLinearizable ? { list, add, remove, move: 0, home: 0 } : plan.mix, random);
     if (kind === 'list' || kind === 'home') return { kind };
+    if (kind !== 'add' && kind !== 'remove' && kind !== 'move')
+      return { kind: `route:${kind}`, route: plan.routes![kind]!, film: filmName(plan, random.below(2 * plan.listSize)) };
     if (kind === 'add' && !isLinearizable && random.fraction() < KEPT_SHARE) {
       const kept = this.#kept.get(user) ?? 0;
       // Leave room for the other films, so that the list still fits in one page.
@@ -130,7 +134,7 @@ function weighted<T extends { readonly weight: number }>(items: readonly T[], ra
   return items.find(({ weight }) => (left -= weight) < 0) ?? items[0]!;
 }
 
-function weightedKind(mix: Mix, random: SeededRandom): OperationKind {
-  const kinds = (Object.entries(mix) as [OperationKind, number][]).map(([kind, weight]) => ({ kind, weight }));
+function weightedKind(mix: Mix, random: SeededRandom): string {
+  const kinds = Object.entries(mix).map(([kind, weight]) => ({ kind, weight }));
   return weighted(kinds, random).kind;
 }

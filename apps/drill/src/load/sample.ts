@@ -1,7 +1,7 @@
 /** The generator's raw measurements. Times are in ms on the machine's monotonic clock. */
 import type { Level } from '@app/history';
 
-export type OperationKind = 'add' | 'remove' | 'move' | 'list' | 'home';
+export type OperationKind = 'add' | 'remove' | 'move' | 'list' | 'home' | `route:${string}`;
 /** A `roaming` device fails over to other zones. A `zone` client uses only the gateway of its own zone. */
 export type DeviceKind = 'roaming' | 'zone';
 

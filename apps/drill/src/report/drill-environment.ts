@@ -12,7 +12,7 @@ export type DrillEnvironment = ReturnType<typeof environmentOf>;
 export function environmentOf({ about, zones, processes }: TestedCluster, options: DrillOptions) {
   const stores = processes.filter(({ role }) => role === 'store').length;
   const layout = stores > 0 && { zones: zones.length, nodesPerZone: Math.ceil(stores / zones.length) };
-  const files = [options.script, options.slo].flatMap((file) =>
+  const files = [options.script, options.slo, options.routes].flatMap((file) =>
     file === undefined
       ? []
       : [[path.basename(file), file === options.script ? scriptText(file) : readUserFile(file).toString()] as const],

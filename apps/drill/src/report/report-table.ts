@@ -1,5 +1,6 @@
 /** Formats a report for the terminal: goals, key measurements, failures and coverage gaps. */
 import { tableOf } from '@app/terminal';
+import { isRouteFigure } from '../judge/route-figures.js';
 import { isPromise, type Judged } from '../judge/slo.js';
 import type { DrillReport, OtherLoad } from './drill-report.js';
 
@@ -22,6 +23,7 @@ export const KEY_FIGURES = [
   'faultyZone.servedShare',
   'reads.one.stale',
   'divergence.settledAfterMs',
+  'volumes.fallbacks',
   'volumes.hedges',
   'volumes.failovers',
   'volumes.hintsStored',
@@ -66,7 +68,9 @@ export function answerTexts({ answers: { promises: kept, service }, goals, figur
 export function linesOf(report: DrillReport): string[] {
   const { drill, outcome, goals, figures, violations, faultsOfTheDrill, failures, operations } = report;
   const { promises, service } = answerTexts(report);
-  const shown = KEY_FIGURES.flatMap((name) => (name in figures ? [[name, numberText(figures[name]!)]] : []));
+  const shown = [...KEY_FIGURES, ...Object.keys(figures).filter(isRouteFigure)].flatMap((name) =>
+    name in figures ? [[name, numberText(figures[name]!)]] : [],
+  );
   const failed = failures.slice(0, 12).map(({ who, kind, said, count }) => [String(count), who, kind, said]);
   const notable = operations.slice(0, 12).map(({ who, kind, level, dueS, tookMs, ok, trail }) => {
     return [`at ${dueS.toFixed(1)} s`, who, kind, level, `${ok ? 'succeeded' : 'failed'} after ${tookMs} ms:`, trail.join(', ')];

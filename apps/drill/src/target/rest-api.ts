@@ -1,7 +1,7 @@
 /** Checks that the drill can use the REST API, and reads what the API offers. These requests change nothing. */
 import { codeIn, type HttpAnswer } from '@app/client/core';
 import { CommandError } from '@app/terminal';
-import { PAGE } from '../load/device.js';
+import { PAGE } from '../load/action.js';
 import { isMadeUpFilm } from '../load/population.js';
 import { requestOnce } from './entrance.js';
 import { newUserPrefix } from './test-users.js';

@@ -6,6 +6,7 @@ export type Volumes = Readonly<ReturnType<typeof volumesIn>>;
 type Counts = ReadonlyMap<string, Volumes>;
 
 interface AdminState {
+  readonly services?: readonly { readonly fallbacks: number }[] | undefined;
   readonly store?: Partial<Record<'attempts' | 'hints' | 'antiEntropy', Readonly<Record<string, number>>>>;
 }
 
@@ -13,13 +14,19 @@ interface AdminState {
 export async function volumesOf(cluster: ClusterConnection, known: readonly ProcessRecord[]): Promise<Counts> {
   const now = cluster.dataDirectory === null ? known : (await cluster.status()).processes;
   const processes = now.filter(({ role, adminPort }) => role !== 'round-robin' && adminPort !== null);
-  const states = await Promise.all(processes.map((process) => tryAdmin<AdminState>(cluster, process, 'state')));
+  const states = await Promise.all(processes.map((process) => stateOf(cluster, process)));
   return new Map(
     processes.flatMap(({ name, pid }, at) => (states[at] ? [[`${name}/${pid}`, volumesIn(states[at])] as const] : [])),
   );
 }
 
-const volumesIn = ({ store }: AdminState) => ({
+async function stateOf(cluster: ClusterConnection, process: ProcessRecord): Promise<AdminState | null> {
+  const state = await tryAdmin<AdminState>(cluster, process, 'state');
+  if (state === null || process.role !== 'gateway') return state;
+  return { ...state, services: (await tryAdmin<AdminState>(cluster, process, 'services'))?.services };
+}
+
+const volumesIn = ({ store, services = [] }: AdminState) => ({
   storeRequests: store?.attempts?.requests ?? 0,
   attempts: store?.attempts?.attempts ?? 0,
   failovers: store?.attempts?.failovers ?? 0,
@@ -28,6 +35,7 @@ const volumesIn = ({ store }: AdminState) => ({
   hintsReplayed: store?.hints?.replayed ?? 0,
   hintsDropped: store?.hints?.dropped ?? 0,
   rowsRepaired: store?.antiEntropy?.rowsRepaired ?? 0,
+  fallbacks: services.reduce((sum, { fallbacks }) => sum + fallbacks, 0),
 });
 
 /** Returns the work done between two readings. The counts of a killed process are lost. */

@@ -1,0 +1,66 @@
+/** The operations of the load: their requests, and what their responses mean. */
+import { randomBytes } from 'node:crypto';
+import type { HttpRequest } from '@app/client/core';
+import type { DeviceProfile } from './device.js';
+import { filledIn, isDegradedResponse, type OwnRoute } from './own-routes.js';
+
+export type Action =
+  | { readonly kind: 'add' | 'remove' | 'move'; readonly film: string }
+  | { readonly kind: 'list' | 'home' }
+  | { readonly kind: `route:${string}`; readonly route: OwnRoute; readonly film: string };
+
+/** Page size. Every list of a drill fits into one page. */
+export const PAGE = 500;
+
+export const isRead = (action: Action): boolean =>
+  'route' in action ? action.route.method === 'GET' : action.kind === 'list' || action.kind === 'home';
+
+/** Returns the level that a request asks for, such as "QUORUM, ONE". A team's own route uses its default. */
+export function levelOf(action: Action, { readLevel, writeLevel, fallback }: DeviceProfile): string {
+  if ('route' in action) return 'default';
+  if (!isRead(action)) return writeLevel;
+  return fallback === null ? readLevel : `${readLevel}, ${fallback}`;
+}
+
+export interface RequestTokens {
+  readonly session: string | null;
+  readonly retry: string | null;
+  /** The first 16 hex digits of the trace id. */
+  readonly tracePrefix: string | undefined;
+}
+
+export function requestOf(action: Action, profile: DeviceProfile, { session, retry, tracePrefix }: RequestTokens): HttpRequest {
+  const { user, name } = profile;
+  const headers: Record<string, string> = {};
+  if (retry !== null) headers['retry-token'] = retry;
+  if (tracePrefix !== undefined) headers['traceparent'] = `00-${tracePrefix}${randomHex()}-${randomHex()}-00`;
+  if ('route' in action) {
+    const { method, path, body } = action.route;
+    const filled = (template: string): string => filledIn(template, user, action.film);
+    return { method, path: filled(path), headers, ...(body !== undefined && { body: filled(body) }) };
+  }
+  headers['consistency'] = levelOf(action, profile).toLowerCase();
+  if (session !== null) headers['session-token'] = session;
+  const list = `/v1/users/${user}/favorites`;
+  switch (action.kind) {
+    case 'list':
+      return { method: 'GET', path: `${list}?limit=${PAGE}`, headers };
+    case 'home':
+      return { method: 'GET', path: `/v1/users/${user}/home?rows=3&columns=10`, headers };
+    case 'add':
+      return { method: 'PUT', path: `${list}/${action.film}`, headers, body: JSON.stringify({ device: name }) };
+    case 'remove':
+      return { method: 'DELETE', path: `${list}/${action.film}`, headers };
+    case 'move':
+      return { method: 'PATCH', path: `${list}/${action.film}`, headers, body: '{"position":"first"}' };
+  }
+}
+
+const randomHex = (): string => randomBytes(8).toString('hex');
+
+/** Whether an error response is a correct one. A move can fail, because the film may not be in the list. */
+export const isExpectedError = (action: Action, status: number | null, code: string | null): boolean =>
+  'route' in action ? action.route.okStatuses.includes(status ?? 0) : action.kind === 'move' && code === 'ITEM_NOT_FOUND';
+
+export const isDegraded = (action: Action, body: string): boolean =>
+  'route' in action ? isDegradedResponse(action.route, body) : action.kind === 'home' && /"degraded":\[[^\]]/.test(body);

@@ -1,0 +1,83 @@
+/**
+ * A team's own routes, which `--routes` declares and `--mix` includes by name. They are measured, but not part of the history.
+ *
+ *     {"routes": {"similar": {"path": "/v1/users/{user}/similar/{film}"}}}
+ */
+import { z } from 'zod';
+import { CommandError } from '@app/terminal';
+import { parseJsonFile, readUserFile } from '../json-file.js';
+import { suggestion } from '../suggestion.js';
+import { DEFAULT_MIX, type Mix } from './load-plan.js';
+
+const BODY_MAX_CHARACTERS = 64 * 1_024;
+const BUILT_IN = Object.keys(DEFAULT_MIX);
+
+const Route = z
+  .strictObject({
+    method: z
+      .string()
+      .toUpperCase()
+      .pipe(z.enum(['GET', 'POST', 'PUT', 'PATCH', 'DELETE']))
+      .default('GET'),
+    path: z
+      .string()
+      .max(2_000)
+      .regex(/^\/[^#]*$/, { error: 'expected a path such as /v1/users/{user}/similar/{film}, without a host or a fragment' })
+      .refine((path) => !/[{}]|\/:\w/.test(path.replaceAll(/\{(user|film)\}/g, '')), {
+        error: 'the only placeholders are {user} and {film}',
+      })
+      .transform((path) => path.toWellFormed().replaceAll(/[^!-~]+/g, encodeURIComponent)),
+    body: z
+      .json()
+      .transform((body) => JSON.stringify(body))
+      .refine((body) => body.length <= BODY_MAX_CHARACTERS, { error: `is longer than ${BODY_MAX_CHARACTERS} characters` })
+      .optional(),
+    /** Statuses that count as a success, besides 2xx. */
+    okStatuses: z.array(z.int().min(300).max(499)).default([]),
+    /** Text that marks a degraded response, if the route has no field `degraded`. */
+    degradedIf: z.string().min(1).optional(),
+  })
+  .refine(({ method, body }) => method !== 'GET' || body === undefined, { path: ['body'], error: 'a GET has no body' })
+  .refine(({ method, path }) => method === 'GET' || !/^\/v1\/users\/\{user\}(\/favorites\b|\/?$)/.test(path), {
+    path: ['path'],
+    error: 'changes the favorites that the drill checks: use add, remove or move in --mix',
+  });
+export type OwnRoute = z.output<typeof Route>;
+export type OwnRoutes = Readonly<Record<string, OwnRoute>>;
+
+const RoutesFile = z.strictObject({ routes: z.record(z.string(), Route) }).superRefine(({ routes }, context) => {
+  for (const name of Object.keys(routes)) {
+    const reject = (message: string): void => context.addIssue({ code: 'custom', path: ['routes', name], message });
+    if (BUILT_IN.includes(name)) reject('is the name of a built-in operation');
+    else if (!/^[a-z][a-z0-9-]{0,40}$/.test(name)) reject('expected a name of lowercase letters, digits and hyphens');
+  }
+});
+
+/**
+ * Returns the routes that the mix includes.
+ * @throws CommandError if the file is invalid, or if it does not match the mix
+ */
+export function routesOf({ routes: file, mix }: { readonly routes?: string; readonly mix: Mix }): OwnRoutes {
+  const declared = file === undefined ? {} : parseJsonFile(readUserFile(file), file, RoutesFile).routes;
+  const known = [...BUILT_IN, ...Object.keys(declared)];
+  const unknown = Object.keys(mix).find((name) => !known.includes(name));
+  if (unknown !== undefined) {
+    const hint = file === undefined ? ' (declare your own routes with --routes FILE)' : '';
+    throw new CommandError(`--mix has the unknown operation ${JSON.stringify(unknown)}: ${suggestion(unknown, known)}${hint}`);
+  }
+  const included = Object.entries(declared).filter(([name]) => (mix[name] ?? 0) > 0);
+  if (file !== undefined && included.length === 0)
+    throw new CommandError(
+      `--mix includes no route of ${file}: name one, as in --mix list=60,add=20,${known[BUILT_IN.length] ?? 'NAME'}=20`,
+    );
+  return Object.fromEntries(included);
+}
+
+/** Replaces the placeholders. Ids need no escaping, either in a URL or in JSON. */
+export const filledIn = (template: string, user: string, film: string): string =>
+  template.replaceAll(/\{(user|film)\}/g, (_, name) => (name === 'user' ? user : film));
+
+const DEGRADED = /"degraded":\s*(true|\[\s*[^\s\]])/;
+
+export const isDegradedResponse = ({ degradedIf }: OwnRoute, body: string): boolean =>
+  degradedIf === undefined ? DEGRADED.test(body) : body.includes(degradedIf);
