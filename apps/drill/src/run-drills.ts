@@ -3,6 +3,8 @@ import path from 'node:path';
 import type { Environment } from '@app/environment';
 import { onStopSignals } from '@app/runtime';
 import { CommandError, type Output } from '@app/terminal';
+import type { CiResults } from './ci/ci-files.js';
+import { suiteOfDrill } from './ci/drill-suite.js';
 import { addTestUsers, removeTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { runDrill } from './drill.js';
@@ -19,6 +21,7 @@ import { expectedDurationS, planLoad, setUpRateOf } from './plan-load.js';
 import { pushFigures } from './push-figures.js';
 import { environmentOf } from './report/drill-environment.js';
 import { type DrillReport, reportOf } from './report/drill-report.js';
+import { repeatOf } from './report/repeat-command.js';
 import { reportName, writeReport } from './report/report-files.js';
 import { pageOf } from './report/report-page.js';
 import { linesOf, linesOfAll } from './report/report-table.js';
@@ -41,6 +44,7 @@ export interface DrillsOutcome {
 export async function runDrills(
   options: DrillOptions,
   { build, environment, output }: { readonly build: string; readonly environment: Environment; readonly output: Output },
+  ci: CiResults,
 ): Promise<DrillsOutcome> {
   const customScript = options.script === undefined ? null : readScript(readUserFile(options.script), options.script);
   const routes = Object.keys(routesOf(options));
@@ -62,6 +66,7 @@ export async function runDrills(
     if (!options.peak && customGoals?.every((goal) => !scripts.some(({ name }) => appliesTo(goal, name))))
       throw new CommandError(`${options.slo} has no goal for ${scripts.map(({ name }) => name).join(', ')}`);
     for (const script of scripts) await checkServiceFaults(script, tested);
+    ci.expect(scripts.map(({ name }) => name));
     const load = await planLoad(tested, options, ports);
     requireLastingToken(tested.access, expectedDurationS(scripts, load));
     const goals =
@@ -74,13 +79,14 @@ export async function runDrills(
     const reports: DrillReport[] = [];
     let page = '';
     for (const script of scripts) {
-      const conditions = environmentOf(tested, { ...options, rate: load.plan.ratePerS });
+      const conditions = await environmentOf(tested, build, repeatOf({ ...options, rate: load.plan.ratePerS }));
       const evidence = await runDrill(script, load, tested, options, ports);
       const verdict = judge(evidence);
       const judged = judgeGoals(script.name, verdict.figures, goals, verdict.bounds);
       const startedAtMs = Date.now() - (machineClock.monotonicMs() - evidence.run.startMs);
       const report = reportOf(evidence, verdict, judged, conditions, startedAtMs);
       reports.push(report);
+      ci.add(suiteOfDrill(report));
       linesOf(report).forEach(output.print);
       if (options.push !== undefined)
         await pushFigures(options.push, report).catch((error: Error) => output.warn(`could not push metrics: ${error.message}`));

@@ -11,8 +11,9 @@ import {
   PRODUCTION_DEFAULTS,
   runDrills,
   textOfMix,
+  withCiFiles,
 } from '@app/drill';
-import type { DrillName, Mix } from '@app/drill';
+import type { CiResults, DrillName, Mix } from '@app/drill';
 import { localPath } from '@app/environment';
 import { CommandError, type Output, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
@@ -75,6 +76,8 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
     .option('--duration <seconds>', 'duration of the fault', number('--duration', 1, 3_600))
     .option('--brief', 'shorten every phase')
     .option('--push <url>', 'send the measurements to this Prometheus Pushgateway', readPushUrl)
+    .option('--junit <file>', 'write the verdicts and goals to this file as JUnit XML', path('--junit'))
+    .option('--summary <file>', 'append a Markdown summary to this file, such as $GITHUB_STEP_SUMMARY', path('--summary'))
     .addOption(reportOption())
     .addOption(jsonOption())
     .hook('preSubcommand', (parent, subcommand) => {
@@ -82,20 +85,20 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
       if (early) throw new UsageError(`${early.long} cannot precede ${subcommand.name()}`);
     })
     .action((names, { json, ...options }) =>
-      carryOut(context, json, async (output) => {
+      carryOutForCi(context, json, options, (output, ci) => {
         const drills = names.map(readDrillName);
         if (drills.length > 1 && !options.all) throw new UsageError('to run several drills, add --all');
         if ([drills.length > 0 || options.all, options.script !== undefined, options.peak].filter(Boolean).length > 1)
           throw new UsageError('choose only one: a drill, --all, --script or --peak');
+        if ((options.peak || options.clean !== undefined) && (options.junit ?? options.summary) !== undefined)
+          throw new UsageError('--peak and --clean have no verdict for --junit or --summary');
         if (options.generators > options.users) throw new UsageError('--generators cannot exceed --users');
         if (
           options.clean !== undefined &&
           (drills.length > 0 || (options.context ?? options.data ?? options.target) === undefined)
         )
           throw new UsageError('--clean takes no drill, and needs --context, --data or --target');
-        const { exitCode, result } = await run({ ...DEFAULT_OPTIONS, ...options, drills }, { ...context, output });
-        context.exitCode = exitCode;
-        return result;
+        return run({ ...DEFAULT_OPTIONS, ...options, drills }, { ...context, output }, ci);
       }),
     );
   const subcommand = (name: string, description: string) =>
@@ -121,6 +124,20 @@ async function carryOut(context: Context, json: boolean | undefined, work: (outp
   } catch (error) {
     throw new UsageError(error instanceof CommandError ? error.message : ((error as Error).stack ?? String(error)));
   }
+}
+
+/** Like `carryOut`, for work that ends with a verdict. Writes the files for CI even if the work fails. */
+function carryOutForCi(
+  context: Context,
+  json: boolean | undefined,
+  files: Parameters<typeof withCiFiles>[0],
+  work: (output: Output, ci: CiResults) => ReturnType<typeof runDrills>,
+): Promise<void> {
+  return carryOut(context, json, async (output) => {
+    const { exitCode, result } = await withCiFiles(files, (ci) => work(output, ci));
+    context.exitCode = exitCode;
+    return result;
+  });
 }
 
 const ENGINES = ['triptych', 'cassandra'] as const;

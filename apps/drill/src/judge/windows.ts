@@ -27,14 +27,9 @@ export interface WindowPolicy {
   readonly fromMs: number;
   readonly toMs: number;
   readonly stalls: readonly Stall[];
-  /** Minimum number of arrivals in a window. Plots use 1, so that windows are not merged. */
-  readonly leastDue?: number;
 }
 
-export function windowsOf(
-  samples: readonly Timed[],
-  { originMs, fromMs, toMs, stalls, leastDue = LEAST_DUE }: WindowPolicy,
-): Window[] {
+export function windowsOf(samples: readonly Timed[], { originMs, fromMs, toMs, stalls }: WindowPolicy): Window[] {
   const first = Math.ceil((fromMs - originMs) / WINDOW_MS - 1e-9);
   const last = Math.floor((toMs - originMs) / WINDOW_MS + 1e-9);
   const cells: Timed[][] = Array.from({ length: Math.max(0, last - first) }, () => []);
@@ -44,7 +39,7 @@ export function windowsOf(
   let startMs = originMs + first * WINDOW_MS;
   for (const [index, cell] of cells.entries()) {
     for (const sample of cell) joined.push(sample);
-    if (joined.length < leastDue) continue;
+    if (joined.length < LEAST_DUE) continue;
     const endMs = originMs + (first + index + 1) * WINDOW_MS;
     windows.push(windowOf(joined, startMs, endMs, stalls));
     joined = [];

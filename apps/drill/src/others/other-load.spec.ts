@@ -83,7 +83,8 @@ describe('a report takes them in', () => {
     ]);
     expect(report.series.at(-1)).toMatchObject({
       population: 'k6.json',
-      points: expect.toSatisfy((points: unknown[]) => points.length === 200),
+      windowS: 2,
+      points: expect.toSatisfy((points: unknown[]) => points.length === 10),
     });
     expect(withOtherLoad(report, 'k6.json', requests)).toEqual(report);
   });

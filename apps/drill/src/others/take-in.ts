@@ -1,7 +1,7 @@
 /** Adds another load tool's results to the report of a drill that ran at the same time. */
 import { percentile } from '../load/live-figures.js';
 import type { DrillReport, OtherLoad } from '../report/drill-report.js';
-import { seriesOf } from '../report/drill-report.js';
+import { seriesOf } from '../report/series.js';
 import type { OtherRequest } from './load-results.js';
 
 /** Returns the start and end of a run in ms since the Unix epoch, or null if the report has no start time. */
@@ -21,13 +21,13 @@ export function withOtherLoad(report: DrillReport, name: string, requests: reado
   const faultToMs = run.fromMs + 1_000 * Math.max(...report.bands.map(({ toS }) => toS));
   const part = (when: string, isDuring: (startMs: number) => boolean): OtherLoad['parts'][number] => {
     const of = ofRun.filter(({ startMs }) => isDuring(startMs));
-    const latencies = of.map(({ startMs, endMs }) => endMs - startMs).sort((a, b) => a - b);
+    const latencies = of.flatMap(({ ok, startMs, endMs }) => (ok ? [endMs - startMs] : [])).sort((a, b) => a - b);
     return {
       when,
       requests: of.length,
       failed: of.filter(({ ok }) => !ok).length,
-      p50Ms: percentile(latencies, 50),
-      p99Ms: percentile(latencies, 99),
+      p50Ms: latencies.length === 0 ? null : percentile(latencies, 50),
+      p99Ms: latencies.length === 0 ? null : percentile(latencies, 99),
     };
   };
   const load: OtherLoad = {

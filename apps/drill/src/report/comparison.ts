@@ -2,7 +2,8 @@
 import { tableOf } from '@app/terminal';
 import type { StoredReport } from './report-files.js';
 import { KEY_FIGURES, numberText } from './report-table.js';
-import { documentOf, numberCell, plotsOf, table, textCell } from './report-page.js';
+import { documentOf, numberCell, table, textCell } from './report-page.js';
+import { plotsOf } from './run-plots.js';
 import { escaped } from './plot.js';
 
 export interface Comparison {
@@ -32,6 +33,7 @@ function comparisonOf(a: StoredReport, b: StoredReport): Comparison {
   const row = (name: string, left: string, right: string, times = ''): Row => ({ name, a: left, b: right, times });
   const conditions = [
     row('drill', a.drill, b.drill),
+    row('release', a.environment.testedRelease ?? 'unknown', b.environment.testedRelease ?? 'unknown'),
     row('commit', a.environment.commit, b.environment.commit),
     row('cluster', a.environment.cluster, b.environment.cluster),
     row('cores', String(a.environment.cpus), String(b.environment.cpus)),
@@ -69,9 +71,9 @@ export function comparisonPage(comparisons: readonly Comparison[]): string {
 function sectionOf({ drill, a, b, conditions, figures }: Comparison): string[] {
   const heads = ['', 'A', 'B', 'B / A'];
   const cells = (rows: readonly Row[]): string[][] =>
-    rows.map((one) => [textCell(one.name), numberCell(escaped(one.a)), numberCell(escaped(one.b)), numberCell(one.times)]);
+    rows.map((one) => [textCell(one.name), textCell(one.a), textCell(one.b), numberCell(one.times)]);
   const column = (name: string, report: StoredReport): string =>
-    `<div><h3>${name}: ${escaped(report.environment.date)}</h3>${plotsOf(report).join('')}</div>`;
+    `<div><h3>${name}: ${escaped(report.environment.date)}</h3>${plotsOf(report)}</div>`;
   return [
     `<h2>${escaped(drill)}</h2>`,
     ...(conditions.length === 0 ? [] : ['<h3>Different conditions</h3>', table(heads, cells(conditions))]),

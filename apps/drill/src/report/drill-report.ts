@@ -2,11 +2,9 @@
 import type { Evidence } from '../judge/evidence.js';
 import { isPromise, type Judged } from '../judge/slo.js';
 import type { Verdict } from '../judge/verdict.js';
-import { windowsOf, type Timed } from '../judge/windows.js';
-import type { Sample } from '../load/sample.js';
-import type { Stall } from '../load/stall-detector.js';
 import { type DrillScript, withoutArguments } from '../script/drill-script.js';
 import type { DrillEnvironment } from './drill-environment.js';
+import { allSeries, bandsOf, type FaultBand, type Period, type Series, stallsOf } from './series.js';
 
 export type Outcome = 'passed' | 'failed' | 'not measured';
 
@@ -36,8 +34,9 @@ export interface DrillReport extends Verdict {
     readonly peakPerS: number | null;
   };
   readonly goals: readonly Judged[];
-  /** The faults, with times in seconds from the start of the run. */
-  readonly bands: readonly { readonly what: string; readonly fromS: number; readonly toS: number }[];
+  readonly bands: readonly FaultBand[];
+  /** When the load generator stalled. Absent in reports from earlier releases. */
+  readonly stalls?: readonly Period[];
   readonly series: readonly Series[];
   /** Results of other load tools that ran at the same time. */
   readonly others?: readonly OtherLoad[];
@@ -50,20 +49,9 @@ export interface OtherLoad {
     readonly when: string;
     readonly requests: number;
     readonly failed: number;
-    readonly p50Ms: number;
-    readonly p99Ms: number;
-  }[];
-}
-
-export interface Series {
-  readonly population: string;
-  readonly points: readonly {
-    readonly s: number;
-    readonly due: number;
-    readonly failed: number;
-    readonly p50Ms: number;
-    readonly p99Ms: number;
-    readonly isMeasured: boolean;
+    /** Latencies of the successful requests. Null if there were none. */
+    readonly p50Ms: number | null;
+    readonly p99Ms: number | null;
   }[];
 }
 
@@ -75,12 +63,11 @@ export function reportOf(
   environment: DrillEnvironment,
   startedAtMs: number,
 ): DrillReport {
-  const { script, plan, run, spans } = evidence;
+  const { script, plan } = evidence;
   const answers = {
     ...answersOf(verdict.faultsOfTheDrill, goals),
     ...(verdict.stopReason !== undefined && { service: 'bad' as const }),
   };
-  const seconds = (ms: number): number => Math.round((ms - run.startMs) / 10) / 100;
   return {
     format: 1,
     drill: script.name,
@@ -101,7 +88,8 @@ export function reportOf(
     },
     goals,
     ...verdict,
-    bands: spans.map(({ what, startMs, healMs }) => ({ what, fromS: seconds(startMs), toS: seconds(healMs) })),
+    bands: bandsOf(evidence),
+    stalls: stallsOf(evidence),
     series: allSeries(evidence),
   };
 }
@@ -121,42 +109,4 @@ function answersOf(faultsOfTheDrill: readonly string[], goals: readonly Judged[]
 function outcomeOf({ promises, service }: Answers): Outcome {
   if (promises === 'broken' || service === 'bad') return 'failed';
   return promises === 'kept' && service === 'good' ? 'passed' : 'not measured';
-}
-
-function allSeries({ run, plan, zones }: Evidence): Series[] {
-  const span = { startMs: run.startMs, endMs: run.startMs + plan.durationMs, stalls: run.stalls };
-  const of = (population: string, isOne: (sample: Sample) => boolean): Series =>
-    seriesOf(population, run.samples.filter(isOne), span);
-  return [
-    of('devices that fail over', ({ device }) => device === 'roaming'),
-    ...(plan.isBalanced ? [] : zones).map((name, index) =>
-      of(`clients of ${name}`, ({ device, zone }) => device === 'zone' && zone === index),
-    ),
-  ];
-}
-
-export interface SeriesSpan {
-  readonly startMs: number;
-  readonly endMs: number;
-  readonly stalls: readonly Stall[];
-}
-
-/** Returns one point for each 100 ms window that had operations. */
-export function seriesOf(
-  population: string,
-  samples: readonly Timed[],
-  { startMs: originMs, endMs, stalls }: SeriesSpan,
-): Series {
-  const windows = windowsOf(samples, { originMs, fromMs: originMs, toMs: endMs, stalls, leastDue: 1 });
-  return {
-    population,
-    points: windows.map(({ startMs, due, succeeded, p50Ms, p99Ms, isMeasured }) => ({
-      s: Math.round(startMs - originMs) / 1_000,
-      due,
-      failed: due - succeeded,
-      p50Ms: Math.round(p50Ms * 10) / 10,
-      p99Ms: Math.round(p99Ms * 10) / 10,
-      isMeasured,
-    })),
-  };
 }

@@ -1,22 +1,31 @@
 /** Draws plots as HTML with inline SVG, coloured by CSS classes. No plotting library: the report is a single file that works offline. */
 
+/** A value that holds for a period. It is drawn as a step, because a slope would suggest values that were never measured. */
+export interface Step {
+  readonly from: number;
+  readonly to: number;
+  /** Null leaves a gap. */
+  readonly value: number | null;
+  /** What the reader sees when pointing at the step. */
+  readonly text: string;
+}
+
 export interface Line {
   readonly name: string;
-  /** Index of the colour, 0 to 5. */
-  readonly colour: number;
-  readonly points: readonly (readonly [x: number, y: number | null])[];
+  readonly steps: readonly Step[];
 }
 
 export interface Band {
+  readonly kind: 'warm-up' | 'fault' | 'recovery' | 'stall';
   readonly name: string;
   readonly from: number;
   readonly to: number;
 }
 
+/** Time runs from 0 to `to`, in seconds. */
 export interface Plot {
   readonly title: string;
   readonly unit: string;
-  readonly from: number;
   readonly to: number;
   readonly lines: readonly Line[];
   readonly bands: readonly Band[];
@@ -26,43 +35,63 @@ export interface Plot {
 /** The SVG stretches to the page width. Line widths do not scale and labels are HTML, so the plot stays legible on a phone. */
 const WIDTH = 1000;
 const HEIGHT = 200;
+const COLOURS = 6;
+const FAULTS_NAMED = 3;
 
-export function plotOf({ title, unit, from, to, lines, bands, isLogarithmic = false }: Plot): string {
-  const values = lines.flatMap(({ points }) => points.flatMap(([, y]) => (y === null ? [] : [y])));
+export function plotOf({ title, unit, to, lines, bands, isLogarithmic = false }: Plot): string {
+  const values = lines.flatMap(({ steps }) => steps.flatMap(({ value }) => value ?? []));
   const scale = scaleOf(values, isLogarithmic);
-  const share = (time: number): number => (time - from) / (to - from || 1);
-  const x = (time: number): number => share(time) * WIDTH;
+  const share = (time: number): number => Math.min(1, time / to);
   const y = (value: number): number => HEIGHT * (1 - scale.share(value));
+  const periods = bands.map(
+    ({ kind, from, to: end }) =>
+      `<div class="band ${kind}" style="left:${percent(share(from))};width:${percent(share(end) - share(from))}"></div>`,
+  );
   const drawing = [
-    ...bands.map(
-      ({ from: start, to: end }) =>
-        `<rect class="band" x="${px(x(start))}" y="0" width="${px(Math.max(1, x(end) - x(start)))}" height="${HEIGHT}"/>`,
-    ),
     ...scale.ticks.map((tick) => `<path class="grid" d="M0 ${px(y(tick))}H${WIDTH}"/>`),
-    ...lines.map(
-      ({ name, colour, points }) =>
-        `<path class="line c${colour}" d="${pathOf(points, x, y)}"><title>${escaped(name)}</title></path>`,
-    ),
+    // The first line is drawn last, so that no other line hides it.
+    ...lines
+      .map(({ steps }, index) => `<path class="line ${cssOf(index)}" d="${pathOf(steps, (time) => WIDTH * share(time), y)}"/>`)
+      .reverse(),
   ];
   const labels = [
     ...scale.ticks.map((tick) => `<span class="value" style="top:${percent(1 - scale.share(tick))}">${short(tick)}</span>`),
-    ...ticksOfTime(from, to).map((tick) => `<span class="time" style="left:${percent(share(tick))}">${tick} s</span>`),
-    ...labelledBands(bands).map(
-      ({ name, from: start }) => `<span class="what" style="left:${percent(share(start))}">${escaped(name)}</span>`,
+    ...ticksOfTime(to).map(
+      (tick, index) => `<span class="time${index % 2 === 0 ? '' : ' odd'}" style="left:${percent(share(tick))}">${tick} s</span>`,
     ),
   ];
-  const key = lines.map(({ name, colour }) => `<li class="c${colour}">${escaped(name)}</li>`);
+  const forScript = {
+    to,
+    lines: lines.map(({ name, steps }, index) => ({
+      name,
+      css: cssOf(index),
+      steps: steps.map((step) => [step.from, Number(step.to.toFixed(2)), step.text]),
+    })),
+    bands: bands.map((band) => [band.from, band.to, band.name]),
+  };
+  const data = JSON.stringify(forScript).replace(/[&<>']/g, escaped);
   return [
-    `<figure class="plot"><figcaption><b>${escaped(title)}</b>, ${escaped(unit)}</figcaption><ul class="key">${key.join('')}</ul><div class="area">`,
-    `<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" preserveAspectRatio="none" role="img" aria-label="${escaped(title)}">${drawing.join('')}</svg>${labels.join('')}</div></figure>`,
+    `<figure class="plot"><figcaption><b>${escaped(title)}</b>, ${escaped(unit)}</figcaption>`,
+    `<div class="area" tabindex="0" role="group" aria-label="${escaped(title)}; press the arrow keys for values" data-plot='${data}'>`,
+    `${periods.join('')}<div class="cursor"></div>`,
+    `<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" preserveAspectRatio="none" aria-hidden="true">${drawing.join('')}</svg>`,
+    `${labels.join('')}<div class="tip" role="status"></div></div></figure>`,
   ].join('');
 }
 
-const percent = (share: number): string => `${px(100 * share)}%`;
+/** Names each line, and each kind of band once. */
+export function legendOf(lines: readonly Line[], bands: readonly Band[]): string {
+  const ofLines = lines.map(({ name }, index) => `<li><i class="${cssOf(index)}">${escaped(name)}</i></li>`);
+  const ofBands = [...Map.groupBy(bands, ({ kind }) => kind)].map(([kind, ofKind]) => {
+    const names = [...new Set(ofKind.map(({ name }) => name))];
+    return `<li><span class="swatch ${kind}"></span>${escaped(names.length > FAULTS_NAMED ? 'faults' : names.join('; '))}</li>`;
+  });
+  return `<div class="key"><ul>${ofLines.join('')}</ul><ul>${ofBands.join('')}</ul></div>`;
+}
 
-/** A recurring fault is labelled only once. */
-const labelledBands = (bands: readonly Band[]): readonly Band[] =>
-  bands.filter(({ name }, index) => bands.findIndex((band) => band.name === name) === index);
+/** Lines are dashed once the colours repeat. */
+const cssOf = (index: number): string => `c${index % COLOURS}${index < COLOURS ? '' : ' dashed'}`;
+const percent = (share: number): string => `${Number((100 * share).toFixed(2))}%`;
 
 interface Scale {
   readonly ticks: readonly number[];
@@ -73,7 +102,7 @@ interface Scale {
 function scaleOf(values: readonly number[], isLogarithmic: boolean): Scale {
   const most = values.reduce((a, b) => Math.max(a, b), 1);
   if (!isLogarithmic) {
-    const step = niceStep(most / 4);
+    const step = niceStep(most / 5);
     const top = Math.ceil(most / step) * step;
     return {
       ticks: Array.from({ length: Math.round(top / step) + 1 }, (_, index) => index * step),
@@ -101,24 +130,18 @@ function niceStep(least: number): number {
   return [1, 2, 5, 10].map((factor) => factor * power).find((step) => step >= least)!;
 }
 
-function ticksOfTime(from: number, to: number): number[] {
-  const step = niceStep((to - from) / 12);
-  const first = Math.ceil(from / step) * step;
-  return Array.from(
-    { length: Math.floor((to - first) / step) + 1 },
-    (_, index) => Math.round((first + index * step) * 100) / 100,
-  );
+function ticksOfTime(to: number): number[] {
+  const step = niceStep(to / 12);
+  return Array.from({ length: Math.floor(to / step) + 1 }, (_, index) => Math.round(index * step * 100) / 100);
 }
 
-function pathOf(points: Line['points'], x: (time: number) => number, y: (value: number) => number): string {
-  let isPenDown = false;
+function pathOf(steps: readonly Step[], x: (time: number) => number, y: (value: number) => number): string {
   let path = '';
-  for (const [time, value] of points) {
-    if (value === null) isPenDown = false;
-    else {
-      path += `${isPenDown ? 'L' : 'M'}${px(x(time))} ${px(y(value))}`;
-      isPenDown = true;
-    }
+  let drawnUntil = -Infinity;
+  for (const { from, to, value } of steps) {
+    if (value === null) continue;
+    path += `${from - drawnUntil < 1e-6 ? 'V' : `M${px(x(from))} `}${px(y(value))}H${px(x(to))}`;
+    drawnUntil = to;
   }
   return path;
 }

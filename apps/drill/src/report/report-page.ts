@@ -1,23 +1,28 @@
 /** Renders the goals, measurements and plots of each drill as one self-contained HTML page. */
 import { PAGE_STYLE } from './page-style.js';
-import { escaped, plotOf, type Band, type Line } from './plot.js';
-import type { DrillReport, OtherLoad, Series } from './drill-report.js';
+import { escaped } from './plot.js';
+import { PLOT_SCRIPT } from './plot-script.js';
+import { plotsOf } from './run-plots.js';
+import { conditionsOf, type DrillEnvironment, releasesText } from './drill-environment.js';
+import { repeatText } from './repeat-command.js';
+import type { DrillReport, OtherLoad } from './drill-report.js';
 import { answerTexts, measuredText, numberText, resultText } from './report-table.js';
 
 export function pageOf(reports: readonly DrillReport[]): string {
   const title = reports.length === 1 ? `Drill ${reports[0]!.drill}` : `${reports.length} drills`;
   const body = [
     `<h1>${escaped(title)}</h1>`,
+    `<p class="note">${escaped(releasesText(reports[0]!.environment))}</p>`,
     ...(reports.length > 1 ? [summary(reports)] : []),
     ...reports.map(section),
-    environment(reports[0]!),
+    environmentSection(reports[0]!.environment),
   ];
   return documentOf(title, body);
 }
 
 /** @param parts HTML fragments */
 export const documentOf = (title: string, parts: readonly string[]): string =>
-  `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>${escaped(title)}</title><style>${PAGE_STYLE}</style><body>${parts.join('\n')}</body></html>\n`;
+  `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>${escaped(title)}</title><style>${PAGE_STYLE}</style><body>${parts.join('\n')}<script>${PLOT_SCRIPT}</script></body></html>\n`;
 
 /** Renders a table from HTML cells. `heads` may be empty. */
 export function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
@@ -25,9 +30,10 @@ export function table(heads: readonly string[], rows: readonly (readonly string[
   return `<div class="scroll"><table>${head}${rows.map((cells) => `<tr>${cells.join('')}</tr>`).join('')}</table></div>`;
 }
 export const textCell = (text: string): string => `<td>${escaped(text)}</td>`;
-export const numberCell = (text: string | number): string => `<td class="n">${text}</td>`;
-const secondsCell = (seconds: number): string => numberCell(`${seconds.toFixed(1)} s`);
-const outcomeCell = (css: string, text: string): string => `<td class="${css}">${text}</td>`;
+export const numberCell = (text: string | number): string => `<td class="n">${escaped(String(text))}</td>`;
+const secondsCell = (seconds: number | undefined): string =>
+  numberCell(Number.isFinite(seconds) ? `${seconds!.toFixed(1)} s` : '-');
+const outcomeCell = (css: string, text: string): string => `<td class="${css}">${escaped(text)}</td>`;
 
 function summary(reports: readonly DrillReport[]): string {
   const rows = reports.map(({ drill, about, answers, goals }) => [
@@ -52,14 +58,14 @@ function section(report: DrillReport): string {
     `<p>Load: ${Math.round(load.ratePerS)} requests per second${peak}; ${load.arrivals} arrivals, ${load.users} users, seed ${load.seed}.</p>`,
     ...(report.notes ?? []).map((note) => `<p class="open">Note: ${escaped(note)}</p>`),
     ...faultsOfTheDrill.map((fault) => `<p class="open">Not measured: ${escaped(fault)}</p>`),
-    ...plotsOf(report),
+    plotsOf(report),
     '<h3>Goals</h3>',
     goalTable(goals),
     ...others.flatMap(({ name, parts }) => [`<h3>Results from ${escaped(name)}</h3>`, otherTable(parts)]),
     '<h3>Faults</h3>',
     table(
-      ['fault', 'from', 'to'],
-      bands.map(({ what, fromS, toS }) => [textCell(what), secondsCell(fromS), secondsCell(toS)]),
+      ['fault', 'injected', 'undone', 'recovered'],
+      bands.map(({ what, fromS, toS, recoveredS }) => [textCell(what), ...[fromS, toS, recoveredS].map(secondsCell)]),
     ),
     ...(violations.length === 0
       ? []
@@ -116,48 +122,9 @@ const operationTable = (operations: DrillReport['operations']): string =>
     ]),
   );
 
-interface Plotted {
-  readonly series: readonly Series[];
-  readonly bands: DrillReport['bands'];
-  readonly script: { readonly durationS: number };
-}
-
-export function plotsOf({ series, bands, script }: Plotted): string[] {
-  const shared = {
-    from: 0,
-    to: script.durationS,
-    bands: bands.map(({ what, fromS, toS }): Band => ({ name: what, from: fromS, to: toS })),
-  };
-  const lines = (valueOf: (point: Series['points'][number]) => number | null): Line[] =>
-    series.map(({ population, points }, colour) => ({
-      name: population,
-      colour: colour % 6,
-      points: points.map((point) => [point.s, valueOf(point)]),
-    }));
-  const latency = { unit: 'ms, logarithmic; gaps: not measured', isLogarithmic: true };
-  const rate = { unit: 'per second, by due time' };
-  return [
-    plotOf({ ...shared, ...rate, title: 'Successful operations', lines: lines(({ due, failed }) => 10 * (due - failed)) }),
-    plotOf({
-      ...shared,
-      ...latency,
-      title: 'p99 latency',
-      lines: lines(({ p99Ms, isMeasured }) => (isMeasured ? Math.max(0.1, p99Ms) : null)),
-    }),
-    plotOf({
-      ...shared,
-      ...latency,
-      title: 'Median latency',
-      lines: lines(({ p50Ms, isMeasured }) => (isMeasured ? Math.max(0.1, p50Ms) : null)),
-    }),
-    plotOf({ ...shared, ...rate, title: 'Failed operations', lines: lines(({ failed }) => 10 * failed) }),
-  ];
-}
-
-function environment({ environment: { command, files = {}, ...rest } }: DrillReport): string {
-  const rows = Object.entries(rest).map(([name, value]) => [textCell(name), textCell(String(value))]);
-  const contents = Object.entries(files).map(([name, content]) => `<p>with ${escaped(name)}:</p><pre>${escaped(content)}</pre>`);
-  return `<h2>Environment</h2>${table([], rows)}<p>To repeat this run:</p><pre>${escaped(command)}</pre>${contents.join('')}`;
+export function environmentSection(environment: DrillEnvironment): string {
+  const rows = conditionsOf(environment).map((row) => row.map(textCell));
+  return `<h2>Environment</h2>${table([], rows)}<p>To repeat this run:</p><pre>${escaped(repeatText(environment))}</pre>`;
 }
 
 const GOOD = new Set(['passed', 'kept', 'good', 'pass']);

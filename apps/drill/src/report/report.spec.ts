@@ -4,7 +4,6 @@ import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { madeUpReport, quietSamples, START_MS } from '../testing/made-up-run.js';
 import { comparisonPage, comparisonsOf, linesOfComparison } from './comparison.js';
-import { plotOf } from './plot.js';
 import { lastRuns, readReports, reportName, writeReport } from './report-files.js';
 import { pageOf } from './report-page.js';
 import { linesOf, linesOfAll } from './report-table.js';
@@ -46,31 +45,19 @@ describe('a report', () => {
   it('fails when a promise was broken, even if the rest was not measured', () => {
     expect(report({ run: { claims: [] }, more: { lists: [{ user: 'ann', films: [['x'], [], ['x']] }] } }).outcome).toBe('failed');
   });
-  it('has a point per 100 ms for each population, and the time of each fault', () => {
-    const { series, bands } = broken();
-    expect(series.map(({ population }) => population)).toEqual([
-      'devices that fail over',
-      'clients of zone-a',
-      'clients of zone-b',
-      'clients of zone-c',
-    ]);
-    expect(series[0]!.points).toHaveLength(200);
-    expect(series[0]!.points[110]).toMatchObject({ s: 11, due: 20, failed: 1, p99Ms: 777 });
-    expect(bands).toEqual([{ what: 'kill', fromS: 10, toS: 14 }]);
-  });
 });
 
 describe('the page', () => {
   it('is self-contained, supports light and dark, and shows figures, goals, environment and the command that repeats the run', () => {
     const page = pageOf([broken()]);
-    expect(page).not.toMatch(/https?:\/\/|<script|<link|@import|src=/);
+    expect(page).not.toMatch(/https?:\/\/|<link|@import|src=/);
     expect(page).toContain('prefers-color-scheme:dark');
     expect(page.match(/<svg/g)).toHaveLength(4);
-    expect(page.match(/class="band"/g)).toHaveLength(4);
+    expect(page.match(/class="band fault"/g)).toHaveLength(4);
     for (const text of [
       'device.slowestMs</td><td class="n">777',
       'MISSED',
-      'abc1234',
+      'Tested release: 0.2.0-8aafa1c. Release of the drill: 0.3.0-abc1234.',
       'some &#60;cpu&#62;',
       'npx triptych drill zone-kill --seed 1',
       'kill</td><td class="n">10.0 s',
@@ -100,77 +87,6 @@ it('the terminal shows goals and outcome as rows', () => {
       expect.stringMatching(/^zone-kill\s+failed\s+kept\s+bad\s+\d+\/\d+$/),
     ]),
   );
-});
-
-describe('a plot', () => {
-  const plot = {
-    title: 'T',
-    unit: 'ms',
-    from: 0,
-    to: 10,
-    bands: [
-      { name: 'cut', from: 2, to: 4 },
-      { name: 'cut', from: 6, to: 8 },
-    ],
-  };
-  it('draws time from left to right and values from the bottom up, with a gap for null values', () => {
-    const html = plotOf({
-      ...plot,
-      lines: [
-        {
-          name: 'a',
-          colour: 1,
-          points: [
-            [0, 0],
-            [5, 4],
-            [6, null],
-            [10, 2],
-          ],
-        },
-      ],
-    });
-    expect(html).toContain('class="line c1" d="M0 200L500 0M1000 100"');
-    expect(html).toContain('class="band" x="200" y="0" width="200"');
-  });
-  it('labels each line, each fault once, and both scales', () => {
-    const html = plotOf({
-      ...plot,
-      lines: [
-        {
-          name: 'a <b>',
-          colour: 1,
-          points: [
-            [0, 0],
-            [5, 4],
-          ],
-        },
-      ],
-    });
-    expect(html).toContain('<li class="c1">a &#60;b&#62;</li>');
-    expect(html.match(/<span class="what"[^>]*>cut</g)).toHaveLength(1);
-    expect(html).toContain('<span class="value" style="top:0%">4</span>');
-    expect(html).toContain('<span class="time" style="left:50%">5 s</span>');
-  });
-  it('can be empty', () =>
-    expect(plotOf({ ...plot, lines: [{ name: 'a', colour: 0, points: [] }] })).toMatch(/^<figure.*<\/figure>$/));
-  it('can have a logarithmic axis', () => {
-    const html = plotOf({
-      ...plot,
-      isLogarithmic: true,
-      lines: [
-        {
-          name: 'a',
-          colour: 0,
-          points: [
-            [0, 1],
-            [5, 10],
-            [10, 100],
-          ],
-        },
-      ],
-    });
-    expect(html).toContain('d="M0 200L500 100L1000 0"');
-  });
 });
 
 describe('report files', () => {

@@ -166,6 +166,8 @@ export function evidence({
 
 const ENVIRONMENT: DrillEnvironment = {
   date: '2026-12-24T17:59:00Z',
+  release: '0.3.0-abc1234',
+  testedRelease: '0.2.0-8aafa1c',
   commit: 'abc1234',
   node: 'v26',
   cpus: 2,
