@@ -1,3 +1,4 @@
+export { CAPACITY_DEFAULTS, type CapacityOptions, runCapacity } from './capacity/run-capacity.js';
 export { type CiResults, withCiFiles } from './ci/ci-files.js';
 export { DEFAULT_OPTIONS, textOfMix } from './drill-options.js';
 export { DEFAULT_MIX, type Mix } from './load/load-plan.js';

@@ -1,15 +1,11 @@
-/** Runs the requested drills against one cluster. Every fault is undone at the end, by this process or by its guard process. */
-import path from 'node:path';
-import type { Environment } from '@app/environment';
-import { onStopSignals } from '@app/runtime';
-import { CommandError, type Output } from '@app/terminal';
+/** Runs the requested drills against one cluster. */
+import { CommandError } from '@app/terminal';
 import type { CiResults } from './ci/ci-files.js';
 import { suiteOfDrill } from './ci/drill-suite.js';
 import { addTestUsers, removeTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { runDrill } from './drill.js';
 import { checkServiceFaults } from './faults/service-fault.js';
-import { UndoList } from './faults/undo-list.js';
 import { readUserFile } from './json-file.js';
 import { readGoals } from './judge/goals-file.js';
 import { isMeasurable } from './judge/observability.js';
@@ -31,32 +27,18 @@ import { BRIEF_TIMES, DEFAULT_TIMES, DRILL_NAMES, namedDrill } from './script/na
 import { requireLastingToken } from './target/access.js';
 import { rejectBuiltInFaults } from './target/built-in-faults.js';
 import { requireAccess } from './target/rest-api.js';
-import { connect, type TestedCluster } from './target/tested-cluster.js';
-
-export interface DrillsOutcome {
-  /** 0: every goal was met. 1: a goal was missed or a guarantee violated. 3: too little was measured. 130: interrupted. */
-  readonly exitCode: number;
-  /** The content of the JSON report, or the peak throughput with `peak`. Null if interrupted. */
-  readonly result: object | null;
-}
+import type { TestedCluster } from './target/tested-cluster.js';
+import { type DrillContext, type DrillsOutcome, exitCodeOf, withCluster } from './with-cluster.js';
 
 /** @throws CommandError if the drills cannot be carried out */
-export async function runDrills(
-  options: DrillOptions,
-  { build, environment, output }: { readonly build: string; readonly environment: Environment; readonly output: Output },
-  ci: CiResults,
-): Promise<DrillsOutcome> {
+export async function runDrills(options: DrillOptions, context: DrillContext, ci: CiResults): Promise<DrillsOutcome> {
+  const { build, environment, output } = context;
   const customScript = options.script === undefined ? null : readScript(readUserFile(options.script), options.script);
   const routes = Object.keys(routesOf(options));
   const customGoals =
     options.slo === undefined ? null : readGoals(readUserFile(options.slo), options.slo, customScript?.name, routes);
   await rejectBuiltInFaults(options, customScript, environment);
-  const signal = interruption(output);
-  const undoList = new UndoList(path.join(build, 'apps/drill/undo-guard.js'), output.warn);
-  const ports = { build, environment, output, undoList, signal };
-  let tested: TestedCluster | null = null;
-  try {
-    tested = await connect(options, ports);
+  return withCluster(options, customScript, context, async (tested, ports) => {
     if (options.clean !== undefined) {
       await requireAccess(tested);
       addTestUsers(tested, { ...options, setUpPerS: setUpRateOf(options) }, ports, options.clean);
@@ -96,33 +78,8 @@ export async function runDrills(
     }
     if (reports.length > 1) linesOfAll(reports).forEach(output.print);
     output.print(`report: ${page}`);
-    const outcomes = reports.map(({ outcome }) => outcome);
-    const exitCode = outcomes.includes('failed') ? 1 : outcomes.includes('not measured') ? 3 : 0;
-    return { exitCode, result: options.all ? reports : reports[0]! };
-  } catch (error) {
-    if (signal.aborted && error === signal.reason) return { exitCode: 130, result: null };
-    throw error;
-  } finally {
-    const failures = await undoList.undoAll();
-    for (const failure of failures) output.warn(`could not undo a fault: ${failure}`);
-    await removeTestUsers(options, ports);
-    await tested?.end();
-    // The guard retries failed undos, and stops a temporary cluster that never became ready.
-    undoList.close(tested?.kind !== 'temporary' ? undoList.due : []);
-    const hasExternal = customScript?.steps.some(({ fault }) => fault.kind === 'external');
-    if (failures.length === 0) output.print(hasExternal ? 'check that every external fault has ended' : 'all faults are undone');
-  }
-}
-
-/** Returns a signal that aborts on Ctrl-C. A second Ctrl-C exits at once, and leaves the faults to the guard. */
-function interruption(output: Output): AbortSignal {
-  const controller = new AbortController();
-  const interrupt = (): void => {
-    output.warn('\ninterrupted: undoing all faults (press Ctrl-C again to leave that to a background process) ...');
-    controller.abort();
-  };
-  onStopSignals(interrupt, () => process.exit(130));
-  return controller.signal;
+    return { exitCode: exitCodeOf(reports.map(({ outcome }) => outcome)), result: options.all ? reports : reports[0]! };
+  });
 }
 
 function namedScripts({ all, brief, drills, duration }: DrillOptions, { targets }: TestedCluster): DrillScript[] {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -73,6 +73,11 @@ it.each<[args: string[], message: RegExp]>([
   [['compare', 'a.json'], /compare takes two reports/],
   [['compare', '--rate', '3'], /unknown option '--rate'/],
   [['--report', 'here', 'compare'], /--report cannot precede compare/],
+  [['capacity', '--rate', '3'], /unknown option '--rate'/],
+  [['capacity', '--max-rate', '0'], /--max-rate is "0": expected a number from 1/],
+  [['capacity', '--generators', '3', '--users', '2'], /--generators cannot exceed --users/],
+  [['capacity', '--target', 'http://127.0.0.1:1'], /set the highest rate that it may send with --max-rate/],
+  [['capacity', '--target', 'http://127.0.0.1:1', '--max-rate', '9'], /pass --script with one exec or external step/],
   [['results'], /missing required argument 'file'/],
 ])('rejects %o', async (args, message) => {
   expect(await triptych(['drill', ...args])).toMatchObject({ code: 2, errors: [expect.stringMatching(message)] });
@@ -83,4 +88,19 @@ it.each([[['compare']], [['results', 'k6.json']]])('%o looks for runs in the --r
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const { code, errors } = await triptych(['drill', ...args, '--report', directory]);
   expect([code, errors]).toEqual([2, [expect.stringContaining(directory)]]);
+});
+
+it.each<[args: string[], goal: object, suite: string, message: string]>([
+  [['--all'], { drills: ['zone-kil'], figure: 'device.failed' }, 'drill', 'unknown drill "zone-kil": did you mean "zone-kill"?'],
+  [['capacity'], { drills: ['capacity'], figure: 'cutOff.slowestMs' }, 'capacity', 'does not measure cutOff.slowestMs'],
+  [['capacity'], { drills: ['*'], figure: 'cutOff.slowestMs' }, 'capacity', 'has no goal for capacity'],
+])('%o rejects the goal %j before it starts a cluster, and tells CI', async (args, goal, suite, message) => {
+  const directory = mkdtempSync(path.join(tmpdir(), 'triptych-reports-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const [slo, junit, summary] = ['slo', 'junit', 'summary'].map((name) => path.join(directory, name)) as [string, string, string];
+  writeFileSync(slo, JSON.stringify({ goals: [{ ...goal, atMost: 0 }] }));
+  const { code, errors } = await triptych(['drill', ...args, '--slo', slo, '--junit', junit, '--summary', summary]);
+  expect([code, errors]).toEqual([2, [expect.stringContaining(message)]]);
+  expect(readFileSync(junit, 'utf8')).toContain(`<testsuite name="${suite}" tests="1" failures="0" errors="1"`);
+  expect(readFileSync(summary, 'utf8')).toContain(message);
 });

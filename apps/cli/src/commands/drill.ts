@@ -1,6 +1,7 @@
 import { Command, Option } from '@commander-js/extra-typings';
 import {
   addResults,
+  CAPACITY_DEFAULTS,
   compareRuns,
   DEFAULT_MAX_ERROR_RATE,
   DEFAULT_MIX,
@@ -9,17 +10,18 @@ import {
   isDrillName,
   isUserPrefix,
   PRODUCTION_DEFAULTS,
+  runCapacity,
   runDrills,
   textOfMix,
   withCiFiles,
 } from '@app/drill';
-import type { CiResults, DrillName, Mix } from '@app/drill';
+import type { CapacityOptions, CiResults, DrillName, Mix } from '@app/drill';
 import { localPath } from '@app/environment';
 import { CommandError, type Output, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { jsonOption, report } from '../options.js';
 
-export function drill(context: Context, run: typeof runDrills = runDrills) {
+export function drill(context: Context, run: typeof runDrills = runDrills, search: typeof runCapacity = runCapacity) {
   const { arrivals, engine, listSize, nodesPerZone, seed, skew, users, zones } = DEFAULT_OPTIONS;
   const command = new Command('drill')
     .summary('inject a fault under load, and check the guarantees')
@@ -92,7 +94,7 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
           throw new UsageError('choose only one: a drill, --all, --script or --peak');
         if ((options.peak || options.clean !== undefined) && (options.junit ?? options.summary) !== undefined)
           throw new UsageError('--peak and --clean have no verdict for --junit or --summary');
-        if (options.generators > options.users) throw new UsageError('--generators cannot exceed --users');
+        requireUsersForGenerators(options);
         if (
           options.clean !== undefined &&
           (drills.length > 0 || (options.context ?? options.data ?? options.target) === undefined)
@@ -101,6 +103,32 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
         return run({ ...DEFAULT_OPTIONS, ...options, drills }, { ...context, output }, ci);
       }),
     );
+  const { startRate, duration, localMaxRate } = CAPACITY_DEFAULTS;
+  const rate = (flag: string) => integer(flag, 1, 1_000_000);
+  const capacity = command
+    .command('capacity')
+    .summary('find the highest request rate that meets the goals, with all zones up and with one lost')
+    .description(
+      'Raises the request rate until a goal is missed, first with all zones up and then with one zone lost, and reports the ' +
+        'headroom. This overloads the cluster on purpose. The exit codes are those of a drill.',
+    )
+    .option(
+      '--required-rate <n>',
+      'requests per second that the cluster must serve (default: report the headroom over the current traffic)',
+      rate('--required-rate'),
+    )
+    .option('--max-rate <n>', `highest rate to send; required in production (default: ${localMaxRate})`, rate('--max-rate'))
+    .option('--start-rate <n>', 'rate of the first trial', rate('--start-rate'), startRate)
+    .option('--duration <seconds>', 'measured time of each trial', number('--duration', 1, 600), duration)
+    .option('--script <file>', 'JSON script whose only step takes a zone away (default: kill a zone of a local cluster)');
+  for (const option of command.options) if (!NOT_FOR_CAPACITY.has(option.name())) capacity.addOption(option);
+  capacity.action((given) => {
+    const { json, ...options } = given as CapacityOptions & { readonly json?: boolean };
+    return carryOutForCi(context, json, options, (output, ci) => {
+      requireUsersForGenerators(options);
+      return search({ ...DEFAULT_OPTIONS, ...options, drills: [] }, { ...context, output }, ci);
+    });
+  });
   const subcommand = (name: string, description: string) =>
     command.command(name).description(description).addOption(reportOption()).addOption(jsonOption());
   subcommand('compare', 'compare two runs side by side')
@@ -140,6 +168,12 @@ function carryOutForCi(
   });
 }
 
+function requireUsersForGenerators({ generators, users }: Readonly<Record<'generators' | 'users', number>>): void {
+  if (generators > users) throw new UsageError('--generators cannot exceed --users');
+}
+
+/** `drill capacity` shares all other options of `drill`. */
+const NOT_FOR_CAPACITY = new Set(['all', 'peak', 'clean', 'rate', 'brief', 'push', 'script', 'duration']);
 const ENGINES = ['triptych', 'cassandra'] as const;
 const ARRIVALS = ['poisson', 'uniform'] as const;
 

@@ -96,7 +96,7 @@ function judgeGoal(one: Goal, figures: Figures, bound: Bound | undefined): Judge
   return { ...judged, passed: result === 'pass', result, ...(bound !== undefined && { worst: bound.worst }) };
 }
 
-const targetOf = ({ atMost, atLeast }: Goal): string =>
+export const targetOf = ({ atMost, atLeast }: Goal): string =>
   [atMost !== undefined && `<= ${atMost}`, atLeast !== undefined && `>= ${atLeast}`].filter(Boolean).join(' and ');
 
 /** For most measurements null means "never", which misses the goal. If only one bound is null, the result may be inconclusive. */

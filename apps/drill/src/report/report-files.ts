@@ -24,7 +24,7 @@ export const reportName = (name: string, date: Date): string =>
 export function writeReport(
   directory: string,
   { name, latest }: { readonly name: string; readonly latest: string },
-  content: DrillReport | readonly DrillReport[],
+  content: object,
   page: string,
 ): string {
   mkdirSync(directory, { recursive: true });

@@ -129,4 +129,4 @@ export function environmentSection(environment: DrillEnvironment): string {
 
 const GOOD = new Set(['passed', 'kept', 'good', 'pass']);
 const BAD = new Set(['failed', 'broken', 'bad', 'missed']);
-const cssOf = (result: string): string => (GOOD.has(result) ? 'good' : BAD.has(result) ? 'bad' : 'open');
+export const cssOf = (result: string): string => (GOOD.has(result) ? 'good' : BAD.has(result) ? 'bad' : 'open');

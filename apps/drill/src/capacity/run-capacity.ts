@@ -1,0 +1,120 @@
+/** `triptych drill capacity`: connects the search to a real cluster, and writes its reports. */
+import path from 'node:path';
+import { CommandError } from '@app/terminal';
+import type { CiResults } from '../ci/ci-files.js';
+import type { DrillOptions } from '../drill-options.js';
+import { inPhase } from '../drill-ports.js';
+import { readUserFile } from '../json-file.js';
+import { readGoals } from '../judge/goals-file.js';
+import { appliesTo, type Goal, targetOf } from '../judge/slo.js';
+import { routesOf } from '../load/own-routes.js';
+import { planLoad } from '../plan-load.js';
+import { environmentOf } from '../report/drill-environment.js';
+import { repeatOf } from '../report/repeat-command.js';
+import { reportName, writeReport } from '../report/report-files.js';
+import { readScript } from '../script/drill-script.js';
+import { requireLastingToken } from '../target/access.js';
+import { rejectBuiltInFaults } from '../target/built-in-faults.js';
+import { isProduction, selectCluster } from '../target/tested-cluster.js';
+import { type DrillContext, type DrillsOutcome, exitCodeOf, withCluster } from '../with-cluster.js';
+import {
+  type CapacityReport,
+  cellsOfTrial,
+  conclusionsOf,
+  pageOfCapacity,
+  suiteOfCapacity,
+  TRIAL_HEADER,
+} from './capacity-report.js';
+import { findCapacity } from './find-capacity.js';
+import { runTrial } from './run-trial.js';
+import { servedRateOf } from './served-rate.js';
+import { CAPACITY, isTrialFigure, trialGoals } from './trial.js';
+import { withZoneLost, zoneLossOf } from './zone-loss.js';
+
+export const CAPACITY_DEFAULTS = { startRate: 200, duration: 10, localMaxRate: 20_000 };
+
+/** Each field is the flag of the same name; see `triptych drill capacity --help`. */
+export type CapacityOptions = DrillOptions &
+  Readonly<Record<'startRate' | 'duration', number> & Partial<Record<'maxRate' | 'requiredRate', number>>>;
+
+/** The last step overloads the cluster, so the steps are small where real users would notice. */
+const GROWTH = { local: 2, production: 1.25 };
+const EXPECTED_TRIALS = 25;
+const EXPECTED_SET_UP_S = 30;
+
+/** @throws CommandError if the search cannot be carried out */
+export async function runCapacity(options: CapacityOptions, context: DrillContext, ci: CiResults): Promise<DrillsOutcome> {
+  const { build, environment, output } = context;
+  ci.expect([CAPACITY]);
+  const script = options.script === undefined ? null : readScript(readUserFile(options.script), options.script);
+  const routes = Object.keys(routesOf(options));
+  const goals = trialGoals(options.slo === undefined ? null : customGoals(options.slo, script?.name, routes));
+  const isLive = isProduction(await selectCluster(options, context));
+  if (isLive && options.maxRate === undefined)
+    throw new CommandError('a capacity search overloads the deployment: set the highest rate that it may send with --max-rate');
+  if (isLive && script === null)
+    throw new CommandError('to take a zone of a deployment away, pass --script with one exec or external step');
+  await rejectBuiltInFaults(options, script, environment);
+  const { startRate, maxRate = CAPACITY_DEFAULTS.localMaxRate, requiredRate, duration } = options;
+  return withCluster(options, script, context, async (tested, ports) => {
+    const loss = zoneLossOf(script, tested);
+    requireLastingToken(tested.access, EXPECTED_TRIALS * (duration + EXPECTED_SET_UP_S));
+    const conditions = await environmentOf(tested, build, repeatOf(options, [CAPACITY]));
+    const servedPerS =
+      tested.kind === 'temporary'
+        ? null
+        : await inPhase(output, 'measuring the current traffic', servedRateOf(tested, 1_000 * duration, ports.signal));
+    const setting = {
+      tested,
+      goals,
+      options,
+      load: await planLoad(tested, { ...options, rate: Math.min(startRate, maxRate) }, ports),
+    };
+    const printRow = (cells: readonly string[]): void =>
+      output.print(
+        cells.map((cell, index) => cell.padStart(index < cells.length - 1 ? TRIAL_HEADER[index]!.length : 0)).join('  '),
+      );
+    output.print('\n== all zones up');
+    printRow(TRIAL_HEADER);
+    const capacity = await findCapacity(
+      { startPerS: startRate, maxPerS: maxRate, growth: isLive ? GROWTH.production : GROWTH.local },
+      { servedPerS, requiredPerS: requiredRate ?? null },
+      {
+        runTrial: async (ratePerS, isZoneLost) => {
+          const trial = await runTrial(ratePerS, isZoneLost ? loss.zone : null, setting, ports);
+          printRow(cellsOfTrial(trial));
+          return trial;
+        },
+        withZoneLost: (work) => {
+          output.print(`\n== ${loss.zone} lost`);
+          return withZoneLost(loss, tested, ports, work);
+        },
+      },
+    );
+    const report: CapacityReport = {
+      format: 1,
+      drill: CAPACITY,
+      lostZone: loss.zone,
+      goals: goals.map((goal) => `${goal.figure} ${targetOf(goal)}`),
+      ...capacity,
+      durationS: Math.round((Date.now() - Date.parse(conditions.date)) / 1_000),
+      environment: conditions,
+    };
+    ci.add(suiteOfCapacity(report));
+    ['', ...conclusionsOf(report), `${CAPACITY}: ${report.outcome}`].forEach(output.print);
+    // `drill compare` and `drill results` take every report in the report directory itself for a drill.
+    const files = { name: reportName(CAPACITY, new Date()), latest: CAPACITY };
+    output.print(`report: ${writeReport(path.join(options.report, CAPACITY), files, report, pageOfCapacity(report))}`);
+    return { exitCode: exitCodeOf([report.outcome]), result: report };
+  });
+}
+
+/** A goal for every drill ("*") is skipped if only a drill can measure it. */
+function customGoals(file: string, script: string | undefined, routes: readonly string[]): readonly Goal[] {
+  const applying = readGoals(readUserFile(file), file, script, routes).filter((goal) => appliesTo(goal, CAPACITY));
+  const impossible = applying.find(({ drills, figure }) => drills.includes(CAPACITY) && !isTrialFigure(figure));
+  if (impossible !== undefined) throw new CommandError(`${file}: a capacity search does not measure ${impossible.figure}`);
+  const goals = applying.filter(({ figure }) => isTrialFigure(figure));
+  if (goals.length === 0) throw new CommandError(`${file} has no goal for ${CAPACITY}`);
+  return goals;
+}

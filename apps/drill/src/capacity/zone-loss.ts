@@ -1,0 +1,110 @@
+/**
+ * Takes one zone away for the length of a search. The responses must show that the zone is gone, because a fault that had no
+ * effect would report the capacity of the healthy cluster.
+ */
+import { readAchieved } from '@app/history';
+import { unlessAborted } from '@app/runtime';
+import { CommandError } from '@app/terminal';
+import { type DrillPorts, inPhase } from '../drill-ports.js';
+import { affectedBy, harmedBy } from '../faults/fault-effects.js';
+import { FaultInjector } from '../faults/fault-injector.js';
+import { machineClock as clock } from '../load/machine-clock.js';
+import { zoneIn } from '../load/node-http.js';
+import type { ClaimedAnswer } from '../load/sample.js';
+import { checkScript } from '../script/check-script.js';
+import type { DrillScript, Fault } from '../script/drill-script.js';
+import { sleepUntil } from '../sleep-until.js';
+import { requestOnce } from '../target/entrance.js';
+import { newUserPrefix } from '../target/test-users.js';
+import type { TestedCluster } from '../target/tested-cluster.js';
+
+export interface ZoneLoss {
+  readonly zone: string;
+  readonly fault: Fault;
+  /** How long the fault may take to have its effect. */
+  readonly withinS: number;
+}
+
+const LOSING: ReadonlySet<Fault['kind']> = new Set(['exec', 'external', 'kill', 'stop', 'pause', 'cut']);
+const KILLED_WITHIN_S = 60;
+const PROBES = 12;
+const PROBE_TIMEOUT_MS = 3_000;
+const PROBE_PAUSE_MS = 500;
+/** How long the remaining zones and a load balancer get to notice the loss. */
+const FAILOVER_WITHIN_MS = 15_000;
+
+/**
+ * @param script its only step is the fault; null kills a zone of a local cluster
+ * @throws CommandError unless the fault takes away exactly one of several zones
+ */
+export function zoneLossOf(script: DrillScript | null, tested: TestedCluster): ZoneLoss {
+  if (tested.zones.length < 2) throw new CommandError('the drill found only one zone, so it cannot take a zone away');
+  if (script === null) {
+    const { zone } = tested.targets!;
+    return { zone, fault: { kind: 'kill', target: zone }, withinS: KILLED_WITHIN_S };
+  }
+  const { steps } = checkScript(script, tested);
+  const { fault, forS } = steps[0]!;
+  const zones = harmedBy(fault, affectedBy(fault, tested.processes));
+  if (steps.length > 1 || zones.length !== 1 || !LOSING.has(fault.kind))
+    throw new CommandError('the script of a capacity search must have exactly one step, which names one zone and takes it away');
+  return { zone: zones[0]!, fault, withinS: forS };
+}
+
+/** Whether a gateway or a replica of `zone` took part in a response. */
+export const namesZone = ({ servedBy, achieved }: Pick<ClaimedAnswer, 'servedBy' | 'achieved'>, zone: string): boolean =>
+  zoneIn(servedBy) === zone || (readAchieved(achieved)?.zones.includes(zone) ?? false);
+
+/** If `work` fails, the fault stays in the undo list. */
+export async function withZoneLost<T>(
+  loss: ZoneLoss,
+  tested: TestedCluster,
+  { undoList, output, signal }: DrillPorts,
+  work: () => Promise<T>,
+): Promise<{ readonly result: T; readonly notUndone: readonly string[] }> {
+  const log = (line: string): void => output.print(`      ${line}`);
+  const injector = new FaultInjector(tested.cluster, tested.processes, undoList, log, signal, tested.isZoneBack);
+  try {
+    const active = await injector.begin(loss.fault);
+    await inPhase(output, `waiting until ${loss.zone} is lost`, untilLost(loss, tested, signal));
+    const result = await work();
+    await injector.end(active);
+    return { result, notUndone: injector.notRecovered };
+  } finally {
+    injector.close();
+  }
+}
+
+async function untilLost(
+  { zone, withinS }: ZoneLoss,
+  { zones, gateways, access }: TestedCluster,
+  signal: AbortSignal,
+): Promise<void> {
+  const urls = gateways.filter((_, index) => zones[index] !== zone).flat();
+  const prefix = newUserPrefix();
+  // A read at ALL involves every replica that can still respond.
+  const probe = (_: unknown, index: number) =>
+    requestOnce(
+      urls[index % urls.length]!,
+      access,
+      { method: 'GET', path: `/v1/users/${prefix}${index}/favorites`, headers: { consistency: 'all, quorum' } },
+      PROBE_TIMEOUT_MS,
+    ).catch(() => null);
+  const startMs = clock.monotonicMs();
+  for (let seenMs = startMs; ; await sleepUntil(clock.monotonicMs() + PROBE_PAUSE_MS, signal)) {
+    const probedMs = clock.monotonicMs();
+    const responses = await unlessAborted(Promise.all(Array.from({ length: PROBES }, probe)), signal);
+    const served = responses.flatMap((response) => (response?.status === 200 ? [response.headers] : []));
+    if (
+      served.some((headers) =>
+        namesZone({ servedBy: headers['served-by'] ?? '', achieved: headers['consistency-achieved'] ?? '' }, zone),
+      )
+    ) {
+      seenMs = probedMs;
+      if (probedMs - startMs > 1_000 * withinS)
+        throw new CommandError(
+          `${zone} still serves requests ${withinS} s after the fault began: check the fault, or raise its forS`,
+        );
+    } else if (served.length === PROBES || probedMs - seenMs > FAILOVER_WITHIN_MS) return;
+  }
+}

@@ -1,0 +1,63 @@
+/** Connects to the cluster under test. Every fault is undone at the end, by this process or by its guard process. */
+import path from 'node:path';
+import { onStopSignals } from '@app/runtime';
+import type { Output } from '@app/terminal';
+import { removeTestUsers } from './clean-up.js';
+import type { DrillOptions } from './drill-options.js';
+import type { DrillPorts } from './drill-ports.js';
+import { UndoList } from './faults/undo-list.js';
+import type { Outcome } from './report/drill-report.js';
+import type { DrillScript } from './script/drill-script.js';
+import { connect, type TestedCluster } from './target/tested-cluster.js';
+
+export type DrillContext = Pick<DrillPorts, 'build' | 'environment' | 'output'>;
+
+export interface DrillsOutcome {
+  /** 0: every goal was met. 1: a goal was missed or a guarantee violated. 3: too little was measured. 130: interrupted. */
+  readonly exitCode: number;
+  /** The content of the JSON report, or the peak throughput with `peak`. Null if interrupted. */
+  readonly result: object | null;
+}
+
+export const exitCodeOf = (outcomes: readonly Outcome[]): number =>
+  outcomes.includes('failed') ? 1 : outcomes.includes('not measured') ? 3 : 0;
+
+/** Runs `work`, and cleans up however it ends. */
+export async function withCluster(
+  options: DrillOptions,
+  customScript: DrillScript | null,
+  { build, environment, output }: DrillContext,
+  work: (tested: TestedCluster, ports: DrillPorts) => Promise<DrillsOutcome>,
+): Promise<DrillsOutcome> {
+  const signal = interruption(output);
+  const undoList = new UndoList(path.join(build, 'apps/drill/undo-guard.js'), output.warn);
+  const ports = { build, environment, output, undoList, signal };
+  let tested: TestedCluster | null = null;
+  try {
+    tested = await connect(options, ports);
+    return await work(tested, ports);
+  } catch (error) {
+    if (signal.aborted && error === signal.reason) return { exitCode: 130, result: null };
+    throw error;
+  } finally {
+    const failures = await undoList.undoAll();
+    for (const failure of failures) output.warn(`could not undo a fault: ${failure}`);
+    await removeTestUsers(options, ports);
+    await tested?.end();
+    // The guard retries failed undos, and stops a temporary cluster that never became ready.
+    undoList.close(tested?.kind !== 'temporary' ? undoList.due : []);
+    const hasExternal = customScript?.steps.some(({ fault }) => fault.kind === 'external');
+    if (failures.length === 0) output.print(hasExternal ? 'check that every external fault has ended' : 'all faults are undone');
+  }
+}
+
+/** Returns a signal that aborts on Ctrl-C. A second Ctrl-C exits at once, and leaves the faults to the guard. */
+function interruption(output: Output): AbortSignal {
+  const controller = new AbortController();
+  const interrupt = (): void => {
+    output.warn('\ninterrupted: undoing all faults (press Ctrl-C again to leave that to a background process) ...');
+    controller.abort();
+  };
+  onStopSignals(interrupt, () => process.exit(130));
+  return controller.signal;
+}
