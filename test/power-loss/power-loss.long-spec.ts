@@ -1,69 +1,16 @@
-/** All nodes lose power at once: real processes write to disks that can lose power. */
-import { spawn, type ChildProcess } from 'node:child_process';
+/** Real processes write to disks that can lose power, and are killed. */
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
-import type { Stats } from '@rspack/core';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { Recovery } from '../../libs/store/src/ports/storage-engine.js';
 import { lacks } from '../support/capability.js';
+import { buildAgainstRelease, whyNoRelease } from '../support/former-release.js';
 import { LoopMachine, whyNoLoop } from '../support/loop-machine.js';
+import { buildWriter, Writer } from './writer-process.js';
 
-const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-
-interface Line {
-  readonly opened?: Recovery;
-  readonly wrong?: string;
-  readonly acknowledged?: number;
-  readonly failed?: string;
-  readonly intact?: boolean;
-}
-
-/** A writer process and its output. */
-class Writer {
-  acknowledged = 0;
-  readonly lines: Line[] = [];
-  readonly #process: ChildProcess;
-  readonly #ended: Promise<unknown>;
-  #errorText = '';
-
-  constructor(program: string, directory: string, honesty: 'honest' | 'lying' = 'honest') {
-    this.#process = spawn(process.execPath, [program, directory, honesty], { stdio: ['ignore', 'pipe', 'pipe'] });
-    createInterface({ input: this.#process.stdout! }).on('line', (text) => {
-      if (!text.endsWith('}')) return; // cut off by the kill
-      const line = JSON.parse(text) as Line;
-      if (line.acknowledged === undefined) this.lines.push(line);
-      else this.acknowledged = Math.max(this.acknowledged, line.acknowledged);
-    });
-    this.#process.stderr!.on('data', (chunk: Buffer) => (this.#errorText += chunk.toString()));
-    this.#ended = new Promise((resolve) => this.#process.once('close', resolve));
-  }
-
-  get recovery(): Recovery | undefined {
-    return this.lines.find(({ opened }) => opened !== undefined)?.opened;
-  }
-
-  async until(condition: (writer: Writer) => boolean): Promise<void> {
-    const deadlineMs = performance.now() + 30_000;
-    while (!condition(this)) {
-      if (this.#process.exitCode !== null) throw new Error(`the writer exited: ${this.#errorText}`);
-      if (performance.now() > deadlineMs)
-        throw new Error(`the writer took too long: ${JSON.stringify(this.lines)} ${this.#errorText}`);
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
-  }
-
-  kill(): void {
-    this.#process.kill('SIGKILL');
-  }
-
-  /** Resolves when the process is gone and all its output was read. */
-  async ended(): Promise<void> {
-    await this.#ended;
-  }
-}
+const RELEASE = '8aafa1c';
 
 /** Fills the file system, except for `freeBytes`. */
 function fillAllBut(file: string, freeBytes: number): void {
@@ -73,24 +20,6 @@ function fillAllBut(file: string, freeBytes: number): void {
   } catch {
     fs.truncateSync(file, fs.statSync(file).size - freeBytes);
   }
-}
-
-/** Bundles the writer into `folder`, because Node cannot run our sources directly. */
-async function buildWriter(folder: string): Promise<string> {
-  const bundler = (await import(path.join(ROOT, 'rspack.config.mjs'))) as {
-    configurationOf(entry: Record<string, string>): Record<string, unknown> & { output: object };
-  };
-  const { rspack } = await import('@rspack/core');
-  const configuration = bundler.configurationOf({ writer: path.join(ROOT, 'test/power-loss/writer.ts') });
-  const stats = await new Promise<Stats | undefined>((resolve, reject) => {
-    rspack({ ...configuration, output: { ...configuration.output, path: folder } }, (error, result) =>
-      error ? reject(error) : resolve(result),
-    );
-  });
-  if (stats === undefined || stats.hasErrors()) throw new Error(`the writer does not build: ${stats?.toString()}`);
-  fs.symlinkSync(path.join(ROOT, 'node_modules'), path.join(folder, 'node_modules'));
-  fs.writeFileSync(path.join(folder, 'package.json'), '{"type":"module"}');
-  return path.join(folder, 'writer.js');
 }
 
 describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose power', () => {
@@ -136,6 +65,7 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
         ).toEqual([]);
         expect(recovery!.durableLsn).toBeGreaterThanOrEqual(acknowledged[i]!);
         expect(recovery!.cleanStop).toBe(false);
+        expect(recovery!.method, recovery!.reason).toBe(round === 0 ? 'none' : round === 4 ? 'log-tail' : 'checkpoint');
         replayedBatches += recovery!.replayedBatches;
       }
       acknowledged = running.map((writer) => writer.acknowledged);
@@ -187,5 +117,88 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
     await again.until(({ recovery, acknowledged }) => recovery !== undefined && acknowledged > writer.acknowledged);
     expect(again.recovery!.durableLsn).toBeGreaterThanOrEqual(writer.acknowledged);
     expect(again.lines).toHaveLength(1);
+    expect(again.recovery).toMatchObject({ method: 'checkpoint', reason: expect.stringMatching(/storage failure/) });
   });
+
+  /** Runs a writer, which verifies every record, and ends it while it writes. No batch up to `acknowledged` may be missing. */
+  async function runOnce(
+    directory: string,
+    acknowledged: number,
+    { of = program, signal = 'SIGKILL' as NodeJS.Signals, batches = 200 } = {},
+  ): Promise<Recovery & { readonly acknowledged: number }> {
+    const writer = new Writer(of, directory);
+    writers.push(writer);
+    await writer.until(({ recovery }) => recovery !== undefined && writer.acknowledged >= recovery.durableLsn + batches);
+    writer.kill(signal);
+    await writer.ended();
+    expect(writer.lines.filter(({ opened }) => opened === undefined)).toEqual([]);
+    expect(writer.recovery!.durableLsn).toBeGreaterThanOrEqual(acknowledged);
+    return { ...writer.recovery!, acknowledged: writer.acknowledged };
+  }
+
+  it('replay only the tail of the log after a kill, also through another mount point, as in a new container', async () => {
+    const machine = newMachine();
+    const bound = fs.mkdtempSync(path.join(scratch, 'bound-'));
+    let last = await runOnce(machine.data, 0);
+    for (const directory of [machine.data, bound, machine.data]) {
+      execFileSync('mount', ['--bind', machine.data, bound]);
+      last = await runOnce(directory, last.acknowledged, { batches: 500 }).finally(() => execFileSync('umount', ['-l', bound]));
+      expect(last.method, last.reason).toBe('log-tail');
+      expect(last.replayedBatches).toBeLessThan(100);
+    }
+    machine.losePower();
+    expect(await runOnce(machine.data, last.acknowledged)).toMatchObject({ reason: 'the file system was mounted again' });
+  });
+
+  it('rebuild a table that the kernel failed to write back', async () => {
+    const small = fs.mkdtempSync(path.join(scratch, 'small-'));
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=52m', 'tmpfs', small]);
+    onTestFinished(() => void execFileSync('umount', ['-l', small]));
+    const machine = new LoopMachine(small, 'failing');
+    machines.push(machine);
+    const { acknowledged } = await runOnce(machine.data, 0);
+    machine.failWriteBack(path.join(machine.data, 'live.table'));
+    expect(await runOnce(machine.data, acknowledged)).toMatchObject({
+      method: 'checkpoint',
+      reason: expect.stringMatching(/EIO|ENOSPC/),
+    });
+  });
+
+  it('rebuild a table that has left the page cache, or that was overwritten with a copy', async () => {
+    const { data, mountPoint } = newMachine();
+    const [table, copy] = [path.join(data, 'live.table'), path.join(mountPoint, 'copy')];
+    let last = await runOnce(data, 0);
+    const rebuildsAfter = async (reason: RegExp, ...commands: [string, ...string[]][]): Promise<void> => {
+      for (const [command, ...args] of commands) execFileSync(command, args);
+      last = await runOnce(data, last.acknowledged);
+      expect(last).toMatchObject({ method: 'checkpoint', reason: expect.stringMatching(reason) });
+    };
+    await rebuildsAfter(/left the page cache/, ['sync', table], ['dd', `if=${table}`, 'iflag=nocache', 'count=0', 'status=none']);
+    await rebuildsAfter(/replaced or changed/, ['cp', '-p', table, copy], ['cp', '-p', copy, table], ['rm', copy]);
+    await rebuildsAfter(/replaced or changed/, ['cp', '-r', data, copy], ['cp', '-r', `${copy}/.`, data]);
+  });
+
+  it.skipIf(lacks('release', whyNoRelease(RELEASE)))(
+    `pass between release ${RELEASE} and today's build in any order`,
+    async () => {
+      const former = await buildAgainstRelease(RELEASE, path.join(scratch, 'release'), 'test/power-loss/writer.ts');
+      const { data } = newMachine();
+      // T is today's build and R the release. A run in upper case is killed, and one in lower case stops cleanly. Every pair of
+      // these four occurs, and every sequence of three kills.
+      const runs = 'TTTRTRRRTTttrrTrRtRrtT';
+      let acknowledged = 0;
+      for (const [index, run] of runs.split('').entries()) {
+        const isToday = /t/i.test(run);
+        const signal = /[TR]/.test(run) ? 'SIGKILL' : 'SIGTERM';
+        const found = await runOnce(data, acknowledged, { of: isToday ? program : former, signal });
+        const before = runs[index - 1] ?? 'new';
+        const method = isToday ? ({ T: 'log-tail', R: 'checkpoint' }[before] ?? 'none') : undefined;
+        expect([found.method, found.cleanStop], `${runs.slice(0, index + 1)}: ${found.reason}`).toEqual([
+          method,
+          /[tr]/.test(before),
+        ]);
+        acknowledged = found.acknowledged;
+      }
+    },
+  );
 });

@@ -5,6 +5,8 @@
  * Arguments: the directory, then `honest`, or `lying` for a disk whose syncs do nothing. Prints one JSON object per line:
  *
  *     {"opened": recovery}, {"wrong": what}, {"acknowledged": lsn} or {"failed": code, "intact": boolean}
+ *
+ * SIGTERM closes the directory cleanly.
  */
 import { systemClock } from '@app/time';
 import { openLmdbEngine } from '../../libs/store/src/adapters/lmdb-engine.js';
@@ -79,11 +81,12 @@ function writeOne(): void {
     if (error === undefined) {
       say({ acknowledged: lsn });
       setImmediate(writeOne);
-    } else if (!hasFailed) {
+    } else if (!hasFailed && engine.state !== 'closed') {
       hasFailed = true;
       say({ failed: (error as Error & { code?: string }).code, intact: differenceFrom(engine, engine.durableLsn) === null });
     }
   });
 }
 for (let i = 0; i < WRITERS; i++) writeOne();
+process.on('SIGTERM', () => engine.close((error) => process.exit(error === undefined ? 0 : 1)));
 setInterval(() => {}, 1000); // keeps the process alive until it is killed

@@ -1,17 +1,18 @@
 /** Builds an earlier release from the git history, to run beside the current programs. */
 import { execFile, execFileSync } from 'node:child_process';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-/** Runs in the release's directory, with the release's own bundler configuration. */
+const SOURCES = ['apps', 'libs', 'package.json', 'rspack.config.mjs', 'tsconfig.base.json'];
+/** Runs in the release's directory, with the release's own bundler configuration. Its arguments are the programs' sources. */
 const BUILD = `
   import { rspack } from '@rspack/core';
   import { configurationOf } from './rspack.config.mjs';
-  const programs = ['gateway', 'favorites-service'].map((app) => {
-    return { ...configurationOf({ ['apps/' + app + '/main']: './apps/' + app + '/src/main.ts' }), devtool: false };
+  const programs = process.argv.slice(1).map((source) => {
+    return { ...configurationOf({ [source.replace('/src/', '/').slice(0, -3)]: './' + source }), devtool: false };
   });
   rspack(programs, (error, stats) => {
     if (error || stats.hasErrors()) throw error ?? new Error(stats.toString('errors-only'));
@@ -33,9 +34,20 @@ export function whyNoRelease(commit: string): string | null {
  * @returns the directory of the programs, for `entriesIn`
  */
 export async function buildRelease(commit: string, directory: string): Promise<string> {
-  await extract(commit, directory, ['apps', 'libs', 'package.json', 'rspack.config.mjs', 'tsconfig.base.json']);
-  await run(process.execPath, ['--input-type=module', '--eval', BUILD], { cwd: directory });
+  await extract(commit, directory, SOURCES);
+  await bundle(directory, ['apps/gateway/src/main.ts', 'apps/favorites-service/src/main.ts']);
   return path.join(directory, 'dist/apps');
+}
+
+/**
+ * Builds one of today's test programs against the libraries of a release, and returns the bundle's path.
+ * @param source a TypeScript file, relative to the repository
+ */
+export async function buildAgainstRelease(commit: string, directory: string, source: string): Promise<string> {
+  await extract(commit, directory, SOURCES);
+  cpSync(source, path.join(directory, source));
+  await bundle(directory, [source]);
+  return path.join(directory, 'dist', source.replace(/\.ts$/, '.js'));
 }
 
 /** Like `buildRelease`, but builds every program with the release's own script, which takes several times as long. */
@@ -44,6 +56,10 @@ export async function buildWholeRelease(commit: string, directory: string): Prom
   // Without `--now`, the script would first install the release's packages over the current ones.
   await run(process.execPath, ['scripts/build.mjs', '--now'], { cwd: directory });
   return path.join(directory, 'dist/apps');
+}
+
+async function bundle(directory: string, sources: readonly string[]): Promise<void> {
+  await run(process.execPath, ['--input-type=module', '--eval', BUILD, ...sources], { cwd: directory });
 }
 
 async function extract(commit: string, directory: string, paths: readonly string[]): Promise<void> {

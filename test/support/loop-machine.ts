@@ -3,7 +3,7 @@
  * reveal a missing sync. To simulate power loss, the image is copied from below the page cache, and the copy, which lacks all
  * unsynced data, is mounted instead.
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -44,6 +44,28 @@ export class LoopMachine {
     fs.rmSync(this.#image);
     this.#image = copy;
     run('mount', '-o', 'loop', copy, this.mountPoint);
+  }
+
+  /**
+   * Makes the kernel fail to write back the last page of a file, while the rest of the file system keeps working. `scratch` must
+   * be a small tmpfs of its own: the page's place in the image becomes a hole, and the tmpfs is briefly too full to fill it.
+   */
+  failWriteBack(file: string): void {
+    run('sync', '--file-system', this.mountPoint);
+    run('fallocate', '--length', `${IMAGE_MIB}M`, this.#image);
+    const extents = run('filefrag', '-v', '-b1024', file).toString();
+    const lastKib = Number([...extents.matchAll(/^ *\d+: +\d+\.\. *\d+: +\d+\.\. *(\d+):/gm)].at(-1)![1]);
+    const descriptor = fs.openSync(file, 'r+');
+    const [byte, offset] = [Buffer.alloc(1), fs.fstatSync(descriptor).size - 1];
+    fs.readSync(descriptor, byte, 0, 1, offset);
+    run('fallocate', '--punch-hole', '--offset', `${lastKib - (lastKib % 4)}K`, '--length', '4K', this.#image);
+    const filler = path.join(this.scratch, 'filler');
+    const { bavail, bsize } = fs.statfsSync(this.scratch);
+    run('fallocate', '--length', `${bavail * bsize}`, filler);
+    fs.writeSync(descriptor, byte, 0, 1, offset);
+    fs.closeSync(descriptor);
+    spawnSync('sync', ['--file-system', this.mountPoint]); // fails, but leaves the file's own error unreported
+    fs.rmSync(filler);
   }
 
   unmount(): void {
