@@ -28,6 +28,8 @@ export const DISK_FAULTS: readonly Fault[] = [
       if (logs.length === 0 || !scene.mayLoseDataAt(victim)) return null;
       cluster.crash(victim);
       const log = random.pick(logs);
+      // A node that reuses its table reads only the last segment. It would find other damage later, during another node's fault.
+      if (log !== logs.toSorted().at(-1)) disk.cache.reboot();
       disk.flipBit(log, random.below(disk.file(log).length), random.below(8));
       return () => startIfDown(cluster, victim);
     },

@@ -104,7 +104,7 @@ describe('a favorites-service', () => {
     const again = await run({ TRIPTYCH_FAULTS: 'on' });
     expect(await stateOf((await again.listening).admin)).toMatchObject({
       faults: 'on',
-      recovery: { isNew: false, cleanStop: true },
+      recovery: { isNew: false, cleanStop: true, method: 'none' },
     });
     expect(again.logged()).toContainEqual(
       expect.objectContaining({ level: 'warn', msg: expect.stringContaining('faults can be injected') }),
@@ -210,10 +210,9 @@ describe('a favorites-service', () => {
       await ended;
 
       const again = await run();
-      expect(await stateOf((await again.listening).admin)).toMatchObject({
-        recovery: { cleanStop: false },
-        storage: { state: 'open' },
-      });
+      const recovery = expect.objectContaining({ cleanStop: false, method: 'checkpoint', reason: expect.any(String) });
+      expect(await stateOf((await again.listening).admin)).toMatchObject({ recovery, storage: { state: 'open' } });
+      await vi.waitFor(() => expect(again.logged()).toContainEqual(expect.objectContaining({ recovery })), 10_000);
     },
   );
 });

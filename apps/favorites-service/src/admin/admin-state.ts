@@ -20,7 +20,8 @@ export function adminState(
     description:
       'Returns the state of the store node. The response includes `release`, `problems` (conditions that need an ' +
       'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
-      '`unprotectedConnections`), `recovery` (what the node found at startup), `restorePoint`, `disk` (`usedBytes` and ' +
+      '`unprotectedConnections`), `recovery` (what the node found at startup, including its recovery `method` and the ' +
+      '`reason`), `restorePoint`, `disk` (`usedBytes` and ' +
       '`freeBytes` of the file system), `lastBackupMs` (Unix time, or null), and `peers.NAME.state` ' +
       '(`up`, `suspect` or `down`). `store` includes `slotSync.waitingSlots`, `damagedRows`, ' +
       '`hints.targets.NAME.waitingCount`, and `membership.features` with the `active` and `waiting` features.',

@@ -1,5 +1,6 @@
 /**
- * Manages a data directory's identity file, which records the owning node, the format, and whether the last run stopped cleanly.
+ * Manages a data directory's identity file, which records the owning node, the format, whether the last run stopped cleanly,
+ * and whether its table may be reused after a crash.
  *
  * Opening the directory clears the clean-stop marker, and a clean stop sets it. Each is a single durable step, so a crash at any
  * point leaves the directory marked unclean. The fingerprint distinguishes a copy from the original, because a copy of a cleanly
