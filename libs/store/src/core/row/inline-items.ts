@@ -163,6 +163,7 @@ export class InlineItems {
   }
 
   #find(item: string): Entry | null {
+    if (this.#itemsStart === this.#itemsEnd) return null;
     const found = this.#record.indexOf(item, this.#itemsStart, 'latin1');
     if (found < 0 || found >= this.#itemsEnd) return null;
     const reader = this.#readItems();
