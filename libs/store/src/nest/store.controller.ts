@@ -21,7 +21,10 @@ import { StoreNode } from '../node/store-node.js';
 import { KnownTablePipe } from './known-table.pipe.js';
 import { RoleGuard } from './role.guard.js';
 
-/** Handles the client messages that are not on the hot path (see ../server/node-messages.ts). The node validates requests. */
+/**
+ * Handles the client messages that are not on the hot path (see ../server/node-messages.ts). The node validates requests.
+ * `prepareAll` and `commitAll` arrive here only with `StoreModule.forNode`, whose server has no direct handlers.
+ */
 @Controller()
 @UseGuards(RoleGuard)
 @UseFilters(WireExceptionFilter)

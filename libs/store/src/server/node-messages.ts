@@ -26,10 +26,13 @@ import { checkRole } from './check-role.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
 import { ofKnownTable } from './requested-table.js';
 
-/** Registers the messages of ordinary reads and writes. All except `get` and `prepareBatch` have their own binary codecs. */
+/** Registers the messages of reads and writes. All except `get` and those of batches have their own binary codecs. */
 export function handleHotMessages(
   server: Pick<WireServer, 'handle'>,
-  node: Pick<StoreNode, 'list' | 'get' | 'prepare' | 'prepareBatch' | 'commit' | 'peer' | 'hasTable'>,
+  node: Pick<
+    StoreNode,
+    'list' | 'get' | 'prepare' | 'prepareBatch' | 'prepareAll' | 'commit' | 'commitAll' | 'peer' | 'hasTable'
+  >,
   counts: PeerMessageCounts,
 ): void {
   server.handle(
@@ -50,6 +53,12 @@ export function handleHotMessages(
     PATTERNS.commit,
     (payload, context) => node.commit(ofKnownTable(node, COMMIT.decodeRequest(payload)), context),
     COMMIT.encodeReply,
+  );
+  server.handle(PATTERNS.prepareAll, (request, context) =>
+    node.prepareAll(ofKnownTable(node, request as AddAllRequest), context),
+  );
+  server.handle(PATTERNS.commitAll, (request, context) =>
+    node.commitAll(ofKnownTable(node, request as CommitAllRequest), context),
   );
   const answerPeer = (payload: unknown, context: CallContext, peer: Peer): Observable<PeerReply> => {
     const request = decodePeerRequest(payload);
@@ -72,7 +81,7 @@ export function checkingRoles(server: Pick<WireServer, 'handle'>): Pick<WireServ
   };
 }
 
-type PlainNode = Pick<StoreNode, 'prepareAll' | 'commitAll' | 'count' | 'scan' | 'watch' | 'ring' | 'restore' | 'hasTable'>;
+type PlainNode = Pick<StoreNode, 'count' | 'scan' | 'watch' | 'ring' | 'restore' | 'hasTable'>;
 
 /** Registers the remaining messages for a node that runs without Nest. */
 export function handleOtherMessages(
@@ -80,12 +89,6 @@ export function handleOtherMessages(
   node: PlainNode,
   backups: Pick<ServedBackups, 'answer'>,
 ): void {
-  server.handle(PATTERNS.prepareAll, (request, context) =>
-    node.prepareAll(ofKnownTable(node, request as AddAllRequest), context),
-  );
-  server.handle(PATTERNS.commitAll, (request, context) =>
-    node.commitAll(ofKnownTable(node, request as CommitAllRequest), context),
-  );
   server.handle(PATTERNS.count, (request) => of(node.count(ofKnownTable(node, request as CountRequest))));
   server.handle(PATTERNS.scan, (request) => of(node.scan(ofKnownTable(node, request as ScanRequest))));
   server.handle(PATTERNS.watch, (request, context, _peer, demand) =>
