@@ -319,6 +319,13 @@ describe('the user decides', () => {
   });
 });
 
+it('the longest ids and devices survive the temporary file', async () => {
+  const [user, device] = ['u'.repeat(128), '€'.repeat(128)];
+  const films = Array.from({ length: 100 }, (_, at) => String(at).padStart(128, 'f'));
+  const lists = await read(`user,film,date,device\n${films.map((film) => `${user},${film},1970-01-01,${device}\n`).join('')}`);
+  expect(lists).toEqual({ [user]: films.map((film) => `${film} 1970-01-01T00:00:00Z {"zone":null,"device":"${device}"}`) });
+});
+
 describe('a copy from a file', () => {
   it('has the lists with their dates and order, in every store', async () => {
     expect(await copiedLists(await open(CSV))).toEqual(LISTS);

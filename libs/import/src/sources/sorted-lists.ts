@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { counted } from '@app/terminal';
 import type { FileList, FileSource } from './file-options.js';
-import { filmsOf, itemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
+import { filmsOf, inOrder, itemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
 import type { FilmRecord, ListTable } from './film-record.js';
 import type { GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
@@ -12,6 +12,8 @@ export class SortedLists implements FileSource {
   readonly table: ListTable;
   lists = 0;
   films = 0;
+  /** The groups in which a list has several records for one film. The others need no second search for such records. */
+  readonly #withRepeats = new Set<number>();
 
   constructor(
     private readonly name: string,
@@ -36,6 +38,7 @@ export class SortedLists implements FileSource {
       for (const records of this.#recordsIn(group).values()) {
         errors.collect(() => {
           const list = this.#filmsOf(records);
+          if (list.length < records.length) this.#withRepeats.add(group);
           this.lists++;
           this.films += list.length;
           for (const { atMs } of list) if (atMs === null) undated++;
@@ -56,9 +59,11 @@ export class SortedLists implements FileSource {
   }
 
   listsIn(group: number): FileList[] {
+    const filmsIn = (records: FilmRecord[]): FilmRecord[] =>
+      this.#withRepeats.has(group) ? this.#filmsOf(records) : inOrder(records, this.options, this.#place);
     return Array.from(this.#recordsIn(group), ([row, records]) => ({
       row,
-      items: () => itemsOf(this.#filmsOf(records), this.options),
+      items: () => itemsOf(filmsIn(records), this.options),
     }));
   }
 
@@ -81,6 +86,8 @@ export class SortedLists implements FileSource {
   }
 
   #filmsOf(records: readonly FilmRecord[]): FilmRecord[] {
-    return filmsOf(records, this.options, ({ line }) => `${this.name}, line ${line}`);
+    return filmsOf(records, this.options, this.#place);
   }
+
+  readonly #place = ({ line }: FilmRecord): string => `${this.name}, line ${line}`;
 }
