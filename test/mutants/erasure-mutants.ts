@@ -127,4 +127,20 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     replace: 'user === null || this.cutoffOf(user) >= 0',
     foundBy: BACKUP_SPEC,
   },
+  {
+    name: 'import-keeps-old-read-of-erasures',
+    breaks: 'an import sees an erasure within a second',
+    file: 'libs/privacy/src/recent-erasures.ts',
+    find: ' || nowMs - read.beganMs >= READ_SHARED_FOR_MS',
+    replace: '',
+    foundBy: 'libs/privacy/src/recent-erasures.spec.ts',
+  },
+  {
+    name: 'gateway-shares-reads-of-erasures',
+    breaks: 'a dated write through a gateway closes every erasure from before the write',
+    file: 'libs/privacy/src/guarded-store.ts',
+    find: 'sharesErasureReads ? new RecentErasures(store, clock) : null',
+    replace: 'new RecentErasures(store, clock)',
+    foundBy: 'libs/privacy/src/recent-erasures.spec.ts',
+  },
 ];

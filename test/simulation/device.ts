@@ -229,13 +229,14 @@ export class Device {
     this.#send(recorded, operation, this.#hasToken && this.#happens('omitsRetryToken') ? undefined : earlier?.write);
   }
 
-  /** Adds all films in one request, without a session token. The history records one operation per film. */
+  /** Adds all films, or two with `onlyIfNew`, in one request, without a session token. The history records one operation per film. */
   #addAll(list: ListProfile): void {
     const { random, history, clients, profile } = this.world;
     const { user } = list;
     const gateway = random.pick(clients);
     this.lastWriter.set(user, gateway);
-    const items = profile.films.map((item) => ({ item, value: this.#nextValue() }));
+    const onlyIfNew = random.fraction() < 0.3;
+    const items = profile.films.slice(onlyIfNew ? -2 : 0).map((item) => ({ item, value: this.#nextValue() }));
     const recorded = items.map(({ item: film, value }) =>
       history.beginWrite({
         kind: 'add',
@@ -252,12 +253,13 @@ export class Device {
       if (outcome === 'acknowledged' && this.world.isHarming) this.#readBack(list);
       else this.scheduleNext();
     };
-    const call = gateway.store
-      .addAll({ ...favorites(user), items, level: 'QUORUM' }, this.#context())
-      .subscribe({
-        next: () => ended('acknowledged'),
-        error: (error: TriptychError) => ended(error.applied === 'unknown' ? 'unknown' : 'refused'),
-      });
+    const call = gateway.store.addAll({ ...favorites(user), items, level: 'QUORUM', onlyIfNew }, this.#context()).subscribe({
+      next: ({ isSkipped = false }) => {
+        if (onlyIfNew) this.world.count(isSkipped ? 'many added if new: skipped' : 'many added if new: written');
+        ended(isSkipped ? 'refused' : 'acknowledged');
+      },
+      error: (error: TriptychError) => ended(error.applied === 'unknown' ? 'unknown' : 'refused'),
+    });
     this.#maybeHangUp(call);
   }
 

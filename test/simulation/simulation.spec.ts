@@ -124,6 +124,8 @@ describe('simulated clusters', () => {
   it('give each film of a bulk add the guarantees of a single add', () => {
     const coverage = expectClean(MANY_ADDS_RUNS, ' --many-adds');
     expect(coverage['many added: acknowledged']).toBeGreaterThan(20 * MANY_ADDS_RUNS.length);
+    expect(coverage['many added if new: skipped']).toBeGreaterThan(0);
+    expect(coverage['many added if new: written']).toBeGreaterThan(0);
     expect(coverage['many added: unknown']).toBeGreaterThan(0);
     expect(coverage['many added: refused']).toBeGreaterThan(0);
   });
