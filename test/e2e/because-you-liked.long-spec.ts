@@ -1,12 +1,13 @@
 /** Follows docs/start/your-gateway.md with the packed tarball. Each test continues where the previous one ended. */
 import type { ChildProcess } from 'node:child_process';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
 import { freePortBlock } from '@app/local-cluster';
+import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
 import type { Rows } from '../../examples/because-you-liked/src/because-you-liked/because-you-liked.service.js';
 import { eventually, isAlive } from '../../libs/local-cluster/src/testing/condition.js';
 import { installPackage, type InstalledPackage } from '../support/installed-package.js';
@@ -80,7 +81,7 @@ it('the new project passes its tests, and runs with its stand-in', async () => {
   expect(await npm('test')).toMatch(/Tests +3 passed/);
   const environment = { RECOMMENDATIONS_URL: `http://127.0.0.1:${await freePortBlock('127.0.0.1', 1)}` };
   const start = (): void => {
-    dev = installed.inside('my-gateway').start(environment, 'npm', 'run', 'dev', '--', '--port', '0');
+    dev = installed.inside('my-gateway').start(environment, 'npm', 'run', 'dev', '--', '--port', '0', '--faults');
     dev.stdout!.on('data', (chunk: Buffer) => (printed += String(chunk)));
   };
   standInPid = Number((await shows(/Its pid is (\d+)[^]*^ready$/m, start, START_MS))[1]);
@@ -125,6 +126,28 @@ it('is not degraded when all is well, and a film on the list disappears in anoth
   expect(await titles()).toEqual(['The Matrix', 'Memento', 'Alien', 'The Prestige', 'Minority Report']);
   expect((await send('gateway-a', 'not-interested/alien-1979', 'PUT')).status).toBe(200);
   expect(await titles()).toEqual(['The Matrix', 'Memento', 'The Prestige', 'Minority Report']);
+});
+
+it("a drill of the project's routes shows the fallback of its service", async () => {
+  const routes = {
+    similar: { path: '/v1/users/{user}/similar/{film}' },
+    hide: { method: 'PUT', path: '/v1/users/{user}/not-interested/{film}' },
+  };
+  const steps = [{ atS: 2, forS: 3, fault: { kind: 'service', service: 'recommendations', delayMs: 1_000 } }];
+  installed.write('routes.json', JSON.stringify({ routes }));
+  installed.write('slow.json', JSON.stringify({ name: 'slow', warmUpS: 1, durationS: 5, steps }));
+  const load = ['--rate', '40', '--users', '5', '--list-size', '2', '--mix', 'list=2,add=2,similar=5,hide=1'];
+  // A busy machine can miss a goal, so the exit code is ignored.
+  const output = await triptych('drill', '--script', 'slow.json', '--routes', 'routes.json', ...load).catch(String);
+  const file = path.join(installed.project, '.triptych-drill/slow.json');
+  expect(existsSync(file), output).toBe(true);
+  const { figures, violations, faultsOfTheDrill, environment } = JSON.parse(readFileSync(file, 'utf8')) as DrillReport;
+  expect(violations).toEqual([]);
+  expect(faultsOfTheDrill.filter((gap) => /hit no call|no route:/.test(gap))).toEqual([]);
+  for (const name of ['route.similar.degraded', 'route.hide.operations', 'volumes.fallbacks'])
+    expect(figures[name], name).toBeGreaterThan(0);
+  expect(environment.command).toContain('--routes routes.json');
+  await expect.poll(() => rowsThrough('gateway-a'), { timeout: RELOAD_MS }).toMatchObject({ degraded: false });
 });
 
 it('responds on time and degraded while the service is slow or dead, and a zone is killed', async () => {

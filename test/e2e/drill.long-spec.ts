@@ -45,7 +45,7 @@ function drill(...words: string[]): { child: ChildProcess; said: () => string; c
 }
 
 function scriptOf(name: string, durationS: number, ...steps: object[]): string {
-  const file = path.join(scratch, `${name}.json`);
+  const file = path.join(scratch, `${name}-script.json`);
   writeFileSync(file, JSON.stringify({ name, warmUpS: 1, durationS, steps }));
   return file;
 }
@@ -112,16 +112,47 @@ describe('a drill', () => {
     expect(said()).toMatch(/BROKEN {2}add-lost: kept-\d+ is missing/);
   });
 
+  it('fails loudly if an undo fails, keeps secrets out of its reports, and leaves the last attempt to the guard', async () => {
+    const log = path.join(scratch, 'attempts');
+    const secret = 'hunter2-hunter2';
+    // The drill makes three rounds of three attempts.
+    const undo = ['sh', '-c', 'echo "denied: $1" | tee -a "$0"; [ $(wc -l < "$0") -gt 9 ]', log, secret];
+    const script = scriptOf(
+      'stuck',
+      3,
+      { atS: 2, forS: 1, fault: { kind: 'exec', run: ['echo', secret], undo, about: 'a rule is added' } },
+      { atS: 2, forS: 1, fault: { kind: 'external', zone: 'b', recoverS: 0 } },
+    );
+    const { said, code } = drill('--data', cluster.dataDirectory, '--script', script, ...LIGHT);
+    expect(await code, said()).toBe(1);
+    expect(said()).toMatch(/START THE FAULT NOW: zone-b[^]*END THE FAULT NOW: zone-b/);
+    expect(said()).toMatch(/THE FAULT MAY STILL BE ACTIVE: a rule is added[^]*\(guard\): undone: a rule is added/);
+    for (const report of ['stuck.json', 'stuck.html']) {
+      const text = readFileSync(path.join(scratch, report), 'utf8');
+      expect([text.includes('a rule is added'), text.includes(secret), text.includes('denied')]).toEqual([true, false, false]);
+    }
+  });
+
   it.each([
     ['SIGINT', 130],
     ['SIGKILL', null],
   ] as const)('undoes its faults if it is ended by %s', async (signal, ended) => {
+    const log = path.join(scratch, signal);
+    const logged = (): string => (existsSync(log) ? readFileSync(log, 'utf8') : '');
+    const run = [
+      'sh',
+      '-c',
+      'exec 2>/dev/null; trap \'echo stopped >> "$0"; exit\' TERM; echo run >> "$0"; while :; do sleep 0.1; done',
+      log,
+    ];
+    const undo = ['sh', '-c', 'echo undo >> "$0"', log];
     const script = scriptOf(
       'interrupted',
       30,
       { atS: 3, forS: 27, fault: { kind: 'cut', target: 'a1' } },
       { atS: 4, forS: 26, fault: { kind: 'pause', target: 'c1' } },
       { atS: 4, forS: 26, fault: { kind: 'kill', target: 'gateway-b' } },
+      { atS: 3, forS: 27, fault: { kind: 'exec', run, undo, timeoutS: 300 } },
     );
     const { child, said, code } = drill('--data', cluster.dataDirectory, '--script', script, ...LIGHT);
     await eventually(
@@ -129,8 +160,11 @@ describe('a drill', () => {
       60_000,
       `all faults are active\n${said()}`,
     );
+    await eventually(() => logged() === 'run\n', 60_000, 'the command runs');
     child.kill(signal);
     expect(await code).toBe(ended);
+    // The guard shares the drill's standard error, so it has finished too.
+    expect(logged()).toBe('run\nstopped\nundo\n');
     await eventually(
       async () =>
         ['c1', 'gateway-b', 'a1'].every((name) => state(name) === 'running') &&
@@ -161,6 +195,15 @@ describe('an invalid drill exits with 2 and one line', () => {
     const { said, code } = drill(option, value || cluster.dataDirectory, '--script', script);
     expect(await code).toBe(2);
     expect(said()).toMatch(fault);
+  });
+
+  it('if a gateway lacks the service of a fault', async () => {
+    const script = scriptOf('no-service', 5, { atS: 2, forS: 1, fault: { kind: 'service', service: 'row', fail: true } });
+    const { said, code } = drill('--data', cluster.dataDirectory, '--script', script);
+    expect(await code).toBe(2);
+    expect(said()).toMatch(
+      /steps\.0: gateway-a does not accept the service fault: .*unknown service "row": expected one of .*rows/,
+    );
   });
 
   it('if the goals are for another drill', async () => {
