@@ -20,8 +20,8 @@ export interface RunningCommand {
   readonly ended: Promise<Result>;
   /** Returns the output so far. */
   output(): string;
-  /** Sends SIGTERM, and waits for the command to end. */
-  stop(): Promise<Result>;
+  /** Sends a signal, by default SIGTERM, and waits for the command to end. */
+  stop(signal?: 'TERM' | 'INT' | 'KILL'): Promise<Result>;
 }
 
 export class Host {
@@ -66,7 +66,7 @@ export class Host {
     for (const stream of [child.stdout!, child.stderr!]) stream.on('data', (chunk) => (printed += String(chunk)));
     const output = (): string => stripVTControlCharacters(printed);
     const ended = once(child, 'close').then(([code]) => ({ code: code as number | null, stdout, output: output() }));
-    return { ended, output, stop: () => this.shell(`kill -TERM $(cat ${pidFile})`).then(() => ended) };
+    return { ended, output, stop: (signal = 'TERM') => this.shell(`kill -${signal} $(cat ${pidFile})`).then(() => ended) };
   }
 
   /** @throws Error if the script fails */
