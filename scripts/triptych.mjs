@@ -38,5 +38,5 @@ await reportSetupErrors(async () => {
   const isServer = args[0] === 'serve' && !args.includes('--help') && !args.includes('-h');
   const isProcess = isServer || Object.hasOwn(PROCESSES, only);
   const program = path.join(root, 'dist/apps', `${isProcess ? PROCESSES[args[0]] : 'cli/main'}.js`);
-  runProgram(node, [program, ...args.slice(isProcess ? 1 : 0)], environment, isProcess);
+  runProgram(node, [program, ...args.slice(isProcess ? 1 : 0)], environment, isProcess || args[0] === 'drill');
 });

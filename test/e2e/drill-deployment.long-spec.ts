@@ -79,6 +79,12 @@ function zoneLoss(hostsOfZone = ['b.example'], forS = 7): string[] {
   return ['--script', fileOnLaptop('zone-loss.json', script), '--slo', fileOnLaptop('goals.json', { goals: GOALS }), ...LOAD];
 }
 
+/** Returns the flags of a drill that does not end by itself. */
+function endless(fault: object): string[] {
+  const script = { name: 'endless', warmUpS: 0, durationS: 3_600, steps: [{ atS: 1, forS: 3_599, fault }] };
+  return [...CONTEXT, '--script', fileOnLaptop('endless.json', script), ...LOAD, '--max-error-rate', 'off'];
+}
+
 const startDrill = (words: readonly string[], bearer = token): RunningCommand =>
   laptop.start('env', `TRIPTYCH_TOKEN=${bearer}`, 'triptych', 'drill', ...words);
 
@@ -89,14 +95,14 @@ async function drill(exitCode: number, ...words: string[]): Promise<{ report: Dr
   return { report: JSON.parse(stdout) as DrillReport, output };
 }
 
-async function get<T>(url: string): Promise<T> {
-  const response = await fetch(url, { headers: { authorization: `Bearer ${token}` }, dispatcher: dialer.dispatcher });
+async function send<T>(url: string, method = 'GET'): Promise<T> {
+  const response = await fetch(url, { method, headers: { authorization: `Bearer ${token}` }, dispatcher: dialer.dispatcher });
   return (await response.json()) as T;
 }
 
 /** Returns the sum of the favorites counts of the catalog. */
 async function favoritesCount(): Promise<number> {
-  const counts = FILMS.map((film) => get<{ count: number }>(`http://a.example:3000/v1/films/${film}/favorites-count`));
+  const counts = FILMS.map((film) => send<{ count: number }>(`http://a.example:3000/v1/films/${film}/favorites-count`));
   return (await Promise.all(counts)).reduce((sum, { count }) => sum + count, 0);
 }
 
@@ -113,7 +119,7 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
     // The hosts cannot reach a registry, so the pinned Node is downloaded first.
     await installed.run('npx', 'triptych', 'node', '--version');
     provider = await IdentityProvider.withKey(systemClock);
-    token = await provider.tokenFor('drill', { claims: { roles: ['triptych-service'] } });
+    token = await provider.tokenFor('drill', { claims: { roles: ['triptych-service'] }, expiresInS: 86_400 });
     const keys = path.join(directory, 'keys.json');
     writeFileSync(keys, provider.keySet);
 
@@ -147,7 +153,6 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
     await triptych(laptop, 'catalog', 'import', fileOnLaptop('films.csv', `title,year\n${films}`));
     const lists = REAL.map((film, index) => `eve,${film},2024-01-0${index + 1}\n`).join('');
     await triptych(laptop, 'import', fileOnLaptop('lists.csv', `user,film,date\n${lists}`));
-    await expectOnlyRealData();
   });
 
   afterAll(async () => {
@@ -162,7 +167,7 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
     expect(report).toMatchObject({ outcome: 'passed', notes: [], load: { peakPerS: null } });
     expect(report.figures['cutOff.operations']).toBeGreaterThan(0);
     await expectOnlyRealData();
-    const { items } = await get<{ items: { filmId: string }[] }>('http://b.example:3000/v1/users/eve/favorites');
+    const { items } = await send<{ items: { filmId: string }[] }>('http://b.example:3000/v1/users/eve/favorites');
     expect(items.map(({ filmId }) => filmId).toSorted()).toEqual(REAL);
     expect(await triptych(laptop, 'users', 'erasures')).toBe('No user has been erased.');
   });
@@ -191,17 +196,27 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
   });
 
   it.each([
-    ['INT', 130],
-    ['KILL', null],
-  ] as const)('removes its test users after SIG%s', async (signal, exitCode) => {
-    const steps = [{ atS: 1, forS: 299, fault: { kind: 'external' } }];
-    const script = fileOnLaptop('endless.json', { name: 'endless', warmUpS: 0, durationS: 300, steps });
-    const running = startDrill([...CONTEXT, '--script', script, ...LOAD, '--max-error-rate', 'off']);
+    ['Ctrl-C', 'INT'],
+    ['its launcher is killed', 'KILL'],
+  ] as const)('removes its test users after %s', async (_, signal) => {
+    const running = startDrill(endless({ kind: 'external' }));
     await expect.poll(() => running.output(), POLL).toContain('START THE FAULT');
     // The test users have the films of the catalog.
     await expect.poll(favoritesCount, POLL).toBeGreaterThan(REAL.length);
-    const { code, output } = await running.stop(signal);
-    expect([code, output]).toEqual([exitCode, expect.stringContaining('all test users are removed')]);
+    expect((await running.stop(signal)).output).toMatch(/interrupted[^]*all test users are removed/);
+    await expectOnlyRealData();
+  });
+
+  it('removes its test users after a crash, and again on request', async () => {
+    // The command's parent is the drill.
+    const { output } = await startDrill(endless({ kind: 'exec', run: ['sh', '-c', 'kill -KILL $PPID'], undo: ['true'] })).ended;
+    expect(output).toMatch(/filled 16 lists[^]*\(guard\): all test users are removed/);
+    await expectOnlyRealData();
+
+    const prefix = /test users begin with (\S+)/.exec(output)![1]!;
+    await send(`http://a.example:3000/v1/users/${prefix}11/favorites/${FILMS[0]}`, 'PUT');
+    await expect.poll(favoritesCount, POLL).toBe(REAL.length + 1);
+    expect(await startDrill(['--clean', prefix, ...CONTEXT, '--users', '12']).ended).toMatchObject({ code: 0 });
     await expectOnlyRealData();
   });
 

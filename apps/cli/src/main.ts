@@ -8,6 +8,12 @@ import { runCommand } from './program.js';
 // as `export`, adds its own listener.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 
+// If the launcher is killed, a drill must not continue its fault unattended. The channel must not keep the command running.
+if (process.argv[2] === 'drill') {
+  process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'));
+  process.channel?.unref();
+}
+
 process.exitCode = await runCommand(process.argv.slice(2), {
   environment: process.env,
   output: streamOutput(process.stdout, process.stderr, systemClock),

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
-import { requireHealthy } from './healthy-cluster.js';
+import { zoneId } from '@app/contracts';
+import { plainOutput } from '@app/terminal';
+import { readyProcesses, requireHealthy } from './healthy-cluster.js';
 
 const running = (name: string, more: Partial<ProcessRecord> = {}) =>
   ({ name, role: 'store', state: 'running', adminPort: 1, ...more }) as ProcessRecord;
@@ -22,4 +24,40 @@ it('a drill is refused while a process is away or has a fault, and says which', 
   await expect(requireHealthy({ admin }, harmed)).rejects.toThrow(
     'but c1 has an injected fault, b2 is exited, gateway-b is paused. Heal',
   );
+});
+
+function deployment(silent: string): Pick<ClusterConnection, 'admin' | 'status'> {
+  const nodes = ['a1', 'b1', 'c1'];
+  const members = nodes.map((node) => ({ node, zone: node[0], region: 'r', host: 'h', port: 1, weight: 1 }));
+  const processes = [...nodes, ...[...nodes, 'c2'].map((node) => `gateway-${node}`)].map((name) =>
+    running(name, { role: nodes.includes(name) ? 'store' : 'gateway', zone: zoneId(name.at(-2)!) }),
+  );
+  const store = {
+    damagedRows: 0,
+    slotSync: { waitingSlots: 0 },
+    membership: { epoch: 1, phase: 'stable', survive: 'zone', members, next: null },
+    nodes: nodes.map((node) => ({ node, connection: 'up' })),
+  };
+  const peers = Object.fromEntries(nodes.map((node) => [node, { state: 'up' }]));
+  const state = { replicationFactor: 3, storage: { state: 'open' }, store, peers };
+  const admin = ({ name }: ProcessRecord) => (name === silent ? Promise.reject(new Error('timeout')) : Promise.resolve(state));
+  return { status: async () => ({ processes }), admin } as unknown as ClusterConnection;
+}
+
+it('a deployment is not drilled if the loss of a zone would be an outage', async () => {
+  await expect(
+    readyProcesses(
+      deployment('c1'),
+      true,
+      plainOutput(() => {}),
+      0,
+    ),
+  ).rejects.toThrow(/c1 does not respond[^]*could cause an outage: does not survive the loss of zone a or zone b/);
+});
+
+it('a process that a deployment does not depend on is ignored, with a warning', async () => {
+  const warnings: string[] = [];
+  const output = { ...plainOutput(() => {}), warn: (line: string) => void warnings.push(line) };
+  expect(await readyProcesses(deployment('gateway-c2'), true, output, 0)).toHaveLength(6);
+  expect(warnings).toEqual(['gateway-c2 does not respond; the drill ignores this process']);
 });

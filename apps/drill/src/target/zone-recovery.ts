@@ -1,6 +1,6 @@
 import { surveyCluster, survivalVerdict } from '@app/cluster-admin';
 import { zoneIn } from '../load/node-http.js';
-import { requestOnce } from './entrance.js';
+import { type Entrance, requestOnce } from './entrance.js';
 import type { TestedCluster } from './tested-cluster.js';
 
 const READY = { method: 'GET', path: '/health/ready', headers: {} } as const;
@@ -11,7 +11,7 @@ const PROBE_TIMEOUT_MS = 2_000;
  * cluster can be asked, none of its processes has a problem that it did not have before the drill.
  */
 export async function isZoneBack(
-  { zones, gateways, isBalanced, access, cluster, processes }: Omit<TestedCluster, 'kind' | 'isZoneBack'>,
+  { zones, gateways, isBalanced, access, cluster, processes }: Entrance & Pick<TestedCluster, 'access' | 'cluster' | 'processes'>,
   zone: string,
 ): Promise<boolean> {
   const urls = gateways[zones.indexOf(zone)] ?? [];

@@ -1,0 +1,75 @@
+import { expect, it } from 'vitest';
+import type { ProcessRecord } from '@app/cluster-admin';
+import { NodeHttp } from '../load/node-http.js';
+import { fakeGateway } from '../testing/fake-gateway.js';
+import { entranceAt, entranceOf } from './entrance.js';
+import { catalogOf, pathsOf, requireAccess } from './rest-api.js';
+import { isZoneBack } from './zone-recovery.js';
+
+const gatewayIn = (zone: string, host = `${zone}.example`) =>
+  ({ name: host, role: 'gateway', zone, host, port: 3000 }) as ProcessRecord;
+
+/** Serves requests from the zones in turn. */
+function servedBy(zones: readonly string[]): Promise<string> {
+  let turn = 0;
+  return fakeGateway(() => ({ headers: { 'served-by': `zone=${zones[turn++ % zones.length]}; gateway=g` } }));
+}
+
+it("groups a deployment's gateways by zone", () => {
+  expect(entranceOf([gatewayIn('a'), gatewayIn('b'), gatewayIn('a', '::1')])).toEqual({
+    zones: ['a', 'b'],
+    gateways: [['http://a.example:3000', 'http://[::1]:3000'], ['http://b.example:3000']],
+    isBalanced: false,
+  });
+  expect(() => entranceOf([])).toThrow('pass the URLs with --target');
+});
+
+it('reads the zone of each URL from its responses, whatever their order', async () => {
+  const urls = await Promise.all([servedBy(['west']), servedBy(['east']), servedBy(['west']), fakeGateway(() => ({}))]);
+  expect(await entranceAt(urls, {}, [])).toEqual({
+    zones: ['west', 'east', 'zone-d'],
+    gateways: [[urls[0], urls[2]], [urls[1]], [urls[3]]],
+    isBalanced: false,
+  });
+});
+
+it('loads all gateways of a zone', async () => {
+  const http = new NodeHttp([await Promise.all(['1', '2'].map((body) => fakeGateway(() => ({ body }))))]);
+  const responses = await Promise.all([0, 0, 0].map((zone) => http.request(zone, { method: 'GET', path: '/', headers: {} })));
+  http.close();
+  expect(responses.map(({ body }) => body)).toEqual(['1', '2', '1']);
+});
+
+it('recognizes a load balancer by its responses, or by the cluster if it always chooses one zone', async () => {
+  const [rotating, sticky] = await Promise.all([servedBy(['b', 'a', 'c']), servedBy(['a'])]);
+  expect(await entranceAt([rotating], {}, [])).toMatchObject({ zones: ['a', 'b', 'c'], isBalanced: true });
+  expect(await entranceAt([sticky], {}, [gatewayIn('a'), gatewayIn('b')])).toMatchObject({ zones: ['a', 'b'], isBalanced: true });
+  expect(await entranceAt([sticky], {}, [])).toMatchObject({ zones: ['a'], isBalanced: false });
+});
+
+it('considers a zone recovered only once the load balancer uses it again', async () => {
+  const zones = ['a', 'b'];
+  const entrance = await entranceAt([await servedBy(zones)], {}, []);
+  const tested = { ...entrance, access: {}, cluster: null, processes: [] };
+  zones.pop();
+  expect(await isZoneBack(tested, 'b')).toBe(false);
+  zones.push('b');
+  expect(await isZoneBack(tested, 'b')).toBe(true);
+});
+
+it('says why a URL cannot be used', async () => {
+  const page = await fakeGateway(() => ({ body: '<html>' }));
+  await expect(entranceAt([page.replace('http', 'https')], {}, [])).rejects.toThrow('it does not serve HTTPS');
+  await expect(requireAccess({ gateways: [[page]], access: {} })).rejects.toThrow('is it the URL of a gateway?');
+  const locked = await fakeGateway(() => ({ status: 401 }));
+  await expect(requireAccess({ gateways: [[locked]], access: { token: 'x' } })).rejects.toThrow('rejected the token');
+});
+
+it('works behind a proxy that hides the API description, and skips films that have the ids of made-up films', async () => {
+  const items = [{ id: 'heat-1995' }, { id: 'kept-0' }];
+  const url = await fakeGateway(({ url }) =>
+    url!.startsWith('/v1/films') ? { body: { items } } : { status: 403, body: '<html>' },
+  );
+  const api = { gateways: [[url]], access: {} };
+  expect([await pathsOf(api), await catalogOf(api)]).toEqual([null, ['heat-1995']]);
+});
