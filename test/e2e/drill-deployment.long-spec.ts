@@ -49,6 +49,7 @@ const environmentWith = (project: string): NodeJS.ProcessEnv => ({
   ...installed.environment,
   XDG_CONFIG_HOME: undefined,
   PATH: `${project}/node_modules/.bin:${installed.environment['PATH']}`,
+  TRIPTYCH_SERVICE_FAULTS: 'on',
   TRIPTYCH_WARM_UP: 'off',
   TRIPTYCH_DRAIN_MS: '100',
 });

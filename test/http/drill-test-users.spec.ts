@@ -1,11 +1,10 @@
 /** The removal of a drill's users, against a real gateway and against the responses of older or degraded deployments. */
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { clearTestUsers, newUserPrefix, type TestUsers } from '../../apps/drill/src/target/test-users.js';
 import { fakeGateway } from '../../apps/drill/src/testing/fake-gateway.js';
 import { testGateway } from '../../apps/gateway/src/testing/test-gateway.js';
 
-vi.mock('node:timers/promises', async (original) => ({ ...(await original()), setTimeout: async () => {} }));
-
+const PATIENT = { pauseMs: 1, retryForMs: Infinity };
 const userPrefix = newUserPrefix();
 const usersAt = (...urls: string[]): TestUsers => ({
   userPrefix,
@@ -24,7 +23,7 @@ it('clears every list of the test users and of nobody else, without an erasure',
     await gateway.ask('PUT', `/v1/users/${user}/favorites/heat`);
     await gateway.ask('PUT', `/v1/users/${user}/ratings/heat`, { body: { stars: 4 } });
   }
-  await clearTestUsers({ ...usersAt(await gateway.listen()), hasOtherLists: true });
+  await clearTestUsers({ ...usersAt(await gateway.listen()), hasOtherLists: true }, PATIENT);
   const exports = await Promise.all(users.map((user) => gateway.ask('GET', `/v1/users/${user}/export`)));
   expect(exports.map(({ body }) => [body.favorites.length, body.ratings.length, body.erasedAt])).toEqual([
     [0, 0, null],
@@ -40,7 +39,7 @@ it('removes the films one by one from a release without batches', async () => {
     const own = [...films].filter((film) => film.startsWith(url!.split('?')[0]!));
     return method === 'POST' ? { status: 404 } : { body: { items: own.map((film) => ({ filmId: film.split('/').at(-1) })) } };
   });
-  await clearTestUsers(usersAt(url));
+  await clearTestUsers(usersAt(url), PATIENT);
   expect(films).toEqual(new Set());
 });
 
@@ -48,14 +47,14 @@ it('waits for a replica that returns with a write, and avoids a gateway that fai
   const responses = [{ removed: 3 }, { removed: 0 }, { removed: 0 }].map((body) => ({ body, headers: FALLBACK }));
   const script = [...responses, { body: { removed: 1 } }, { body: { removed: 0 } }];
   const url = await fakeGateway(({ url }) => (url!.includes(`${userPrefix}0/`) ? script.shift()! : { body: { removed: 0 } }));
-  await clearTestUsers(usersAt(await fakeGateway(() => ({ status: 503 })), url));
+  await clearTestUsers(usersAt(await fakeGateway(() => ({ status: 503 })), url), PATIENT);
   expect(script).toEqual([]);
 });
 
 it.each([
-  ['a replica is unreachable', { body: { removed: 0 }, headers: FALLBACK }, 200],
+  ['a replica is unreachable', { body: { removed: 0 }, headers: FALLBACK }, 500],
   ['401 UNAUTHENTICATED', { status: 401, body: { code: 'UNAUTHENTICATED' } }, Infinity],
 ])('gives up with the reason: %s', async (reason, response, retryForMs) => {
-  const clearing = clearTestUsers(usersAt(await fakeGateway(() => response)), retryForMs);
+  const clearing = clearTestUsers(usersAt(await fakeGateway(() => response)), { pauseMs: 1, retryForMs });
   await expect(clearing).rejects.toThrow(`6 test users may still have data: ${reason}`);
 });

@@ -3,18 +3,20 @@ import { commandTo } from '@app/terminal';
 import type { DrillOptions } from './drill-options.js';
 import { type DrillPorts, inPhase } from './drill-ports.js';
 import type { LoadPlan } from './load/load-plan.js';
+import { shellQuoted } from './shell-quoted.js';
 import { newUserPrefix } from './target/test-users.js';
 import type { TestedCluster } from './target/tested-cluster.js';
 
 /** Returns a new prefix for user ids, and registers the removal of those users. Call it before the first write. */
 export function addTestUsers(
   { kind, gateways, access }: TestedCluster,
-  { users, setUpPerS }: Pick<LoadPlan, 'users' | 'setUpPerS'>,
+  { users, setUpPerS, routes = {} }: Pick<LoadPlan, 'users' | 'setUpPerS' | 'routes'>,
   { undoList, output }: DrillPorts,
-  userPrefix: string = newUserPrefix(),
 ): string {
+  const userPrefix = newUserPrefix();
+  const hasOtherLists = Object.keys(routes).length > 0;
   if (kind === 'temporary') return userPrefix;
-  undoList.add({ kind: 'clear', userPrefix, users, gateways, access, setUpPerS, hasOtherLists: false });
+  undoList.add({ kind: 'clear', userPrefix, users, gateways, access, setUpPerS, hasOtherLists });
   output.print(`      the ids of the test users begin with ${userPrefix}`);
   return userPrefix;
 }
@@ -30,7 +32,7 @@ export async function removeTestUsers(options: DrillOptions, { undoList, output 
       undoList.forget([undo]);
       const { context, data, target, ca } = options;
       const flags = Object.entries({ context, data, target: target?.join(','), ca, users: undo.users }).flatMap(([name, value]) =>
-        value === undefined ? [] : [`--${name}`, String(value)],
+        value === undefined ? [] : [`--${name}`, shellQuoted(String(value))],
       );
       output.warn(`${error.message}. To try again, run ${commandTo('drill', '--clean', undo.userPrefix, ...flags)}`);
     });

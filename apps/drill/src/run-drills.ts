@@ -2,7 +2,7 @@
 import { CommandError } from '@app/terminal';
 import type { CiResults } from './ci/ci-files.js';
 import { suiteOfDrill } from './ci/drill-suite.js';
-import { addTestUsers, removeTestUsers } from './clean-up.js';
+import { removeTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { runDrill } from './drill.js';
 import { checkServiceFaults } from './faults/service-fault.js';
@@ -41,7 +41,17 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
   return withCluster(options, customScript, context, async (tested, ports) => {
     if (options.clean !== undefined) {
       await requireAccess(tested);
-      addTestUsers(tested, { ...options, setUpPerS: setUpRateOf(options) }, ports, options.clean);
+      const { gateways, access } = tested;
+      const { clean: userPrefix, users } = options;
+      ports.undoList.add({
+        kind: 'clear',
+        userPrefix,
+        users,
+        gateways,
+        access,
+        setUpPerS: setUpRateOf(options),
+        hasOtherLists: true,
+      });
       return { exitCode: (await removeTestUsers(options, ports)) ? 0 : 1, result: null };
     }
     const scripts = options.peak ? [] : customScript ? [checkScript(customScript, tested)] : namedScripts(options, tested);

@@ -29,16 +29,15 @@ export interface TestUsers {
 }
 
 const AT_ONCE = 8;
-const PASS_PAUSE_MS = 1_000;
-/** How long to wait for a zone that is still recovering. */
-const RETRY_FOR_MS = 60_000;
+/** The pause between two passes, and how long to wait for a zone that is still recovering. */
+const TIMES = { pauseMs: 1_000, retryForMs: 60_000 };
 
 /**
  * Clears the lists until every replica reports them empty. A list is checked in a second pass even if it was empty in the first,
  * because a write may have been in flight.
  * @throws CommandError if some lists may still have items
  */
-export async function clearTestUsers(testUsers: TestUsers, retryForMs: number = RETRY_FOR_MS): Promise<void> {
+export async function clearTestUsers(testUsers: TestUsers, { pauseMs, retryForMs }: typeof TIMES = TIMES): Promise<void> {
   const cleaner = new ListCleaner(testUsers);
   const left = new Set(allUsers(testUsers));
   let problem = '';
@@ -59,7 +58,7 @@ export async function clearTestUsers(testUsers: TestUsers, retryForMs: number = 
       problem = (error as Error).message;
     }
   };
-  for (; ; await sleep(PASS_PAUSE_MS)) {
+  for (; ; await sleep(pauseMs)) {
     await concurrently([...left], AT_ONCE, clear);
     if (left.size === 0 || isGivenUp()) break;
   }
@@ -74,20 +73,38 @@ interface ExportedLists {
   readonly lists: Readonly<Record<string, readonly { readonly itemId: string }[]>>;
 }
 
+interface Cleared {
+  readonly removed: number;
+  /** False if only a quorum took part. The remaining replica may hold a write that was never acknowledged. */
+  readonly isComplete: boolean;
+}
+
 class ListCleaner {
   readonly http: NodeHttp;
   /** Set once the token has been rejected, which a retry does not change. */
   isDenied = false;
   readonly #pace: () => Promise<void>;
-  #turn = 0;
+  /** The zone in use. It changes after a failure, so that a zone that is still down delays only a few requests. */
+  #zone = 0;
 
   constructor(private readonly testUsers: TestUsers) {
     this.http = new NodeHttp(testUsers.gateways, testUsers.access);
     this.#pace = pace(testUsers.setUpPerS);
   }
 
-  /** `isComplete` is false if only a quorum took part, since the remaining replica may hold a write that was never acknowledged. */
-  async clear(user: string): Promise<{ readonly removed: number; readonly isComplete: boolean }> {
+  async clear(user: string): Promise<Cleared> {
+    const zone = this.#zone;
+    let isComplete = false;
+    try {
+      const result = await this.#clear(user);
+      isComplete = result.isComplete;
+      return result;
+    } finally {
+      if (!isComplete) this.#zone = (zone + 1) % this.testUsers.gateways.length;
+    }
+  }
+
+  async #clear(user: string): Promise<Cleared> {
     const path = `/v1/users/${user}/favorites`;
     const batch = await this.#send({ method: 'POST', path, body: '{"clear":true}' }, true);
     // Older releases have no batches.
@@ -117,8 +134,7 @@ class ListCleaner {
   /** @param isOptional whether the gateway may lack the route */
   async #send(request: Omit<HttpRequest, 'headers'> & Partial<HttpRequest>, isOptional = false): Promise<HttpAnswer> {
     await this.#pace();
-    const zone = this.#turn++ % this.testUsers.gateways.length;
-    const response = await this.http.request(zone, { headers: { consistency: 'all, quorum' }, ...request });
+    const response = await this.http.request(this.#zone, { headers: { consistency: 'all, quorum' }, ...request });
     const { status, body } = response;
     if (status < 300 || (isOptional && (status === 404 || status === 405))) return response;
     this.isDenied ||= status === 401 || status === 403;
