@@ -4,6 +4,7 @@
  */
 import { fork } from 'node:child_process';
 import path from 'node:path';
+import { CommandError } from '@app/terminal';
 import type { FromGenerator, GeneratorCalls, ToGenerator } from './load/generator-calls.js';
 import { joinRuns } from './load/join-runs.js';
 import { type LiveBatch, type LiveFigures, liveFiguresOf } from './load/live-figures.js';
@@ -66,7 +67,7 @@ function forkGenerator(build: string, { token, ca }: Access, onBatch: (batch: re
     if ('live' in message) return onBatch(message.live);
     const waiting = pending.get(message.call);
     pending.delete(message.call);
-    if ('error' in message) waiting?.reject(new Error(message.error));
+    if ('error' in message) waiting?.reject(message.isExpected ? new CommandError(message.error) : new Error(message.error));
     else waiting?.resolve(message.answer);
   });
   child.on('exit', (code, signal) => {

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { HistoryRecorder, type Level, type Operation } from '@app/history';
+import { CommandError } from '@app/terminal';
 import { SeededRandom } from '@app/time';
 import { concurrently } from './concurrently.js';
 import { PAGE } from './load/action.js';
@@ -78,7 +79,8 @@ class Generator implements GeneratorCalls {
         const { ok, status, code } = await new Promise<Sample>((resolve) =>
           device.perform({ kind: 'add', film }, clock.monotonicMs(), resolve),
         );
-        if (!ok) throw new Error(`could not fill the lists: ${status === null ? 'no response' : `${status} ${code ?? ''}`}`);
+        if (!ok)
+          throw new CommandError(`could not fill the lists: ${status === null ? 'no response' : `${status} ${code ?? ''}`}`);
       }
     });
     return { lists: adds.length, films: adds.reduce((sum, { films }) => sum + films.length, 0) };
@@ -201,7 +203,12 @@ const generator = new Generator();
 process.on('message', ({ call, name, argument }: ToGenerator) => {
   (generator[name] as (argument: unknown) => Promise<unknown>)(argument).then(
     (answer) => send({ call, answer }),
-    (error: unknown) => send({ call, error: error instanceof Error ? (error.stack ?? error.message) : String(error) }),
+    (error: Error) =>
+      send(
+        error instanceof CommandError
+          ? { call, error: error.message, isExpected: true }
+          : { call, error: error.stack ?? String(error) },
+      ),
   );
 });
 process.on('disconnect', () => process.exit(0));

@@ -47,7 +47,8 @@ export async function withCluster(
     // The guard retries failed undos, and stops a temporary cluster that never became ready.
     undoList.close(tested?.kind !== 'temporary' ? undoList.due : []);
     const hasExternal = customScript?.steps.some(({ fault }) => fault.kind === 'external');
-    if (failures.length === 0) output.print(hasExternal ? 'check that every external fault has ended' : 'all faults are undone');
+    if (failures.length === 0 && options.clean === undefined)
+      output.print(hasExternal ? 'check that every external fault has ended' : 'all faults are undone');
   }
 }
 

@@ -36,9 +36,10 @@ it('does not pass a goal for the clients of a zone through a load balancer', () 
 
 it('finds out from the headers that a load balancer never used a zone', () => {
   const claims = [claim(0), claim(0, { gateway: 1 }), claim(2)];
-  expect(judge(evidence({ run: { claims }, more: { ...balanced, nodes: [] } })).faultsOfTheDrill).toEqual([
-    'no request was served through zone-b',
-  ]);
+  expect(judge(evidence({ run: { claims }, more: balanced }))).toMatchObject({
+    faultsOfTheDrill: [],
+    notes: expect.arrayContaining([expect.stringContaining('no response came from a gateway of zone-b')]),
+  });
 });
 
 it('fails a stopped drill with the reason, even if the run was too short to measure', () => {

@@ -20,17 +20,20 @@ export function servedByFaultyZone({ run, spans }: Evidence): number | null {
   let [all, served] = [0, 0];
   for (const { sentMs, endMs, servedBy } of run.claims) {
     const active = faulty.filter(({ inForceMs, healMs }) => sentMs >= inForceMs && endMs < healMs);
-    if (active.length > 0) all++;
+    if (active.length > 0 && zoneIn(servedBy) !== null) all++;
     if (active.some(({ harmedZones }) => harmedZones.includes(zoneIn(servedBy)!))) served++;
   }
   return all === 0 ? null : served / all;
 }
 
 export function notesOn(evidence: Evidence): string[] {
-  const { plan, notCompared, spans, zones } = evidence;
+  const { plan, notCompared, spans, zones, run } = evidence;
+  const used = new Set(run.claims.map(({ servedBy }) => zoneIn(servedBy)));
+  const unused = plan.isBalanced ? zones.filter((zone) => !used.has(zone)) : [];
   const share = spans.some(({ fault }) => isOperatorFault(fault)) ? (servedByFaultyZone(evidence) ?? 0) : 0;
   return [
     plan.isBalanced && 'survivors.* and cutOff.* cannot be measured through a load balancer, so their default goals do not apply',
+    unused.length > 0 && `no response came from a gateway of ${unused.join(' or ')}, so the load did not test those gateways`,
     notCompared !== undefined && `the replicas were not compared, only the responses of the gateways: ${notCompared}`,
     share > 0.5 / zones.length &&
       `the faulty zone served ${Math.round(100 * share)}% of the requests during the fault: check that the fault took effect`,

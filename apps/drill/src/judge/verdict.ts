@@ -12,7 +12,6 @@ import {
   type Rule,
   type Violation,
 } from '@app/history';
-import { zoneIn } from '../load/node-http.js';
 import type { Sample } from '../load/sample.js';
 import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
@@ -211,11 +210,13 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
     .map(([kind]) => (Object.hasOwn(plan.routes ?? {}, kind) ? `route:${kind}` : kind));
   for (const kind of planned)
     if (!run.samples.some((sample) => sample.kind === kind && sample.ok)) faults.push(`no ${kind} succeeded`);
-  for (const [gateway, zone] of zones.entries())
-    if (!run.claims.some((claim) => (plan.isBalanced ? zoneIn(claim.servedBy) === zone : claim.gateway === gateway)))
-      faults.push(`no request was served through ${zone}`);
-  const served = new Set(run.claims.map(({ servedBy }) => /node=([^;\s]+)/.exec(servedBy)?.[1]));
-  for (const node of nodes) if (!served.has(node)) faults.push(`no request was coordinated by ${node}`);
+  // A load balancer may send all requests of one machine to one zone, which the notes then say.
+  if (!plan.isBalanced) {
+    for (const [gateway, zone] of zones.entries())
+      if (!run.claims.some((claim) => claim.gateway === gateway)) faults.push(`no request was served through ${zone}`);
+    const served = new Set(run.claims.map(({ servedBy }) => /node=([^;\s]+)/.exec(servedBy)?.[1]));
+    for (const node of nodes) if (!served.has(node)) faults.push(`no request was coordinated by ${node}`);
+  }
   // The session rules apply only to operations that carried a token.
   for (const isRead of [true, false]) {
     const isPlanned = planned.some((kind) => (isRead ? ['list'] : ['add', 'remove', 'move']).includes(kind));

@@ -38,5 +38,5 @@ export interface ListsByGateway {
 export type ToGenerator = { readonly call: number; readonly name: keyof GeneratorCalls; readonly argument: unknown };
 export type FromGenerator =
   | { readonly call: number; readonly answer: unknown }
-  | { readonly call: number; readonly error: string }
+  | { readonly call: number; readonly error: string; readonly isExpected?: true }
   | { readonly live: readonly LiveBatch[] };

@@ -57,6 +57,11 @@ it('considers a zone recovered only once the load balancer uses it again', async
   expect(await isZoneBack(tested, 'b')).toBe(true);
 });
 
+it('does not wait for a load balancer to use a zone that it never used', async () => {
+  const entrance = await entranceAt([await servedBy(['a'])], {}, [gatewayIn('a'), gatewayIn('b')]);
+  expect(await isZoneBack({ ...entrance, access: {}, cluster: null, processes: [] }, 'b')).toBe(true);
+});
+
 it('says why a URL cannot be used', async () => {
   const page = await fakeGateway(() => ({ body: '<html>' }));
   await expect(entranceAt([page.replace('http', 'https')], {}, [])).rejects.toThrow('it does not serve HTTPS');

@@ -10,6 +10,8 @@ export interface Entrance {
   readonly gateways: Gateways;
   /** Whether a load balancer chooses the zone. Every zone in `gateways` then has the balancer's URLs. */
   readonly isBalanced: boolean;
+  /** The zones that the load balancer does not choose for this machine, as with affinity by client address. */
+  readonly unusedZones?: readonly string[];
 }
 
 /** A balancer that picks one of three zones at random hides a zone from this many requests once in 100,000 runs. */
@@ -39,7 +41,8 @@ export async function entranceAt(
   const known = [...new Set(processes.flatMap(({ role, zone }) => (role === 'gateway' && zone !== null ? zone : [])))];
   if (seen.some((zones) => zones.length > 1) || (urls.length === 1 && known.length > 1)) {
     const zones = [...new Set([...known, ...seen.flat()])].sort();
-    return { zones, gateways: zones.map(() => urls), isBalanced: true };
+    const unusedZones = zones.filter((zone) => !seen.flat().includes(zone));
+    return { zones, gateways: zones.map(() => urls), isBalanced: true, unusedZones };
   }
   const zoneAt = (index: number): string => seen[index]![0] ?? known[index] ?? `zone-${String.fromCharCode(97 + index)}`;
   return byZone(urls.map((url, index) => ({ url, zone: zoneAt(index) })));

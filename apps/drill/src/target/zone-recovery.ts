@@ -11,13 +11,22 @@ const PROBE_TIMEOUT_MS = 2_000;
  * cluster can be asked, none of its processes has a problem that it did not have before the drill.
  */
 export async function isZoneBack(
-  { zones, gateways, isBalanced, access, cluster, processes }: Entrance & Pick<TestedCluster, 'access' | 'cluster' | 'processes'>,
+  {
+    zones,
+    gateways,
+    isBalanced,
+    unusedZones,
+    access,
+    cluster,
+    processes,
+  }: Entrance & Pick<TestedCluster, 'access' | 'cluster' | 'processes'>,
   zone: string,
 ): Promise<boolean> {
   const urls = gateways[zones.indexOf(zone)] ?? [];
   const isReady = (url: string): Promise<boolean> =>
     requestOnce(url, access, READY, PROBE_TIMEOUT_MS).then(
-      ({ status, headers }) => status === 200 && (!isBalanced || zoneIn(headers['served-by']) === zone),
+      ({ status, headers }) =>
+        status === 200 && (!isBalanced || unusedZones?.includes(zone) === true || zoneIn(headers['served-by']) === zone),
       () => false,
     );
   const ready = await Promise.all((isBalanced ? gateways.flat() : urls).map(isReady));
