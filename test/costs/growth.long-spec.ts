@@ -1,14 +1,12 @@
 /**
- * Background traffic per node and second as a cluster grows from 6 to 72 nodes, with one add per second and node, and an
- * extrapolation to 288 nodes. To print the table of docs/reference/benchmarks.md: `TRIPTYCH_PRINT=1 npx vitest run --config
- * vitest.config.long.ts test/costs/growth`.
+ * Background traffic per node and second as a cluster grows from 6 to 288 nodes, with one add per second and node. To print the
+ * table of docs/reference/benchmarks.md: `TRIPTYCH_PRINT=1 npx vitest run --config vitest.config.long.ts test/costs/growth`.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { BACKGROUND, GrowingCluster, MOST_MESSAGES, type Mechanism } from './growing-cluster.js';
 import type { Passed } from './traffic.js';
 
-const NODES = [6, 12, 24, 48, 72] as const;
-const MOST_NODES = 288;
+const NODES = [6, 12, 24, 48, 72, 288] as const;
 const SECONDS = 30;
 const MECHANISMS = Object.keys(BACKGROUND) as Mechanism[];
 
@@ -24,7 +22,7 @@ beforeAll(() => {
   if (process.env['TRIPTYCH_PRINT']) console.log(tableText());
 });
 
-describe('from 6 nodes to 72', () => {
+describe('from 6 nodes to 288', () => {
   it('gossip and anti-entropy per node stay constant, except for one bit per member in a digest', () => {
     for (const nodes of NODES) {
       expect(messagesOf('gossip', nodes)).toBeLessThanOrEqual(1.1 * messagesOf('gossip', 6));
@@ -63,26 +61,5 @@ function tableText(): string {
   const rows = NODES.map((nodes) =>
     line([nodes, ...columns.map((column) => cell(messagesOf(column, nodes), bytesOf(column, nodes)))]),
   );
-  const estimates = columns.map((column) =>
-    cell(
-      at(MOST_NODES, (nodes) => messagesOf(column, nodes)),
-      at(MOST_NODES, (nodes) => bytesOf(column, nodes)),
-    ),
-  );
-  return [
-    'messages / bytes',
-    line(['nodes', ...columns]),
-    `|${'---|'.repeat(columns.length + 1)}`,
-    ...rows,
-    line([`${MOST_NODES}, estimated`, ...estimates]),
-  ].join('\n');
-}
-
-/** Extrapolates by least squares, from clusters with more peers than a node asks per second. */
-function at(nodes: number, figure: (nodes: number) => number): number {
-  const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
-  const many = NODES.slice(1);
-  const [x, y] = [mean(many), mean(many.map(figure))];
-  const slope = mean(many.map((each) => (each - x) * (figure(each) - y))) / mean(many.map((each) => (each - x) ** 2));
-  return y + slope * (nodes - x);
+  return ['messages / bytes', line(['nodes', ...columns]), `|${'---|'.repeat(columns.length + 1)}`, ...rows].join('\n');
 }
