@@ -25,7 +25,7 @@ export interface GoalFigure {
   readonly value: number | null;
   readonly atMost: number;
   /** Empty for a ratio. */
-  readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes';
+  readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes' | 'adds';
 }
 
 export interface Finding {

@@ -20,6 +20,7 @@ import { catchUp } from './catch-up.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
 import { halfPeak } from './half-peak.js';
 import { largeCatalog } from './large-catalog.js';
+import { largeNode } from './large-node/large-node.js';
 import { noisyUser } from './noisy-user.js';
 import { withAllFigures, withSingleFigures } from './performance-page.js';
 import { release } from './release.js';
@@ -57,6 +58,7 @@ const ALONE: typeof SHARED = {
   release,
   'noisy-user': noisyUser,
   backup: backupCost,
+  'large-node': largeNode,
   cassandra: cassandraPeer,
 };
 

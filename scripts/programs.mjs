@@ -32,10 +32,9 @@ export const PROGRAMS = {
   sim: { 'sim/run': 'test/simulation/run.ts' },
   examples: Object.fromEntries(EXAMPLES.map((file) => [`examples/${file.slice(0, -'.ts'.length)}`, `examples/${file}`])),
   bench: Object.fromEntries(
-    ['run', 'hello', 'messages-alone', 'noisy-load', 'redis-app', 'cassandra-app', 'fill-store'].map((name) => [
-      `bench/${name}`,
-      `bench/${name}.ts`,
-    ]),
+    ['run', 'hello', 'messages-alone', 'noisy-load', 'redis-app', 'cassandra-app', 'fill-store', 'load-checkpoint'].map(
+      (name) => [`bench/${name}`, `bench/${name}.ts`],
+    ),
   ),
 };
 

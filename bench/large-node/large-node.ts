@@ -1,0 +1,68 @@
+/** Measures how restarts, rebuilds, backups, imports and restores grow with the data on a store node. */
+import type { Bench } from '../bench.js';
+import { failuresText } from '../load.js';
+import { p99 } from '../open-loop.js';
+import type { Finding, GoalFigure } from '../report.js';
+import { SHORT_LIST } from '../targets.js';
+import { type Disturbance, measureNodes, type NodeFigures } from './measure.js';
+
+export async function largeNode(bench: Bench): Promise<Finding> {
+  const { smallNodeFavorites, largeNodeFavorites, favorites: imported, starts } = bench.size;
+  const columns: NodeFigures[] = [];
+  for (const favorites of new Set([smallNodeFavorites, largeNodeFavorites])) columns.push(await measureNodes(bench, favorites));
+  const row = (what: string, of: (figures: NodeFigures) => string | number): (string | number)[] => [what, ...columns.map(of)];
+  const latencyRows = (what: string, of: (figures: NodeFigures) => Disturbance): (string | number)[][] => [
+    row(`${what} under load, s`, (figures) => of(figures).seconds),
+    row(`p99 of adds before the ${what}, ms`, (figures) => p99(of(figures).before)),
+    row(`p99 of adds during the ${what}, ms`, (figures) => p99(of(figures).during)),
+    row(`failed adds during the ${what}`, (figures) => failuresText(of(figures).during.failures)),
+  ];
+  return {
+    name: 'Large nodes',
+    how: [
+      `Each of three store nodes holds all favorites, in lists of ${SHORT_LIST} random films. The goals apply to the last column.`,
+      `A node's times run from the start of its process. Starts after a clean stop and after a kill are medians of ${starts}; the rest are single runs.`,
+      'The yardstick is the time that a node needs to load its own checkpoint into an empty table.',
+      'Adds during a rebuild are measured from when the node listens until it votes.',
+      `The import adds ${imported.toLocaleString('en')} favorites from a CSV file. The restore runs from \`npm start -- --restore\` until "ready".`,
+    ].join('\n'),
+    goals: goalsOf(columns.at(-1)!),
+    table: [
+      row('favorites on each node', ({ favorites }) => favorites.toLocaleString('en')),
+      row('loading its own checkpoint (the yardstick), s', ({ checkpointLoad }) => checkpointLoad),
+      row('empty disk, until the node votes, s', ({ emptyDisk }) => emptyDisk.votes),
+      row('clean start, until the node votes, s', ({ cleanStart }) => cleanStart.votes),
+      row('clean start, until anti-entropy and item counts work, s', ({ cleanStart }) => cleanStart.complete),
+      row('process killed, until the node votes, s', ({ afterKill }) => afterKill.votes),
+      row('process killed, until anti-entropy and item counts work, s', ({ afterKill }) => afterKill.complete),
+      row('restore of the cluster, s', ({ restore }) => restore),
+      row('import, favorites per second', ({ importedPerSecond }) => importedPerSecond),
+      row('load, adds per second', ({ addsPerSecond }) => addsPerSecond),
+      ...latencyRows('rebuild', ({ rebuild }) => rebuild),
+      ...latencyRows('backup', ({ backup }) => backup),
+      row('peak private memory of a store node, MB', ({ peakMemoryBytes }) => peakMemoryBytes / 1e6),
+    ],
+  };
+}
+
+function goalsOf(figures: NodeFigures): GoalFigure[] {
+  const { checkpointLoad, cleanStart, afterKill, emptyDisk, rebuild, backup } = figures;
+  const goal = (what: string, value: number, atMost: number, unit: GoalFigure['unit'] = ''): GoalFigure => ({
+    what: `large node: ${what}`,
+    value,
+    atMost,
+    unit,
+  });
+  const slowdown = ({ before, during }: Disturbance): number => p99(during) / p99(before);
+  return [
+    goal('time to vote with an empty disk, relative to loading a checkpoint', emptyDisk.votes / checkpointLoad, 4),
+    goal('time to vote after a kill, relative to a clean start', afterKill.votes / cleanStart.votes, 2),
+    goal('time from a clean start until anti-entropy and item counts work', cleanStart.complete, 10, 's'),
+    goal('restore of a million favorites', figures.restore / (figures.favorites / 1e6), 12, 's'),
+    goal('import of a million favorites', 1e6 / figures.importedPerSecond, 20, 's'),
+    goal('p99 of adds during a rebuild, relative to before', slowdown(rebuild), 1.5),
+    goal('p99 of adds during a backup, relative to before', slowdown(backup), 1.5),
+    goal('failures during the rebuild and the backup', rebuild.during.failures.length + backup.during.failures.length, 0, 'adds'),
+    goal('peak memory', figures.peakMemoryBytes / 1e6, 376, 'MB'),
+  ];
+}
