@@ -1,6 +1,7 @@
 /** Generates list histories without a cluster. */
 import { SeededRandom } from '@app/time';
 import { actorIdFrom, type ActorId } from '../../libs/store/src/core/causality/dot.js';
+import { readingAt } from '../../libs/store/src/core/causality/hybrid-logical-clock.js';
 import type { Delta } from '../../libs/store/src/core/row/delta.js';
 import { lastPosition } from '../../libs/store/src/core/row/position.js';
 
@@ -55,7 +56,7 @@ export function anyFilms(random: SeededRandom, count: number): Delta[] {
   const counters = new Map<ActorId, number>();
   return [...items].map((item) => {
     ms += random.below(10 * DAY_MS);
-    const hlc = ms * 1_024;
+    const hlc = readingAt(ms);
     const actor = random.pick(ACTORS);
     const counter = (counters.get(actor) ?? 0) + 1; // per row
     counters.set(actor, counter);
