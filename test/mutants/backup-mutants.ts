@@ -2,6 +2,7 @@
 import type { Mutant } from './mutant.js';
 
 const FOUND_BY = 'libs/store/src/node/backup/restore.spec.ts';
+const COMPARED = 'libs/store/src/node/backup/working-copy.spec.ts';
 /** Simulates seeds that end with a restore, until one has a violation. */
 const RESTORED_SEEDS = 'test/mutants/restored-seeds.ts';
 
@@ -41,19 +42,51 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'moment-in-the-middle-of-a-write',
     breaks: 'B2: where only some replicas have a write at the moment, the others must not undo it',
-    file: 'libs/store/src/node/backup/merge-rows.ts',
-    find: 'if (coversKnowledge(replica.latestHeader(key), snapshot)) continue;',
-    replace: 'if (!replica.latestHeader(key).context.isEmpty) continue;',
+    file: 'libs/store/src/node/backup/working-copy.ts',
+    find: 'if (!coversKnowledge(held === undefined ? EMPTY_HEADER : decodeHeader(held), snapshot))',
+    replace: 'if (held === undefined)',
     foundBy: RESTORED_SEEDS,
   },
   {
     name: 'restored-without-contexts',
     breaks: 'B2: what was removed before the moment stays away',
-    file: 'libs/store/src/node/backup/merge-rows.ts',
+    file: 'libs/store/src/node/backup/row-snapshot.ts',
     find: 'return { snapshot: snapshotOf(header, items), isDamaged: header.isDamaged };',
     replace:
       'return { snapshot: snapshotOf(knowledgeOfIntact([...items.values()].flat()), items), isDamaged: header.isDamaged };',
-    foundBy: RESTORED_SEEDS,
+    foundBy: COMPARED,
+  },
+  {
+    name: 'first-replica-taken-as-the-whole-truth',
+    breaks: 'B2: a replica that is behind is completed from the others',
+    file: 'libs/store/src/node/backup/working-copy.ts',
+    find: 'held !== undefined && isSameRow(held, arriving)',
+    replace: 'held !== undefined',
+    foundBy: COMPARED,
+  },
+  {
+    name: 'damaged-row-copied',
+    breaks: 'F8: the context of a damaged row covers only its intact versions',
+    file: 'libs/store/src/node/backup/row-copy.ts',
+    find: 'return itemCount === header.itemCount ? copy : null;',
+    replace: 'return copy;',
+    foundBy: COMPARED,
+  },
+  {
+    name: 'hash-of-the-old-cluster-kept',
+    breaks: 'C9: a restored row has the hashes of its new cluster',
+    file: 'libs/store/src/node/backup/working-copy.ts',
+    find: 'this.#copy(headerKey, copy);',
+    replace: 'this.#copy(headerKey, arriving!);',
+    foundBy: COMPARED,
+  },
+  {
+    name: 'checkpoint-cut-short-accepted',
+    breaks: 'B3: a chain whose checkpoint is cut short is rejected',
+    file: 'libs/store/src/node/backup/archived-records.ts',
+    find: 'isRead = reading.next().done === true;',
+    replace: 'try { isRead = reading.next().done === true; } catch { isRead = true; }',
+    foundBy: COMPARED,
   },
   {
     name: 'dot-minted-again-after-a-restore',

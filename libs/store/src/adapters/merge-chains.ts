@@ -1,19 +1,15 @@
-/** Replays the backups of single nodes, and merges their rows. */
+/** Reads the backups of single nodes, and merges their rows. */
 import { mkdirSync, rmSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 import { TriptychError, type RowKey } from '@app/contracts';
 import type { Mark } from '../core/backup/mark.js';
 import { TimeCut } from '../core/backup/time-cut.js';
-import { digestKeyOf, RowHasher } from '../core/row/row-header.js';
 import { rowOfRecordKey } from '../core/row/row-keys.js';
-import type { TableSchema } from '../core/row/table-schema.js';
-import { mergeRows, type MergeCounts } from '../node/backup/merge-rows.js';
-import { replayToMark } from '../node/backup/replay-to-mark.js';
-import { RowStore } from '../node/rows/row-store.js';
+import { archivedRecords } from '../node/backup/archived-records.js';
+import type { MergeCounts, WorkingCopy } from '../node/backup/working-copy.js';
 import { isCorruption } from '../node/rows/row-records.js';
 import { isUnreadable } from '../ports/disk.js';
 import type { OrderedTable } from '../ports/ordered-table.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
 import type { ArchiveCipher } from './archive-cipher.js';
 import { ArchiveFolder } from './archive-folder.js';
 import { LmdbTables } from './lmdb-table.js';
@@ -36,48 +32,34 @@ export interface ArchivedChain {
 
 export interface MergeOptions {
   readonly chains: readonly ArchivedChain[];
-  /** A temporary directory, which holds the records of one archived node at a time. */
+  /** A temporary directory, which holds what the log of one archived node changed, for one node at a time. */
   readonly scratch: string;
   /** Reads only these rows, which is much faster if they are few. Default: all rows. */
   readonly only?: (key: RowKey) => boolean;
+  /** Selects the rows to keep. Unlike with `only`, all rows are counted. Default: `only`. */
+  readonly keeps?: (key: RowKey) => boolean;
   /** Called after each archived node has been merged. */
   readonly onMerged?: (chain: ArchivedChain, counts: MergeCounts) => void;
   /**
-   * Called before a damaged chain is skipped. Must throw if the damaged chain may hold rows that the other chains lack. The
+   * Called before the rest of a damaged chain is skipped. Must throw if the damaged chain may hold rows that the other chains lack. The
    * default always throws.
    */
   readonly onDamaged?: (chain: ArchivedChain, damage: Error) => void;
 }
 
-/** Creates a RowStore for bulk loading. For speed, its writes are only guaranteed to be durable once the engine is closed. */
-export function rowsToFill(engine: StorageEngine, clusterId: string, tables: readonly TableSchema[]): RowStore {
-  const siblings = new Map(tables.map((table) => [table.name, table.siblings]));
-  return new RowStore(
-    engine,
-    new RowHasher(digestKeyOf(clusterId)),
-    (table) => siblings.get(table) ?? 'latest',
-    () => {},
-    () => {},
-    () => 'periodic',
-  );
-}
-
 /** Merges the rows of all archived nodes. Throws the same errors as `restoreNodes`. */
-export async function mergeChains(
-  { chains, scratch, only, onMerged = () => {}, onDamaged = refuse }: MergeOptions,
-  replicasOf: (key: RowKey) => readonly RowStore[],
-): Promise<void> {
+export async function mergeChains(options: MergeOptions, into: WorkingCopy): Promise<void> {
+  const { chains, scratch, onMerged = () => {}, onDamaged = refuse } = options;
   try {
     for (const chain of chains) {
       const release = await chain.fetch?.();
-      const table = openScratch(scratch);
+      const changes = openScratch(scratch);
       try {
-        // Replay the whole chain before merging, so that a damaged chain contributes nothing.
-        const damage = await replay(chain, only === undefined ? table : filtered(table, only));
-        if (damage === null) onMerged(chain, await runToEnd(mergeRows(table, replicasOf)));
-        else onDamaged(chain, damage);
+        const outcome = await mergeChain(chain, options, changes, into);
+        if (outcome instanceof Error) onDamaged(chain, outcome);
+        else onMerged(chain, outcome);
       } finally {
-        await new Promise<void>((resolve) => table.close(null, () => resolve()));
+        await discard(changes);
         release?.();
       }
     }
@@ -86,32 +68,28 @@ export async function mergeChains(
   }
 }
 
-/** Skips the records of other rows. Keeps the node's own records, which include its hints. */
-function filtered(table: OrderedTable, only: (key: RowKey) => boolean): Pick<OrderedTable, 'apply'> {
-  const isKept = (row: RowKey | null): boolean => row === null || only(row);
-  return { apply: (mutations) => table.apply(mutations.filter(({ key }) => isKept(rowOfRecordKey(key)))) };
-}
-
 function refuse(_: ArchivedChain, damage: Error): never {
   throw damage;
 }
 
-/** Replays a chain into `table`. Returns the error if the chain is damaged or unreadable, otherwise null. */
-async function replay(
+/** Returns the error if the chain is damaged or unreadable. */
+async function mergeChain(
   { folder, cipher, names, mark, cut }: ArchivedChain,
-  table: Pick<OrderedTable, 'apply'>,
-): Promise<Error | null> {
+  { only, keeps = only }: MergeOptions,
+  changes: OrderedTable,
+  into: WorkingCopy,
+): Promise<MergeCounts | Error> {
+  // Also read the node's own records, which include its hints.
+  const isRead = (row: RowKey | null): boolean => row === null || only!(row);
+  const chain = {
+    files: { disk: new ArchiveFolder(folder, cipher), compressor: zstdCompressor },
+    names,
+    mark,
+    cut: cut && new TimeCut(cut.after, cut.before, cut.atMs),
+    only: only && ((key: Uint8Array) => isRead(rowOfRecordKey(key))),
+  };
   try {
-    await runToEnd(
-      replayToMark(
-        { disk: new ArchiveFolder(folder, cipher), compressor: zstdCompressor },
-        names,
-        mark,
-        table,
-        cut && new TimeCut(cut.after, cut.before, cut.atMs),
-      ),
-    );
-    return null;
+    return await runToEnd(into.merge(await runToEnd(archivedRecords(chain, changes)), keeps));
   } catch (error) {
     const named =
       error instanceof TriptychError
@@ -122,20 +100,20 @@ async function replay(
   }
 }
 
-function openScratch(directory: string): OrderedTable {
+/** Creates an empty table in a temporary directory, and removes whatever the directory held. */
+export function openScratch(directory: string): OrderedTable {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   return new LmdbTables(directory).create();
 }
 
-/** Runs a generator to completion, yielding to the event loop between steps so that pending writes can finish. */
+export const discard = (table: OrderedTable): Promise<void> => new Promise((resolve) => table.close(null, () => resolve()));
+
+/** Runs a generator to completion. Between its steps, signal handlers run and pending writes finish. */
 export async function runToEnd<T>(steps: Generator<unknown, T>): Promise<T> {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
-    await delay(0);
+    await (step.value === 'waiting' ? delay(1) : nextTurn());
   }
 }
-
-export const closed = (engine: StorageEngine): Promise<void> =>
-  new Promise((resolve, reject) => engine.close((error) => (error === undefined ? resolve() : reject(error))));

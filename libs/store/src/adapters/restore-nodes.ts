@@ -7,15 +7,16 @@ import { type RingMember, type RowKey, SHARED_TABLE } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { tokenOf } from '../core/ring/token.js';
 import type { TableSchema } from '../core/row/table-schema.js';
+import { fillDirectories, type NewDirectory } from '../node/backup/fill-directories.js';
 import { ringOf } from '../node/membership/cluster-view.js';
-import type { RowStore } from '../node/rows/row-store.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
-import { openLmdbEngine } from './lmdb-engine.js';
-import { closed, type MergeOptions, rowsToFill } from './merge-chains.js';
+import { LmdbTables } from './lmdb-table.js';
+import { type MergeOptions, runToEnd } from './merge-chains.js';
+import { NodeDisk } from './node-disk.js';
 import { writeRestorePoint } from './restore-point-file.js';
 import { RestoredRows } from './restored-rows.js';
+import { zstdCompressor } from './zstd-compressor.js';
 
-export interface RestoreOptions extends Omit<MergeOptions, 'only'> {
+export interface RestoreOptions extends Omit<MergeOptions, 'only' | 'keeps'> {
   readonly clusterId: string;
   readonly replicationFactor: number;
   readonly tables: readonly TableSchema[];
@@ -51,29 +52,26 @@ export async function restoreNodes(options: RestoreOptions): Promise<void> {
     ...merge
   } = options;
   const ring = ringOf(members, replicationFactor);
-  const engines: StorageEngine[] = [];
-  const stores = new Map<string, RowStore>();
-  const replicasOf = ({ table, row }: RowKey): RowStore[] =>
-    ring.replicas(tokenOf(table, row)).flatMap(({ node }) => stores.get(node) ?? []);
+  const replicasOf = ({ table, row }: RowKey): readonly RingMember[] => ring.replicas(tokenOf(table, row));
+  const restored = new Set(nodes.map(({ member }) => member.node));
+  const keeps = (key: RowKey): boolean =>
+    restored.size === members.length || key.table === SHARED_TABLE || replicasOf(key).some(({ node }) => restored.has(node));
+  const directories: NewDirectory[] = [];
   try {
     for (const { member, directory } of nodes) {
-      const { engine } = openLmdbEngine({ directory, clusterId, nodeId: member.node, clock: systemClock });
-      engines.push(engine);
+      directories.push({ clusterId, nodeId: member.node, disk: new NodeDisk(directory), tables: new LmdbTables(directory) });
       if (restorePoint !== undefined) writeRestorePoint(directory, restorePoint);
-      stores.set(member.node, rowsToFill(engine, clusterId, tables));
     }
-    const keeps = (key: RowKey): boolean => key.table === SHARED_TABLE || replicasOf(key).length > 0;
-    // An interrupted restore may have left rows behind.
-    rmSync(scratch, { recursive: true, force: true });
-    const rows = await RestoredRows.open({ ...merge, tables, directory: scratch, keeps });
+    const rows = await RestoredRows.open({ ...merge, clusterId, tables, directory: scratch, keeps });
     try {
       await edit?.(rows);
-      await rows.mergeInto(replicasOf);
+      const wallMs = systemClock.wallMs();
+      await runToEnd(fillDirectories(rows.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs }));
     } finally {
       await rows.close();
     }
   } finally {
     rmSync(scratch, { recursive: true, force: true });
-    await Promise.all(engines.map(closed));
+    await Promise.all(directories.map(({ disk }) => new Promise<void>((resolve) => disk.close(resolve))));
   }
 }

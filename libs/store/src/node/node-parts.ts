@@ -14,7 +14,7 @@ import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { backgroundCall } from './ask-peer.js';
 import { dropLastBackupIfDamaged } from './backup/last-backup.js';
-import { rowsIn } from './backup/merge-rows.js';
+import { rowsIn } from './rows/rows-in.js';
 import { TABLES } from './default-tables.js';
 import { ringOf, type ClusterView } from './membership/cluster-view.js';
 import type { EngineStats, Recovery, StorageEngine } from '../ports/storage-engine.js';

@@ -1,5 +1,5 @@
 /** In-memory backup and restore of simulated clusters, mirroring what the commands do with real files and processes. */
-import { type Item, TriptychError, type RowKey } from '@app/contracts';
+import { FILM_TABLES, type Item, TriptychError, type RowKey } from '@app/contracts';
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { planCopy, type ChainState, type CopyPlan, type OfferedCheckpoint } from '../core/backup/copy-plan.js';
 import { missingFor } from '../core/backup/mark-coverage.js';
@@ -9,18 +9,17 @@ import { actorIdFrom } from '../core/causality/dot.js';
 import { replicaSets } from '../core/ring/replica-sets.js';
 import { tokenOf } from '../core/ring/token.js';
 import { RowHasher } from '../core/row/row-header.js';
+import { archivedRecords, type SealedRecord } from '../node/backup/archived-records.js';
 import { copyFiles, isCheckpoint, offeredCheckpoints, type CopiedLog } from '../node/backup/copy-files.js';
 import { editRows, type RowEdit } from '../node/backup/edit-rows.js';
-import { mergeRecords, mergeRows, rowsIn } from '../node/backup/merge-rows.js';
+import { fillDirectories } from '../node/backup/fill-directories.js';
 import { placeMark } from '../node/backup/place-mark.js';
-import { replayToMark } from '../node/backup/replay-to-mark.js';
-import { RowStore } from '../node/rows/row-store.js';
+import { WorkingCopy } from '../node/backup/working-copy.js';
+import { rowsIn } from '../node/rows/rows-in.js';
 import { listSegments } from '../node/storage/log-recovery.js';
 import type { Archive, ArchiveFile } from '../ports/archive.js';
 import type { ReadableFiles } from '../ports/disk.js';
 import type { OrderedTable } from '../ports/ordered-table.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
-import { openMemoryEngine } from './memory-engine.js';
 import { MemoryTables } from './memory-table.js';
 import { SimDisk } from './sim-disk.js';
 import type { TestCluster } from './test-cluster.js';
@@ -196,64 +195,49 @@ export type EditBackup = (rows: {
   items(key: RowKey): readonly Item[];
 }) => Iterable<RowEdit>;
 
-const storeOver = (engine: StorageEngine): RowStore =>
-  new RowStore(
-    engine,
-    new RowHasher(DIGEST_KEY),
-    () => 'latest',
-    () => {},
-    () => {},
-    () => 'periodic',
-  );
-
-/** Stops an empty cluster, fills it from the chains, and restarts it. If `replayToMark` throws, it stays stopped. */
+/** Stops an empty cluster, fills it from the chains, and restarts it. If a chain is damaged, the cluster stays stopped. */
 export function restoreInto(into: TestCluster, chains: readonly MemoryChain[], edit?: EditBackup): void {
   const { clock } = into;
   for (const name of into.nodes) into.shutDown(name);
   clock.advance(1_000);
-  const engines = new Map(
-    into.nodes.map((name) => [name, openMemoryEngine({ disk: into.disk(name), clusterId: CLUSTER_ID, nodeId: name }).engine]),
-  );
-  const stores = new Map([...engines].map(([name, engine]) => [name, storeOver(engine)]));
-  const replicasOf = ({ table, row }: RowKey): RowStore[] =>
-    into.ring.replicas(tokenOf(table, row)).map(({ node }) => stores.get(node)!);
-  const run = (steps: Iterable<unknown>): void => {
-    for (const _ of steps) clock.advance(1);
-  };
-  if (edit === undefined) for (const chain of chains) run(mergeRows(replayed(chain, into), replicasOf));
-  else {
-    const { engine } = openMemoryEngine({ disk: new SimDisk(clock, into.random), clusterId: CLUSTER_ID, nodeId: 'copy' });
-    engines.set('copy', engine);
-    const copy = storeOver(engine);
-    for (const chain of chains) run(mergeRows(replayed(chain, into), () => [copy]));
-    const edits = edit({
-      rowsOf: (table, prefix) => rowsIn(engine, table, prefix),
-      items: (key) => copy.page(key, Infinity).items,
-    });
-    run(editRows(engine, copy, edits, actorIdFrom(into.random.bytes(8))));
-    run(mergeRecords(engine, replicasOf));
-  }
-  let open = engines.size;
-  for (const engine of engines.values()) engine.close(() => open--);
+  const copy = new WorkingCopy(scratchTable(into), new RowHasher(DIGEST_KEY), FILM_TABLES);
+  for (const chain of chains) for (const _ of copy.merge(replayed(chain, into)));
+  const edits = edit?.({
+    rowsOf: (table, prefix) => rowsIn(copy.reader, table, prefix),
+    items: (key) => copy.rows.page(key, Infinity).items,
+  });
+  if (edits !== undefined) for (const _ of editRows(copy, edits, actorIdFrom(into.random.bytes(8))));
+  const directories = into.nodes.map((nodeId) => {
+    into.disk(nodeId).wipe();
+    const disk = into.disk(nodeId).mount();
+    return { clusterId: CLUSTER_ID, nodeId, disk, tables: new MemoryTables(disk) };
+  });
+  const replicasOf = ({ table, row }: RowKey) => into.ring.replicas(tokenOf(table, row));
+  const wallMs = clock.wallMs();
+  for (const _ of fillDirectories(copy.records(), { directories, replicasOf, compressor: zstdCompressor, wallMs }))
+    clock.advance(1);
+  let open = directories.length;
+  for (const { disk } of directories) disk.close(() => open--);
   clock.runUntil(() => open === 0, 60_000);
   for (const name of into.nodes) into.start(name);
   clock.runUntil(() => into.nodes.every((name) => into.node(name).standing === 'healthy'), 60_000);
 }
 
-/** Returns the records of one archived node as of its mark. Throws the errors of `replayToMark`. */
-export function replayed(
-  { archive, names, mark, cut }: MemoryChain,
-  { clock, random }: Pick<TestCluster, 'clock' | 'random'>,
-): OrderedTable {
-  const table = new MemoryTables(new SimDisk(clock, random).mount()).create();
-  for (const _ of replayToMark(
-    { disk: archive, compressor: zstdCompressor },
-    names,
-    mark,
-    table,
-    cut && new TimeCut(cut.after, cut.before, cut.atMs),
-  ));
-  return table;
+type Simulated = Pick<TestCluster, 'clock' | 'random'>;
+
+const scratchTable = ({ clock, random }: Simulated): OrderedTable =>
+  new MemoryTables(new SimDisk(clock, random).mount()).create();
+
+/** Returns the records of one archived node as of its mark. Throws the errors of `archivedRecords`. */
+export function replayed({ archive, names, mark, cut }: MemoryChain, simulated: Simulated): Iterable<SealedRecord> {
+  const files = { disk: archive, compressor: zstdCompressor };
+  const reading = archivedRecords(
+    { files, names, mark, cut: cut && new TimeCut(cut.after, cut.before, cut.atMs) },
+    scratchTable(simulated),
+  );
+  let step = reading.next();
+  while (step.done !== true) step = reading.next();
+  return step.value;
 }
 
 /** Returns a read-only view of a disk's files, as another process would see them. */

@@ -192,6 +192,14 @@ export function decodeFrame(bytes: Uint8Array, offset: number): Frame | null {
   return { groupBytes, compressed: reader.fixed(reader.remaining), byteLength: end - offset };
 }
 
+/** Returns a copy of a record's value, followed by the record's checksum. */
+export function seal(key: Uint8Array, value: Uint8Array): Uint8Array {
+  const writer = new ByteWriter(value.length + SEAL_BYTES);
+  writer.fixed(value);
+  writer.u32(recordChecksum(key, value, value.length));
+  return writer.finish();
+}
+
 /** Returns a view of a sealed value without its checksum, or null if the checksum does not match. */
 export function unseal(key: Uint8Array, sealed: Uint8Array): Uint8Array | null {
   const end = sealed.length - SEAL_BYTES;

@@ -7,9 +7,10 @@ import type { ActorId, Dot } from '../../core/causality/dot.js';
 import { physicalMs, readingAt } from '../../core/causality/hybrid-logical-clock.js';
 import type { Delta } from '../../core/row/delta.js';
 import { lastPosition } from '../../core/row/position.js';
-import { type RecordReader, RowRecords } from '../rows/row-records.js';
-import type { RowStore } from '../rows/row-store.js';
-import { WritesInFlight } from './writes-in-flight.js';
+import { RowRecords } from '../rows/row-records.js';
+import type { WorkingCopy } from './working-copy.js';
+
+const EDITS_A_TURN = 100;
 
 export interface RowEdit {
   readonly key: RowKey;
@@ -20,19 +21,18 @@ export interface RowEdit {
 }
 
 /**
- * Yields while waiting for writes, and returns once all writes have settled.
- * @param reader the records behind `store`
+ * Yields every few edits.
  * @param edits at most one for each row
  * @param actor must never have been used
  * @throws the first write error
  */
-export function* editRows(reader: RecordReader, store: RowStore, edits: Iterable<RowEdit>, actor: ActorId): Generator<void> {
+export function* editRows(copy: WorkingCopy, edits: Iterable<RowEdit>, actor: ActorId): Generator<void> {
   const records = new RowRecords(
-    reader,
+    copy.reader,
     () => 'latest',
     () => undefined,
   );
-  const writes = new WritesInFlight();
+  let count = 0;
   for (const { key, removeBeforeMs = 0, put = [] } of edits) {
     const held = records.items(key);
     const deltas: Delta[] = [];
@@ -46,8 +46,7 @@ export function* editRows(reader: RecordReader, store: RowStore, edits: Iterable
       const supersedes = (held.get(item) ?? []).map((version) => version.dot);
       deltas.push({ item, dot, hlc, supersedes, version: { facet: 'cell', position: lastPosition(hlc, dot), value } });
     }
-    if (deltas.length > 0) store.applyAll(key, deltas, writes.begin());
-    yield* writes.untilFew();
+    if (deltas.length > 0) copy.write((settle) => copy.rows.applyAll(key, deltas, settle));
+    if (++count % EDITS_A_TURN === 0) yield;
   }
-  yield* writes.untilNone();
 }

@@ -1,13 +1,13 @@
 /**
- * Rebuilds a node's records as of a mark, from that node's chain of backup files (copy-plan.ts). Replay ends with the group that
- * contains the mark. The other batches in that group were concurrent with the mark, so including them is harmless.
+ * Replays the log of a node's chain of backup files (copy-plan.ts), from the chain's checkpoint to a mark. Replay ends with the
+ * group that contains the mark. The other batches in that group were concurrent with the mark, so including them is harmless.
  */
 import { TriptychError } from '@app/contracts';
 import { markIn } from '../../core/backup/mark.js';
 import type { TimeCut } from '../../core/backup/time-cut.js';
-import type { Group, Mutation } from '../../core/codec/log-record.js';
+import { decodeFileHeader, FILE_HEADER_BYTES, type Group, type Mutation } from '../../core/codec/log-record.js';
 import type { OrderedTable } from '../../ports/ordered-table.js';
-import { readCheckpoint, type CheckpointFiles } from '../storage/checkpoint-file.js';
+import { damaged, type CheckpointFiles } from '../storage/checkpoint-file.js';
 import { readThroughSegment } from '../storage/file-check.js';
 import { isCheckpoint } from './copy-files.js';
 
@@ -15,10 +15,9 @@ import { isCheckpoint } from './copy-files.js';
 const CHUNK = 4096;
 
 /**
- * Replays a chain of files into `table`, yielding every few groups.
+ * Applies the batches after the checkpoint to `table`, yielding every few groups. Reads only the checkpoint's header.
  * @param names all files of the chain, in order
  * @param mark the id of the mark to stop at
- * @param table an empty table
  * @param cut if given, only the groups that it includes are applied
  * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged or batches before the mark are missing; I/O errors
  */
@@ -47,11 +46,17 @@ export function* replayToMark(
     if (chunk.length >= CHUNK) apply();
   };
   for (const name of names) {
-    if (isCheckpoint(name)) nextLsn = (yield* readCheckpoint(files, name, (records) => table.apply(records))).lsn + 1;
+    if (name === names[0] && isCheckpoint(name)) nextLsn = lsnOf(files, name) + 1;
     else yield* readThroughSegment(files.disk, name, visit);
     if (hasMark) return apply();
   }
   throw incomplete('the log ends before the restore point');
+}
+
+function lsnOf({ disk }: CheckpointFiles, checkpoint: string): number {
+  const lsn = decodeFileHeader('checkpoint', disk.read(checkpoint, 0, FILE_HEADER_BYTES));
+  if (lsn === null) throw damaged(checkpoint, 0);
+  return lsn;
 }
 
 const incomplete = (what: string): TriptychError =>

@@ -1,5 +1,5 @@
-/** Limits memory use. RowStore's own limit on pending writes is far higher. */
-const WRITES_AT_ONCE = 1_000;
+/** What a generator yields while it has nothing to do but wait. */
+export type Waiting = 'waiting';
 
 /** Lets a generator wait for the writes that it has started. A wait throws the first write error. */
 export class WritesInFlight {
@@ -15,16 +15,8 @@ export class WritesInFlight {
     };
   }
 
-  untilFew(): Generator<void> {
-    return this.#untilAtMost(WRITES_AT_ONCE);
-  }
-
-  untilNone(): Generator<void> {
-    return this.#untilAtMost(0);
-  }
-
-  *#untilAtMost(count: number): Generator<void> {
-    while (this.#count > count && this.#failure === null) yield;
+  *untilAtMost(count: number): Generator<Waiting> {
+    while (this.#count > count && this.#failure === null) yield 'waiting';
     if (this.#failure !== null) throw this.#failure;
   }
 }

@@ -41,7 +41,7 @@ export class RowDrafts {
   writesInFlight = 0;
 
   constructor(
-    private readonly engine: StorageEngine,
+    private readonly engine: Pick<StorageEngine, 'write'>,
     private readonly durabilityOf: (table: string) => Durability,
     private readonly onDurable: (key: RowKey, before: RowHeader, after: RowHeader, change: DraftChange) => void,
   ) {}

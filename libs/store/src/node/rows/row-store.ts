@@ -71,7 +71,7 @@ export class RowStore {
    * @param inlineRowBytes maximum size of a single-record row; 0 to always split rows
    */
   constructor(
-    private readonly engine: StorageEngine,
+    private readonly engine: Pick<StorageEngine, 'get' | 'scan' | 'write'>,
     private readonly hasher: RowHasher,
     private readonly siblingRuleOf: (table: string) => SiblingRule,
     private readonly onDamage: (key: RowKey, isNew: boolean) => void,

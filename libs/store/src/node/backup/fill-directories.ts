@@ -1,0 +1,130 @@
+/**
+ * Writes the data directories of a new cluster from the records of a working copy. Each directory is left as a clean stop leaves
+ * it: with a live table, and with a checkpoint from which to recover that table. The records arrive in key order, so both are
+ * written sequentially, and nothing passes through a log.
+ */
+import { TriptychError, type RowKey } from '@app/contracts';
+import { encodeFileHeader, encodeFrame, GroupWriter, unseal } from '../../core/codec/log-record.js';
+import { rowOfRecordKey } from '../../core/row/row-keys.js';
+import { rowOfTokenIndexKey } from '../../core/row/token-index.js';
+import type { Compressor } from '../../ports/compressor.js';
+import type { Disk } from '../../ports/disk.js';
+import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
+import { markCleanStop, openDirectory, type DirectoryOwner } from '../storage/data-directory.js';
+import { DEFAULT_SETTINGS } from '../storage/log-engine.js';
+import type { SealedRecord } from './archived-records.js';
+import { WritesInFlight, type Waiting } from './writes-in-flight.js';
+
+/** All restored rows count as the node's first batch. */
+const LSN = 1;
+const CHECKPOINT = `checkpoint-${String(LSN).padStart(16, '0')}`;
+/** The size of one transaction, and of one append before compression. */
+const FLUSH_BYTES = 1024 * 1024;
+const APPENDS_MAX = 16;
+
+export interface NewDirectory extends DirectoryOwner {
+  /** An empty directory. The caller closes it. */
+  readonly disk: Disk;
+  readonly tables: TableFiles;
+}
+
+export interface FillOptions {
+  readonly directories: readonly NewDirectory[];
+  /** May include nodes that are not among the directories. */
+  readonly replicasOf: (key: RowKey) => readonly { readonly node: string }[];
+  readonly compressor: Compressor;
+  readonly wallMs: number;
+}
+
+/**
+ * Yields between writes, and returns once all directories are durable. After an error, the directories are unusable.
+ * @param records see `WorkingCopy.records`
+ * @throws TriptychError STORE_RECORD_CORRUPT if a record fails its checksum; I/O errors
+ */
+export function* fillDirectories(records: Iterable<SealedRecord>, options: FillOptions): Generator<Waiting | undefined> {
+  const writes = new WritesInFlight();
+  const writers = new Map<string, DirectoryWriter>();
+  try {
+    for (const directory of options.directories) writers.set(directory.nodeId, new DirectoryWriter(directory, options, writes));
+    for (const record of records) {
+      const key = record.key[0] === 0 ? rowOfTokenIndexKey(record.key) : rowOfRecordKey(record.key);
+      if (key === null || unseal(record.key, record.value) === null)
+        throw new TriptychError('STORE_RECORD_CORRUPT', 'the temporary copy of the lists is damaged: check the disk');
+      let hasWritten = false;
+      for (const { node } of options.replicasOf(key)) if (writers.get(node)?.add(record) === true) hasWritten = true;
+      if (!hasWritten) continue;
+      yield;
+      yield* writes.untilAtMost(APPENDS_MAX);
+    }
+    for (const writer of writers.values()) writer.end();
+    yield* writes.untilAtMost(0);
+    for (const directory of options.directories) markCleanStop(directory.disk, directory, LSN);
+  } finally {
+    for (const writer of writers.values()) writer.abandon();
+  }
+}
+
+class DirectoryWriter {
+  readonly #disk: Disk;
+  #table: OrderedTable | null;
+  readonly #group = new GroupWriter();
+  #records: SealedRecord[] = [];
+  #heldBytes = 0;
+  #recordCount = 0;
+  #groupBytes = 0;
+
+  constructor(
+    { disk, tables, ...owner }: NewDirectory,
+    private readonly options: FillOptions,
+    private readonly writes: WritesInFlight,
+  ) {
+    this.#disk = disk;
+    openDirectory(disk, owner, false);
+    this.#table = tables.create();
+    this.#append([encodeFileHeader('checkpoint', LSN)]);
+  }
+
+  /** Returns whether the record caused a write. */
+  add(record: SealedRecord): boolean {
+    this.#records.push(record);
+    this.#heldBytes += record.key.length + record.value.length;
+    if (this.#heldBytes < FLUSH_BYTES) return false;
+    this.#flush();
+    return true;
+  }
+
+  /** Writes the checkpoint's end mark (checkpoint-file.ts), and starts to make both files durable. */
+  end(): void {
+    this.#flush();
+    this.#group.open(LSN, this.options.wallMs);
+    this.#append([encodeFrame(this.#groupBytes, new Uint8Array(0)), this.#group.finish()]);
+    this.#disk.sync(CHECKPOINT, this.writes.begin());
+    this.#table!.close(LSN, this.writes.begin());
+    this.#table = null;
+  }
+
+  /** Does nothing after `end`. */
+  abandon(): void {
+    this.#table?.close(null, () => {});
+  }
+
+  #flush(): void {
+    const [group, records] = [this.#group, this.#records.splice(0)];
+    this.#heldBytes = 0;
+    this.#table!.apply(records);
+    const frames: Uint8Array[] = [];
+    for (let next = 0; next < records.length;) {
+      group.open(this.#recordCount + 1, this.options.wallMs);
+      for (; next < records.length && group.byteLength < DEFAULT_SETTINGS.checkpoint.pieceBytes; next++)
+        group.addSealed(records[next]!.key, records[next]!.value);
+      this.#recordCount += group.batchCount;
+      this.#groupBytes += group.byteLength;
+      frames.push(encodeFrame(group.byteLength, this.options.compressor.compress(group.finish())));
+    }
+    this.#append(frames);
+  }
+
+  #append(pieces: readonly Uint8Array[]): void {
+    if (pieces.length > 0) this.#disk.append(CHECKPOINT, Buffer.concat(pieces), this.writes.begin());
+  }
+}

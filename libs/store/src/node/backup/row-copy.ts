@@ -1,0 +1,46 @@
+/**
+ * Moves a single-record row to another cluster without encoding it again. The record is the same in every cluster, except for the
+ * hash of its versions, whose key is derived from the cluster's id (row-header.ts).
+ */
+import type { RowKey } from '@app/contracts';
+import { ByteReader } from '../../core/codec/byte-reader.js';
+import { isCell } from '../../core/row/delta.js';
+import { decodeHeader, HASH_BYTES, seekItems, xorInto, type RowHasher } from '../../core/row/row-header.js';
+import { inlineOf, unlessCorrupt } from '../rows/row-records.js';
+import { isEmpty } from '../rows/row-store.js';
+
+/** Returns a header record with the hash of `hasher`, or null unless the record is a whole and consistent row. */
+export function rehashed({ table, row }: RowKey, record: Uint8Array, hasher: RowHasher): Uint8Array | null {
+  return unlessCorrupt(() => {
+    const header = decodeHeader(record);
+    if (!header.isInline || header.isDamaged || isEmpty(header)) return null;
+    const copy = Buffer.from(record);
+    const at = hashOffset(record)!;
+    const hash = copy.subarray(at, at + HASH_BYTES).fill(0);
+    let itemCount = 0;
+    for (const versions of inlineOf(record)!.all().values()) {
+      for (const version of versions) xorInto(hash, hasher.hashVersion(table, row, version));
+      if (versions.some(isCell)) itemCount++;
+    }
+    return itemCount === header.itemCount ? copy : null;
+  }, null);
+}
+
+/** Returns whether two header records are the same single-record row, in any two clusters. `known` must be well-formed. */
+export function isSameRow(known: Uint8Array, other: Uint8Array): boolean {
+  const at = known.length === other.length ? hashOffset(known) : null;
+  if (at === null) return false;
+  const isSame = (start: number, end?: number): boolean =>
+    Buffer.compare(known.subarray(start, end), other.subarray(start, end)) === 0;
+  return isSame(0, at) && isSame(at + HASH_BYTES);
+}
+
+/** Returns null if the record does not hold the row's items. */
+function hashOffset(record: Uint8Array): number | null {
+  const reader = new ByteReader(record);
+  const itemBytes = seekItems(reader);
+  if (itemBytes === null) return null;
+  reader.skip(itemBytes + 1); // the items and the damage mark
+  reader.varint(); // the item count
+  return reader.offset;
+}

@@ -1,0 +1,154 @@
+/**
+ * The single copy into which a restore merges the rows of all backed-up nodes. A node may have missed writes, but once all nodes
+ * have been merged, the copy holds every write acknowledged before the mark. The copy is a bare table without a log, because an
+ * interrupted restore starts again.
+ *
+ * As in repair, rows are merged whole, with their causal contexts. A removed film is therefore not brought back by a node that
+ * missed the removal, or by a device that later retries an old request. Hints are applied too, because they may be the only
+ * copies of a write that was acknowledged by a sloppy quorum.
+ *
+ * Replicas are nearly always equal, so most rows need no merge. The first replica of a single-record row is copied, and the others
+ * are only compared with it (row-copy.ts).
+ */
+import { TriptychError, type RowKey } from '@app/contracts';
+import { seal, unseal } from '../../core/codec/log-record.js';
+import { decodeHint, hintRange } from '../../core/hints/hint-record.js';
+import { coversKnowledge } from '../../core/row/causal-map.js';
+import { decodeDelta } from '../../core/row/delta.js';
+import { decodeHeader, EMPTY_HEADER, type RowHasher } from '../../core/row/row-header.js';
+import { RowKeys, rowOfRecordKey } from '../../core/row/row-keys.js';
+import type { TableSchema } from '../../core/row/table-schema.js';
+import { tokenIndexKey } from '../../core/row/token-index.js';
+import type { OrderedTable } from '../../ports/ordered-table.js';
+import { MAX_VALUE_BYTES, type StorageEngine } from '../../ports/storage-engine.js';
+import type { Settle } from '../rows/row-drafts.js';
+import type { RecordReader } from '../rows/row-records.js';
+import { RowStore } from '../rows/row-store.js';
+import { BufferedTable } from '../storage/buffered-table.js';
+import { recordsOf, type SealedRecord } from './archived-records.js';
+import { isSameRow, rehashed } from './row-copy.js';
+import { readerOf, snapshotOfRecords } from './row-snapshot.js';
+
+const RECORDS_A_TURN = 1_000;
+/** Copied records per transaction. Token index entries are scattered, so a larger transaction rewrites fewer pages for each. */
+const COPIES_AT_ONCE = 8_192;
+const HINTS = hintRange(null, null);
+const NO_BYTES = new Uint8Array(0);
+
+export interface MergeCounts {
+  rows: number;
+  /** Kept rows with damaged records. Their intact records were merged. */
+  damagedRows: number;
+}
+
+export class WorkingCopy {
+  /** The records, with verified checksums. */
+  readonly reader: RecordReader;
+  /** The rows. Change them only through `write`. */
+  readonly rows: RowStore;
+  readonly #table: OrderedTable;
+  /** Copied records that are not yet in the table. A node has each row only once, so nothing reads them before `merge` ends. */
+  #copies: SealedRecord[] = [];
+  #settlements: (() => void)[] = [];
+
+  /**
+   * @param table an empty table, which the caller closes
+   * @param hasher has the key of the cluster that receives the records
+   */
+  constructor(
+    table: OrderedTable,
+    private readonly hasher: RowHasher,
+    tables: readonly TableSchema[],
+  ) {
+    this.#table = new BufferedTable(table);
+    this.reader = readerOf(this.#table);
+    const siblings = new Map(tables.map(({ name, siblings }) => [name, siblings]));
+    const write: StorageEngine['write'] = (batch, settled, _, shown) => {
+      if (batch.some(({ value }) => (value?.length ?? 0) > MAX_VALUE_BYTES))
+        throw new TriptychError('STORE_VALUE_TOO_LARGE', 'a record exceeds the storage size limit');
+      this.#table.apply(batch.map(({ key, value }) => ({ key, value: value && seal(key, value) })));
+      this.#settlements.push(() => (shown?.(), settled()));
+    };
+    const siblingRuleOf = (name: string) => siblings.get(name) ?? 'latest';
+    this.rows = new RowStore({ ...this.reader, write }, hasher, siblingRuleOf, () => {});
+  }
+
+  /**
+   * Merges the rows and hints of one node, yielding every few rows.
+   * @param records in key order. If reading them throws, the rows that were read in full remain merged.
+   * @param keeps selects the rows to merge; the others are only counted
+   */
+  *merge(records: Iterable<SealedRecord>, keeps: (key: RowKey) => boolean = () => true): Generator<void, MergeCounts> {
+    const counts: MergeCounts = { rows: 0, damagedRows: 0 };
+    let row: { readonly key: RowKey; readonly records: SealedRecord[] } | null = null;
+    const endRow = (): void => {
+      if (row === null) return;
+      counts.rows++;
+      if (keeps(row.key) && this.#mergeRow(row.key, row.records) === 'damaged') counts.damagedRows++;
+    };
+    let count = 0;
+    try {
+      for (const record of records) {
+        if (++count % RECORDS_A_TURN === 0) yield;
+        const key = record.key[0] === 0 ? null : rowOfRecordKey(record.key);
+        if (key === null) this.#applyIfHint(record, keeps);
+        else if (key.row === row?.key.row && key.table === row.key.table) row.records.push(record);
+        else {
+          endRow();
+          row = { key, records: [record] };
+        }
+      }
+      endRow();
+    } finally {
+      this.#flushCopies();
+    }
+    return counts;
+  }
+
+  /** Runs one write of `rows` to its end, and throws its error. */
+  write(begin: (settle: Settle) => void): void {
+    begin((error) => {
+      if (error !== undefined) throw error;
+    });
+    for (const settle of this.#settlements.splice(0)) settle();
+  }
+
+  /** Yields the token index and all rows as a node stores them, in key order. */
+  records(): Iterable<SealedRecord> {
+    return recordsOf(this.#table);
+  }
+
+  #mergeRow(key: RowKey, records: readonly SealedRecord[]): 'intact' | 'damaged' {
+    const headerKey = new RowKeys(key.table, key.row).header();
+    const held = this.reader.get(headerKey);
+    const arriving = records.length === 1 ? unseal(headerKey, records[0]!.value) : null;
+    if (arriving !== null && held !== undefined && isSameRow(held, arriving)) return 'intact';
+    const copy = arriving !== null && held === undefined ? rehashed(key, arriving, this.hasher) : null;
+    if (copy !== null) {
+      this.#copy(headerKey, copy);
+      this.#copy(tokenIndexKey(key), NO_BYTES);
+      return 'intact';
+    }
+    const { snapshot, isDamaged } = snapshotOfRecords(key, records);
+    if (!coversKnowledge(held === undefined ? EMPTY_HEADER : decodeHeader(held), snapshot))
+      this.write((settle) => this.rows.merge(key, snapshot, settle));
+    return isDamaged ? 'damaged' : 'intact';
+  }
+
+  #applyIfHint({ key, value }: SealedRecord, keeps: (key: RowKey) => boolean): void {
+    const isHint = key[1] === HINTS.start[1] && Buffer.compare(key, HINTS.start) >= 0 && Buffer.compare(key, HINTS.end) < 0;
+    const intact = isHint ? unseal(key, value) : null;
+    if (intact === null) return;
+    // Copied, because the row store remembers recent deltas, and a view would keep its whole group in memory.
+    const hint = decodeHint(Uint8Array.from(intact));
+    if (keeps(hint.key)) this.write((settle) => this.rows.apply(hint.key, decodeDelta(hint.delta), settle));
+  }
+
+  #copy(key: Uint8Array, value: Uint8Array): void {
+    if (this.#copies.push({ key, value: seal(key, value) }) === COPIES_AT_ONCE) this.#flushCopies();
+  }
+
+  #flushCopies(): void {
+    this.#table.apply(this.#copies.splice(0));
+  }
+}
