@@ -1,7 +1,7 @@
-import { constants, setPriority } from 'node:os';
 import path from 'node:path';
 import { streamOutput } from '@app/terminal';
 import { systemClock } from '@app/time';
+import { lowerPriority } from './lower-priority.js';
 import { runCommand } from './program.js';
 
 // Ignore write errors, because the reader of a pipe may have exited, as with `| head`. A command that must not lose output, such
@@ -19,7 +19,7 @@ process.exitCode = await runCommand(process.argv.slice(2), {
   output: streamOutput(process.stdout, process.stderr, systemClock),
   // This file is built to apps/cli/main.js.
   build: path.join(import.meta.dirname, '../..'),
-  lowerPriority: () => setPriority(constants.priority.PRIORITY_LOW),
+  lowerPriority,
   failOnOutputError: (message) =>
     process.stdout.on('error', (error) => {
       process.stderr.write(`triptych: ${message}: ${error.message}\n`);

@@ -6,6 +6,11 @@ import type { ArchiveCipher, DecryptedFile, EncryptedFile } from './archive-ciph
 import { readFully, syncPath } from './node-disk.js';
 
 const UNFINISHED = '.part';
+/**
+ * A file is synced each time it grows by this much. If the backup shares a disk with a store node, the node's log would otherwise
+ * wait for one sync of a whole checkpoint.
+ */
+const SYNC_BYTES = 1024 * 1024;
 
 /** Removes the partial files of an interrupted copy, and the folder too if it is then empty. */
 export function removeUnfinishedFiles(directory: string): void {
@@ -15,6 +20,8 @@ export function removeUnfinishedFiles(directory: string): void {
 }
 
 export class ArchiveFolder implements Archive {
+  /** The total size of all reads so far. */
+  readBytes = 0;
   /** The most recently read encrypted file. It is cached because files are read in consecutive chunks. */
   #latest: { readonly name: string; readonly file: DecryptedFile } | null = null;
 
@@ -58,7 +65,9 @@ export class ArchiveFolder implements Archive {
   #readStored(name: string, offset: number, length: number): Uint8Array {
     const descriptor = fs.openSync(join(this.directory, name), 'r');
     try {
-      return readFully(descriptor, offset, length);
+      const bytes = readFully(descriptor, offset, length);
+      this.readBytes += bytes.length;
+      return bytes;
     } finally {
       fs.closeSync(descriptor);
     }
@@ -85,6 +94,7 @@ export class ArchiveFolder implements Archive {
 /** A backup file that is being written. It has a temporary name until `finish` is called. */
 export class GrowingFile {
   #descriptor: number | null;
+  #unsyncedBytes = 0;
 
   constructor(
     private readonly path: string,
@@ -96,6 +106,10 @@ export class GrowingFile {
 
   add(piece: Uint8Array): void {
     this.#write(this.encrypted?.add(piece) ?? [piece]);
+    this.#unsyncedBytes += piece.length;
+    if (this.#unsyncedBytes < SYNC_BYTES) return;
+    this.#unsyncedBytes = 0;
+    fs.fdatasyncSync(this.#descriptor!);
   }
 
   /** Makes the file durable under its final name. */

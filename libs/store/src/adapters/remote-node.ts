@@ -35,8 +35,6 @@ const PIECES_AHEAD = 4;
  * minutes (served-backups.ts).
  */
 const SIGN_OF_LIFE_MS = 60_000;
-/** How long verification may block the event loop at a time. The limit keeps the connection alive. */
-const TURN_MS = 50;
 
 export interface RemoteNodeOptions {
   readonly member: Pick<RingMember, 'node' | 'host' | 'port'>;
@@ -45,7 +43,7 @@ export interface RemoteNodeOptions {
   readonly network: WireNetwork;
   /** Unique id of this backup run: 1 to 64 letters, digits, underscores or hyphens. */
   readonly run: string;
-  /** Rate limit for copying, which leaves disk and network bandwidth for client requests. */
+  /** Rate limit for copying and for verifying, which leaves the disk, the network and the CPU to client requests. */
   readonly bytesPerSecond: number;
   /** Null if the backup is not encrypted. */
   readonly cipher?: ArchiveCipher | null;
@@ -63,7 +61,7 @@ export class RemoteNode {
   readonly #client: WireClient;
   #checkpoints: readonly OfferedCheckpoint[] = [];
   #segments: readonly OfferedSegment[] = [];
-  /** Earliest time at which the next chunk may be requested, on the `performance.now()` scale. */
+  /** Earliest time at which the next chunk may be requested or verified, on the `performance.now()` scale. */
   #nextPieceMs = 0;
   #endSigns: Cancel = () => {};
 
@@ -141,7 +139,7 @@ export class RemoteNode {
     const files = plan.names.map((name) => ({ name, sizeBytes: offered.get(name)! }));
     for (const { name, sizeBytes } of files) {
       if (!(await this.#isSame(to, name, sizeBytes))) await this.#copyFile(to, name, sizeBytes);
-      await byTurns(copies.verify(name));
+      await this.#verify(to, copies.verify(name));
       yield sizeBytes;
     }
     return { folder, files, ...copies.log() };
@@ -204,15 +202,30 @@ export class RemoteNode {
     }
   }
 
+  /** Verification decompresses the whole copy. Without pacing, it would occupy a core that a store node may share. */
+  async #verify(folder: ArchiveFolder, steps: Generator<unknown, void>): Promise<void> {
+    let pacedBytes = folder.readBytes;
+    for (const _ of steps) {
+      const byteCount = folder.readBytes - pacedBytes;
+      pacedBytes += byteCount;
+      await (byteCount > 0 ? this.#pace(byteCount) : nextTurn());
+    }
+  }
+
+  /** Waits until the rate limit allows more work, and charges `byteCount` to it. */
+  async #pace(byteCount: number): Promise<void> {
+    const nowMs = performance.now();
+    const startMs = Math.max(nowMs, this.#nextPieceMs);
+    this.#nextPieceMs = startMs + (1_000 * byteCount) / this.options.bytesPerSecond;
+    await (startMs - nowMs >= 1 ? delay(startMs - nowMs) : nextTurn());
+  }
+
   async #read(piece: {
     readonly name: string;
     readonly offset: number;
     readonly known?: Uint8Array;
   }): Promise<Uint8Array | null> {
-    const nowMs = performance.now();
-    const startMs = Math.max(nowMs, this.#nextPieceMs);
-    this.#nextPieceMs = startMs + (1_000 * PIECE_MAX_BYTES) / this.options.bytesPerSecond;
-    if (startMs > nowMs) await delay(startMs - nowMs);
+    await this.#pace(PIECE_MAX_BYTES);
     for (const untilMs = performance.now() + LOST_TIMEOUT_MS; ; await delay(RETRY_MS)) {
       try {
         return await this.#ask({ kind: 'read', run: this.options.run, length: PIECE_MAX_BYTES, ...piece }, copyOfBytes);
@@ -239,11 +252,3 @@ const copyOfBytes = (bytes: unknown): Uint8Array | null => (bytes === null ? nul
 /** Returns true if the node was unreachable, and false if it rejected the request. */
 const isLost = (error: unknown): boolean =>
   error instanceof TriptychError && error.code.startsWith('WIRE_') && error.code !== 'WIRE_HANDSHAKE_REFUSED';
-
-async function byTurns(steps: Generator<unknown, void>): Promise<void> {
-  for (let sinceMs = performance.now(); steps.next().done !== true;) {
-    if (performance.now() - sinceMs < TURN_MS) continue;
-    await nextTurn();
-    sinceMs = performance.now();
-  }
-}
