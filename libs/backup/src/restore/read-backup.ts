@@ -37,9 +37,12 @@ export async function withBackup<T>(
   return withRows(await openBackup(source, output.warn), output, use);
 }
 
-/** Like `withBackup`, for a backup that is already open. */
+/**
+ * Like `withBackup`, for a backup that is already open.
+ * @param opened `clusterId` names the cluster that receives all rows, if any
+ */
 export async function withRows<T>(
-  opened: OpenedBackup,
+  opened: OpenedBackup & { readonly clusterId?: string },
   output: Output,
   use: (rows: RestoredRows, read: ReadBackup) => Promise<T> | T,
 ): Promise<T> {
@@ -48,7 +51,8 @@ export async function withRows<T>(
   // The directory holds the lists in plaintext even if the backup is encrypted, so it must also be removed after a signal.
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   const read = async (): Promise<T> => {
-    const open = (options: MergeOptions) => RestoredRows.open({ ...options, chains: opened.chainsIn(scratch), directory });
+    const open = (options: MergeOptions) =>
+      RestoredRows.open({ ...options, chains: opened.chainsIn(scratch), directory, clusterId: opened.clusterId ?? '' });
     const rows = await merge(opened, directory, { ...output, print: () => {} }, open);
     try {
       const applied = await BackupErasures.apply(rows, opened, path.join(directory, 'erasures'), output.warn);

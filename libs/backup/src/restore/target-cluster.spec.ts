@@ -1,11 +1,12 @@
 import { describe, expect, test, type TestContext } from 'vitest';
-import { firstValueFrom } from 'rxjs';
+import { firstValueFrom, tap } from 'rxjs';
 import { BACKUP_ROLE, TriptychError } from '@app/contracts';
 import { processIdentity } from '@app/store';
 import type { RestoredRows } from '@app/store/adapters';
 import { tcpNetwork } from '@app/wire';
 import { WireCluster } from '../testing/wire-cluster.js';
-import { withBackup } from './read-backup.js';
+import { openBackup } from './choose-restore-point.js';
+import { withRows as readRows } from './read-backup.js';
 import { TargetCluster } from './target-cluster.js';
 
 const ANN = { table: 'favorites', row: 'ann' };
@@ -23,7 +24,8 @@ async function clusters({ onTestFinished }: TestContext, zones: readonly string[
   onTestFinished(async () => void (await Promise.all([old.end(), fresh.end()])));
   const withRows = async <T>(use: (rows: RestoredRows) => Promise<T>): Promise<T> => {
     await old.backUp();
-    return withBackup({ backup: old.in('backup'), atMs: null }, old.output, use);
+    const opened = await openBackup({ backup: old.in('backup'), atMs: null }, old.output.warn);
+    return readRows({ ...opened, clusterId: 'fresh' }, old.output, use);
   };
   return { old, fresh, target, withRows };
 }
@@ -50,6 +52,32 @@ describe.concurrent('a restore into a running cluster', () => {
     await firstValueFrom(node.commit({ ...ANN, delta: delta! }, context()));
     expect((await firstValueFrom(node.list({ ...ANN, limit: 10, level: 'ALL' }, context()))).items).toEqual([]);
     await expect(target().requireEmpty(false)).rejects.toThrow('the cluster is not empty: users have written to favorites');
+  });
+
+  test('sends stored records, unless a node is too old for them, and gets the same rows either way', async (t) => {
+    const { old, fresh, target, withRows } = await clusters(t, ['a']);
+    await old.add('heat', 'alien');
+    await old.remove('heat');
+    const older = await WireCluster.start({ clusterId: 'fresh', zones: ['a'] });
+    const identity = processIdentity({ clusterId: 'fresh', name: 'operator', role: 'gateway' });
+    const olderTarget = new TargetCluster({ seeds: older.members, identity, network: tcpNetwork() }, older.output);
+    t.onTestFinished(() => (olderTarget.close(), older.end()));
+    const sent: string[] = [];
+    const nodes = [fresh, older].map((cluster) => {
+      const { node } = cluster.nodes.get('a1')!;
+      const { restore } = node;
+      node.restore = (request) => {
+        for (const part of (request as { parts?: object[] }).parts ?? []) sent.push('record' in part ? 'record' : 'difference');
+        return restore(request).pipe(tap((reply) => cluster === older && Reflect.deleteProperty(reply ?? {}, 'takesRecords')));
+      };
+      return node;
+    });
+
+    await withRows(async (rows) => [await target().fill(rows), await olderTarget.fill(rows)]);
+
+    expect(sent).toEqual(['record', 'difference']);
+    expect(await fresh.list()).toEqual(['alien']);
+    expect(nodes[0]!.rows.digest(ANN)).toEqual(nodes[1]!.rows.digest(ANN));
   });
 
   test('restores a row that is larger than a frame, and activates the tables of declared lists', async (t) => {

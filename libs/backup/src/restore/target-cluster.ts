@@ -28,6 +28,10 @@ export class TargetCluster {
     private readonly output: Output,
   ) {}
 
+  get clusterId(): string {
+    return this.options.identity.clusterId;
+  }
+
   /** Waits until all store nodes can take rows, and returns their names. */
   async members(): Promise<string[]> {
     await this.#untilReady([], false);
@@ -58,7 +62,9 @@ export class TargetCluster {
     const tables = FILM_TABLES.map(({ name }) => name).filter((table) => rows.rowsOf(table).next().done !== true);
     let total = 0;
     for (const table of tables) total += await countRows(rows, table);
-    const [{ ring: current, epochMark }] = (await this.#untilReady(tables, false)) as [RestoreStanding];
+    const standings = await this.#untilReady(tables, false);
+    const { ring: current, epochMark } = standings[0]!;
+    const takesRecords = standings.every((one) => one.takesRecords) ? this.clusterId : null;
     const ring = ringOf(current.members, current.replicationFactor);
     const progress = this.output.progress({ label: 'restoring', unit: 'lists', total });
     let done = 0;
@@ -66,7 +72,7 @@ export class TargetCluster {
       for (const table of tables) {
         for await (const key of inTurns(rows.rowsOf(table))) {
           const replicas = ring.replicas(tokenOf(key.table, key.row));
-          for (const part of rows.partsOf(key))
+          for (const part of rows.partsOf(key, takesRecords))
             for (const { node } of replicas) await this.#nodes.get(node)!.add(part, epochMark);
           progress.update({ done: ++done });
         }

@@ -42,7 +42,7 @@ export class RestoreTarget {
   /** Adds a part to the next batch. Waits while that batch is full, and rejects if an earlier batch has failed. */
   async add(part: RowPart, epochMark: number): Promise<void> {
     this.#batch.push(part);
-    this.#batchBytes += part.difference.length;
+    this.#batchBytes += ('record' in part ? part.record : part.difference).length;
     if (this.#batch.length === PARTS_MAX_COUNT || this.#batchBytes >= BATCH_BYTES) await this.#send(epochMark);
   }
 

@@ -5,13 +5,14 @@ import { LostWrites } from '../core/backup/lost-writes.js';
 import type { RowPart } from '../core/backup/restore-messages.js';
 import { actorIdFrom } from '../core/causality/dot.js';
 import { knowledgeOfIntact, mergeKnowledge, NOTHING_KNOWN, type RowKnowledge } from '../core/row/causal-map.js';
-import type { LiveDelta } from '../core/row/delta.js';
+import type { Delta, LiveDelta } from '../core/row/delta.js';
 import { encodeDifference } from '../core/row/row-difference.js';
 import { digestKeyOf, RowHasher } from '../core/row/row-header.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import type { SealedRecord } from '../node/backup/archived-records.js';
 import { editRows, type RowEdit } from '../node/backup/edit-rows.js';
 import { WorkingCopy } from '../node/backup/working-copy.js';
+import { inlineOf, keysOf } from '../node/rows/row-records.js';
 import { rowsIn } from '../node/rows/rows-in.js';
 import type { OrderedTable } from '../ports/ordered-table.js';
 import { discard, mergeChains, openScratch, runToEnd, type MergeOptions } from './merge-chains.js';
@@ -20,7 +21,7 @@ export interface RestoredRowsOptions extends Omit<MergeOptions, 'scratch'> {
   readonly tables: readonly TableSchema[];
   /** An empty or new working directory. The caller removes it afterwards. */
   readonly directory: string;
-  /** The cluster that receives `records`, if any. */
+  /** The cluster that receives the rows, if any. Stored records contain a hash that depends on its id. */
   readonly clusterId?: string;
 }
 
@@ -28,12 +29,13 @@ export class RestoredRows {
   private constructor(
     private readonly table: OrderedTable,
     private readonly copy: WorkingCopy,
+    private readonly clusterId: string,
   ) {}
 
   /** @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete, or a system error */
   static async open({ tables, directory, clusterId = '', ...merge }: RestoredRowsOptions): Promise<RestoredRows> {
     const table = openScratch(`${directory}/rows`);
-    const rows = new RestoredRows(table, new WorkingCopy(table, new RowHasher(digestKeyOf(clusterId)), tables));
+    const rows = new RestoredRows(table, new WorkingCopy(table, new RowHasher(digestKeyOf(clusterId)), tables), clusterId);
     try {
       await mergeChains({ ...merge, scratch: `${directory}/scratch` }, rows.copy);
       return rows;
@@ -62,14 +64,19 @@ export class RestoredRows {
     return this.copy.rows.versions(key, item);
   }
 
-  /** Yields a whole row with its causal context, in parts of about 1 MiB. Only the last part has the context (row model, C7). */
-  *partsOf(key: RowKey): Generator<RowPart> {
+  /**
+   * Yields a whole row with its causal context, in parts of about 1 MiB. Only the last part has the context (row model, C7).
+   * @param takesRecords the id of the receiving cluster, if its nodes accept stored records
+   */
+  *partsOf(key: RowKey, takesRecords: string | null): Generator<RowPart> {
+    const record = takesRecords === this.clusterId ? this.copy.reader.get(keysOf(key).header()) : undefined;
+    const inline = record && inlineOf(record);
+    if (inline) return yield { table: key.table, row: key.row, record, hlc: highestHlc([...inline.all().values()].flat()) };
     for (let sent = NOTHING_KNOWN; ;) {
       const difference = this.copy.rows.difference(key, sent);
       if (difference === null) return;
       const deltas = difference.kind === 'deltas' ? difference.deltas : difference.snapshot.versions;
-      const hlc = deltas.reduce((highest, delta) => Math.max(highest, delta.hlc), 0);
-      yield { table: key.table, row: key.row, difference: encodeDifference(difference), hlc };
+      yield { table: key.table, row: key.row, difference: encodeDifference(difference), hlc: highestHlc(deltas) };
       if (difference.kind === 'snapshot' || !difference.isPartial) return;
       sent = mergeKnowledge(sent, knowledgeOfIntact(deltas as readonly LiveDelta[]));
     }
@@ -94,3 +101,5 @@ export class RestoredRows {
     return discard(this.table);
   }
 }
+
+const highestHlc = (deltas: readonly Delta[]): number => deltas.reduce((highest, { hlc }) => Math.max(highest, hlc), 0);

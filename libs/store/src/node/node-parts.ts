@@ -390,6 +390,11 @@ export class NodeParts {
 
   hasTable = (table: string): boolean => this.#tables.has(table);
 
+  /** Advances this node's clock to the reading of a restored version, so that later writes are dated after that version. */
+  observe(hlc: number): void {
+    this.#hlc.observe(hlc, this.options.clock.wallMs());
+  }
+
   tablesWithRows(): string[] {
     return [...this.#tables.keys()].filter((table) => rowsIn(this.options.engine, table).next().done !== true);
   }

@@ -12,10 +12,19 @@ import type { RingReply, RowKey } from '@app/contracts';
 export const PARTS_MAX_COUNT = 500;
 
 /** A whole row, or one part of a large row. The parts of a row must be merged in order. */
-export interface RowPart extends RowKey {
+export type RowPart = DifferencePart | RecordPart;
+
+export interface DifferencePart extends RowKey {
   /** Encoded by row-difference.ts. */
   readonly difference: Uint8Array;
   /** The highest clock reading of the versions in this part. */
+  readonly hlc: number;
+}
+
+/** A single-record row, which a node that lacks it writes unchanged. Only for nodes that report `takesRecords`. */
+export interface RecordPart extends RowKey {
+  /** The header record (row-header.ts), with the hash of the receiving cluster. */
+  readonly record: Uint8Array;
   readonly hlc: number;
 }
 
@@ -34,4 +43,6 @@ export interface RestoreStanding {
   readonly tablesWithRows: readonly string[];
   /** Whether the node is coordinating no client request. */
   readonly isIdle: boolean;
+  /** Absent in releases that accept only a DifferencePart. */
+  readonly takesRecords?: true;
 }

@@ -1,24 +1,60 @@
 /**
- * Responds to the requests of a restore into a running cluster (restore-messages.ts). Rows take the same path as rows that a peer
- * pushes during a repair. They are therefore fenced by the epoch, and they update the Merkle tree, item counts and watches.
+ * Responds to the requests of a restore into a running cluster (restore-messages.ts). Rows take the same paths as rows from a peer
+ * during a repair. They are therefore fenced by the epoch, and they update the Merkle tree, item counts and watches.
  */
-import { defer, forkJoin, map, of, type Observable } from 'rxjs';
+import { defer, forkJoin, map, Observable, of } from 'rxjs';
 import { TriptychError, type RingReply } from '@app/contracts';
-import { PARTS_MAX_COUNT, type RestoreRequest, type RestoreStanding, type RowPart } from '../../core/backup/restore-messages.js';
+import {
+  PARTS_MAX_COUNT,
+  type DifferencePart,
+  type RecordPart,
+  type RestoreRequest,
+  type RestoreStanding,
+} from '../../core/backup/restore-messages.js';
+import { isRowName } from '../../core/row/row-keys.js';
+import { RowNames } from '../../core/row/row-names.js';
 import type { NodeParts } from '../node-parts.js';
-import { tableUnknown } from '../rows/row-records.js';
+import { notSynced, tableUnknown } from '../rows/row-records.js';
+import { StoredRow } from '../rows/stored-row.js';
 
-type Parts = Pick<NodeParts, 'answers' | 'hasTable' | 'members' | 'operations' | 'requestTable' | 'tablesWithRows' | 'witness'>;
+type Parts = Pick<
+  NodeParts,
+  'answers' | 'hasTable' | 'members' | 'observe' | 'operations' | 'rows' | 'requestTable' | 'tablesWithRows' | 'witness'
+>;
 
 /** Fails with REQUEST_INVALID, STORE_TABLE_UNKNOWN, STORE_EPOCH_OLD, STORE_NOT_SYNCED or a write error. */
 export function answerRestore(node: Parts, ring: () => RingReply, payload: unknown): Observable<RestoreStanding | null> {
   return defer(() => {
     const request = checked(payload);
     if (request.kind === 'inspect') return of(inspect(node, ring(), request.activate));
-    const pushes = request.parts.map(({ table, row, difference, hlc }) =>
-      node.answers.answer({ kind: 'push', table, row, difference, hlc, epoch: request.epochMark }),
-    );
-    return forkJoin(pushes).pipe(map(() => null));
+    const { parts, epochMark: epoch } = request;
+    const pushes = parts
+      .filter((part) => 'difference' in part)
+      .map(({ table, row, difference, hlc }) => node.answers.answer({ kind: 'push', table, row, difference, hlc, epoch }));
+    const records = parts.filter((part): part is RecordPart => !('difference' in part));
+    return forkJoin([takeRecords(node, records, epoch), ...pushes]).pipe(map(() => null));
+  });
+}
+
+/** Like a push, this checks the epoch both before the write and after it (peer-answers.ts). */
+function takeRecords(node: Parts, parts: readonly RecordPart[], epochMark: number): Observable<null> {
+  return new Observable((subscriber) => {
+    const mismatch = node.members.epochMismatch(epochMark);
+    if (mismatch !== null) throw mismatch;
+    const rows = parts.map((part) => {
+      if (!node.hasTable(part.table)) throw tableUnknown(part.table);
+      if (!node.witness.mayAcknowledge) throw notSynced(part);
+      node.observe(part.hlc);
+      const key = new RowNames(part.table, part.row);
+      // Copy the record, because the request is a view of a buffer that will be reused.
+      return new StoredRow(key, [{ key: key.keys.header(), value: Buffer.from(part.record) }]);
+    });
+    node.rows.takeStored(rows, (error) => {
+      const failure = error ?? node.members.epochMismatch(epochMark);
+      if (failure !== null) return subscriber.error(failure);
+      subscriber.next(null);
+      subscriber.complete();
+    });
   });
 }
 
@@ -32,6 +68,7 @@ function inspect(node: Parts, ring: RingReply, activate: readonly string[]): Res
     ring,
     tablesWithRows: node.tablesWithRows(),
     isIdle: node.operations.isIdle,
+    takesRecords: true,
   };
 }
 
@@ -52,7 +89,12 @@ function checked(payload: unknown): RestoreRequest {
   throw new TriptychError('REQUEST_INVALID', 'invalid restore request');
 }
 
-const areValid = (parts: readonly (Partial<RowPart> | null)[]): boolean =>
+const areValid = (parts: readonly (Partial<DifferencePart & RecordPart> | null)[]): boolean =>
   parts.length > 0 &&
   parts.length <= PARTS_MAX_COUNT &&
-  parts.every((part) => typeof part?.table === 'string' && typeof part.row === 'string' && part.difference instanceof Uint8Array);
+  parts.every(
+    (part) =>
+      typeof part?.table === 'string' &&
+      isRowName(part.row) &&
+      ('difference' in part ? part.difference : part.record) instanceof Uint8Array,
+  );

@@ -3,6 +3,7 @@ import { rowOfRecordKey, ROWS_START } from '../../core/row/row-keys.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import { keysOf, type RecordReader } from './row-records.js';
 
+const ROWS_A_SCAN_MAX = 256;
 const END_OF_KEYS = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 
 /**
@@ -13,16 +14,18 @@ const END_OF_KEYS = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 export function* rowsIn(table: Pick<RecordReader, 'scan'>, only?: string, prefix = ''): Generator<RowKey> {
   let from: Uint8Array = only === undefined ? ROWS_START : Buffer.from(`${only}\0${prefix}`, 'latin1');
   const end = only === undefined ? END_OF_KEYS : Buffer.from(`${only}\x01`, 'latin1');
-  for (;;) {
-    let found = null as Uint8Array | null;
+  // Start with one row, because many callers need no more.
+  for (let limit = 1; ; limit = Math.min(2 * limit, ROWS_A_SCAN_MAX)) {
+    const rows: RowKey[] = [];
     table.scan({ start: from, end }, (recordKey) => {
-      found = Uint8Array.from(recordKey);
-      return false;
+      const [key, last] = [rowOfRecordKey(recordKey), rows.at(-1)];
+      if (key === null) return true;
+      // End the scan in a split row, so that the next scan skips the row's other records.
+      if (key.row === last?.row && key.table === last.table) return false;
+      return key.row.startsWith(prefix) && rows.push(key) < limit;
     });
-    if (found === null) return;
-    const key = rowOfRecordKey(found);
-    if (key?.row.startsWith(prefix) === false) return;
-    if (key !== null) yield key;
-    from = key === null ? Buffer.concat([found, Buffer.of(0)]) : keysOf(key).all().end;
+    if (rows.length === 0) return;
+    from = keysOf(rows.at(-1)!).all().end;
+    yield* rows;
   }
 }
