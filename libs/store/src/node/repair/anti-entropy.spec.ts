@@ -2,7 +2,7 @@
  * Tests that replicas catch up on missed writes in clusters where nobody reads. The hint budget is zero, so anti-entropy does all
  * the work.
  */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { actorIdFrom } from '../../core/causality/dot.js';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
@@ -18,8 +18,10 @@ import { SUMMARY_SETTINGS } from '../summary/row-summary.js';
 
 interface Options extends Omit<TestClusterOptions, 'settings'>, Partial<AntiEntropySettings> {}
 
-function clusterWithoutHints({ roundEveryMs, lookEveryMs, bytesPerSecond, ...options }: Options = {}): TestCluster {
-  const given = Object.entries({ roundEveryMs, lookEveryMs, bytesPerSecond }).filter(([, value]) => value !== undefined);
+function clusterWithoutHints({ roundEveryMs, lookEveryMs, bytesPerSecond, rowsPerPage, ...options }: Options = {}): TestCluster {
+  const given = Object.entries({ roundEveryMs, lookEveryMs, bytesPerSecond, rowsPerPage }).filter(
+    ([, value]) => value !== undefined,
+  );
   const antiEntropy = { ...ANTI_ENTROPY_SETTINGS, ...Object.fromEntries(given) };
   const summary = { ...SUMMARY_SETTINGS, stepBytes: 2_048 }; // building a tree takes a while
   return testCluster({ ...options, settings: { antiEntropy, summary, hints: { ...HINT_SETTINGS, maxBytes: 0 } } });
@@ -239,6 +241,18 @@ describe('[A5] what it costs', () => {
     // Both nodes may find and list the differing rows before either node has repaired them.
     expect(hundred.compared).toBeLessThanOrEqual(220);
     expect(hundred.messages).toBeLessThan(300);
+  });
+
+  it('neither side lists more than two pages of rows at a time, and one round still repairs all rows', () => {
+    const cluster = clusterWithoutHints({ zones: ['a', 'b'], replicationFactor: 2, roundEveryMs: 600_000, rowsPerPage: 1 });
+    const users = Array.from({ length: 200 }, (_, number) => `user-${number}`);
+    users.forEach((user, number) => applyAt(cluster, cluster.nodes[number % 2]!, user, [rowOf(number).add('x')]));
+    const listings = cluster.nodes.map((name) => vi.spyOn(cluster.node(name).summary.tree, 'list'));
+    const rounds = (): number => sum(cluster, (stats) => stats.rounds);
+    while (rounds() === 0) cluster.advance(1_000);
+    expect(convergence(cluster, users, 10_000)).toBeLessThan(10_000);
+    expect([rounds(), sum(cluster, ({ rowsRepaired }) => rowsRepaired)]).toEqual([1, users.length]);
+    expect(Math.max(...listings.flatMap(({ mock }) => mock.results.map(({ value }) => value.rows.length)))).toBe(2);
   });
 
   it('repairs keep to the rate limit', () => {

@@ -24,6 +24,8 @@ export interface AntiEntropySettings {
   readonly roundEveryMs: number;
   readonly lookEveryMs: number;
   readonly bytesPerSecond: number;
+  /** The number of rows that one response lists. Default: 256. */
+  readonly rowsPerPage?: number;
 }
 
 export const ANTI_ENTROPY_SETTINGS: AntiEntropySettings = {
@@ -64,7 +66,7 @@ interface Peer {
   agreedAtMs: number | null;
 }
 
-const ROWS_PER_ANSWER = 256;
+const ROWS_PER_PAGE = 256;
 const LEAVES_PER_ANSWER = 64;
 const RETRY_MS = 5_000;
 
@@ -72,6 +74,7 @@ export class AntiEntropy {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #counts = { rowsCompared: 0, rowsRepaired: 0, messages: 0, bytes: 0, rounds: 0, equalRounds: 0, failedRounds: 0 };
   readonly #pace: Pace;
+  readonly #rowsPerPage: number;
 
   #nextRoundMs: number;
   #exchange: TreeExchange | null = null;
@@ -82,6 +85,7 @@ export class AntiEntropy {
     private readonly settings: AntiEntropySettings = ANTI_ENTROPY_SETTINGS,
   ) {
     this.#pace = new Pace(settings.bytesPerSecond);
+    this.#rowsPerPage = settings.rowsPerPage ?? ROWS_PER_PAGE;
     this.#nextRoundMs = ports.clock.monotonicMs() + settings.roundEveryMs * ports.random.fraction();
     this.#cancelChecks = repeat(
       ports.clock,
@@ -108,7 +112,7 @@ export class AntiEntropy {
       };
     const leaves = decodeLeaves(request.leaves).slice(0, LEAVES_PER_ANSWER);
     const shared = leaves.filter((leaf) => slots[slotOfLeaf(leaf)] === 1);
-    const { rows, more } = tree.list(shared, request.after, null, ROWS_PER_ANSWER);
+    const { rows, more } = tree.list(shared, request.after, null, this.#rowsPerPage);
     return { kind: 'leaves', rows: encodeLeafRows(rows), more };
   }
 
@@ -180,7 +184,16 @@ export class AntiEntropy {
       }
     };
     try {
-      this.#exchange = new TreeExchange(this.ports, peer.node, slots, this.#pace, this.#counts, peer.isUnwritable, ended);
+      this.#exchange = new TreeExchange(
+        this.ports,
+        peer.node,
+        slots,
+        this.#pace,
+        this.#rowsPerPage,
+        this.#counts,
+        peer.isUnwritable,
+        ended,
+      );
     } catch {
       return ended('failed'); // an unreadable table is handled elsewhere
     }

@@ -124,7 +124,7 @@ export class RowTree {
   }
 
   digest(key: RowKey): Uint8Array | null {
-    const header = this.rows.header(key);
+    const header = this.rows.header(key, false);
     return header.isDamaged ? null : this.hasher.digest(header);
   }
 
@@ -188,7 +188,7 @@ export class RowTree {
       this.rows.rowsByToken(firstTokenOf(leaf), firstTokenOf(leaf + 1), (key) => keys.push(key) > 0);
       this.#stale.delete(leaf);
       for (const key of keys) {
-        const header = this.rows.header(key); // may detect damage, which marks the leaf stale again
+        const header = this.rows.header(key, false); // may detect damage, which marks the leaf stale again
         if (hasHash(header)) xorInto(hash, this.#hash(key, header));
       }
       this.#tree.set(leaf, hash);

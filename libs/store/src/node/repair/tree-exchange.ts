@@ -14,6 +14,7 @@ import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { decodeLeafRows, encodeLeaves, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import { MerkleDiff } from '../../core/merkle/merkle-diff.js';
+import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { PeerReply, RowRequestBody, TreeRequestBody } from '../../ports/transport.js';
 import { backgroundCall, type AskPeer, type RowPeerPorts, type SendToPeer } from '../ask-peer.js';
 import type { ClusterView } from '../membership/cluster-view.js';
@@ -74,6 +75,7 @@ export class TreeExchange {
     private readonly peer: NodeId,
     slots: Uint8Array,
     private readonly pace: Pace,
+    private readonly rowsPerPage: number,
     private readonly counts: ExchangeCounts,
     private readonly isBrief: boolean,
     private readonly settle: (outcome: ExchangeOutcome) => void,
@@ -114,10 +116,17 @@ export class TreeExchange {
   #listRows(leaves: readonly number[], after: RowKey | null): void {
     this.#ask({ kind: 'leaves', from: this.ports.view.self, leaves: encodeLeaves(leaves), after }, (reply) => {
       if (reply.kind !== 'leaves') return this.#end('failed');
-      const theirs = decodeLeafRows(reply.rows);
-      const last = reply.more ? (theirs.at(-1)?.key ?? null) : null;
+      let theirs = decodeLeafRows(reply.rows);
+      let last = reply.more ? (theirs.at(-1)?.key ?? null) : null;
+      // This node may have many more rows in the range than the peer. The page then ends at the last row that was listed here.
+      const ours = this.ports.tree.list(leaves, after, last, 2 * this.rowsPerPage);
+      if (ours.more) {
+        last = ours.rows.at(-1)!.key;
+        const end = tokenIndexKey(last);
+        theirs = theirs.filter(({ key }) => Buffer.compare(tokenIndexKey(key), end) <= 0);
+      }
       const next = last === null ? (): void => this.#nextLeaves() : (): void => this.#listRows(leaves, last);
-      this.#differing = this.#differingRows(theirs, this.ports.tree.list(leaves, after, last, Infinity).rows);
+      this.#differing = this.#differingRows(theirs, ours.rows);
       this.#afterRepairs = next;
       this.#repairSome();
     });
