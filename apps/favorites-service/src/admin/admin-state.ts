@@ -24,6 +24,7 @@ export function adminState(
       '`reason`), `restorePoint`, `disk` (`usedBytes` and ' +
       '`freeBytes` of the file system), `lastBackupMs` (Unix time, or null), and `peers.NAME.state` ' +
       '(`up`, `suspect` or `down`). `store` includes `slotSync.waitingSlots`, `damagedRows`, ' +
+      '`summary.isTreeReady` (anti-entropy works), `summary.areCountsReady` (item counts work), ' +
       '`hints.targets.NAME.waitingCount`, and `membership.features` with the `active` and `waiting` features.',
     handle: () => {
       const { peers, ...store } = node.stats();

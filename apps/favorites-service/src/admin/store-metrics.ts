@@ -82,7 +82,7 @@ function calls(text: MetricsText, server: StoreFigures['running']['server']): vo
     );
 }
 
-function storage(text: MetricsText, { engine, scrub }: StoreNodeStats, state: string, freeBytes: number): void {
+function storage(text: MetricsText, { engine, scrub, summary }: StoreNodeStats, state: string, freeBytes: number): void {
   text
     .gauge(
       'triptych_storage_open',
@@ -104,6 +104,15 @@ function storage(text: MetricsText, { engine, scrub }: StoreNodeStats, state: st
       'triptych_corrupt_records_total',
       'Records that failed their checksum. They are repaired instead of being served.',
       engine.corruptRecords,
+    )
+    .gauge('triptych_derived_data_ready', 'Whether the Merkle tree or the item counts have been loaded or built.', [
+      [{ part: 'tree' }, Number(summary.isTreeReady)],
+      [{ part: 'counts' }, Number(summary.areCountsReady)],
+    ])
+    .counter(
+      'triptych_derived_data_corrections_total',
+      'Merkle leaves and item counts that disagreed with the rows and were corrected.',
+      summary.leavesCorrected + summary.countsCorrected + scrub.leavesRepaired,
     )
     .gauge('triptych_damaged_files', 'Damaged files found by the scrubber.', scrub.damagedFiles.length);
 }

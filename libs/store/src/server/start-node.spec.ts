@@ -67,6 +67,17 @@ it('a node alone keeps what was written over a restart, on another port', async 
   expect(await listed(second)).toEqual(['milk']);
 });
 
+it('[A7] has its Merkle tree and item counts at once after a clean stop', async () => {
+  const tables = [{ ...TABLES[0], counted: true }];
+  const first = await started({ tables });
+  await write(first, 'milk');
+  await vi.waitFor(() => expect(first.node.stats().summary.areCountsReady).toBe(true), 30_000);
+  await first.stop();
+  const { node } = await started({ tables });
+  expect(node.stats().summary).toMatchObject({ isTreeReady: true, areCountsReady: true, loads: 1 });
+  await vi.waitFor(() => expect(node.count({ table: 'notes', item: 'milk' }).sets).toMatchObject([{ count: 1 }]), 30_000);
+});
+
 it('refuses data with a table that it lacks, and leaves it as it was', async () => {
   const withTags = [...TABLES, { name: 'tags', siblings: 'latest', maxItemsPerRow: 10, addedLater: true }] as const;
   const first = await started({ tables: withTags });

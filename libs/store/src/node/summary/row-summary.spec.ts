@@ -173,7 +173,7 @@ describe('[A7] the tree and the counts after a clean stop', () => {
   it('follow a membership change that happened while the node was down, and the rows that it then drops', () => {
     const cluster = filledCluster({ nodesPerZone: 2 });
     stopCleanly(cluster);
-    cluster.beginChange({ kind: 'weigh', node: cluster.memberOf('a2').node, weight: 3 }, 'b1');
+    cluster.beginChange({ kind: 'weigh', node: cluster.memberOf('a2').node, weight: 3 }, { via: 'b1' });
     cluster.advance(10_000);
     cluster.start('a1');
     expect(statsOf(cluster).loads).toBe(1);
