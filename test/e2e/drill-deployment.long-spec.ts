@@ -146,8 +146,9 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
     laptop = await add('laptop');
     dialer = new Dialer(laptop);
     await allowSsh(laptop, hosts.slice(1));
+    // The first host resets its admin connections when the cluster starts.
+    await triptych(hosts[0]!, 'status', '--wait', '2m', '--data', 'data');
     await triptych(laptop, 'context', 'add', 'films', await triptych(hosts[0]!, 'invite', '--operator', 'ann', '--data', 'data'));
-    await healthy();
     const gateways = ['a', 'b', 'c'].map((zone) => `GATEWAY_${zone.toUpperCase()}=${zone}.example:3000`);
     balancer.start('env', ...gateways, 'haproxy', '-db', '-f', 'haproxy.cfg');
     const films = FILMS.map((_, index) => `Sequel ${index},1999\n`).join('');

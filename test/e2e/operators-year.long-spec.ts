@@ -184,6 +184,8 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
 
   it('deploys three hosts, and checks them from another machine', async () => {
     await deploy(`triptych init --zone a --advertise a.example ${DATA} ${AUTH}`);
+    // The first host resets its admin connections when the cluster starts.
+    await host('a').shell('triptych status --wait 2m --data data');
     await guide.task('Connect your machine', async () => {
       const TOKEN = await tokenFrom(host('a'), `triptych invite --operator ann ${DATA}`);
       await guide.run(laptop, 'triptych context add films TOKEN', { TOKEN });
