@@ -1,6 +1,6 @@
 /**
  * Performs a rolling upgrade of a simulated cluster under faults. Until the last node is upgraded, nodes are occasionally rolled
- * back. The old release lacks one table, and no member may be locked out because the others use that table too early.
+ * back. The old release cannot stream slots and lacks one table. No member may be locked out because the others use that table too early.
  *
  * Only members are rolled back. The cluster does not wait for non-members before it uses the table, because a node whose join was
  * rejected has no rows and may never join. Locking out such a node is correct; see docs/operate/upgrade.md.

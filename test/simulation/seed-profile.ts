@@ -27,6 +27,8 @@ export interface SeedProfile {
   readonly changesMembersBesideRot: boolean;
   /** Maximum size of a row that is stored as one record: the production value, 0, or a value that rows soon outgrow. */
   readonly inlineRowBytes: number;
+  /** Page size of slot streams. With the smallest, a page holds one row, and split rows are too large to be streamed. */
+  readonly pageBytes: number;
   /** An add overwrites the value (bookmarks). Otherwise an existing item keeps its value (favorites). */
   readonly isSet: boolean;
   /** Number of replicas per row, each in its own zone. */
@@ -146,7 +148,15 @@ export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit
   // Idle lists are written at the very start, so they are omitted if the old release lacks their table.
   const hasBackups = addedRandom.fraction() < BACKUPS_SHARE;
   const habits = addedRandom.fraction() < ERRATIC_SHARE ? erraticHabits(addedRandom) : ORDINARY;
-  return { ...profile, habits, olderRelease, hasBackups, ...(olderRelease === 'without these lists' && { idleLists: 0 }) };
+  const pageBytes = addedRandom.pick([1, 256, 256, 4_096]);
+  return {
+    ...profile,
+    habits,
+    pageBytes,
+    olderRelease,
+    hasBackups,
+    ...(olderRelease === 'without these lists' && { idleLists: 0 }),
+  };
 }
 
 /**

@@ -22,6 +22,7 @@ export function clusterOptions({
   nodesPerZone,
   witnesses,
   inlineRowBytes,
+  pageBytes,
   repair,
   engine,
   isPeriodic,
@@ -31,7 +32,7 @@ export function clusterOptions({
     replicationFactor: copies,
     nodesPerZone,
     witnesses,
-    settings: { scrub: SCRUB, summary: SUMMARY, inlineRowBytes, ...REPAIR[repair] },
+    settings: { scrub: SCRUB, summary: SUMMARY, inlineRowBytes, slotSync: { pageBytes }, ...REPAIR[repair] },
     engine: { ...engine, ...(isPeriodic && { cutsTail: true }) },
   };
 }

@@ -65,6 +65,8 @@ const MECHANISMS = [
   'stored counts checked',
   'slotSync.syncedSlots',
   'slotSync.rowsPulled',
+  'slotSync.rowsStreamed',
+  'asked.stream',
 ];
 
 const firstSeeds = (count: number, options: SimulationOptions): SeedRun[] =>

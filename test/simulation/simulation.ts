@@ -118,6 +118,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
       ...clusterOptions(this.profile),
       seed: restored === null ? seed : -seed,
       tablesOf: (node) => this.#releases.tablesOf(node),
+      canStream: (node) => !this.#releases.isOlder(node),
     });
     if (restored !== null) {
       this.cluster.sleep(restored.former.cluster.clock.monotonicMs());

@@ -4,8 +4,18 @@
  * `Settings` is a plain frozen object that is replaced on each change. A request that holds a reference to it sees one version
  * throughout, and reading a setting is an ordinary property access.
  */
-import { USER_TABLES, type UserTable } from '@app/contracts';
-import { choice, count, duration, type Levels, levels, percent, requestsPerSecond, type ValueKind } from './value-kinds.js';
+import { REBUILD_BYTES_PER_SECOND, USER_TABLES, type UserTable } from '@app/contracts';
+import {
+  byteRate,
+  choice,
+  count,
+  duration,
+  type Levels,
+  levels,
+  percent,
+  requestsPerSecond,
+  type ValueKind,
+} from './value-kinds.js';
 
 /** The tables that hold users' lists. */
 export type ListTable = UserTable;
@@ -103,6 +113,10 @@ export const DEFINITIONS = {
     'TRIPTYCH_ADDRESS_LIMIT',
   ),
   'log-level': define(logLevel, 'The least severe level that gateways and store nodes log.', 'TRIPTYCH_LOG_LEVEL'),
+  'rebuild-rate': define(
+    byteRate,
+    'The maximum rate at which each store node fetches rows after a lost disk or a membership change, before compression.',
+  ),
 } as const;
 
 const isOn = choice('on', 'off');
@@ -234,6 +248,8 @@ export function ownTextOf(name: string, own: OwnSettings): string | null {
       return DEFINITIONS[name].kind.write(own.addressLimit);
     case 'log-level':
       return own.logLevel ?? 'info';
+    case 'rebuild-rate':
+      return byteRate.write(REBUILD_BYTES_PER_SECOND);
     case 'read-level':
     case 'write-level':
       return DEFINITIONS[name].kind.write({});

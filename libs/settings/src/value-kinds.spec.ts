@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
-import { duration, levels, percent, requestsPerSecond, type ValueKind } from './value-kinds.js';
+import { byteRate, duration, levels, percent, requestsPerSecond, type ValueKind } from './value-kinds.js';
 
 const KINDS: Readonly<Record<string, ValueKind<any>>> = {
   duration: duration(100, 60_000),
   rate: requestsPerSecond(1_000),
+  'data rate': byteRate,
   percent: percent(0, 100),
   levels: levels('ONE', 'QUORUM', 'ALL'),
 };
@@ -15,6 +16,9 @@ it.each([
   ['duration', '1M', 60_000, '60s'],
   ['rate', '50', 50, '50'],
   ['rate', 'None', Infinity, 'none'],
+  ['data rate', '50MB/s', 50_000_000, '50MB/s'],
+  ['data rate', '0,5 MB', 500_000, '0.5MB/s'],
+  ['data rate', 'None', Infinity, 'none'],
   ['percent', '5%', 0.05, '5%'],
   ['percent', '0,25 %', 0.0025, '0.25%'],
   ['percent', '100%', 1, '100%'],
@@ -27,6 +31,7 @@ it.each([
 });
 
 it.each([
+  ['data rate', ['', '50', '0MB/s', '50Mb/s', '10001MB/s', '-1MB/s', '1GB/s']],
   ['duration', ['', '1500', '99ms', '61s', '-1s', '1h', '1e3ms', 'fast', '2s 5']],
   ['rate', ['', '0', '1001', '1.5', '-3', '1e2', 'unlimited', '50/s']],
   ['percent', ['', '5', '101%', '-1%', '5%%', '0.001%', 'half']],

@@ -45,6 +45,19 @@ export function requestsPerSecond(most: number): ValueKind<number> {
   };
 }
 
+/** A data rate, written in MB/s and parsed as bytes per second. `none` is parsed as Infinity. */
+export const byteRate: ValueKind<number> = {
+  expected: 'a rate from 0.1MB/s to 10000MB/s, such as 50MB/s, or none for no limit',
+  read(text) {
+    if (/^none$/i.test(text)) return Infinity;
+    // The B is case-sensitive, because Mb/s means megabits.
+    const [, digits = ''] = /^(\d{1,5}(?:[.,]\d{1,2})?) ?[Mm]B(?:\/[sS])?$/.exec(text) ?? [];
+    const megabytes = Number(digits.replace(',', '.'));
+    return megabytes >= 0.1 && megabytes <= 10_000 ? Math.round(megabytes * 1e6) : undefined;
+  },
+  write: (value) => (value === Infinity ? 'none' : `${value / 1e6}MB/s`),
+};
+
 /** A whole number from 1 to `most`. */
 export function count(most: number): ValueKind<number> {
   return {

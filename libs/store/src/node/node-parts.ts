@@ -17,6 +17,7 @@ import { dropLastBackupIfDamaged } from './backup/last-backup.js';
 import { rowsIn } from './rows/rows-in.js';
 import { TABLES } from './default-tables.js';
 import { ringOf, type ClusterView } from './membership/cluster-view.js';
+import type { Compressor } from '../ports/compressor.js';
 import type { EngineStats, Recovery, StorageEngine } from '../ports/storage-engine.js';
 import type { PeerRequestBody, PeerTransport } from '../ports/transport.js';
 import { ANTI_ENTROPY_SETTINGS, AntiEntropy, type AntiEntropySettings, type AntiEntropyStats } from './repair/anti-entropy.js';
@@ -53,6 +54,8 @@ export interface StoreNodeOptions {
   readonly transport: PeerTransport;
   readonly clock: Clock;
   readonly random: Random;
+  /** Compresses slot streams. Without it, the node syncs row by row, both as a source and as a receiver, like earlier releases. */
+  readonly compressor?: Compressor | undefined;
   /** Hash key for row digests: 16 bytes, identical on all nodes of the cluster. */
   readonly digestKey: Uint8Array;
   readonly tables?: readonly TableSchema[];
@@ -62,7 +65,7 @@ export interface StoreNodeOptions {
   readonly antiEntropy?: AntiEntropySettings;
   readonly scrub?: ScrubSettings;
   readonly summary?: SummarySettings;
-  readonly slotSync?: SlotSyncSettings;
+  readonly slotSync?: Partial<SlotSyncSettings>;
   readonly watches?: RowWatchLimits;
   readonly inlineRowBytes?: number;
   /** The state of the data directory when it was opened. Default: a new directory. */
@@ -248,6 +251,7 @@ export class NodeParts {
       {
         ...shared,
         engine,
+        compressor: options.compressor,
         askSlots: send,
         isDown,
         // If no table is periodic now, assume that any table may have been periodic in the previous run.
@@ -255,8 +259,8 @@ export class NodeParts {
         renewActor: () => minter.renewActor(),
         isDirectoryKnown: () => this.witness.isKnown,
         isTreeReady: () => tree.isReady,
-        // The tree excludes damaged rows, so its hash is usable only when no row is damaged.
-        hashOver: (slots) => (tree.isReady && this.rebuild.waitingCount === 0 ? tree.over(slots).hash(0, 0) : null),
+        // The tree excludes damaged rows, so its hashes are usable only when no row is damaged.
+        treeOver: (slots) => (tree.isReady && this.rebuild.waitingCount === 0 ? tree.over(slots) : null),
       },
       options.slotSync,
     );

@@ -189,6 +189,11 @@ export class StoreNode {
     this.#parts.slotSync.markUnsynced(slots, reason, { settled });
   }
 
+  /** Limits the rate at which this node fetches slots, in bytes per second before compression. Infinity removes the limit. */
+  setRebuildRate(bytesPerSecond: number): void {
+    this.#parts.slotSync.setRate(bytesPerSecond);
+  }
+
   onSynced(listener: () => void): Cancel {
     return this.#parts.slotSync.onSynced(listener);
   }

@@ -58,6 +58,13 @@ export interface StorageEngine {
    */
   takeCheckpoint(): void;
   /**
+   * Lets the log grow by `byteCount` more before the next checkpoint is due, until `resumeCheckpoints` is called. Without this, a
+   * bulk load would write the growing table again and again. Low disk space and `takeCheckpoint` still start a checkpoint.
+   */
+  deferCheckpoint(byteCount: number): void;
+  /** Ends the effect of `deferCheckpoint`, and starts a checkpoint if one is due. */
+  resumeCheckpoints(): void;
+  /**
    * Closes the log's current segment for a backup. `closed` receives the file name once the file is immutable. If the engine
    * fails before then, `closed` is never called. Call this method only after a write, because an empty log has no segment.
    */

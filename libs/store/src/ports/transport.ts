@@ -21,6 +21,7 @@ export type PeerMessage =
   | HintsRequestBody
   | TreeRequestBody
   | SlotsRequestBody
+  | StreamRequestBody
   | WitnessRequestBody
   | PingRequestBody
   | MemberRequestBody;
@@ -29,6 +30,7 @@ export type PeerRequestBody =
   | HintsRequestBody
   | TreeRequestBody
   | SlotsRequestBody
+  | StreamRequestBody
   | WitnessRequestBody
   | PingRequestBody
   | MemberRequestBody;
@@ -55,13 +57,25 @@ export type TreeRequestBody =
 
 /**
  * Lists the rows and digests of some slots, paged like `leaves`, for a node that must fetch all of them. `hash` is the sender's
- * Merkle hash of these slots. If it matches the receiver's, no rows are listed. Older releases ignore `hash`.
+ * Merkle hash of these slots. If it matches the receiver's, no rows are listed. If it does not, and `canStream` is set, the
+ * reply is `hashes` instead of a list. Older releases ignore `hash` and `canStream`.
  */
 export type SlotsRequestBody = {
   readonly kind: 'slots';
   readonly slots: Uint8Array;
   readonly after: RowKey | null;
   readonly hash?: Uint8Array;
+  readonly canStream?: boolean;
+};
+/**
+ * Requests one page of the rows in some Merkle leaves (leaf-ranges.ts), except those that are equal to the sender's `held` rows
+ * (leaf-rows.ts). It is sent only to a node that has replied with `hashes`.
+ */
+export type StreamRequestBody = {
+  readonly kind: 'stream';
+  readonly ranges: Uint8Array;
+  readonly held: Uint8Array;
+  readonly after: RowKey | null;
 };
 /** Reports the sender's data directory and log position (witness.ts). The receiver replies once it has stored them durably. */
 export type WitnessRequestBody = {
@@ -116,6 +130,20 @@ export type PeerReplyBody =
       readonly isKept?: boolean;
       readonly rows: Uint8Array;
       readonly more: boolean;
+    }
+  /** `leaves` is encoded by leaf-ranges.ts. It is null if the node has no usable tree, so that any leaf may differ. */
+  | { readonly kind: 'hashes'; readonly vote: boolean; readonly isKept: boolean; readonly leaves: Uint8Array | null }
+  /**
+   * `records` holds whole rows (stream-page.ts). `rows` lists the rows that must be pulled instead (leaf-rows.ts). `last` is the
+   * row to resume after, or null if the ranges are complete.
+   */
+  | {
+      readonly kind: 'page';
+      readonly vote: boolean;
+      readonly isKept: boolean;
+      readonly records: Uint8Array;
+      readonly rows: Uint8Array;
+      readonly last: RowKey | null;
     }
   /**
    * `claim` is what the responding node had recorded about the requesting node before this request. `isAmnesic` is true if the

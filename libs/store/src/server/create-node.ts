@@ -30,6 +30,7 @@ import { processIdentity } from '../adapters/process-identity.js';
 import { readRestorePoint } from '../adapters/restore-point-file.js';
 import { ServedBackups } from '../adapters/served-backups.js';
 import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
+import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { allMembers, initialMembership } from '../core/membership/membership.js';
 import { checkLayout, type Survival } from '../core/ring/check-layout.js';
 import { digestKeyOf } from '../core/row/row-header.js';
@@ -189,6 +190,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     transport,
     clock,
     random: systemRandom,
+    compressor: zstdCompressor,
     digestKey: digestKeyOf(clusterId),
     recovery,
     tables,

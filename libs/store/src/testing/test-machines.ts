@@ -4,6 +4,7 @@
  */
 import { assert, nodeId, zoneId, type RingMember } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
+import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { initialMembership, type Membership } from '../core/membership/membership.js';
 import { RowKeys } from '../core/row/row-keys.js';
 import type { TableSchema } from '../core/row/table-schema.js';
@@ -34,6 +35,8 @@ export interface TestClusterOptions {
   readonly settings?: NodeSettings;
   /** Overrides `settings.tables` for one node, to simulate a different release. Called on every start. */
   readonly tablesOf?: (node: string) => readonly TableSchema[] | undefined;
+  /** Returns false for a node that syncs row by row, like earlier releases. Called on every start. */
+  readonly canStream?: (node: string) => boolean;
 }
 
 type NodeSettings = Pick<
@@ -86,6 +89,7 @@ export class TestMachines {
   readonly #discarded = new Set<string>();
   readonly #settings: NodeSettings;
   readonly #tablesOf: NonNullable<TestClusterOptions['tablesOf']>;
+  readonly #canStream: (node: string) => boolean;
   readonly #engineSettings: Partial<EngineSettings>;
   readonly #witnesses: number | undefined;
 
@@ -97,10 +101,12 @@ export class TestMachines {
     witnesses,
     settings = {},
     tablesOf = () => undefined,
+    canStream = () => true,
     engine = {},
   }: TestClusterOptions = {}) {
     this.#settings = settings;
     this.#tablesOf = tablesOf;
+    this.#canStream = canStream;
     this.#witnesses = witnesses;
     this.#engineSettings = engine;
     this.random = new SeededRandom(seed);
@@ -161,6 +167,7 @@ export class TestMachines {
       transport: this.network.transportOf(machine.member.node),
       clock,
       random: this.random,
+      compressor: this.#canStream(name) ? zstdCompressor : undefined,
       digestKey: DIGEST_KEY,
       recovery: engine.recovery,
       ...this.#settings,

@@ -63,3 +63,10 @@ export function decodeSlots(bytes: Uint8Array): number[] {
   if (missing !== undefined) throw new TriptychError('STORE_RECORD_CORRUPT', `there is no slot ${missing}`);
   return slots;
 }
+
+/** Returns a mask over the ring, with 1 for each of the given slots. */
+export function slotMap(slots: Iterable<number>): Uint8Array {
+  const map = new Uint8Array(SLOT_COUNT);
+  for (const slot of slots) map[slot] = 1;
+  return map;
+}

@@ -4,7 +4,7 @@ const BURST_MS = 100;
 export class Pace {
   #paidUntilMs = 0;
 
-  constructor(private readonly bytesPerSecond: number) {}
+  constructor(public bytesPerSecond: number) {}
 
   delayMs(nowMs: number): number {
     return Math.max(0, this.#paidUntilMs - BURST_MS - nowMs);

@@ -12,28 +12,26 @@
  * `periodic` table that all lost power would wait for each other forever. If W replicas lost their data, acknowledged writes may
  * be gone, and the node reports this (possible-loss.ts).
  *
- * After a loss, the sync starts only when every write that was in flight has ended. Such a write may have counted the lost copy
- * towards its quorum and not yet reached the other replicas (F9c). A slot's new owner does not wait: it has acknowledged nothing,
- * and the new epoch fences off earlier writes.
+ * After a loss, a batch of slots counts only if it starts when every write that was in flight has ended. Such a write may have
+ * counted the lost copy towards its quorum and not yet reached the other replicas (F9c). While it waits, the node copies slots
+ * from one source, so that little is left to do. A slot's new owner does not wait: it has acknowledged nothing, and the new epoch
+ * fences off earlier writes.
  *
- * Slots are compared by hash and then by row digest, and only differing rows are pulled, so a node with an old disk fetches only
- * what it lacks. Its existing rows are merged rather than discarded, because an old replica state is still valid. The node must
- * not reuse dots that it has forgotten, so it switches to a fresh actor (F10).
+ * Only rows that differ are fetched (slot-pull.ts), so a node with an old disk fetches only what it lacks. Its existing rows are
+ * merged rather than discarded, because an old replica state is still valid. The node must not reuse dots that it has forgotten,
+ * so it switches to a fresh actor (F10).
  */
-import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
+import { REBUILD_BYTES_PER_SECOND, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
-import { encodeLeafRows, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
-import { firstTokenOfSlot, slotOf, SLOT_COUNT } from '../../core/ring/token-allocator.js';
+import { slotOf, SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import { tokenOf } from '../../core/ring/token.js';
-import { sameBytes } from '../../core/row/row-header.js';
 import { nodeKey } from '../../core/row/row-keys.js';
 import {
-  decodeSlots,
   decodeUnsynced,
-  encodeSlots,
   encodeUnsynced,
   PERIODIC_UNSYNCED,
+  slotMap,
   SYNCED,
   UNSYNCED,
   UNSYNCED_REASONS,
@@ -41,37 +39,39 @@ import {
   type UnsyncedSlots,
 } from '../../core/sync/unsynced-slots.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
-import type { PeerReplyBody, SlotsRequestBody } from '../../ports/transport.js';
 import type { ClusterView } from '../membership/cluster-view.js';
 import { Pace } from './pace.js';
 import { PossibleLoss, type LossReport } from './possible-loss.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
-import { slotMap, SlotPull, type SlotPullPorts } from './slot-pull.js';
+import { SlotPull, type SlotPullPorts } from './slot-pull.js';
+import { SlotSource, type SlotSourcePorts } from './slot-source.js';
+import type { SyncCounts } from './source-session.js';
 
 export interface SlotSyncSettings {
+  /** The rate at which this node fetches rows, before compression. */
   readonly bytesPerSecond: number;
+  /** The size of the pages that this node sends, before compression. It serves nothing else while it reads one. At most 256 KiB. */
+  readonly pageBytes: number;
 }
 
-export const SLOT_SYNC_SETTINGS: SlotSyncSettings = { bytesPerSecond: 8 * 1024 * 1024 };
+export const SLOT_SYNC_SETTINGS: SlotSyncSettings = { bytesPerSecond: REBUILD_BYTES_PER_SECOND, pageBytes: 64 * 1024 };
 
-export interface SlotSyncPorts extends SlotPullPorts {
+export interface SlotSyncPorts extends SlotPullPorts, SlotSourcePorts {
   readonly engine: StorageEngine;
   readonly view: Pick<ClusterView, 'self' | 'sourcesOf' | 'ownSlots' | 'replicationFactor'>;
   readonly isDown: (node: NodeId) => boolean;
   readonly wasPeriodic: (table: string) => boolean;
   readonly renewActor: () => void;
-  readonly isDirectoryKnown: () => boolean;
   /** Whether the Merkle tree is complete, so that slots can be compared by hash. */
   readonly isTreeReady: () => boolean;
 }
 
-export interface SlotSyncStats {
+export interface SlotSyncStats extends Readonly<SyncCounts> {
   readonly waitingSlots: number;
   readonly reason: UnsyncedReason | null;
   readonly syncedSlots: number;
-  readonly rowsCompared: number;
-  readonly rowsPulled: number;
-  readonly bytes: number;
+  /** The current rate limit. */
+  readonly bytesPerSecond: number;
   readonly failures: number;
   /** Set if acknowledged writes may have been lost. */
   readonly possibleLoss: LossReport | null;
@@ -83,18 +83,15 @@ const RECORD_KEY = nodeKey('n\0unsynced');
  * isolated. The size is reset once all slots are synced.
  */
 const SLOTS_AT_ONCE = 256;
-const SLOTS_PER_ANSWER = 256;
-const ROWS_PER_ANSWER = 256;
 const RETRY_MS = 1_000;
-/**
- * The Merkle tree is built while the sync waits for in-flight writes to end. Waiting for the tree as well is much faster than
- * listing all rows.
- */
-const TREE_LOOK_MS = 100;
+/** How often to check whether the directory is confirmed and the Merkle tree is ready. */
+const LOOK_MS = 100;
+/** How long to wait for this node's tree. Comparing leaves is much faster than comparing all rows. */
 const TREE_PATIENCE_MS = 60_000;
 
 export class SlotSync {
   readonly possibleLoss: PossibleLoss;
+  readonly source: SlotSource;
   #slots: Uint8Array;
   #unsyncedCount: number;
   #reason: UnsyncedReason;
@@ -105,8 +102,11 @@ export class SlotSync {
    */
   #nextSlot = 0;
   #slotsAtOnce = SLOTS_AT_ONCE;
+  /** The slots that were copied, or could not be copied, during the wait for writes in flight. */
+  readonly #copied = new Set<number>();
+  readonly #canStream = new Map<NodeId, boolean>();
   readonly #pace: Pace;
-  readonly #counts = { syncedSlots: 0, rowsCompared: 0, rowsPulled: 0, bytes: 0, failures: 0 };
+  readonly #counts = { syncedSlots: 0, rowsCompared: 0, rowsPulled: 0, rowsStreamed: 0, bytes: 0, failures: 0 };
   #pull: SlotPull | null = null;
   #cancelTimer: Cancel = () => {};
   #isStopped = false;
@@ -114,16 +114,27 @@ export class SlotSync {
 
   constructor(
     private readonly ports: SlotSyncPorts,
-    settings: SlotSyncSettings = SLOT_SYNC_SETTINGS,
+    settings: Partial<SlotSyncSettings> = {},
   ) {
-    this.#pace = new Pace(settings.bytesPerSecond);
+    const { bytesPerSecond, pageBytes } = { ...SLOT_SYNC_SETTINGS, ...settings };
+    this.#pace = new Pace(bytesPerSecond);
+    this.source = new SlotSource(
+      ports,
+      (slots) => ({ vote: this.hasVoteForAll(slotMap(slots)), isKept: !this.#hasLost(slots) }),
+      pageBytes,
+    );
     this.possibleLoss = new PossibleLoss(ports.engine, ports.clock);
     ({ slots: this.#slots, reason: this.#reason } = loadUnsynced(ports.engine));
     this.#unsyncedCount = this.#slots.reduce((sum, slot) => sum + Number(slot !== SYNCED), 0);
     if (this.#unsyncedCount === 0) return;
     // The loss happened at some unknown time before this start, so wait for the full period.
     this.#notBeforeMs = ports.clock.monotonicMs() + LONGEST_WRITE_MS;
-    this.#schedule(LONGEST_WRITE_MS);
+    this.#schedule(0);
+  }
+
+  /** Changes the rate limit, also for a sync that is running. */
+  setRate(bytesPerSecond: number): void {
+    this.#pace.bytesPerSecond = bytesPerSecond;
   }
 
   hasVote(key: RowKey): boolean {
@@ -183,13 +194,14 @@ export class SlotSync {
       if (this.#slots[slot] === SYNCED) this.#unsyncedCount++;
       this.#slots[slot] = Math.max(this.#slots[slot]!, scope);
     }
+    this.#copied.clear();
     if (isWorse(reason, this.#reason)) this.#reason = reason;
     this.ports.renewActor();
     const isNewOwner = reason === 'joining' || reason === 'regained';
     const waitMs = isNewOwner ? 0 : LONGEST_WRITE_MS;
     this.#notBeforeMs = Math.max(this.#notBeforeMs, this.ports.clock.monotonicMs() + waitMs);
     this.ports.engine.write([...beside, this.#record()], (error) => {
-      if (error === undefined) this.#schedule(Math.max(0, this.#notBeforeMs - this.ports.clock.monotonicMs()));
+      if (error === undefined) this.#schedule(0);
       settled(error);
     });
   }
@@ -209,44 +221,11 @@ export class SlotSync {
     return () => void this.#onSynced.delete(listener);
   }
 
-  /**
-   * Lists rows for a peer that is syncing. A node cannot be a source until its peers have confirmed its data directory. Before
-   * then, it may have lost data, or may hold rows that its peers reject, such as rows from another restore point.
-   * @throws TriptychError STORE_NOT_SYNCED if the directory is not confirmed yet
-   */
-  answer(request: SlotsRequestBody): PeerReplyBody {
-    if (!this.ports.isDirectoryKnown())
-      throw new TriptychError('STORE_NOT_SYNCED', "this node's peers have not confirmed its data directory yet");
-    const slots = decodeSlots(request.slots).slice(0, SLOTS_PER_ANSWER);
-    const asked = slotMap(slots);
-    const { rows, hashOver } = this.ports;
-    const standing = { vote: this.hasVoteForAll(asked), isKept: !this.#hasLost(slots) };
-    if (request.hash !== undefined) {
-      const hash = hashOver(asked);
-      if (hash !== null && sameBytes(hash, request.hash))
-        return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };
-    }
-    const keys: RowKey[] = [];
-    let more = false;
-    const { after } = request;
-    const afterSlot = after === null ? -1 : slotOf(tokenOf(after.table, after.row));
-    for (let slot = Math.max(0, afterSlot); slot < SLOT_COUNT && !more; slot++) {
-      if (asked[slot] === 0) continue;
-      const start = after !== null && slot === afterSlot ? after : firstTokenOfSlot(slot);
-      rows.rowsByToken(start, firstTokenOfSlot(slot + 1), (key) => {
-        more = keys.length === ROWS_PER_ANSWER;
-        if (!more) keys.push(key);
-        return !more;
-      });
-    }
-    const listed = keys.map((key): LeafRow => ({ key, digest: rows.header(key).isDamaged ? null : rows.digest(key) }));
-    return { kind: 'slots', ...standing, rows: encodeLeafRows(listed), more };
-  }
-
   stats(): SlotSyncStats {
     const waitingSlots = this.waitingSlots;
     return {
       ...this.#counts,
+      bytesPerSecond: this.#pace.bytesPerSecond,
       waitingSlots,
       reason: waitingSlots === 0 ? null : this.#reason,
       possibleLoss: this.possibleLoss.report,
@@ -276,22 +255,26 @@ export class SlotSync {
     } = this.ports;
     if (this.#isStopped || this.#pull !== null || engine.state !== 'open') return;
     const leftMs = this.#notBeforeMs - clock.monotonicMs();
-    if (leftMs > 0) return this.#schedule(leftMs);
-    if (!isDirectoryKnown()) return this.#schedule(RETRY_MS);
-    if (!isTreeReady() && leftMs > -TREE_PATIENCE_MS) return this.#schedule(TREE_LOOK_MS);
-    const batch = this.#nextBatch();
-    if (batch === null) return;
-    const { slots, sources } = batch;
-    const upFirst = [...sources.filter((node) => !isDown(node)), ...sources.filter(isDown)];
+    if (!isDirectoryKnown() || (!isTreeReady() && leftMs > -TREE_PATIENCE_MS)) return this.#schedule(LOOK_MS);
+    const isEarly = leftMs > 0;
+    const batch = this.#nextBatch(isEarly);
+    if (batch === null) return isEarly ? this.#schedule(leftMs) : engine.resumeCheckpoints();
+    const { slots } = batch;
+    const rankOf = (node: NodeId): number => (isDown(node) ? 2 : Number(this.#canStream.get(node) === false));
+    const sources = batch.sources.toSorted((a, b) => rankOf(a) - rankOf(b));
     const needed = replicationFactor - replicasRequired('QUORUM', replicationFactor) + 1;
     const pull = new SlotPull(
       this.ports,
-      { slots, sources: upFirst, needed, question: encodeSlots(slots) },
+      { slots, sources, needed: isEarly ? 1 : needed },
       this.#pace,
       this.#counts,
       (outcome) => {
         this.#pull = null;
-        if (outcome === 'complete') this.#synced(slots, pull.amnesicSources);
+        for (const [node, canStream] of pull.canStream) this.#canStream.set(node, canStream);
+        if (isEarly) {
+          for (const slot of slots) this.#copied.add(slot);
+          this.#schedule(0);
+        } else if (outcome === 'complete') this.#synced(slots, pull.amnesicSources);
         else {
           this.#counts.failures++;
           this.#nextSlot = (slots.at(-1)! + 1) % SLOT_COUNT;
@@ -305,12 +288,12 @@ export class SlotSync {
   }
 
   /** Returns the next unsynced slots that share the same sources. Skips slots that this node does not currently hold. */
-  #nextBatch(): { slots: number[]; sources: readonly NodeId[] } | null {
+  #nextBatch(isEarly: boolean): { slots: number[]; sources: readonly NodeId[] } | null {
     const slots: number[] = [];
     let sources: readonly NodeId[] | null = null;
     for (let i = 0; i < SLOT_COUNT && slots.length < this.#slotsAtOnce; i++) {
       const slot = (this.#nextSlot + i) % SLOT_COUNT;
-      if (this.#slots[slot] === SYNCED) continue;
+      if (this.#slots[slot] === SYNCED || (isEarly && this.#copied.has(slot))) continue;
       const theirs = this.ports.view.sourcesOf(slot);
       if (theirs === null) continue;
       sources ??= theirs;
@@ -335,6 +318,7 @@ export class SlotSync {
     // The node votes without waiting for this write. If the write is lost, the sync is merely repeated.
     this.ports.engine.write([this.#record(), ...(mayLackWrites ? [this.possibleLoss.record()] : [])], () => {
       if (this.waitingSlots > 0) return this.#schedule(0);
+      this.ports.engine.resumeCheckpoints();
       this.#reason = 'joining';
       this.#slotsAtOnce = SLOTS_AT_ONCE;
       if (!this.#isStopped) for (const listener of [...this.#onSynced]) listener();

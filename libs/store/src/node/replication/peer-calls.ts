@@ -36,7 +36,18 @@ export interface PeerCallsPorts {
 
 type Kind = PeerRequestBody['kind'];
 
-const FENCED: ReadonlySet<Kind> = new Set<Kind>(['apply', 'keep', 'hints', 'digest', 'pull', 'push', 'tree', 'leaves', 'slots']);
+const FENCED: ReadonlySet<Kind> = new Set<Kind>([
+  'apply',
+  'keep',
+  'hints',
+  'digest',
+  'pull',
+  'push',
+  'tree',
+  'leaves',
+  'slots',
+  'stream',
+]);
 const CONNECTION_FAILURES: ReadonlySet<ErrorCode> = new Set([
   'WIRE_UNREACHABLE',
   'WIRE_CONNECTION_LOST',
@@ -57,6 +68,7 @@ export class PeerCalls {
     leaves: 0,
     ping: 0,
     slots: 0,
+    stream: 0,
     witness: 0,
     gossip: 0,
     learn: 0,

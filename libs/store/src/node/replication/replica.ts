@@ -29,7 +29,7 @@ export class Replica {
     private readonly antiEntropy: Pick<AntiEntropy, 'answer'>,
     private readonly hlc: HybridLogicalClock,
     private readonly clock: Clock,
-    private readonly slotSync: Pick<SlotSync, 'hasVote' | 'hasKept' | 'answer'>,
+    private readonly slotSync: Pick<SlotSync, 'hasVote' | 'hasKept' | 'source'>,
     private readonly witness: Pick<Witness, 'mayAcknowledge' | 'answer'>,
     private readonly keep: HintedHandoff['storeAsStandIn'],
     private readonly hasTable: (table: string) => boolean,
@@ -101,7 +101,8 @@ export class Replica {
       case 'leaves':
         return answer(this.antiEntropy.answer(request));
       case 'slots':
-        return answer(this.slotSync.answer(request));
+      case 'stream':
+        return answer(this.slotSync.source.answer(request));
       case 'witness':
         return this.witness.answer(request, answer);
       default:

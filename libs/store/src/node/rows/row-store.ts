@@ -27,6 +27,7 @@ import {
 } from '../../core/row/causal-map.js';
 import type { Delta, LiveDelta } from '../../core/row/delta.js';
 import { INLINE_ROW_BYTES, InlineItems, type RowItems } from '../../core/row/inline-items.js';
+import type { LeafRow } from '../../core/merkle/leaf-rows.js';
 import { firstTokenOf, LEAF_COUNT, leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
 import { encodeOrderEntry } from '../../core/row/item-record.js';
@@ -120,6 +121,12 @@ export class RowStore {
 
   digest(key: RowKey): Uint8Array {
     return this.hasher.digest(this.header(key));
+  }
+
+  /** Returns the row's entry in a listing for a peer, without caching the header. */
+  listed(key: RowKey): LeafRow {
+    const header = this.header(key, false);
+    return { key, digest: header.isDamaged ? null : this.hasher.digest(header) };
   }
 
   /**
@@ -228,7 +235,7 @@ export class RowStore {
   }
 
   /**
-   * Returns the row's records, for a replica that may lack the whole row. Returns null if the row is larger than `maxBytes`, or
+   * Returns the row's records, for a replica that may lack the whole row. Returns null if the row is split and exceeds `maxBytes`, or
    * may be damaged. The replica must then ask for a `difference`, which spans messages and handles damage.
    */
   storedRow(key: RowKey, maxBytes: number): StoredRow | null {
@@ -321,8 +328,10 @@ export class RowStore {
    * Merges whole rows from another replica. A row that this node lacks is written unchanged. The rows share log groups, so the
    * caller should pass a few hundred at a time, and limit the number of calls in flight.
    * @param settle called once all rows are durable or have failed, with the first error
+   * @returns the number of rows that had something new for this node
    */
-  takeStored(rows: readonly StoredRow[], settle: Settle): void {
+  takeStored(rows: readonly StoredRow[], settle: Settle): number {
+    const { writesInFlight } = this.#drafts;
     let unsettled = rows.length + 1;
     let firstError: Error | undefined;
     const settled: Settle = (error) => {
@@ -333,7 +342,9 @@ export class RowStore {
       const failure = failureOf(() => this.#takeStored(row, settled));
       if (failure !== undefined) settled(failure);
     }
+    const writtenCount = this.#drafts.writesInFlight - writesInFlight;
     settled();
+    return writtenCount;
   }
 
   /** Clears the damage mark after a rebuild. The row regains its vote once this is durable. */

@@ -49,7 +49,7 @@ export class StoredRow {
 
   /**
    * Reads a row from one state of the table (C7).
-   * @returns null if the row is larger than `maxBytes`
+   * @returns null if the row is split and larger than `maxBytes`
    * @throws STORE_RECORD_CORRUPT if the row is missing, incomplete or damaged
    */
   static read(reader: RecordReader, { table, row }: RowKey, maxBytes: number): StoredRow | null {

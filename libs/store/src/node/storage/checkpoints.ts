@@ -74,6 +74,8 @@ function readableBytesOf(disk: ReadableFiles, name: string): number | null {
 export class Checkpoints {
   taken = 0;
   failures = 0;
+  /** Log growth that does not count towards the next checkpoint. */
+  deferredBytes = 0;
   #grownBytes: number;
   #dueAtBytes = 0;
   /** Free space is next checked when the log growth reaches this value. */
@@ -105,7 +107,7 @@ export class Checkpoints {
 
   /** Starts a checkpoint unless one is running. If nothing has been written since the last one, waits for the next batch. */
   take(): void {
-    if (this.#dueAtBytes !== Infinity) this.#dueAtBytes = 0;
+    if (this.#dueAtBytes !== Infinity) this.#dueAtBytes = -Infinity;
     this.logGrew(0);
   }
 
@@ -118,7 +120,7 @@ export class Checkpoints {
   }
 
   #isDue(): boolean {
-    if (this.#grownBytes >= this.#dueAtBytes) return true;
+    if (this.#grownBytes >= this.#dueAtBytes + this.deferredBytes) return true;
     if (this.#grownBytes < this.#lookAtBytes) return false;
     this.#lookAtBytes = this.#grownBytes + this.#reserveBytes / 8;
     // Twice the reserve, because the log grows while the checkpoint is written.
@@ -128,6 +130,7 @@ export class Checkpoints {
   #write(lsn: number): void {
     const name = `checkpoint-${String(lsn).padStart(16, '0')}`;
     const beganAtBytes = this.#grownBytes;
+    this.deferredBytes = 0;
     const failed = (hasRoom: boolean): void => {
       this.failures++;
       this.#scheduleAfter(beganAtBytes);

@@ -244,6 +244,15 @@ class LogEngine implements StorageEngine {
     if (this.state === 'open') this.#checkpoints.take();
   }
 
+  deferCheckpoint(byteCount: number): void {
+    this.#checkpoints.deferredBytes += byteCount;
+  }
+
+  resumeCheckpoints(): void {
+    this.#checkpoints.deferredBytes = 0;
+    if (this.state === 'open') this.#checkpoints.logGrew(0);
+  }
+
   closeSegment(closed: (name: string) => void): void {
     this.#log.closeSegment((name) => {
       if (this.#log.segmentCountAfter(this.#checkpoints.newestLsn) >= SEGMENTS_MAX) this.takeCheckpoint();

@@ -1,12 +1,14 @@
 /**
- * Applies the runtime setting `log-level` to a store node. The node polls a gateway for the setting every few seconds.
+ * Applies the runtime settings `log-level` and `rebuild-rate` to a store node. The node polls a gateway for them every few seconds.
  *
  * The node does not read the settings row itself, for two reasons: every node would need a store client, and after a migration
  * the current settings are stored in the other engine. Gateways already have a store client, and read the settings from the
  * correct engine.
  */
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
-import type { DescribedSetting } from '@app/settings';
+import { byteRate, type DescribedSetting } from '@app/settings';
+import { RUNNING_NODE } from '@app/store/module';
+import type { RunningNode } from '@app/store/server';
 import { type Cancel, repeat } from '@app/time';
 import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit } from '@nestjs/common';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
@@ -21,7 +23,7 @@ interface GatewaySettings {
 }
 
 @Injectable()
-export class LogLevel implements OnModuleInit, OnModuleDestroy {
+export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
   #cancel: Cancel = () => {};
   #turn = 0;
   #version = 0;
@@ -29,6 +31,7 @@ export class LogLevel implements OnModuleInit, OnModuleDestroy {
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: Pick<StoreNodeOptions, 'configuration' | 'log'>,
     @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
+    @Inject(RUNNING_NODE) private readonly running: Pick<RunningNode, 'node'>,
   ) {}
 
   onModuleInit(): void {
@@ -50,8 +53,20 @@ export class LogLevel implements OnModuleInit, OnModuleDestroy {
     const response = await agent.call<GatewaySettings>(name, SETTINGS).catch(() => null);
     if (response?.version == null || response.version < this.#version) return;
     this.#version = response.version;
+    this.#applyLogLevel(response.settings);
+    this.#applyRebuildRate(response.settings);
+  }
+
+  #applyRebuildRate(settings: readonly DescribedSetting[]): void {
+    // A gateway of an earlier release does not list the setting.
+    const text = settings.find(({ name }) => name === 'rebuild-rate')?.value;
+    const bytesPerSecond = byteRate.read(text ?? '');
+    if (bytesPerSecond !== undefined) this.running.node.setRebuildRate(bytesPerSecond);
+  }
+
+  #applyLogLevel(settings: readonly DescribedSetting[]): void {
     const { log, configuration } = this.options;
-    const changed = response.settings.find((setting) => setting.name === 'log-level' && setting.from === 'changed');
+    const changed = settings.find((setting) => setting.name === 'log-level' && setting.from === 'changed');
     const level = changed?.value ?? configuration.logLevel;
     if (level === log.level) return;
     // Child loggers inherit the level from this logger.

@@ -1,0 +1,54 @@
+import type { ClusterAgent } from '@app/cluster-agent';
+import type { StoreConfiguration } from '@app/environment';
+import { createLogger } from '@app/logging';
+import type { StoreNode } from '@app/store';
+import { SimClock } from '@app/time';
+import { expect, it } from 'vitest';
+import { RuntimeSettings } from './runtime-settings.js';
+
+function polling(gateways: readonly string[]) {
+  const clock = new SimClock();
+  const responses: Record<string, object> = {};
+  const agent = {
+    clock,
+    processes: () => gateways.map((name) => ({ name, role: 'gateway', address: {} })),
+    call: async (name: string) => responses[name] ?? Promise.reject(new Error('unreachable')),
+  } as unknown as ClusterAgent;
+  const log = createLogger({ role: 'store' }, 'warn', { write() {} });
+  const rates: number[] = [];
+  const node = { setRebuildRate: (rate: number) => void rates.push(rate) } as unknown as StoreNode;
+  new RuntimeSettings({ configuration: { logLevel: 'warn' } as StoreConfiguration, log }, agent, { node }).onModuleInit();
+  const askAll = async (): Promise<void> => {
+    for (const _ of gateways) {
+      clock.advance(5_000);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  };
+  return { responses, log, rates, askAll };
+}
+
+it('a store node and its child loggers follow the newest log-level, and return to their own level when it is unset', async () => {
+  const { responses, log, askAll } = polling(['current', 'behind', 'down']);
+  const child = log.child({ traceId: 't' });
+  const afterAskingAll = async (): Promise<boolean[]> => {
+    await askAll();
+    return [child.isLevelEnabled('debug'), child.isLevelEnabled('info')];
+  };
+
+  responses['current'] = { version: 2, settings: [{ name: 'log-level', value: 'debug', from: 'changed' }] };
+  responses['behind'] = { version: 1, settings: [{ name: 'log-level', value: 'error', from: 'changed' }] };
+  expect(await afterAskingAll()).toEqual([true, true]);
+  responses['current'] = { version: 3, settings: [{ name: 'log-level', value: 'info', from: 'default' }] };
+  expect(await afterAskingAll()).toEqual([false, false]);
+  expect(log.level).toBe('warn');
+});
+
+it('a store node follows rebuild-rate, and keeps it when a gateway of an earlier release does not list the setting', async () => {
+  const { responses, rates, askAll } = polling(['current', 'earlier']);
+  responses['earlier'] = { version: 2, settings: [] };
+  for (const value of ['2.5MB/s', 'none']) {
+    responses['current'] = { version: 2, settings: [{ name: 'rebuild-rate', value, from: 'changed' }] };
+    await askAll();
+  }
+  expect(rates).toEqual([2_500_000, Infinity]);
+});

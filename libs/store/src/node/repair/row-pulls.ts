@@ -1,0 +1,94 @@
+/**
+ * Pulls rows from a sync source one by one, with the request that read repair uses. This is much slower than a stream, and is
+ * used only for rows that a stream cannot carry, and for sources that run an earlier release. A large row arrives in parts, and
+ * its context comes last, from one snapshot (row model, C7).
+ */
+import type { RowKey } from '@app/contracts';
+import { decodeLeafRows, type LeafRow } from '../../core/merkle/leaf-rows.js';
+import { coversKnowledge } from '../../core/row/causal-map.js';
+import { decodeDifference, decodeKnowledge, encodeKnowledge } from '../../core/row/row-difference.js';
+import { sameBytes } from '../../core/row/row-header.js';
+import type { RowStore } from '../rows/row-store.js';
+import type { SourceSession } from './source-session.js';
+
+export interface RowPullsPorts {
+  readonly rows: RowStore;
+  /** Whether this node has the table. A peer that runs another release may have more tables. */
+  readonly hasTable: (table: string) => boolean;
+}
+
+/** Rows are pulled concurrently so that they can share a disk sync. */
+const PULLS_AT_ONCE = 32;
+
+export class RowPulls {
+  readonly listed: readonly LeafRow[];
+  readonly #waiting: RowKey[] = [];
+  #pulling = 0;
+  #hasFailed = false;
+
+  /**
+   * @param listing the source's rows and digests (leaf-rows.ts)
+   * @param done called once all rows that differ are durable. If a row fails, the session fails instead, after the other rows.
+   * @throws STORE_RECORD_CORRUPT
+   */
+  constructor(
+    private readonly ports: RowPullsPorts,
+    private readonly session: SourceSession,
+    listing: Uint8Array,
+    private readonly done: () => void,
+  ) {
+    this.listed = decodeLeafRows(listing);
+    session.received(listing.length);
+    session.counts.rowsCompared += this.listed.length;
+  }
+
+  start(): void {
+    const { rows, hasTable } = this.ports;
+    for (const { key, digest } of this.listed) {
+      // If this node lacks a table, that table cannot be active yet, so the slot is complete without it.
+      if (!hasTable(key.table)) continue;
+      // The row is damaged at the source, so the source does not count until it has rebuilt the row.
+      if (digest === null) this.#hasFailed = this.session.hasMetDamage = true;
+      else if (rows.header(key).isDamaged || !sameBytes(digest, rows.digest(key))) this.#waiting.push(key);
+    }
+    this.#pullSome();
+  }
+
+  #pullSome(): void {
+    while (this.#waiting.length > 0 && this.#pulling < PULLS_AT_ONCE) {
+      const { delayMs } = this.session;
+      if (delayMs > 0) return this.session.after(delayMs, () => this.#pullSome());
+      this.#pulling++;
+      this.#pull(this.#waiting.shift()!);
+    }
+    if (this.#pulling > 0) return;
+    if (this.#hasFailed) this.session.end(false);
+    else this.done();
+  }
+
+  #pull(key: RowKey): void {
+    const { session } = this;
+    const { rows } = this.ports;
+    session.askRow(key, { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) }, (reply) => {
+      if (reply?.kind !== 'pulled') return this.#pulled(false);
+      session.received(reply.difference?.length ?? 0);
+      if (reply.difference === null)
+        return this.#pulled(reply.vote || coversKnowledge(rows.header(key), decodeKnowledge(reply.knowledge)));
+      const difference = decodeDifference(reply.difference);
+      const applied = (error?: Error): void => {
+        if (error !== undefined) return this.#pulled(false);
+        if (difference.kind === 'deltas' && difference.isPartial) return this.#pull(key);
+        session.counts.rowsPulled++;
+        this.#pulled(true);
+      };
+      rows.applyDifference(key, difference, (error) => session.attempt(() => applied(error)));
+    });
+  }
+
+  #pulled(isTaken: boolean): void {
+    if (!isTaken) this.#hasFailed = true;
+    this.#pulling--;
+    // Continue in a new event loop turn to avoid recursion, because the next pull may also end synchronously.
+    if (this.#pulling === 0 || this.#waiting.length > 0) this.session.after(0, () => this.#pullSome());
+  }
+}

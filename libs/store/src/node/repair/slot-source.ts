@@ -1,0 +1,111 @@
+/**
+ * Serves the requests of a peer that is syncing slots (slot-pull.ts). The source keeps no state between requests, so either side
+ * can restart at any time. Each response says whether the source has a vote in the slots at that moment.
+ */
+import { TriptychError, type RowKey } from '@app/contracts';
+import { decodeRanges, encodeLeafHashes, rangesOfSlots, slotsOfRanges } from '../../core/merkle/leaf-ranges.js';
+import { decodeLeafRows, encodeLeafRows, type LeafRow } from '../../core/merkle/leaf-rows.js';
+import type { SharedTree } from '../../core/merkle/merkle-diff.js';
+import { sameBytes } from '../../core/row/row-header.js';
+import { decodeSlots, slotMap } from '../../core/sync/unsynced-slots.js';
+import type { Compressor } from '../../ports/compressor.js';
+import type { PeerReplyBody, SlotsRequestBody, StreamRequestBody } from '../../ports/transport.js';
+import type { RowStore } from '../rows/row-store.js';
+import type { StoredRow } from '../rows/stored-row.js';
+import { rowsInRanges } from './rows-in-ranges.js';
+import { encodePage } from './stream-page.js';
+
+export interface SlotSourcePorts {
+  readonly rows: RowStore;
+  readonly compressor: Compressor | undefined;
+  readonly isDirectoryKnown: () => boolean;
+  /**
+   * Returns the Merkle tree over the slots, or null if the tree is not ready or a row is damaged.
+   * @param slots a mask over the ring, with 1 for each selected slot
+   */
+  readonly treeOver: (slots: Uint8Array) => SharedTree | null;
+}
+
+export interface Standing {
+  readonly vote: boolean;
+  readonly isKept: boolean;
+}
+
+const SLOTS_PER_ANSWER = 256;
+/** Maximum number of rows that one request examines. */
+const ROWS_PER_ANSWER = 256;
+/** A row larger than this many pages is not streamed. The receiver pulls it in parts instead. */
+const PAGES_PER_ROW = 4;
+
+export class SlotSource {
+  /** @param pageBytes the size of the records at which a page is full, before compression */
+  constructor(
+    private readonly ports: SlotSourcePorts,
+    private readonly standingIn: (slots: readonly number[]) => Standing,
+    private readonly pageBytes: number,
+  ) {}
+
+  /**
+   * A node cannot be a source until its peers have confirmed its data directory. Before then, it may have lost data, or may hold
+   * rows that its peers reject, such as rows from another restore point.
+   * @throws TriptychError STORE_NOT_SYNCED if the directory is not confirmed yet
+   */
+  answer(request: SlotsRequestBody | StreamRequestBody): PeerReplyBody {
+    if (!this.ports.isDirectoryKnown())
+      throw new TriptychError('STORE_NOT_SYNCED', "this node's peers have not confirmed its data directory yet");
+    if (request.kind === 'slots') return this.#compare(request);
+    const { compressor } = this.ports;
+    if (compressor === undefined) throw new TriptychError('REQUEST_INVALID', 'this node cannot stream slots');
+    return this.#page(request, compressor);
+  }
+
+  #compare(request: SlotsRequestBody): PeerReplyBody {
+    const slots = decodeSlots(request.slots).slice(0, SLOTS_PER_ANSWER);
+    const standing = this.standingIn(slots);
+    const tree = this.ports.treeOver(slotMap(slots));
+    if (tree !== null && request.hash !== undefined && sameBytes(tree.hash(0, 0), request.hash))
+      return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };
+    if (request.canStream === true && this.ports.compressor !== undefined)
+      return { kind: 'hashes', ...standing, leaves: tree && encodeLeafHashes(tree, slots) };
+    // The peer runs an earlier release, and pulls each row that differs.
+    const listed: LeafRow[] = [];
+    let more = false;
+    for (const key of rowsInRanges(this.ports.rows, rangesOfSlots(slots), request.after)) {
+      more = listed.length === ROWS_PER_ANSWER;
+      if (more) break;
+      listed.push(this.ports.rows.listed(key));
+    }
+    return { kind: 'slots', ...standing, rows: encodeLeafRows(listed), more };
+  }
+
+  #page(request: StreamRequestBody, compressor: Compressor): PeerReplyBody {
+    const { rows } = this.ports;
+    const ranges = decodeRanges(request.ranges);
+    const held = new Map(decodeLeafRows(request.held).map(({ key, digest }) => [idOf(key), digest]));
+    const whole: StoredRow[] = [];
+    const listed: LeafRow[] = [];
+    let byteCount = 0;
+    let rowCount = 0;
+    let last: RowKey | null = null;
+    for (const key of rowsInRanges(rows, ranges, request.after)) {
+      const theirs = held.size === 0 ? undefined : held.get(idOf(key));
+      if (theirs == null || !sameBytes(theirs, rows.listed(key).digest ?? NO_DIGEST)) {
+        // If the peer has a copy of a split row, a pull sends only what that copy lacks.
+        const row = rows.storedRow(key, theirs === undefined ? PAGES_PER_ROW * this.pageBytes : 0);
+        if (row === null) listed.push(rows.listed(key));
+        else whole.push(row);
+        byteCount += row?.byteCount ?? 0;
+      }
+      if (++rowCount < ROWS_PER_ANSWER && byteCount < this.pageBytes) continue;
+      last = key;
+      break;
+    }
+    const standing = this.standingIn(slotsOfRanges(ranges));
+    return { kind: 'page', ...standing, records: encodePage(whole, compressor), rows: encodeLeafRows(listed), last };
+  }
+}
+
+const NO_DIGEST = new Uint8Array(0);
+
+/** Unlike `rowId`, this function does not evict hot rows from the cache of names. */
+const idOf = ({ table, row }: RowKey): string => `${table}\0${row}`;

@@ -1,0 +1,110 @@
+/**
+ * Fetches ranges of Merkle leaves from one source, as pages of stored records (stream-page.ts).
+ *
+ * The ranges are requested in windows. Each request lists the rows that this node already has in the window, and the source omits
+ * those that are equal. An empty node therefore lists nothing and receives everything, and a node that is nearly complete
+ * receives only the rows that differ. The next page is requested while earlier pages are still being written.
+ */
+import type { RowKey } from '@app/contracts';
+import { encodeRanges, type LeafRange } from '../../core/merkle/leaf-ranges.js';
+import { encodeLeafRows } from '../../core/merkle/leaf-rows.js';
+import { leafOf } from '../../core/merkle/merkle-tree.js';
+import { tokenOf } from '../../core/ring/token.js';
+import type { Compressor } from '../../ports/compressor.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { PeerReply, StreamRequestBody } from '../../ports/transport.js';
+import { RowPulls, type RowPullsPorts } from './row-pulls.js';
+import { rowsInRanges } from './rows-in-ranges.js';
+import type { SourceSession } from './source-session.js';
+import { decodePage } from './stream-page.js';
+
+export interface SlotStreamPorts extends RowPullsPorts {
+  readonly engine: Pick<StorageEngine, 'deferCheckpoint'>;
+}
+
+const RANGES_PER_WINDOW = 64;
+/** A window ends with the leaf in which this node's rows reach this number. */
+const HELD_PER_WINDOW = 128;
+/** Limits the request even if one leaf has very many rows. The source sends the unlisted rows, which is merely wasteful. */
+const HELD_MAX = 2_048;
+/** Pages waiting for the disk. Limits the memory, and the work of one log group, during which the node serves nothing else. */
+const PAGES_IN_FLIGHT = 4;
+
+export class SlotStream {
+  #ranges: readonly LeafRange[];
+  /** The request for the next page, or null at the end of a window. */
+  #request: StreamRequestBody | null = null;
+  #unwrittenPages = 0;
+  #isWaitingForDisk = false;
+
+  constructor(
+    private readonly ports: SlotStreamPorts,
+    private readonly compressor: Compressor,
+    private readonly session: SourceSession,
+    ranges: readonly LeafRange[],
+  ) {
+    this.#ranges = ranges;
+  }
+
+  /** Ends the session once every row is durable, or as soon as anything fails. */
+  start(): void {
+    this.#next();
+  }
+
+  #next(): void {
+    const { session } = this;
+    const isAtEnd = this.#request === null && this.#ranges.length === 0;
+    this.#isWaitingForDisk = this.#unwrittenPages >= (isAtEnd ? 1 : PAGES_IN_FLIGHT);
+    if (this.#isWaitingForDisk) return;
+    if (isAtEnd) return session.end(true);
+    const { delayMs } = session;
+    if (delayMs > 0) return session.after(delayMs, () => this.#next());
+    const request = this.#request ?? this.#nextWindow();
+    session.askSlots(request, (reply) => {
+      if (reply?.kind !== 'page') return session.end(false);
+      this.#request = reply.last === null ? null : { ...request, after: reply.last };
+      this.#take(reply);
+    });
+  }
+
+  #take(page: Extract<PeerReply, { kind: 'page' }>): void {
+    const { ports, session } = this;
+    const rows = decodePage(page.records, this.compressor);
+    const byteCount = rows.reduce((sum, row) => sum + row.byteCount, 0);
+    session.received(byteCount);
+    // Twice the size leaves room for the index entries, and for the ordinary writes that arrive meanwhile.
+    ports.engine.deferCheckpoint(2 * byteCount);
+    this.#unwrittenPages++;
+    // If this node lacks a table, that table cannot be active yet, so the slot is complete without it.
+    const known = rows.filter(({ key }) => ports.hasTable(key.table));
+    const takenCount = ports.rows.takeStored(known, (error) => {
+      if (error !== undefined) return session.end(false);
+      this.#unwrittenPages--;
+      if (!this.#isWaitingForDisk) return;
+      this.#isWaitingForDisk = false;
+      session.after(0, () => this.#next());
+    });
+    session.counts.rowsPulled += takenCount;
+    session.counts.rowsStreamed += takenCount;
+    session.attempt(() => new RowPulls(ports, session, page.rows, () => this.#next()).start());
+  }
+
+  #nextWindow(): StreamRequestBody {
+    const { rows } = this.ports;
+    const candidates = this.#ranges.slice(0, RANGES_PER_WINDOW);
+    const held: RowKey[] = [];
+    let end = candidates.at(-1)!.end;
+    for (const key of rowsInRanges(rows, candidates)) {
+      const leaf = leafOf(tokenOf(key.table, key.row));
+      if (leaf >= end || held.length === HELD_MAX) break;
+      if (held.push(key) === HELD_PER_WINDOW) end = leaf + 1;
+    }
+    const window = candidates.filter(({ start }) => start < end).map((range) => ({ ...range, end: Math.min(range.end, end) }));
+    this.#ranges = this.#ranges
+      .filter((range) => range.end > end)
+      .map((range) => ({ ...range, start: Math.max(range.start, end) }));
+    this.session.counts.rowsCompared += held.length;
+    const listing = encodeLeafRows(held.map((key) => rows.listed(key)));
+    return { kind: 'stream', ranges: encodeRanges(window), held: listing, after: null };
+  }
+}

@@ -1,0 +1,100 @@
+/** The requests of one attempt to read a batch of slots from one source. Applies the rate limit, and tracks the source's vote. */
+import { Subscription } from 'rxjs';
+import type { NodeId, RowKey } from '@app/contracts';
+import type { Cancel } from '@app/time';
+import type { PeerReply, RowRequestBody, SlotsRequestBody, StreamRequestBody } from '../../ports/transport.js';
+import { backgroundCall, type RowPeerPorts, type SendToPeer, type SettleReply } from '../ask-peer.js';
+import { failureOf } from '../store-error.js';
+import type { Pace } from './pace.js';
+
+export interface SourceSessionPorts extends RowPeerPorts {
+  readonly askSlots: SendToPeer<SlotsRequestBody | StreamRequestBody>;
+}
+
+/** Totals since the node started. */
+export interface SyncCounts {
+  /** Rows that were compared by digest. */
+  rowsCompared: number;
+  /** Rows in which a source had something that this node lacked. */
+  rowsPulled: number;
+  /** The part of `rowsPulled` that arrived as stored records. */
+  rowsStreamed: number;
+  /** Bytes received, after decompression. */
+  bytes: number;
+}
+
+const ANSWER_TIMEOUT_MS = 2_000;
+
+export class SourceSession {
+  /** Whether the source had a vote in every response. */
+  hasVoted = true;
+  /** False if the source had itself lost data in these slots. */
+  hasKept = true;
+  hasMetDamage = false;
+  readonly #calls = new Subscription();
+  #cancelTimer: Cancel = () => {};
+
+  /** @param settle called once, unless the session is stopped first; `isComplete` if all of the source's rows are durable here */
+  constructor(
+    private readonly ports: SourceSessionPorts,
+    readonly source: NodeId,
+    private readonly pace: Pace,
+    readonly counts: SyncCounts,
+    private readonly settle: (isComplete: boolean) => void,
+  ) {}
+
+  /** `onReply` receives null if the request fails. */
+  askSlots(body: SlotsRequestBody | StreamRequestBody, onReply: (reply: PeerReply | null) => void): void {
+    const settle: SettleReply = (reply) => {
+      if (reply !== null && 'vote' in reply && !(('isKept' in reply ? reply.isKept : null) ?? reply.vote)) this.hasKept = false;
+      this.#replied(reply, onReply);
+    };
+    this.#calls.add(this.ports.askSlots(this.source, body, this.#context(), settle));
+  }
+
+  askRow(key: RowKey, body: RowRequestBody, onReply: (reply: PeerReply | null) => void): void {
+    this.#calls.add(this.ports.ask(this.source, key, body, this.#context(), (reply) => this.#replied(reply, onReply)));
+  }
+
+  received(byteCount: number): void {
+    this.counts.bytes += byteCount;
+    this.pace.sent(byteCount, this.ports.clock.monotonicMs());
+  }
+
+  /** Returns the time until the rate limit allows the next request. */
+  get delayMs(): number {
+    return this.pace.delayMs(this.ports.clock.monotonicMs());
+  }
+
+  /** Runs a step in a later event loop turn. Replaces any step that is still waiting. */
+  after(delayMs: number, step: () => void): void {
+    this.#cancelTimer();
+    if (!this.#calls.closed) this.#cancelTimer = this.ports.clock.after(delayMs, () => this.attempt(step));
+  }
+
+  /** Runs a step unless the session has ended. Fails the session if a reply cannot be decoded or the table cannot be read. */
+  attempt(step: () => void): void {
+    if (!this.#calls.closed && failureOf(step) !== undefined) this.end(false);
+  }
+
+  end(isComplete: boolean): void {
+    if (this.#calls.closed) return;
+    this.stop();
+    this.settle(isComplete);
+  }
+
+  /** Cancels the session without calling `settle`. Pending disk writes still complete. */
+  stop(): void {
+    this.#cancelTimer();
+    this.#calls.unsubscribe();
+  }
+
+  #replied(reply: PeerReply | null, onReply: (reply: PeerReply | null) => void): void {
+    if (reply !== null && 'vote' in reply && !reply.vote) this.hasVoted = false;
+    this.attempt(() => onReply(reply));
+  }
+
+  #context(): ReturnType<typeof backgroundCall> {
+    return backgroundCall(this.ports.clock, 'slot-sync', ANSWER_TIMEOUT_MS);
+  }
+}
