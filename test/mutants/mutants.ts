@@ -11,6 +11,7 @@ import { RECOVERY_MUTANTS } from './recovery-mutants.js';
 import { ROW_MUTANTS } from './row-mutants.js';
 import { SCRUB_MUTANTS } from './scrub-mutants.js';
 import { STORAGE_MUTANTS } from './storage-mutants.js';
+import { STREAM_MUTANTS } from './stream-mutants.js';
 import { SUMMARY_MUTANTS } from './summary-mutants.js';
 import { SYNC_MUTANTS } from './sync-mutants.js';
 import { WATCH_MUTANTS } from './watch-mutants.js';
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PEER_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
   ...SYNC_MUTANTS,
+  ...STREAM_MUTANTS,
   ...SCRUB_MUTANTS,
   ...SUMMARY_MUTANTS,
   ...WATCH_MUTANTS,

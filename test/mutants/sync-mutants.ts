@@ -45,9 +45,9 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
   {
     name: 'slots-taken-for-equal',
     breaks: 'F9: rows are left out of a sync only if both sides have the same',
-    file: 'libs/store/src/node/repair/slot-sync.ts',
-    find: "if (hash !== null && sameBytes(hash, request.hash))\n        return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };",
-    replace: "if (hash !== null) return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };",
+    file: 'libs/store/src/node/repair/slot-source.ts',
+    find: ' && sameBytes(tree.hash(0, 0), request.hash))',
+    replace: ')',
     foundBy: 'libs/store/src/node/repair/slot-sync.spec.ts',
   },
   {
@@ -69,17 +69,17 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
   {
     name: 'a-source-that-could-not-give-a-row-counts',
     breaks: 'F9: a source that failed to send a row does not count',
-    file: 'libs/store/src/node/repair/slot-pull.ts',
-    find: 'if (this.#hasFailed) this.#nextSource();\n            else if (reply.more && last !== null) this.#nextPage(last);',
-    replace: 'if (reply.more && last !== null) this.#nextPage(last);',
+    file: 'libs/store/src/node/repair/row-pulls.ts',
+    find: 'if (this.#hasFailed) this.session.end(false);\n    else this.done();',
+    replace: 'this.done();',
     foundBy: 'libs/store/src/node/repair/slot-sync.spec.ts',
   },
   {
     name: 'only-the-first-page-of-a-slot',
     breaks: 'F9: a sync fetches all pages of a slot',
     file: 'libs/store/src/node/repair/slot-pull.ts',
-    find: 'else if (reply.more && last !== null)',
-    replace: 'else if (reply.more && last === null)',
+    find: 'if (reply.more && last !== null)',
+    replace: 'if (reply.more && last === null)',
     foundBy: 'libs/store/src/node/repair/slot-sync.spec.ts',
   },
   {

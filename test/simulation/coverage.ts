@@ -5,7 +5,7 @@
 
 /** Statistics that are states or sizes rather than counts of work. */
 const NO_COUNT =
-  /(Bytes|Ms|Lsn|lsn|Count|waiting.*|state|isReady|Corrected|Share|depth|^damagedRows|pendingBatches|membership\.epoch|generation|toldPeers|witness\.batches)$/;
+  /(Bytes|PerSecond|Ms|Lsn|lsn|Count|waiting.*|state|isReady|Corrected|Share|depth|^damagedRows|pendingBatches|membership\.epoch|generation|toldPeers|witness\.batches)$/;
 /** Timestamps, and per-peer breakdowns of totals that are already counted. */
 const PER_PEER = new Set(['targets', 'agreedAgoMs', 'peers', 'members', 'slotsLeft', 'change', 'possibleLoss']);
 

@@ -39,6 +39,7 @@ function simulateChanges(seed: number, reads: readonly Level[], writes: readonly
     lists,
     films: FILMS,
     idleLists: 0,
+    pageBytes: 4_096,
     changesMembersBesideRot: false,
     olderRelease: 'none',
     isSet,

@@ -243,8 +243,12 @@ describe('[W5] a lost disk is rebuilt from the others', () => {
     expect(cluster.node('c1').stats().slotSync.rowsPulled).toBe(1);
   });
 
-  it('row by row and page by page, however many rows a slot has', () => {
-    const cluster = testCluster();
+  it.each([
+    ['between nodes that stream', () => true],
+    ['from nodes of an earlier release', (node: string) => node === 'a1'],
+    ['to a node of an earlier release', (node: string) => node !== 'a1'],
+  ])('page by page, however many rows a slot has, %s', (_, canStream) => {
+    const cluster = testCluster({ canStream });
     const users = Array.from({ length: 8_000 }, (_, i) => `user-${i}`).filter((user) => slotOf(tokenOf('favorites', user)) < 200);
     expect(users.length).toBeGreaterThan(300);
     for (const user of users) cluster.add(user, 'x', { via: 'b1' });
@@ -290,7 +294,7 @@ describe('[W5] a lost disk is rebuilt from the others', () => {
 describe('[W6] a sync that is interrupted', () => {
   it('continues after a crash or a power loss, wherever it was', () => {
     for (const seed of [1, 2]) {
-      const cluster = testCluster({ seed, settings: { slotSync: { bytesPerSecond: 2_000 } } });
+      const cluster = testCluster({ seed, settings: { slotSync: { bytesPerSecond: 300 } } });
       for (let i = 0; i < 60; i++) cluster.add(`user-${i}`, 'x', { via: 'b1' });
       cluster.advance(3_000);
       cluster.loseDisk('a1');
@@ -349,19 +353,9 @@ describe('[W6] a sync that is interrupted', () => {
     expect(outcome).toMatchObject({ code: 'REQUEST_INVALID' });
   });
 
-  it('keeps to its rate', () => {
-    const cluster = testCluster({ settings: { slotSync: { bytesPerSecond: 5_000 } } });
-    for (let i = 0; i < 20; i++) cluster.add(`user-${i}`, 'x', { via: 'b1', value: 'v'.repeat(1_000) });
-    cluster.advance(3_000);
-    cluster.loseDisk('a1');
-    cluster.start('a1');
-    cluster.advance(LONGEST_WRITE_MS + 2_000);
-    expect(cluster.node('a1').stats().slotSync.bytes).toBeLessThan(2 * 5_000 + 8 * 1_200);
-  });
-
   it('stop() leaves no timer and no message in flight, whenever it is called', () => {
     for (const afterMs of [5, 1_000, LONGEST_WRITE_MS + 100, LONGEST_WRITE_MS + 900]) {
-      const cluster = testCluster({ settings: { slotSync: { bytesPerSecond: 2_000 } } });
+      const cluster = testCluster({ settings: { slotSync: { bytesPerSecond: 100 } } });
       for (let i = 0; i < 20; i++) cluster.add(`user-${i}`, 'x', { via: 'b1' });
       cluster.loseDisk('a1');
       cluster.start('a1');

@@ -70,8 +70,8 @@ export interface SlotSyncStats extends Readonly<SyncCounts> {
   readonly waitingSlots: number;
   readonly reason: UnsyncedReason | null;
   readonly syncedSlots: number;
-  /** The current rate limit. */
-  readonly bytesPerSecond: number;
+  /** The current rate limit, or null if there is none. */
+  readonly bytesPerSecond: number | null;
   readonly failures: number;
   /** Set if acknowledged writes may have been lost. */
   readonly possibleLoss: LossReport | null;
@@ -225,7 +225,7 @@ export class SlotSync {
     const waitingSlots = this.waitingSlots;
     return {
       ...this.#counts,
-      bytesPerSecond: this.#pace.bytesPerSecond,
+      bytesPerSecond: this.#pace.bytesPerSecond === Infinity ? null : this.#pace.bytesPerSecond,
       waitingSlots,
       reason: waitingSlots === 0 ? null : this.#reason,
       possibleLoss: this.possibleLoss.report,

@@ -1,0 +1,286 @@
+/** Tests how rows reach a node that syncs slots. slot-sync.spec.ts tests when the node votes. */
+import { map } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { leafOf } from '../../core/merkle/merkle-tree.js';
+import { slotOf } from '../../core/ring/token-allocator.js';
+import { tokenOf } from '../../core/ring/token.js';
+import type { PeerReply } from '../../ports/transport.js';
+import { addOf, favorites } from '../../testing/operations.js';
+import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
+import type { TestClusterOptions } from '../../testing/test-machines.js';
+import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
+import { keysOf } from '../rows/row-records.js';
+import type { SlotSyncStats } from './slot-sync.js';
+
+/** Users whose rows are all in the first batch of slots, and fill several pages. */
+const USERS = Array.from({ length: 700 }, (_, i) => `user-${i}`).filter((user) => slotOf(tokenOf('favorites', user)) < 256);
+const ANN = USERS[0]!;
+const SOURCES = ['b1', 'c1'];
+/** Only the sync may repair anything. */
+const NO_REPAIR = {
+  hints: { maxBytes: 0, maxBytesPerTarget: 0, maxInFlight: 1, bytesPerSecond: 1 },
+  antiEntropy: { roundEveryMs: 1e9, lookEveryMs: 1e9, bytesPerSecond: 1 },
+};
+
+function filled({ settings, ...options }: TestClusterOptions = {}, users = USERS): TestCluster {
+  const cluster = testCluster({ ...options, settings: { ...NO_REPAIR, slotSync: { pageBytes: 400 }, ...settings } });
+  for (const user of users) cluster.add(user, 'x');
+  cluster.advance(3_000);
+  return cluster;
+}
+
+const syncOf = (cluster: TestCluster, node = 'a1'): SlotSyncStats => cluster.node(node).stats().slotSync;
+
+function wipe(cluster: TestCluster): void {
+  cluster.loseDisk('a1');
+  cluster.start('a1');
+  cluster.clock.runUntil(() => syncOf(cluster).waitingSlots > 0, 5_000);
+}
+
+function expectRebuilt(cluster: TestCluster, like = 'b1', users = USERS): void {
+  cluster.clock.runUntil(() => cluster.node('a1').waitingSlots === 0, 120_000);
+  expect(syncOf(cluster).waitingSlots).toBe(0);
+  expect(users.filter((user) => cluster.digestAt('a1', user) !== cluster.digestAt(like, user))).toEqual([]);
+}
+
+/** Changes the replies of both sources until they restart. */
+function editReplies(cluster: TestCluster, edit: (reply: PeerReply) => PeerReply): void {
+  for (const name of SOURCES) {
+    const node = cluster.node(name);
+    const answer = node.peer.bind(node);
+    node.peer = (...request) => answer(...request).pipe(map(edit));
+  }
+}
+
+describe('[W14] an empty node', () => {
+  it('receives each row once, as stored records, during the wait, and votes as soon as the wait ends', () => {
+    const cluster = filled();
+    wipe(cluster);
+    cluster.advance(LONGEST_WRITE_MS - 500);
+    const { asked } = cluster.node('a1').stats();
+    expect(syncOf(cluster)).toMatchObject({ waitingSlots: 4096, rowsStreamed: USERS.length, rowsCompared: 0 });
+    expect(asked.stream).toBeGreaterThan(5);
+    cluster.advance(1_000);
+    expect(syncOf(cluster)).toMatchObject({ waitingSlots: 0, rowsPulled: USERS.length, failures: 0 });
+    expect(cluster.node('a1').stats().asked).toMatchObject({ stream: asked.stream, pull: 0 });
+    expectRebuilt(cluster);
+  });
+
+  it.each(SOURCES)('gets the adds and removals that %s has missed from the other source', (behind) => {
+    const cluster = filled();
+    const other = SOURCES.find((node) => node !== behind)!;
+    cluster.isolate(behind);
+    cluster.add(USERS[1]!, 'y', { via: 'a1' });
+    cluster.remove(USERS[2]!, 'x', { via: 'a1' });
+    cluster.advance(3_000);
+    cluster.heal();
+    wipe(cluster);
+    expectRebuilt(cluster, other);
+    expect([cluster.locally('a1', USERS[1]!), cluster.locally('a1', USERS[2]!)]).toEqual([['x', 'y'], []]);
+    expect(syncOf(cluster).rowsPulled).toBeLessThanOrEqual(USERS.length + 2);
+  });
+
+  it('keeps the writes that it accepted before their rows arrived', () => {
+    const cluster = filled();
+    const removal = cluster.prepare(ANN, 'x', { kind: 'remove' }, { via: 'b1' });
+    const add = cluster.prepare(USERS[1]!, 'y', addOf({}), { via: 'b1' });
+    cluster.advance(100);
+    cluster.network.hold = ({ kind }) => kind === 'slots';
+    wipe(cluster);
+    cluster.network.onDelivery = ({ kind }) => kind !== 'apply';
+    cluster.commit(ANN, removal.result.delta!, { via: 'a1', level: 'ONE' });
+    cluster.commit(USERS[1]!, add.result.delta!, { via: 'a1', level: 'ONE' });
+    cluster.advance(100);
+    cluster.network.release();
+    expectRebuilt(cluster, 'b1', USERS.slice(2));
+    expect([cluster.locally('a1', ANN), cluster.locally('a1', USERS[1]!)]).toEqual([[], ['x', 'y']]);
+  });
+
+  it('does not vote until the last page is durable', () => {
+    const cluster = filled({}, []);
+    cluster.isolate('a1');
+    cluster.add(ANN, 'x', { via: 'b1' });
+    cluster.advance(3_000);
+    cluster.heal();
+    cluster.node('a1').syncSlots([slotOf(tokenOf('favorites', ANN))], 'regained', () => cluster.disk('a1').stall());
+    cluster.advance(1_000);
+    expect(cluster.node('a1').stats().asked).toMatchObject({ slots: 1, stream: 1 });
+    expect(syncOf(cluster).waitingSlots).toBe(1);
+    cluster.disk('a1').resume();
+    expectRebuilt(cluster, 'b1', [ANN]);
+  });
+
+  it('receives split rows as records, and pulls a row that is larger than a few pages while it changes', () => {
+    const cluster = filled({ settings: { inlineRowBytes: 0, slotSync: { pageBytes: 400 } } });
+    const value = 'v'.repeat(8_000);
+    for (let i = 0; i < 300; i++) cluster.add(ANN, `film-${i}`, { value });
+    cluster.advance(1_000);
+    wipe(cluster);
+    cluster.clock.runUntil(() => cluster.node('a1').stats().asked.pull === 2, 5_000);
+    cluster.network.onDelivery = ({ kind, to }) => kind !== 'apply' || to !== 'a1';
+    cluster.remove(ANN, 'film-0', { via: 'b1' });
+    expectRebuilt(cluster);
+    expect(cluster.locally('a1', ANN)).toHaveLength(300);
+    expect(syncOf(cluster).rowsStreamed).toBe(USERS.length - 1);
+  });
+
+  it('prefers the source that can stream, once it knows which one that is', () => {
+    const users = Array.from({ length: 160 }, (_, i) => `user-${i}`);
+    for (const earlier of SOURCES) {
+      const cluster = filled({ canStream: (node) => node !== earlier }, users);
+      wipe(cluster);
+      expectRebuilt(cluster, 'b1', users);
+      expect(syncOf(cluster).rowsStreamed).toBeGreaterThan(0.85 * users.length);
+    }
+  });
+
+  it('takes one checkpoint at the end, instead of one whenever its table has grown', () => {
+    const cluster = filled({ engine: { checkpoint: { minLogBytes: 8_000, sizeShare: 0 } } }, []);
+    for (const user of USERS) cluster.add(user, 'x', { value: 'v'.repeat(1_500) });
+    wipe(cluster);
+    cluster.advance(LONGEST_WRITE_MS - 500);
+    expect([syncOf(cluster).rowsStreamed, cluster.engine('a1').stats().checkpoints]).toEqual([USERS.length, 0]);
+    cluster.advance(3_000);
+    expect(cluster.engine('a1').stats().checkpoints).toBe(1);
+  });
+
+  it('keeps to its rate, which can change while it runs', () => {
+    const cluster = filled({ settings: { slotSync: { pageBytes: 400, bytesPerSecond: 300 } } });
+    wipe(cluster);
+    cluster.advance(4_000);
+    expect(syncOf(cluster).bytes).toBeGreaterThan(3 * 300);
+    expect(syncOf(cluster).bytes).toBeLessThan(4 * 300 + 1_000);
+    cluster.node('a1').setRebuildRate(Infinity);
+    cluster.advance(2_000);
+    expect(syncOf(cluster)).toMatchObject({ rowsStreamed: USERS.length, bytesPerSecond: null });
+  });
+});
+
+describe('[W14] a stream that is cut short', () => {
+  /** Lets three pages through. The sources still respond to everything else. */
+  function cutShort(): TestCluster {
+    const cluster = filled();
+    let pages = 0;
+    cluster.network.onDelivery = ({ kind }) => kind !== 'page' || ++pages <= 3;
+    wipe(cluster);
+    cluster.advance(LONGEST_WRITE_MS + 20_000);
+    return cluster;
+  }
+
+  it('gives no vote', () => {
+    const { waitingSlots, rowsStreamed } = syncOf(cutShort());
+    expect(waitingSlots).toBe(256);
+    expect(rowsStreamed).toBeGreaterThan(0);
+    expect(rowsStreamed).toBeLessThan(USERS.length);
+  });
+
+  it.each([['a1'], SOURCES])('continues where it stopped after a power loss of %s', (...nodes) => {
+    const cluster = cutShort();
+    const missing = USERS.length - syncOf(cluster).rowsStreamed;
+    let sent = 0;
+    for (const node of nodes) cluster.powerLoss(node);
+    for (const node of nodes) cluster.start(node);
+    for (const { rows } of SOURCES.map((node) => cluster.node(node))) {
+      const read = rows.storedRow.bind(rows);
+      rows.storedRow = (...row) => (sent++, read(...row));
+    }
+    cluster.network.onDelivery = null;
+    expectRebuilt(cluster);
+    expect(sent).toBe(missing);
+  });
+
+  it('does not count a source as a voter if it has lost its vote since it sent its hashes', () => {
+    const cluster = filled({ zones: ['a', 'b', 'c', 'd', 'e'], replicationFactor: 5 });
+    cluster.shutDown('e1');
+    editReplies(cluster, (reply) => (reply.kind === 'page' ? { ...reply, vote: false } : reply));
+    cluster.network.onDelivery = ({ kind, to }) => !(kind === 'stream' && (to === 'd1' || cluster.clock.monotonicMs() < from));
+    const from = cluster.clock.monotonicMs() + LONGEST_WRITE_MS + 3_000;
+    wipe(cluster);
+    cluster.clock.runUntil(() => syncOf(cluster).rowsStreamed === USERS.length, 60_000);
+    cluster.advance(500);
+    expect(syncOf(cluster)).toMatchObject({ rowsStreamed: USERS.length, waitingSlots: expect.toSatisfy((n) => n >= 256) });
+  });
+});
+
+describe('[W13] damage', () => {
+  it('in a page fails its source, and nothing of the page is stored', () => {
+    const cluster = filled();
+    let isDamaging = true;
+    editReplies(cluster, (reply) =>
+      reply.kind === 'page' && isDamaging ? { ...reply, records: reply.records.with(20, reply.records[20]! ^ 1) } : reply,
+    );
+    wipe(cluster);
+    cluster.advance(LONGEST_WRITE_MS + 5_000);
+    expect(syncOf(cluster)).toMatchObject({ waitingSlots: 256, rowsPulled: 0 });
+    isDamaging = false;
+    expectRebuilt(cluster);
+  });
+
+  it.each([
+    ['fails its checksum', (cluster: TestCluster) => void cluster.rot('b1', ANN, 'y')],
+    [
+      'has vanished',
+      (cluster: TestCluster) => cluster.table('b1').apply([{ key: keysOf(favorites(ANN)).item('y'), value: null }]),
+    ],
+  ])('at the only source of an add, whose record %s, withholds the vote and removes nothing', (_, damage) => {
+    const cluster = filled({ settings: { inlineRowBytes: 0 } });
+    cluster.isolate('c1');
+    cluster.add(ANN, 'y', { via: 'a1' });
+    cluster.advance(3_000);
+    cluster.heal();
+    cluster.restart('b1'); // otherwise it sends the add from its memory of recent deltas
+    cluster.advance(3_000);
+    damage(cluster);
+    cluster.network.onDelivery = ({ kind, to }) =>
+      !(kind === 'stream' && to === 'c1' && cluster.node('b1').stats().damagedRows === 0);
+    wipe(cluster);
+    cluster.advance(LONGEST_WRITE_MS + 30_000);
+    expect([cluster.node('b1').stats().damagedRows, syncOf(cluster).waitingSlots]).toEqual([1, 1]);
+    expect(cluster.digestAt('a1', ANN)).toBe(cluster.digestAt('c1', ANN));
+  });
+});
+
+describe('[W14] a node with an old disk', () => {
+  const users = Array.from({ length: 5_000 }, (_, i) => `user-${i}`).filter((user) => leafOf(tokenOf('favorites', user)) < 4096);
+
+  it.each([
+    ['have a tree', 1],
+    ['are still building their trees', users.length],
+  ])('fetches only what it lacks from sources that %s', (sources, rowsCompared) => {
+    const cluster = filled({}, users);
+    for (let i = 0; i < 60; i++) cluster.add(ANN, `film-${i}`, { value: 'v'.repeat(100) + i });
+    cluster.advance(3_000);
+    const old = cluster.snapshotDisk('a1');
+    cluster.add(ANN, 'y');
+    cluster.add(USERS[1]!, 'y');
+    cluster.advance(3_000);
+    if (sources !== 'have a tree')
+      editReplies(cluster, (reply) => (reply.kind === 'hashes' ? { ...reply, leaves: null } : reply));
+    cluster.restoreDisk('a1', old, 'copy');
+    cluster.start('a1');
+    cluster.advance(2_000);
+    expectRebuilt(cluster, 'b1', users);
+    const sync = syncOf(cluster);
+    expect(sync).toMatchObject({ rowsPulled: 2, rowsStreamed: 1 });
+    expect(sync.bytes).toBeLessThan(1_000 + 20 * users.length); // one item and one small row, and a hash for each leaf
+    expect(sync.rowsCompared).toBeGreaterThanOrEqual(rowsCompared);
+    expect(sync.rowsCompared).toBeLessThan(rowsCompared + 10);
+  });
+});
+
+it('[W14] a node that joins, replaces another or gains weight streams its new slots', () => {
+  const users = Array.from({ length: 60 }, (_, i) => `user-${i}`);
+  const cluster = filled({}, users);
+  const expectStreamed = (node: string, before: readonly string[] = []): string[] => {
+    const own = users.filter((user) => cluster.replicasOf(user).includes(node));
+    expect(own.length).toBeGreaterThan(before.length);
+    expect(syncOf(cluster, node)).toMatchObject({ rowsStreamed: own.length, rowsPulled: own.length });
+    for (const user of own) expect(cluster.locally(node, user)).toEqual(['x']);
+    return own;
+  };
+  const joined = cluster.addNode('a');
+  const before = expectStreamed(joined);
+  expectStreamed(cluster.replaceNode('b1'));
+  cluster.setWeight(joined, 3);
+  expectStreamed(joined, before);
+});
