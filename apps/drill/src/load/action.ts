@@ -1,8 +1,28 @@
 /** The operations of the load: their requests, and what their responses mean. */
 import { randomBytes } from 'node:crypto';
 import type { HttpRequest } from '@app/client/core';
-import type { DeviceProfile } from './device.js';
-import { filledIn, isDegradedResponse, type OwnRoute } from './own-routes.js';
+import type { Level } from '@app/history';
+
+/** A team's own route (own-routes.ts). `path` and `body`, which is JSON, may contain {user} and {film}. */
+export interface OwnRoute {
+  readonly method: HttpRequest['method'];
+  readonly path: string;
+  readonly body?: string | undefined;
+  /** Statuses that count as a success, besides 2xx. */
+  readonly okStatuses: readonly number[];
+  /** Text that marks a degraded response, if the route has no field `degraded`. */
+  readonly degradedIf?: string | undefined;
+}
+export type OwnRoutes = Readonly<Record<string, OwnRoute>>;
+
+/** The device that sends a request. */
+export interface Sender {
+  readonly name: string;
+  readonly user: string;
+  readonly readLevel: Level;
+  readonly writeLevel: Level;
+  readonly fallback: Level | null;
+}
 
 export type Action =
   | { readonly kind: 'add' | 'remove' | 'move'; readonly film: string }
@@ -16,7 +36,7 @@ export const isRead = (action: Action): boolean =>
   'route' in action ? action.route.method === 'GET' : action.kind === 'list' || action.kind === 'home';
 
 /** Returns the level that a request asks for, such as "QUORUM, ONE". A team's own route uses its default. */
-export function levelOf(action: Action, { readLevel, writeLevel, fallback }: DeviceProfile): string {
+export function levelOf(action: Action, { readLevel, writeLevel, fallback }: Sender): string {
   if ('route' in action) return 'default';
   if (!isRead(action)) return writeLevel;
   return fallback === null ? readLevel : `${readLevel}, ${fallback}`;
@@ -29,8 +49,8 @@ export interface RequestTokens {
   readonly tracePrefix: string | undefined;
 }
 
-export function requestOf(action: Action, profile: DeviceProfile, { session, retry, tracePrefix }: RequestTokens): HttpRequest {
-  const { user, name } = profile;
+export function requestOf(action: Action, sender: Sender, { session, retry, tracePrefix }: RequestTokens): HttpRequest {
+  const { user, name } = sender;
   const headers: Record<string, string> = {};
   if (retry !== null) headers['retry-token'] = retry;
   if (tracePrefix !== undefined) headers['traceparent'] = `00-${tracePrefix}${randomHex()}-${randomHex()}-00`;
@@ -39,7 +59,7 @@ export function requestOf(action: Action, profile: DeviceProfile, { session, ret
     const filled = (template: string): string => filledIn(template, user, action.film);
     return { method, path: filled(path), headers, ...(body !== undefined && { body: filled(body) }) };
   }
-  headers['consistency'] = levelOf(action, profile).toLowerCase();
+  headers['consistency'] = levelOf(action, sender).toLowerCase();
   if (session !== null) headers['session-token'] = session;
   const list = `/v1/users/${user}/favorites`;
   switch (action.kind) {
@@ -64,3 +84,12 @@ export const isExpectedError = (action: Action, status: number | null, code: str
 
 export const isDegraded = (action: Action, body: string): boolean =>
   'route' in action ? isDegradedResponse(action.route, body) : action.kind === 'home' && /"degraded":\[[^\]]/.test(body);
+
+/** Replaces the placeholders. Ids need no escaping, either in a URL or in JSON. */
+const filledIn = (template: string, user: string, film: string): string =>
+  template.replaceAll(/\{(user|film)\}/g, (_, name) => (name === 'user' ? user : film));
+
+const DEGRADED = /"degraded":\s*(true|\[\s*[^\s\]])/;
+
+export const isDegradedResponse = ({ degradedIf }: OwnRoute, body: string): boolean =>
+  degradedIf === undefined ? DEGRADED.test(body) : body.includes(degradedIf);

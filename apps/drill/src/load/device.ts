@@ -24,7 +24,7 @@ import {
 } from '@app/client/core';
 import type { HistoryRecorder, Level, Operation } from '@app/history';
 import type { Clock } from '@app/time';
-import { type Action, isDegraded, isExpectedError, isRead, levelOf, requestOf } from './action.js';
+import { type Action, isDegraded, isExpectedError, isRead, levelOf, requestOf, type Sender } from './action.js';
 import { type Attempt, type ClaimedAnswer, type DeviceKind, type Sample, TRAIL_FROM_MS } from './sample.js';
 
 export interface PatiencePolicy {
@@ -51,13 +51,8 @@ export interface DeviceEnvironment {
   readonly onClaim: (answer: ClaimedAnswer) => void;
 }
 
-export interface DeviceProfile {
-  readonly name: string;
-  readonly user: string;
+export interface DeviceProfile extends Sender {
   readonly kind: DeviceKind;
-  readonly readLevel: Level;
-  readonly writeLevel: Level;
-  readonly fallback: Level | null;
   readonly keepsToken: boolean;
   /** Index of the device's gateway. A roaming device starts there. */
   readonly home: number;

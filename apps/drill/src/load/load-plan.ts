@@ -1,8 +1,8 @@
 /** The load of a run. The same plan and seed produce the same requests at the same times, regardless of the responses. */
+import type { OwnRoutes } from './action.js';
 import type { ArrivalPlan } from './arrivals.js';
 import type { PatiencePolicy } from './device.js';
 import type { Gateways } from './node-http.js';
-import type { OwnRoutes } from './own-routes.js';
 
 export interface Mix {
   /** Relative weights of the operations. A weight of 0 disables the operation. */

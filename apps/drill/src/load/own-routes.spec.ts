@@ -5,8 +5,9 @@ import { afterAll, expect, it } from 'vitest';
 import { readGoals } from '../judge/goals-file.js';
 import { routeFigures } from '../judge/route-figures.js';
 import { judgeGoals } from '../judge/slo.js';
+import { isDegradedResponse } from './action.js';
 import { DEFAULT_MIX } from './load-plan.js';
-import { isDegradedResponse, routesOf } from './own-routes.js';
+import { routesOf } from './own-routes.js';
 import type { Sample } from './sample.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-routes-'));

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { CommandError } from '@app/terminal';
 import { parseJsonFile, readUserFile } from '../json-file.js';
 import { suggestion } from '../suggestion.js';
+import type { OwnRoutes } from './action.js';
 import { DEFAULT_MIX, type Mix } from './load-plan.js';
 
 const BODY_MAX_CHARACTERS = 64 * 1_024;
@@ -32,9 +33,7 @@ const Route = z
       .transform((body) => JSON.stringify(body))
       .refine((body) => body.length <= BODY_MAX_CHARACTERS, { error: `is longer than ${BODY_MAX_CHARACTERS} characters` })
       .optional(),
-    /** Statuses that count as a success, besides 2xx. */
     okStatuses: z.array(z.int().min(300).max(499)).default([]),
-    /** Text that marks a degraded response, if the route has no field `degraded`. */
     degradedIf: z.string().min(1).optional(),
   })
   .refine(({ method, body }) => method !== 'GET' || body === undefined, { path: ['body'], error: 'a GET has no body' })
@@ -42,8 +41,6 @@ const Route = z
     path: ['path'],
     error: 'changes the favorites that the drill checks: use add, remove or move in --mix',
   });
-export type OwnRoute = z.output<typeof Route>;
-export type OwnRoutes = Readonly<Record<string, OwnRoute>>;
 
 const RoutesFile = z.strictObject({ routes: z.record(z.string(), Route) }).superRefine(({ routes }, context) => {
   for (const name of Object.keys(routes)) {
@@ -72,12 +69,3 @@ export function routesOf({ routes: file, mix }: { readonly routes?: string; read
     );
   return Object.fromEntries(included);
 }
-
-/** Replaces the placeholders. Ids need no escaping, either in a URL or in JSON. */
-export const filledIn = (template: string, user: string, film: string): string =>
-  template.replaceAll(/\{(user|film)\}/g, (_, name) => (name === 'user' ? user : film));
-
-const DEGRADED = /"degraded":\s*(true|\[\s*[^\s\]])/;
-
-export const isDegradedResponse = ({ degradedIf }: OwnRoute, body: string): boolean =>
-  degradedIf === undefined ? DEGRADED.test(body) : body.includes(degradedIf);

@@ -58,8 +58,9 @@ function scene() {
         ),
       ),
     );
+  const { faults } = registry;
   const inject = (fault: Partial<ServiceFault>) =>
-    registry.faults.add({ service: 'similar', share: 1, fail: false, requests: { tracePrefix: DRILL }, ...fault });
+    faults.add({ service: 'similar', share: 1, fail: false, requests: { tracePrefix: DRILL }, ...fault });
   const circuits = (): string[] => registry.statistics().circuits.map(({ state }) => state);
   return { clock, registry, similar, page, contextOf, outcomes, ask, inject, circuits };
 }
