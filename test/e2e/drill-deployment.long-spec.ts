@@ -192,7 +192,7 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
     expect(report.answers.service).toBe('bad');
     expect(report.violations).toEqual([]);
     expect(report.failures.map(({ who }) => who)).toContain('clients of a');
-    expect(report.bands[0]!.toS).toBeLessThan(300);
+    expect(Math.max(report.bands[0]!.toS, report.script.durationS)).toBeLessThan(300);
     await healthy();
     await expectOnlyRealData();
   });

@@ -10,8 +10,9 @@ import { tracePrefixFor } from './faults/service-fault.js';
 import { startGenerator } from './generator-process.js';
 import { divergentLists } from './judge/divergence.js';
 import type { Evidence } from './judge/evidence.js';
+import { WINDOW_MS } from './judge/windows.js';
 import { liveView } from './live-view.js';
-import type { ListsByGateway } from './load/generator-calls.js';
+import type { ListsByGateway, RunRecord } from './load/generator-calls.js';
 import type { LoadPlan } from './load/load-plan.js';
 import { machineClock as clock } from './load/machine-clock.js';
 import { allUsers } from './load/population.js';
@@ -90,7 +91,7 @@ export async function runDrill(
       run,
       history: await generator.history(),
       spans,
-      ...(limit.signal.aborted && { stopReason: String(limit.signal.reason) }),
+      ...(limit.signal.aborted && { stopReason: String(limit.signal.reason), ...shortened(script, plan, run) }),
       ...(notCompared !== null && { notCompared }),
       absences: injector.absences,
       readBack,
@@ -107,6 +108,13 @@ export async function runDrill(
     await injecting?.catch(() => {});
     generator.end();
   }
+}
+
+/** Ends a stopped run with its last request, so that the time without load does not look like an outage. */
+function shortened(script: DrillScript, plan: LoadPlan, { samples, startMs }: RunRecord): Pick<Evidence, 'script' | 'plan'> {
+  const lastMs = samples.reduce((ms, { dueMs }) => Math.max(ms, dueMs - startMs), 0);
+  const durationMs = Math.min(plan.durationMs, WINDOW_MS * Math.ceil(lastMs / WINDOW_MS));
+  return { script: { ...script, durationS: durationMs / 1_000 }, plan: { ...plan, durationMs } };
 }
 
 /**

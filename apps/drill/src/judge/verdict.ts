@@ -228,7 +228,7 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
     faults.push(`${unread.length} responses have an invalid Consistency-Achieved header: ${unread[0]!.achieved}`);
   const loadedUntilMs = run.startMs + plan.durationMs;
   for (const { what, healMs } of evidence.spans)
-    if (healMs > loadedUntilMs + TIMERS_APART_MS)
+    if (evidence.stopReason === undefined && healMs > loadedUntilMs + TIMERS_APART_MS)
       faults.push(`${what}: the load ended before the fault did; use a longer --duration, or durationS in a script`);
   for (const { fault, what, inForceMs, healMs, callsHit } of evidence.spans) {
     if (callsHit === 0) faults.push(`${what}: the fault hit no call; add a route that uses the service to --mix`);
