@@ -20,7 +20,7 @@ const withBackupOptions = (command: Command, every: string) =>
       )
       .option('--every <duration>', `${every}; at least 5s`, readInterval)
       .addOption(keyFileOption())
-      .option('--mb-per-second <n>', 'rate limit for reading from the store nodes', readRate, MB_PER_SECOND),
+      .option('--mb-per-second <n>', 'rate limit for copying and verifying files', readRate, MB_PER_SECOND),
   );
 
 export const backup = (context: Context) =>

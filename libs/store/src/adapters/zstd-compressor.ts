@@ -17,6 +17,7 @@ export const zstdCompressor: Compressor = {
     try {
       const expanded = zstdDecompressSync(bytes, {
         maxOutputLength: byteCount,
+        chunkSize: Math.max(byteCount + 1, constants.Z_MIN_CHUNK), // one buffer, so that nothing is concatenated
         params: { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX },
       });
       return expanded.length === byteCount ? expanded : null;
