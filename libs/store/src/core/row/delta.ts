@@ -44,10 +44,10 @@ export type LiveDelta = CellDelta | PlaceDelta;
 export const isCell = (delta: Delta): delta is CellDelta => delta.version?.facet === 'cell';
 export const isPlace = (delta: Delta): delta is PlaceDelta => delta.version?.facet === 'place';
 
-const DELTA_FORMAT = 1;
+export const DELTA_FORMAT = 1;
 const REMOVAL = 0;
-const CELL = 1;
-const PLACE = 2;
+export const CELL = 1;
+export const PLACE = 2;
 
 /**
  * A delta that keeps the bytes from which it was decoded. The encoding is canonical, so these bytes can be reused instead of

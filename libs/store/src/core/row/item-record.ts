@@ -13,10 +13,10 @@ import { isLastPosition, lastPosition } from './position.js';
 
 const ITEM_FORMAT = 2;
 const WHOLE_DELTAS = 1;
-const IS_PLACE = 1;
-const HAS_SUPERSEDED = 2;
-const IS_PUT_LAST = 4;
-const ALL_FLAGS = 7;
+export const IS_PLACE = 1;
+export const HAS_SUPERSEDED = 2;
+export const IS_PUT_LAST = 4;
+export const ALL_FLAGS = 7;
 
 export function encodeItem(versions: readonly LiveDelta[]): Uint8Array {
   const writer = new ByteWriter();

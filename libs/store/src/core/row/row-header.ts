@@ -12,6 +12,7 @@ import { sipHash128 } from '../codec/sip-hash.js';
 import { assert } from '@app/contracts';
 import { NOTHING_KNOWN, type RowKnowledge } from './causal-map.js';
 import { encodeDelta, type LiveDelta } from './delta.js';
+import { hashInlineItems } from './inline-hash.js';
 
 export interface RowHeader extends RowKnowledge {
   /** XOR of the hashes of all live versions, 16 bytes. */
@@ -50,6 +51,11 @@ export class RowHasher {
     writer.string(table);
     writer.string(row);
     return sipHash128(this.key, encodeDelta(version, writer));
+  }
+
+  /** Hashes and counts the items of a single-record row (`InlineItems.bytes`). May throw STORE_RECORD_CORRUPT. */
+  hashItems(table: string, row: string, items: Uint8Array): Pick<RowHeader, 'versionsHash' | 'itemCount'> {
+    return hashInlineItems(this.key, table, row, items);
   }
 
   /** Returns the hash of one record, to be combined with the hashes of other records. */

@@ -4,8 +4,7 @@
  */
 import type { RowKey } from '@app/contracts';
 import { ByteReader } from '../../core/codec/byte-reader.js';
-import { isCell } from '../../core/row/delta.js';
-import { decodeHeader, HASH_BYTES, seekItems, xorInto, type RowHasher } from '../../core/row/row-header.js';
+import { decodeHeader, HASH_BYTES, seekItems, type RowHasher } from '../../core/row/row-header.js';
 import { inlineOf, unlessCorrupt } from '../rows/row-records.js';
 import { isEmpty } from '../rows/row-store.js';
 
@@ -14,14 +13,9 @@ export function rehashed({ table, row }: RowKey, record: Uint8Array, hasher: Row
   return unlessCorrupt(() => {
     const header = decodeHeader(record);
     if (!header.isInline || header.isDamaged || isEmpty(header)) return null;
+    const { versionsHash, itemCount } = hasher.hashItems(table, row, inlineOf(record)!.bytes);
     const copy = Buffer.from(record);
-    const at = hashOffset(record)!;
-    const hash = copy.subarray(at, at + HASH_BYTES).fill(0);
-    let itemCount = 0;
-    for (const versions of inlineOf(record)!.all().values()) {
-      for (const version of versions) xorInto(hash, hasher.hashVersion(table, row, version));
-      if (versions.some(isCell)) itemCount++;
-    }
+    copy.set(versionsHash, hashOffset(record)!);
     return itemCount === header.itemCount ? copy : null;
   }, null);
 }
