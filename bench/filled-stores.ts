@@ -1,6 +1,5 @@
-/** Fills data directories directly with fill-store.ts, using one process per core. */
+/** Fills data directories directly with fill-store.ts, using one process per node. */
 import { execFile } from 'node:child_process';
-import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
@@ -8,7 +7,6 @@ import { ringMembersOf } from '../libs/local-cluster/src/plan/cluster-plan.js';
 import type { Bench } from './bench.js';
 import { endWithBench } from './end-with-bench.js';
 import type { StoreFilled, StoreFilling } from './fill-store.js';
-import { inParallel } from './load.js';
 import type { TriptychServer } from './targets.js';
 
 export async function fillStore({ programs, log }: Pick<Bench, 'programs' | 'log'>, filling: StoreFilling): Promise<number> {
@@ -33,14 +31,11 @@ export async function fillCluster(
   const ring = { members: ringMembersOf(plan), replicationFactor: plan.replicationFactor };
   const stores = plan.processes.filter(({ role }) => role === 'store');
   await cluster.stop('store');
-  await inParallel(
-    availableParallelism(),
-    (index) => index < stores.length,
-    async (index) => {
-      const { name, dataDirectory } = stores[index]!;
+  await Promise.all(
+    stores.map(async ({ name, dataDirectory }) => {
       const favorites = await fillStore(bench, { directory: dataDirectory!, clusterId, nodeId: name, users, films, lists, ring });
       bench.log(`${server}: ${name} holds ${favorites} favorites`);
-    },
+    }),
   );
   await cluster.start('store');
 }
