@@ -14,7 +14,7 @@ import { whyNoCounters } from '../../bench/system-counters.js';
 const RUN_MAX_MS = 300_000;
 const program = path.resolve(import.meta.dirname, '../../dist/apps/bench/run.js');
 
-/** All parts except `release`, which bench-release.long-spec.ts runs. */
+/** The parts that run here. `release` and `large-node` have test files of their own. */
 const PARTS = 'load,half-peak,catch-up,start,disk,users,batch,tls,noisy-user,backup,cassandra';
 
 const withoutRedis = (skipped: readonly string[]): boolean => skipped.some((line) => line.startsWith('Redis'));

@@ -47,6 +47,7 @@ const COVERED = {
   'test/e2e/tls.long-spec.ts': [...CLUSTER, 'libs/certificates/', 'libs/cluster-admin/src/rotation/'],
   'test/e2e/install.long-spec.ts': PACKAGE,
   'test/deploy/container.long-spec.ts': [...PACKAGE, 'deploy/Containerfile', 'libs/environment/'],
+  'test/e2e/bench-large-node.long-spec.ts': ['bench/'],
   'test/e2e/bench-release.long-spec.ts': ['bench/'],
 };
 
