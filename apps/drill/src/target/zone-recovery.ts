@@ -1,7 +1,12 @@
-import { surveyCluster, survivalVerdict } from '@app/cluster-admin';
-import { zoneIn } from '../load/node-http.js';
+import { type ClusterConnection, type ProcessRecord, surveyCluster, survivalVerdict } from '@app/cluster-admin';
+import { type Access, zoneIn } from '../load/node-http.js';
 import { type Entrance, requestOnce } from './entrance.js';
-import type { TestedCluster } from './tested-cluster.js';
+
+interface Watched extends Entrance {
+  readonly access: Access;
+  readonly cluster: ClusterConnection | null;
+  readonly processes: readonly ProcessRecord[];
+}
 
 const READY = { method: 'GET', path: '/health/ready', headers: {} } as const;
 const PROBE_TIMEOUT_MS = 2_000;
@@ -11,15 +16,7 @@ const PROBE_TIMEOUT_MS = 2_000;
  * cluster can be asked, none of its processes has a problem that it did not have before the drill.
  */
 export async function isZoneBack(
-  {
-    zones,
-    gateways,
-    isBalanced,
-    unusedZones,
-    access,
-    cluster,
-    processes,
-  }: Entrance & Pick<TestedCluster, 'access' | 'cluster' | 'processes'>,
+  { zones, gateways, isBalanced, unusedZones, access, cluster, processes }: Watched,
   zone: string,
 ): Promise<boolean> {
   const urls = gateways[zones.indexOf(zone)] ?? [];
