@@ -3,5 +3,5 @@ import { expect, it } from 'vitest';
 import { ERASURES, simulate } from '../simulation/simulation.js';
 
 it('no seed with erasures has a violation', { timeout: 30 * 60_000 }, () => {
-  for (let seed = 1; seed <= 12; seed++) expect(simulate(seed, ERASURES).violations, `seed ${seed}`).toEqual([]);
+  for (let seed = 1; seed <= 20; seed++) expect(simulate(seed, ERASURES).violations, `seed ${seed}`).toEqual([]);
 });
