@@ -43,9 +43,9 @@ function expectRebuilt(cluster: TestCluster, like = 'b1', users = USERS): void {
   expect(users.filter((user) => cluster.digestAt('a1', user) !== cluster.digestAt(like, user))).toEqual([]);
 }
 
-/** Changes the replies of both sources until they restart. */
+/** Changes the replies of all running nodes until they restart. */
 function editReplies(cluster: TestCluster, edit: (reply: PeerReply) => PeerReply): void {
-  for (const name of SOURCES) {
+  for (const name of cluster.nodes.filter((node) => cluster.isUp(node))) {
     const node = cluster.node(name);
     const answer = node.peer.bind(node);
     node.peer = (...request) => answer(...request).pipe(map(edit));
@@ -190,15 +190,18 @@ describe('[W14] a stream that is cut short', () => {
   });
 
   it('does not count a source as a voter if it has lost its vote since it sent its hashes', () => {
-    const cluster = filled({ zones: ['a', 'b', 'c', 'd', 'e'], replicationFactor: 5 });
-    cluster.shutDown('e1');
+    const cluster = filled({ zones: ['a', 'b', 'c', 'd', 'e'], replicationFactor: 5 }, []);
+    cluster.isolate('a1');
+    cluster.add(ANN, 'x', { via: 'b1' });
+    cluster.advance(3_000);
+    cluster.heal();
+    cluster.shutDown('e1'); // all three remaining sources are needed
     editReplies(cluster, (reply) => (reply.kind === 'page' ? { ...reply, vote: false } : reply));
-    cluster.network.onDelivery = ({ kind, to }) => !(kind === 'stream' && (to === 'd1' || cluster.clock.monotonicMs() < from));
-    const from = cluster.clock.monotonicMs() + LONGEST_WRITE_MS + 3_000;
-    wipe(cluster);
-    cluster.clock.runUntil(() => syncOf(cluster).rowsStreamed === USERS.length, 60_000);
+    cluster.advance(3_000);
+    cluster.node('a1').syncSlots([slotOf(tokenOf('favorites', ANN))], 'regained');
     cluster.advance(500);
-    expect(syncOf(cluster)).toMatchObject({ rowsStreamed: USERS.length, waitingSlots: expect.toSatisfy((n) => n >= 256) });
+    expect(syncOf(cluster)).toMatchObject({ rowsStreamed: 1, waitingSlots: 1, failures: 1 });
+    expectRebuilt(cluster, 'b1', [ANN]);
   });
 });
 

@@ -103,6 +103,7 @@ describe('[W4] a replica that may lack what it acknowledged', () => {
     for (let i = 0; i < 20; i++) cluster.add('ann', `film-${i}`, { via: 'a1' });
     cluster.advance(2_000);
     cluster.loseDisk('a1');
+    cluster.network.hold = ({ kind }) => kind === 'slots'; // a1 stays empty
     cluster.start('a1');
     cluster.advance(LONGEST_WRITE_MS - 1_000);
     expect(waiting(cluster, 'a1')).toBe(4096);
