@@ -3,7 +3,7 @@
  * access control, and the shipped recipe drops their packets over ssh.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { systemClock } from '@app/time';
@@ -49,7 +49,6 @@ const environmentWith = (project: string): NodeJS.ProcessEnv => ({
   ...installed.environment,
   XDG_CONFIG_HOME: undefined,
   PATH: `${project}/node_modules/.bin:${installed.environment['PATH']}`,
-  TRIPTYCH_SERVICE_FAULTS: 'on',
   TRIPTYCH_WARM_UP: 'off',
   TRIPTYCH_DRAIN_MS: '100',
 });
@@ -132,6 +131,7 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
       if (zone === 'a')
         await triptych(host, 'init', ...place, '--auth-issuer', ISSUER, '--auth-audience', AUDIENCE, '--auth-keys', keys);
       else await triptych(host, 'join', await triptych(hosts[0]!, 'invite', '--data', 'data'), ...place);
+      if (zone === 'a') appendFileSync(path.join(host.directory, 'data/triptych.env'), 'TRIPTYCH_SERVICE_FAULTS=on\n');
       hosts.push(host);
       serve(host);
     }
@@ -220,6 +220,25 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
     await expect.poll(favoritesCount, POLL).toBe(REAL.length + 1);
     expect(await startDrill(['--clean', prefix, ...CONTEXT, '--users', '12']).ended).toMatchObject({ code: 0 });
     await expectOnlyRealData();
+  });
+
+  it('makes a service fail, but only on gateways that allow it', async () => {
+    const failRowsIn = (target: string) => {
+      const steps = [{ atS: 1, forS: 4, fault: { kind: 'service', service: 'rows', fail: true, target } }];
+      const script = fileOnLaptop('rows.json', { name: 'rows', warmUpS: 0, durationS: 5, steps });
+      const flags = ['--mix', 'list=1,add=1,home=4', '--max-error-rate', 'off', '--json'];
+      return startDrill([...CONTEXT, '--script', script, ...LOAD, ...flags]).ended;
+    };
+    const denied = /steps\.0: \S+ does not accept the service fault: .*TRIPTYCH_SERVICE_FAULTS=on/;
+    expect(await failRowsIn('c')).toMatchObject({ code: 2, output: expect.stringMatching(denied) });
+
+    // A slow machine can miss a goal.
+    const { code, stdout, output } = await failRowsIn('a');
+    expect([0, 1, 3], output).toContain(code);
+    expect(output).not.toContain('the fault hit no call');
+    const { figures, violations } = JSON.parse(stdout) as DrillReport;
+    expect([violations, figures['undo.failures']]).toEqual([[], 0]);
+    expect(figures['home.degraded']).toBeGreaterThan(0);
   });
 
   it('says what to change if it cannot start', async () => {
