@@ -268,6 +268,24 @@ describe('a drill is not measured', () => {
       'no list was read back',
     ]);
   });
+  it('when a service fault hit no call, or a command left no time for its fault', () => {
+    const service = span(
+      { kind: 'service', service: 's', target: 'gateway', share: 1, fail: true, users: 'drill' },
+      10_000,
+      14_000,
+      [],
+    );
+    const gaps = (spans: MadeUp['spans'] = []) => {
+      const made = evidence({ spans });
+      const steps = spans.map(({ fault }) => ({ atS: 10, forS: 4, fault }));
+      return judge({ ...made, script: { ...made.script, steps } }).faultsOfTheDrill.join();
+    };
+    expect(gaps([{ ...service, callsHit: 0 }])).toMatch(/the fault hit no call/);
+    expect(gaps([{ ...service, callsHit: 1 }])).toBe('');
+    const exec = span({ kind: 'exec', run: ['true'], undo: ['true'], timeoutS: 30, recoverS: 0 }, 10_000, 14_000, []);
+    expect(gaps([{ ...exec, inForceMs: at(13_900) }])).toMatch(/the fault started too late/);
+    expect(gaps([{ ...exec, inForceMs: at(12_000) }])).toBe('');
+  });
   it('when answers lack session tokens or a valid Consistency-Achieved, so that their rules cannot be checked', () => {
     const history = evidence().history.map((operation) => ({ ...operation, keptToken: false }));
     expect(judge({ ...evidence(), history }).faultsOfTheDrill).toEqual([
