@@ -49,8 +49,9 @@ export function sipHashWords(key: Uint8Array, bytes: Uint8Array, target: Uint32A
     v3l ^= ml;
     v3h ^= mh;
     for (let round = 0; round < rounds; round++) {
+      // 64-bit addition. The carry comes from the top bits, because a comparison would be a branch that is often mispredicted.
       let sum = (v0l + v1l) | 0;
-      v0h = (v0h + v1h + carryOf(v0l, v1l, sum)) | 0;
+      v0h = (v0h + v1h + (((v0l & v1l) | ((v0l | v1l) & ~sum)) >>> 31)) | 0;
       v0l = sum;
       let turned = (v1l << 13) | (v1h >>> 19);
       v1h = ((v1h << 13) | (v1l >>> 19)) ^ v0h;
@@ -60,21 +61,21 @@ export function sipHashWords(key: Uint8Array, bytes: Uint8Array, target: Uint32A
       v0h = turned;
 
       sum = (v2l + v3l) | 0;
-      v2h = (v2h + v3h + carryOf(v2l, v3l, sum)) | 0;
+      v2h = (v2h + v3h + (((v2l & v3l) | ((v2l | v3l) & ~sum)) >>> 31)) | 0;
       v2l = sum;
       turned = (v3l << 16) | (v3h >>> 16);
       v3h = ((v3h << 16) | (v3l >>> 16)) ^ v2h;
       v3l = turned ^ v2l;
 
       sum = (v0l + v3l) | 0;
-      v0h = (v0h + v3h + carryOf(v0l, v3l, sum)) | 0;
+      v0h = (v0h + v3h + (((v0l & v3l) | ((v0l | v3l) & ~sum)) >>> 31)) | 0;
       v0l = sum;
       turned = (v3l << 21) | (v3h >>> 11);
       v3h = ((v3h << 21) | (v3l >>> 11)) ^ v0h;
       v3l = turned ^ v0l;
 
       sum = (v2l + v1l) | 0;
-      v2h = (v2h + v1h + carryOf(v2l, v1l, sum)) | 0;
+      v2h = (v2h + v1h + (((v2l & v1l) | ((v2l | v1l) & ~sum)) >>> 31)) | 0;
       v2l = sum;
       turned = (v1l << 17) | (v1h >>> 15);
       v1h = ((v1h << 17) | (v1l >>> 15)) ^ v2h;
@@ -94,9 +95,6 @@ export function sipHashWords(key: Uint8Array, bytes: Uint8Array, target: Uint32A
   target[2] = v0l ^ v1l ^ v2l ^ v3l;
   target[3] = v0h ^ v1h ^ v2h ^ v3h;
 }
-
-/** Returns the carry of a 32-bit addition. A comparison would compile to a branch that is mispredicted half of the time. */
-const carryOf = (a: number, b: number, sum: number): number => ((a & b) | ((a | b) & ~sum)) >>> 31;
 
 const scratch = new Uint32Array(4);
 const view = new DataView(new ArrayBuffer(8));

@@ -65,6 +65,7 @@ export function basesOfPlace({ held, pending, read }: ItemKnowledge): Dot[] {
 }
 
 function dotsOf(versions: readonly LiveDelta[], others: readonly Dot[], read: RowKnowledge): Dot[] {
+  if (versions.length === 0 && others.length === 0) return [];
   const indirect = [...others, ...versions.flatMap(({ supersedes }) => supersedes)];
   return withAll(
     versions.map(({ dot }) => dot),

@@ -25,7 +25,7 @@ import {
   type ShownItem,
   type SiblingRule,
 } from '../../core/row/causal-map.js';
-import type { Delta, LiveDelta } from '../../core/row/delta.js';
+import { type Delta, isCell, type LiveDelta } from '../../core/row/delta.js';
 import { INLINE_ROW_BYTES, InlineItems, type RowItems } from '../../core/row/inline-items.js';
 import type { LeafRow } from '../../core/merkle/leaf-rows.js';
 import { firstTokenOf, LEAF_COUNT, leafOf } from '../../core/merkle/merkle-tree.js';
@@ -287,7 +287,9 @@ export class RowStore {
       items.set(delta.item, effect.versions);
       applied.push(delta);
     }
-    const onDurable = (): void => this.#recent.add(rowId(key), applied);
+    // An import creates rows far faster than devices change them, and would evict the deltas of the devices from the cache.
+    const isNewList = applied.length > 1 && isEmpty(header) && applied.every(isCell);
+    const onDurable = isNewList ? undefined : (): void => this.#recent.add(rowId(key), applied);
     this.#writeChange(key, draft, { knowledge, held: latest, items, isDamaged: header.isDamaged, onDurable }, settle);
   }
 
