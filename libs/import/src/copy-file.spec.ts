@@ -116,8 +116,8 @@ describe('a copy from a file', () => {
     const { target, run } = await open(users(3_000));
     const addAll = target.addAll.bind(target);
     let calls = 0;
-    target.addAll = (request, context) => (++calls <= 4 ? addAll(request, context) : UNAVAILABLE$);
-    expect(await run()).toMatchObject({ lists: 3_000, copied: 4, left: 2_996, failedParts: [] });
+    target.addAll = (request, context) => (++calls <= 8 ? addAll(request, context) : UNAVAILABLE$);
+    expect(await run()).toMatchObject({ lists: 3_000, copied: 8, left: 2_992, failedParts: [] });
   });
 
   it('keeps few lists in flight while the store is slow, and stops when unsubscribed', async () => {
@@ -126,7 +126,7 @@ describe('a copy from a file', () => {
     target.addAll = (request) => defer(() => (inFlight.add(request), NEVER)).pipe(finalize(() => inFlight.delete(request)));
     const copying = rounds().subscribe();
     await new Promise(setImmediate);
-    expect(inFlight.size).toBe(4);
+    expect(inFlight.size).toBe(8);
     copying.unsubscribe();
     expect(inFlight.size).toBe(0);
   });

@@ -29,7 +29,7 @@ export interface FileCopyPorts extends Pick<CopyPorts, 'target' | 'context' | 't
 /** One group alone would leave the store idle while the group's last lists finish. Each group is held in memory. */
 const GROUPS_AT_ONCE = 2;
 /** The lists in flight are all that a device's request can find queued ahead of it at a node, so they are kept few. */
-const LISTS_PER_WORKER = 4;
+const LISTS_PER_WORKER = 8;
 
 /** Each subscription is one round over the file's groups. A later round copies only the lists that earlier rounds have left. */
 export function copyFile(source: FileSource, ports: FileCopyPorts): Observable<CopyRound> {

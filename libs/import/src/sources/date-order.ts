@@ -17,10 +17,13 @@ const MONTH_BETWEEN = /(?<!\d)\d\d([-/])\p{L}{3,}\1\d\d(?!\d)/u;
 /** Matches dates even if they cannot be parsed, for example because they include a time zone name. */
 const DATE_SHAPE =
   /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d|^\p{L}{3},? [\p{L}\d ]{5,12} \d\d:\d\d:\d\d |^\d\d-\p{L}{3}-\d{2,4} \d|^\/Date\(\d/u;
+/** The usual date of an export, on a day that every month has. `Date.parse` reads it correctly, and much faster than `dateOf`. */
+const PLAIN_UTC = /^[12]\d{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{3})?Z$/;
 const DAY_MS = 86_400_000;
 
 /** Returns whether the date's first number could be the day, the month or the year, as in 04/03/24 and 24-Jan-05. */
-export const dependsOnOrder = (text: string): boolean => THREE_NUMBERS.test(text) || MONTH_BETWEEN.test(text);
+export const dependsOnOrder = (text: string): boolean =>
+  !PLAIN_UTC.test(text) && (THREE_NUMBERS.test(text) || MONTH_BETWEEN.test(text));
 /** Dates with dots have the day first unless the user specifies otherwise. */
 export const isDotted = (text: string): boolean => THREE_NUMBERS.exec(text)?.[1] === '.';
 
@@ -40,6 +43,7 @@ export const ordersOf = (text: string, nowMs: number): DayOrder[] =>
  * @throws SourceError if the text is not a date, or is ambiguous
  */
 export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: OrderOptions, nowMs: number): WrittenDate {
+  if (PLAIN_UTC.test(text)) return { ms: Date.parse(text), hasZone: true };
   const rejected = (cause: string): SourceError => new SourceError(`the date ${quoted(text)} ${cause}`);
   const unknown = (): SourceError => rejected('is not recognized: expected a date such as 2024-12-31T23:59:59Z');
   if (dates !== undefined || !dependsOnOrder(text)) {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { readDate } from './date-order.js';
 import { dateOf, type DayOrder } from './date-text.js';
 import { TimeZone } from './time-zone.js';
 
@@ -72,4 +73,21 @@ it('a time zone has its summer and winter time', () => {
     '2024-10-27T00:30',
     '2024-10-27T02:00',
   ]);
+});
+
+it('the shortcut for UTC times accepts the same dates as the parser, with the same results', () => {
+  const read = (text: string): unknown => {
+    try {
+      return readDate(text, {}, 0);
+    } catch {
+      return null;
+    }
+  };
+  for (const year of ['0999', '1970', '2023', '2024'])
+    for (const month of ['00', '02', '04', '12', '13'])
+      for (const day of ['00', '01', '28', '29', '30', '31', '32'])
+        for (const time of ['00:00:00', '23:59:59.999', '24:00:00', '12:60:00', '12:00:60']) {
+          const text = `${year}-${month}-${day}T${time}Z`;
+          expect(read(text), text).toEqual(dateOf(text, 'day-first'));
+        }
 });

@@ -41,7 +41,7 @@ export interface FileSource {
   readonly reading: readonly string[];
   /** The lists are divided into groups that fit in memory. */
   readonly groupCount: number;
-  /** Reads a group's lists, in the same order on every call. */
+  /** Reads a group's lists, sorted by user. */
   listsIn(group: number): FileList[];
   /** Frees the temporary disk space. */
   close(): void;

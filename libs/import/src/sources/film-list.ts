@@ -45,12 +45,21 @@ export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedM
   return films.map(({ film, atMs, value }, at) => ({
     item: film,
     position: String(at).padStart(5, '0'),
-    value:
-      kind === null
-        ? encodeAddedFrom({ zone: null, device: value as string | null }, genreOf?.(film) ?? null)
-        : encodeMark(kind, value as number),
+    value: kind === null ? addedFrom(value as string | null, genreOf?.(film) ?? null) : encodeMark(kind, value as number),
     writtenAtMs: atMs ?? undatedMs,
   }));
+}
+
+const VALUES_CACHED = 1_000;
+/** Encoded values by device and then by genre. Most sources have few devices. */
+const values = new Map<string | null, Map<string | null, Uint8Array>>();
+
+function addedFrom(device: string | null, genre: string | null): Uint8Array {
+  if (values.size > VALUES_CACHED) values.clear();
+  const byGenre = values.get(device) ?? new Map<string | null, Uint8Array>();
+  let value = byGenre.get(genre);
+  if (value === undefined) values.set(device, byGenre.set(genre, (value = encodeAddedFrom({ zone: null, device }, genre))));
+  return value;
 }
 
 /** Combines `filmsOf` and `itemsOf`. Also throws a SourceError if a film has no date and there is no `undatedMs`. */

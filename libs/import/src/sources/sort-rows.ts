@@ -23,6 +23,12 @@ const MEANINGS: Readonly<Record<DayOrder, string>> = {
   'year-first': '24/01/02 means 2 January 2024',
 };
 
+/**
+ * Numbered users whose ids differ only in the last digit share a group. They are then written together, and their lists are
+ * neighbours in a node's table, so the node rewrites fewer pages.
+ */
+const stemOf = (user: string): string => (user.at(-1)! <= '9' && user.at(-1)! >= '0' ? user.slice(0, -1) : user);
+
 type Named = { readonly name: string };
 
 /** @throws SourceError that lists the first few errors */
@@ -34,7 +40,8 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
       for (const row of batch) {
         if (parser.observe(row)) await parser.learnDates(row);
         const record = errors.collect(() => parser.recordOf(row));
-        if (record !== undefined) within(file, row.line, () => scratch.add(groupOf(record.user, scratch.groupCount), record));
+        if (record !== undefined)
+          within(file, row.line, () => scratch.add(groupOf(stemOf(record.user), scratch.groupCount), record));
       }
     }
   } catch (error) {

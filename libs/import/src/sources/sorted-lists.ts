@@ -61,10 +61,8 @@ export class SortedLists implements FileSource {
   listsIn(group: number): FileList[] {
     const filmsIn = (records: FilmRecord[]): FilmRecord[] =>
       this.#withRepeats.has(group) ? this.#filmsOf(records) : inOrder(records, this.options, this.#place);
-    return Array.from(this.#recordsIn(group), ([row, records]) => ({
-      row,
-      items: () => itemsOf(filmsIn(records), this.options),
-    }));
+    const lists = [...this.#recordsIn(group)].sort(([a], [b]) => (a < b ? -1 : 1));
+    return lists.map(([row, records]) => ({ row, items: () => itemsOf(filmsIn(records), this.options) }));
   }
 
   close(): void {
