@@ -9,7 +9,11 @@ import { createServer, request, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { lacks } from '../support/capability.js';
+import { launchBrowser, NO_BROWSER } from '../support/chromium.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const LIGHT = ['--rate', '60', '--users', '20', '--list-size', '5', '--seed', '3'];
@@ -32,10 +36,21 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
+const junitFile = (): string => path.join(scratch, 'junit.xml');
+
 function drill(...words: string[]): { child: ChildProcess; said: () => string; code: Promise<number | null> } {
   const child = spawn(
     process.execPath,
-    ['--enable-source-maps', path.resolve('dist/apps/cli/main.js'), 'drill', ...words, '--report', scratch],
+    [
+      '--enable-source-maps',
+      path.resolve('dist/apps/cli/main.js'),
+      'drill',
+      ...words,
+      '--report',
+      scratch,
+      '--junit',
+      junitFile(),
+    ],
     { stdio: ['ignore', 'pipe', 'pipe'] },
   );
   children.push(child);
@@ -65,6 +80,48 @@ const faultsAt = async (name: string): Promise<unknown[]> => {
   return ((await response.json()) as { faults: unknown[] }).faults;
 };
 
+describe('a capacity search', () => {
+  /** Any machine meets the goal at these rates, so `--max-rate` ends both searches. */
+  function capacity(maxRate: number, ...words: string[]) {
+    const file = path.join(scratch, 'capacity-goals.json');
+    writeFileSync(file, JSON.stringify({ goals: [{ drills: ['capacity'], figure: 'overall.errorRate', atMost: 0.9 }] }));
+    const load = `--max-rate ${maxRate} --duration 2 --users 8 --list-size 2 --arrivals uniform --generators 2`.split(' ');
+    return drill('capacity', '--data', cluster.dataDirectory, '--slo', file, ...load, ...words);
+  }
+
+  it('measures with all zones up and with one killed, on top of the current traffic', async () => {
+    const summary = path.join(scratch, 'summary.md');
+    const { child, said, code } = capacity(40, '--summary', summary);
+    while (child.exitCode === null && !said().includes('== all zones up'))
+      await Promise.all([
+        sleep(50),
+        ...Array.from({ length: 20 }, async () => (await fetch(`${cluster.gateway('a')}/health/live`)).text()),
+      ]);
+    expect(await code, said()).toBe(0);
+    const report = JSON.parse(readFileSync(path.join(scratch, 'capacity', 'capacity.json'), 'utf8')) as { servedPerS: number };
+    expect(report).toMatchObject({
+      guarantees: 'kept',
+      lostZone: 'zone-b',
+      allZones: { ratePerS: 40, limit: 'max-rate' },
+      zoneLost: { ratePerS: 40, limit: 'max-rate' },
+      capacityPerS: 40 + report.servedPerS,
+      headroom: expect.closeTo(40 / report.servedPerS),
+    });
+    expect(readFileSync(summary, 'utf8')).toContain('One zone lost (zone-b): at least 40 requests per second');
+    expect(readFileSync(junitFile(), 'utf8')).toContain('<testsuite name="capacity" tests="4" failures="0" errors="0"');
+    expect(['b1', 'gateway-b'].map(state)).toEqual(['running', 'running']);
+  });
+
+  it("reports no capacity if the operator's fault has no effect, and undoes the fault", async () => {
+    const undone = path.join(scratch, 'undone');
+    const fault = { kind: 'exec', zone: 'b', run: ['true'], undo: ['touch', undone] };
+    const { said, code } = capacity(20, '--script', scriptOf('no-effect', 5, { atS: 2, forS: 0, fault }));
+    expect(await code, said()).toBe(2);
+    expect(said()).toContain('zone-b still serves requests');
+    expect(existsSync(undone)).toBe(true);
+  });
+});
+
 describe('a drill', () => {
   it('takes a zone away, brings it back, and ends with a verdict and a report', async () => {
     const script = scriptOf('brief', 10, { atS: 3, forS: 3, fault: { kind: 'kill', target: 'zone-b' } });
@@ -87,6 +144,30 @@ describe('a drill', () => {
     expect(report.figures['operations']).toBeGreaterThan(300);
     expect(readFileSync(path.join(scratch, 'brief.html'), 'utf8')).toContain('</svg>');
     expect(['b1', 'gateway-b'].map(state)).toEqual(['running', 'running']);
+  });
+
+  it.skipIf(lacks('chromium', NO_BROWSER))('writes a page that shows values to a mouse, a finger and a keyboard', async () => {
+    const browser = await launchBrowser();
+    onTestFinished(() => browser.close());
+    const page = await browser.newPage({ viewport: { width: 390, height: 800 }, hasTouch: true });
+    const requests: string[] = [];
+    page.on('request', (sent) => requests.push(sent.url()));
+    await page.goto(pathToFileURL(path.join(scratch, 'brief.html')).href);
+    const plot = page.getByRole('group', { name: 'Failed requests' });
+    const values = (): Promise<string> => plot.getByRole('status').innerText();
+    const { width } = (await plot.boundingBox())!;
+    await plot.hover({ position: { x: 0.55 * width, y: 20 } });
+    expect(await values()).toMatch(/^5 to 6 s.*\n(.*\n)*clients of zone-b\n/);
+    await plot.tap({ position: { x: 0.15 * width, y: 20 } });
+    expect(await values()).toMatch(/^1 to 2 s/);
+    await plot.press('Home');
+    await plot.press('ArrowRight');
+    await plot.press('ArrowRight');
+    expect(await values()).toMatch(/^2 to 3 s.*\ndevices that fail over\n[\d.]+% \(\d+ of \d+\)/);
+    expect([await page.evaluate('document.documentElement.scrollWidth'), requests.length]).toEqual([390, 1]);
+    const xml = JSON.stringify(readFileSync(junitFile(), 'utf8'));
+    const parsed = `new DOMParser().parseFromString(${xml}, 'text/xml').querySelector('parsererror, testsuite').getAttribute('name')`;
+    expect(await page.evaluate(parsed)).toBe('brief');
   });
 
   it('finds a lost add that was acknowledged, and exits with 1', async () => {
@@ -163,6 +244,7 @@ describe('a drill', () => {
     await eventually(() => logged() === 'run\n', 60_000, 'the command runs');
     child.kill(signal);
     expect(await code).toBe(ended);
+    expect(readFileSync(junitFile(), 'utf8')).toContain('<testsuite name="interrupted" tests="1" failures="0" errors="1"');
     // The guard shares the drill's standard error, so it has finished too.
     expect(logged()).toBe('run\nstopped\nundo\n');
     await eventually(

@@ -4,7 +4,7 @@ import type { LiveFigures } from './load/live-figures.js';
 import type { DrillScript } from './script/drill-script.js';
 
 export function liveView({ name, durationS, warmUpS }: DrillScript, zones: readonly string[], output: Output) {
-  output.print('      operations per second, then latencies as p50/p99/p99.9 in ms');
+  output.print('      operations per second, then latencies of successes as p50/p99/p99.9 in ms');
   const progress = output.progress({ label: name, total: durationS });
   // The generator reports once per second, so the run started one second before its first report.
   let startMs: number | null = null;
@@ -28,7 +28,7 @@ export function liveView({ name, durationS, warmUpS }: DrillScript, zones: reado
 function summaryOf(figures: readonly LiveFigures[], zones: readonly string[]): string {
   const total = (key: 'done' | 'failed'): number => figures.reduce((sum, figure) => sum + figure[key], 0);
   const populations = figures.map(({ population, failed, p50Ms, p99Ms, p999Ms }) => {
-    const latencies = [p50Ms, p99Ms, p999Ms].map((ms) => ms.toFixed(ms < 9.95 ? 1 : 0)).join('/');
+    const latencies = [p50Ms, p99Ms, p999Ms].map((ms) => (Number.isNaN(ms) ? '-' : ms.toFixed(ms < 9.95 ? 1 : 0))).join('/');
     return `${zones[Number(population)] ?? population} ${latencies}${failed > 0 ? ` (${failed} failed)` : ''}`;
   });
   return `${String(total('done')).padStart(5)}/s ${total('failed') > 0 ? `${total('failed')} failed  ` : ''} ${populations.join('  ')}`;

@@ -23,5 +23,5 @@ it('computes live percentiles from the latencies of all generators', () => {
     { population: 'devices', latenciesMs: [1, 2, 3, 4], failed: 1 },
     { population: 'devices', latenciesMs: [90], failed: 1 },
   ];
-  expect(liveFiguresOf(batches)).toMatchObject([{ done: 5, failed: 2, p50Ms: 3, p99Ms: 90 }]);
+  expect(liveFiguresOf(batches)).toMatchObject([{ done: 7, failed: 2, p50Ms: 3, p99Ms: 90 }]);
 });

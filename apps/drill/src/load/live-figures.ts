@@ -6,12 +6,13 @@ export interface LiveFigures {
   readonly population: string;
   readonly done: number;
   readonly failed: number;
+  /** Latencies of the successful operations. NaN if there were none. */
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly p999Ms: number;
 }
 
-/** What one generator saw of one population. Percentiles cannot be combined, so it holds the latencies. */
+/** What one generator saw of one population. Percentiles cannot be combined, so it holds the successes' latencies. */
 export interface LiveBatch {
   readonly population: string;
   readonly latenciesMs: readonly number[];
@@ -24,10 +25,9 @@ export class LiveCounts {
 
   add({ device, zone, ok, dueMs, endMs }: Sample): void {
     const population = device === 'roaming' ? 'devices' : String(zone);
-    const latencies = this.#latencies.get(population);
-    if (latencies === undefined) this.#latencies.set(population, [endMs - dueMs]);
-    else latencies.push(endMs - dueMs);
-    if (!ok) this.#failed.set(population, (this.#failed.get(population) ?? 0) + 1);
+    if (!this.#latencies.has(population)) this.#latencies.set(population, []);
+    if (ok) this.#latencies.get(population)!.push(endMs - dueMs);
+    else this.#failed.set(population, (this.#failed.get(population) ?? 0) + 1);
   }
 
   take(): LiveBatch[] {
@@ -45,10 +45,11 @@ export class LiveCounts {
 export function liveFiguresOf(batches: readonly LiveBatch[]): LiveFigures[] {
   const figures = [...Map.groupBy(batches, ({ population }) => population)].map(([population, parts]) => {
     const latencies = parts.flatMap(({ latenciesMs }) => latenciesMs).sort((a, b) => a - b);
+    const failed = parts.reduce((sum, part) => sum + part.failed, 0);
     return {
       population,
-      done: latencies.length,
-      failed: parts.reduce((sum, { failed }) => sum + failed, 0),
+      done: latencies.length + failed,
+      failed,
       p50Ms: percentile(latencies, 50),
       p99Ms: percentile(latencies, 99),
       p999Ms: percentile(latencies, 99.9),

@@ -7,7 +7,6 @@ body{font:15px/1.45 system-ui,sans-serif;color:var(--ink);background:var(--paper
 h1,h2,h3{line-height:1.2}
 table{border-collapse:collapse;margin:.6rem 0 1.4rem}
 td,th{text-align:left;padding:.22rem 1.4rem .22rem 0;border-bottom:1px solid var(--grid);vertical-align:top}
-td{overflow-wrap:anywhere}
 td.n{white-space:nowrap;text-align:right;font-variant-numeric:tabular-nums}
 .good{color:var(--good)}.bad{color:var(--bad)}.open{color:var(--open)}
 .answers{font-size:1.15rem;margin:.6rem 0}.answers b{font-weight:600}
@@ -31,14 +30,15 @@ pre{white-space:pre-wrap;background:color-mix(in srgb,var(--ink) 6%,transparent)
 .warm-up{background:color-mix(in srgb,var(--faint) 12%,transparent)}
 .fault{background:color-mix(in srgb,var(--band) 17%,transparent)}
 .recovery{background:repeating-linear-gradient(135deg,#e0a03066 0 2px,#e0a0301f 2px 6px)}
+.band.recovery{min-width:4px}
 .stall{background:var(--faint)}.band.stall{top:-6px;height:4px}.swatch.stall{height:4px;vertical-align:middle}
 .cursor{display:none;background:color-mix(in srgb,var(--ink) 14%,transparent)}
 .tip{position:absolute;z-index:1;top:0;left:var(--left,auto);right:var(--right,auto);display:grid;grid-template-columns:auto auto;gap:0 .8rem;margin:0 .5rem;padding:.4rem .6rem;border:1px solid var(--grid);border-radius:4px;background:var(--paper);color:var(--ink);box-shadow:0 2px 8px #0003;pointer-events:none}
-.tip:empty{opacity:0}.tip b{grid-column:span 2}.tip output{text-align:right;font-variant-numeric:tabular-nums}
+.tip:empty{opacity:0}.tip b{grid-column:span 2}.tip div{text-align:right;font-variant-numeric:tabular-nums}
 .grid,.line{fill:none;vector-effect:non-scaling-stroke}
 .grid{stroke:var(--faint);opacity:.2}.line{stroke:currentColor;stroke-width:1.5;stroke-linejoin:round}.line.dashed{stroke-dasharray:3 3}
 .c0{color:var(--c0)}.c1{color:var(--c1)}.c2{color:var(--c2)}.c3{color:var(--c3)}.c4{color:var(--c4)}.c5{color:var(--c5)}
 .beside .odd{display:none}
 .beside{display:grid;grid-template-columns:1fr 1fr;gap:0 2rem}
-@media (max-width:600px){.odd{display:none}.key{font-size:12px}.area svg{height:130px}.tip{top:calc(100% + 1.5rem);left:-2.4rem;right:-.9rem;margin:0}.beside{grid-template-columns:1fr}body{margin-top:1rem}td,th{padding-right:.6rem;font-size:13px}}
+@media (max-width:600px){.odd{display:none}.key{font-size:12px}.area svg{height:130px}.tip{top:calc(100% + 1.5rem);left:-2.4rem;right:-.9rem;margin:0}.beside{grid-template-columns:1fr}body{margin-top:1rem}td,th{padding-right:.5rem;font-size:12px}.answers{font-size:1rem}}
 `;

@@ -27,7 +27,7 @@ for (const area of document.querySelectorAll('.area')) {
     add(tip, 'b', [start + ' to ' + end + ' s', ...during].join(' · '));
     for (const { name, css, steps } of lines) {
       add(tip, 'i', name, css);
-      add(tip, 'output', steps.find((step) => step[0] <= middle && middle < step[1])?.[2] ?? 'no requests');
+      add(tip, 'div', steps.find((step) => step[0] <= middle && middle < step[1])?.[2] ?? 'no requests');
     }
     tip.style.cssText = middle < to / 2 ? '--left:' + (100 * end) / to + '%' : '--right:' + (100 - (100 * start) / to) + '%';
     for (const cursor of cursors)

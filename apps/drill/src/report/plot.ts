@@ -119,7 +119,9 @@ function scaleOf(values: readonly number[], isLogarithmic: boolean): Scale {
   );
   const high = Math.max(low + 1, Math.ceil(Math.log10(most)));
   return {
-    ticks: Array.from({ length: high - low + 1 }, (_, index) => 10 ** (low + index)),
+    ticks: Array.from({ length: high - low + 1 }, (_, index) => 10 ** (low + index)).flatMap((power, index) =>
+      high - low > 2 || low + index === high ? [power] : [power, 2 * power, 5 * power],
+    ),
     share: (value) => Math.max(0, (Math.log10(Math.max(value, 10 ** low)) - low) / (high - low)),
   };
 }

@@ -23,6 +23,12 @@ describe('the plots of a run', () => {
     expect(dead.points.find(({ s }) => s === 12)).toMatchObject({ due: 33, failed: 33, p50Ms: null, p99Ms: null });
     expect(dead.points.find(({ s }) => s === 15.5)).toMatchObject({ failed: 17, p50Ms: 4 });
   });
+  it('leave a gap where most requests failed, and still tell the value', () => {
+    const points = [{ s: 0, due: 10, failed: 6, p50Ms: 3, p99Ms: 3, isMeasured: true }];
+    const html = plotsOf({ series: [{ population: 'a', windowS: 1, points }], bands: [], script: { durationS: 1 } });
+    expect(html.match(/class="line c0" d=""/g)).toHaveLength(2);
+    expect(html).toContain('3 ms, but most failed');
+  });
   it('draw the recovery from the undo until the cluster is healthy', () => {
     const report = outage(15.75, 16);
     expect(report.bands).toEqual([{ what: 'kill', fromS: 10, toS: 14, recoveredS: 16 }]);

@@ -92,7 +92,7 @@ const goalTable = (goals: DrillReport['goals']): string =>
     goals.map((goal) => [
       textCell(goal.figure),
       numberCell(measuredText(goal)),
-      textCell(goal.target),
+      numberCell(goal.target),
       outcomeCell(cssOf(goal.result), resultText(goal)),
     ]),
   );

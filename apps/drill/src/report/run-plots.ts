@@ -35,7 +35,7 @@ export function plotsOf({ series, bands, stalls = [], script: { durationS, warmU
       : { value: (100 * failed) / due, text: `${rounded((100 * failed) / due)}% (${failed} of ${due})` },
   );
   const successes = lines(({ due, failed }, lengthS) => ({
-    value: (due - failed) / lengthS,
+    value: due === 0 ? null : (due - failed) / lengthS,
     text: `${rounded((due - failed) / lengthS)}/s`,
   }));
   const latencies = (key: 'p50Ms' | 'p99Ms'): Line[] =>
@@ -43,6 +43,8 @@ export function plotsOf({ series, bands, stalls = [], script: { durationS, warmU
       const value = point[key];
       if (isEarlier && (point.failed > 0 || !point.isMeasured)) return { value: null, text: 'not measured' };
       if (value === null) return { value, text: point.due === 0 ? 'no requests' : 'all failed' };
+      // When most requests fail, those that succeed are the easy ones, and would make a failing zone look fastest.
+      if (2 * point.failed > point.due) return { value: null, text: `${rounded(value)} ms, but most failed` };
       return { value, text: `${rounded(value)} ms (n = ${point.due - point.failed})` };
     });
   const windows = [...new Set(series.map(({ windowS = EARLIER_WINDOW_S }) => `${windowS} s`))].join(' or ');
@@ -53,8 +55,8 @@ export function plotsOf({ series, bands, stalls = [], script: { durationS, warmU
     plotOf({ ...latency, title: 'p99 latency of successes', lines: latencies('p99Ms') }),
     plotOf({ ...latency, title: 'Median latency of successes', lines: latencies('p50Ms') }),
     plotOf({ ...shared, title: 'Successful requests', unit: 'per second', lines: successes }),
-    `<p class="note">Each step covers the requests that were due in a window of ${windows}. A gap in a latency line means that no ` +
-      'request succeeded. With fewer than 100 successes in a window, the p99 is the slowest one. To see the values, point at ' +
+    `<p class="note">Each step covers the requests that were due in a window of ${windows}. A gap in a latency line means that most ` +
+      'requests failed. With fewer than 100 successes in a window, the p99 is the slowest one. To see the values, point at ' +
       'a plot or tap it, or focus it and press the arrow keys.</p></div>',
   ].join('');
 }
