@@ -50,12 +50,14 @@ function textOfSearch(search: SearchResult): string {
 
 function textOfHeadroom({ headroom, capacityPerS, requiredPerS, servedPerS, isLowerBound }: CapacityReport): string {
   if (capacityPerS === null) return 'unknown';
-  if (headroom === null) return 'unknown, because no other traffic was seen: pass --required-rate';
+  if (headroom === null) return 'unknown, because the current traffic is unknown or negligible: pass --required-rate';
   const demand =
     requiredPerS === null ? `the ${servedPerS} per second that it serves now` : `the required ${requiredPerS} per second`;
   const included = servedPerS === null ? '' : `, including ${servedPerS} from other clients`;
   const atLeast = isLowerBound ? 'at least ' : '';
-  return `${atLeast}${Math.floor(100 * headroom + 1e-9)}% over ${demand}; the cluster can lose a zone at ${atLeast}${capacityPerS} per second${included}`;
+  const percent = Math.floor(100 * headroom + 1e-9);
+  const margin = percent < 0 ? `${isLowerBound ? 'at most' : 'none,'} ${-percent}% below` : `${atLeast}${percent}% over`;
+  return `${margin} ${demand}; the cluster can lose a zone at ${atLeast}${capacityPerS} per second${included}`;
 }
 
 /** Returns the conclusions, one sentence each. */

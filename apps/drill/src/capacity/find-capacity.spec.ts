@@ -105,7 +105,7 @@ describe('a capacity search', () => {
   it('fails if only the healthy cluster can serve the required rate', async () => {
     const found = await searched({ requiredPerS: 250, maxPerS: 250 });
     expect(found.outcome).toBe('failed');
-    expect(found.headroom).toBeLessThan(0);
+    expect(found.text).toMatch(/Headroom: none, \d+% below the required 250 per second/);
     expect(suiteOfCapacity(found).checks.map(({ result }) => result)).toEqual(['pass', 'missed', 'pass']);
   });
   it('stops at the maximum rate, and adds the traffic that the cluster already serves', async () => {

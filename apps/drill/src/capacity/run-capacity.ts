@@ -29,7 +29,7 @@ import { findCapacity } from './find-capacity.js';
 import { runTrial } from './run-trial.js';
 import { servedRateOf } from './served-rate.js';
 import { CAPACITY, isTrialFigure, trialGoals } from './trial.js';
-import { withZoneLost, zoneLossOf } from './zone-loss.js';
+import { type LostZone, withZoneLost, zoneLossOf } from './zone-loss.js';
 
 export const CAPACITY_DEFAULTS = { startRate: 200, duration: 10, localMaxRate: 20_000 };
 
@@ -76,18 +76,23 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
       );
     output.print('\n== all zones up');
     printRow(TRIAL_HEADER);
+    let lostZone: LostZone | null = null;
     const capacity = await findCapacity(
       { startPerS: startRate, maxPerS: maxRate, growth: isLive ? GROWTH.production : GROWTH.local },
       { servedPerS, requiredPerS: requiredRate ?? null },
       {
         runTrial: async (ratePerS, isZoneLost) => {
-          const trial = await runTrial(ratePerS, isZoneLost ? loss.zone : null, setting, ports);
+          const trial = await runTrial(ratePerS, isZoneLost ? lostZone : null, setting, ports);
           printRow(cellsOfTrial(trial));
           return trial;
         },
         withZoneLost: (work) => {
           output.print(`\n== ${loss.zone} lost`);
-          return withZoneLost(loss, tested, ports, work);
+          printRow(TRIAL_HEADER);
+          return withZoneLost(loss, tested, ports, (lost) => {
+            lostZone = lost;
+            return work();
+          });
         },
       },
     );

@@ -12,7 +12,7 @@ import { machineClock } from '../load/machine-clock.js';
 import type { Load } from '../plan-load.js';
 import type { TestedCluster } from '../target/tested-cluster.js';
 import { CAPACITY, judgeTrial, type Trial, trialDurationS } from './trial.js';
-import { namesZone } from './zone-loss.js';
+import { type LostZone, namesZone } from './zone-loss.js';
 
 const WARM_UP_S = 2;
 
@@ -24,18 +24,18 @@ export interface TrialSetting {
 }
 
 /**
- * @param lostZone a zone that gets no requests, so that the other zones serve the whole rate
- * @throws CommandError if `lostZone` served requests, or the reason of `signal`
+ * @param lost a zone that gets no requests, so that the other zones serve the whole rate
+ * @throws CommandError if the lost zone served requests, or the reason of `signal`
  */
 export async function runTrial(
   ratePerS: number,
-  lostZone: string | null,
+  lost: LostZone | null,
   { tested, load, goals, options }: TrialSetting,
   ports: DrillPorts,
 ): Promise<Trial> {
   const { build, output, signal } = ports;
   const durationS = WARM_UP_S + trialDurationS(ratePerS, goals, options.duration);
-  const zones = tested.zones.filter((zone) => zone !== lostZone);
+  const zones = tested.zones.filter((zone) => zone !== lost?.zone);
   const { setUpPerS } = load.plan;
   const ofTrial = {
     ...load.plan,
@@ -62,11 +62,15 @@ export async function runTrial(
       return { ratePerS, result: 'stopped', reason: `the drill ${unfilled}`, guarantees: 'not checked', goals: [], figures: {} };
     const limit = new ErrorRateLimit({ kind: tested.kind, zones }, options, plan.patience.giveUpMs);
     generator.onLive((figures) => limit.add(figures, [], machineClock.monotonicMs()));
-    limit.signal.addEventListener('abort', () => void generator.stop().catch(() => {}));
+    limit.signal.addEventListener('abort', () => {
+      // Real users are failing too, so the undo does not wait for the trial to end.
+      for (const ending of [generator.stop(), lost?.restore()]) ending?.catch(() => {});
+    });
     const run = await phase(`sending ${ratePerS} requests per second`, generator.run());
-    if (lostZone !== null && run.claims.some((claim) => namesZone(claim, lostZone)))
+    if (limit.signal.aborted) await lost?.restore();
+    else if (lost !== null && run.claims.some((claim) => namesZone(claim, lost.zone)))
       throw new CommandError(
-        `${lostZone} served requests again before the search had ended: use a fault that lasts until its undo`,
+        `${lost.zone} served requests again before the search had ended: use a fault that lasts until its undo`,
       );
     const readBack = await phase('reading every list', generator.readLists('QUORUM'));
     const evidence = {

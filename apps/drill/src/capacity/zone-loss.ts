@@ -25,6 +25,12 @@ export interface ZoneLoss {
   readonly withinS: number;
 }
 
+export interface LostZone {
+  readonly zone: string;
+  /** Undoes the fault, and waits for the zone to recover. Further calls only wait. */
+  readonly restore: () => Promise<void>;
+}
+
 const LOSING: ReadonlySet<Fault['kind']> = new Set(['exec', 'external', 'kill', 'stop', 'pause', 'cut']);
 const KILLED_WITHIN_S = 60;
 const PROBES = 12;
@@ -60,15 +66,17 @@ export async function withZoneLost<T>(
   loss: ZoneLoss,
   tested: TestedCluster,
   { undoList, output, signal }: DrillPorts,
-  work: () => Promise<T>,
+  work: (lost: LostZone) => Promise<T>,
 ): Promise<{ readonly result: T; readonly notUndone: readonly string[] }> {
   const log = (line: string): void => output.print(`      ${line}`);
   const injector = new FaultInjector(tested.cluster, tested.processes, undoList, log, signal, tested.isZoneBack);
   try {
     const active = await injector.begin(loss.fault);
     await inPhase(output, `waiting until ${loss.zone} is lost`, untilLost(loss, tested, signal));
-    const result = await work();
-    await injector.end(active);
+    let ending: Promise<void> | undefined;
+    const restore = (): Promise<void> => (ending ??= injector.end(active));
+    const result = await work({ zone: loss.zone, restore });
+    await restore();
     return { result, notUndone: injector.notRecovered };
   } finally {
     injector.close();
