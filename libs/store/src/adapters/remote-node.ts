@@ -47,7 +47,7 @@ export interface RemoteNodeOptions {
   readonly bytesPerSecond: number;
   /** Null if the backup is not encrypted. */
   readonly cipher?: ArchiveCipher | null;
-  /** Schedules the keepalives. Defaults to the system clock. */
+  /** Schedules the keepalives and the rate limit. Defaults to the system clock. */
   readonly clock?: Clock;
 }
 
@@ -61,7 +61,7 @@ export class RemoteNode {
   readonly #client: WireClient;
   #checkpoints: readonly OfferedCheckpoint[] = [];
   #segments: readonly OfferedSegment[] = [];
-  /** Earliest time at which the next chunk may be requested or verified, on the `performance.now()` scale. */
+  /** Earliest time at which the next chunk may be requested or verified, on the clock's monotonic scale. */
   #nextPieceMs = 0;
   #endSigns: Cancel = () => {};
 
@@ -214,10 +214,11 @@ export class RemoteNode {
 
   /** Waits until the rate limit allows more work, and charges `byteCount` to it. */
   async #pace(byteCount: number): Promise<void> {
-    const nowMs = performance.now();
+    const { clock = systemClock } = this.options;
+    const nowMs = clock.monotonicMs();
     const startMs = Math.max(nowMs, this.#nextPieceMs);
     this.#nextPieceMs = startMs + (1_000 * byteCount) / this.options.bytesPerSecond;
-    await (startMs - nowMs >= 1 ? delay(startMs - nowMs) : nextTurn());
+    await (startMs - nowMs >= 1 ? new Promise<void>((resolve) => clock.after(startMs - nowMs, resolve)) : nextTurn());
   }
 
   async #read(piece: {
