@@ -44,7 +44,7 @@ export function summaryErrors(cluster: TestMachines, name: string, items: readon
       if (versions.some(isCell)) slotsOf.set(item, [...(slotsOf.get(item) ?? []), slotOfLeaf(leaf)]);
   }
   for (const leaf of leaves.differingLeaves(node.summary.tree.leaves())) errors.push(`leaf ${leaf} is wrong`);
-  if (!node.summary.stats().areCountsReady) return errors;
+  if (!node.summary.stats().areCountsReady || !node.hasTable('favorites')) return errors;
 
   const { members, replicationFactor } = node.ring();
   const { sets, setOfSlot } = replicaSets(ringOf(members, replicationFactor));

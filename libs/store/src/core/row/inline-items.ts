@@ -89,13 +89,6 @@ export class InlineItems {
     return all;
   }
 
-  /** Returns the names of the items that are present, in record order, without decoding their versions. */
-  names(): string[] {
-    const names: string[] = [];
-    this.visitShown((_, start, end) => names.push(this.#record.toString('utf8', start, end)));
-    return names;
-  }
-
   /** Returns the items as readers see them, in record order. */
   shown(siblings: SiblingRule): Item[] {
     const values = this.#readValues();

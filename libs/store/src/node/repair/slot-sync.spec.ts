@@ -112,6 +112,9 @@ describe('[W4] a replica that may lack what it acknowledged', () => {
       expect(cluster.list('ann', { via: name })).toHaveLength(20);
     }
     expect(cluster.node('b1').stats().asked.pull).toBe(0); // anti-entropy does not pull from a1 either
+    // a1 may already have a copy of the row, but it must not confirm that the trees are equal.
+    const { agreedAgoMs } = cluster.node('b1').stats().antiEntropy;
+    expect(agreedAgoMs[cluster.node('a1').id]).toBeGreaterThanOrEqual(LONGEST_WRITE_MS - 1_000);
   });
 });
 

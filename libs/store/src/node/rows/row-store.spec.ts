@@ -47,7 +47,7 @@ class Held {
       () => 'latest',
       (key) => this.damaged.push(key),
       (_key, _before, _after, gains) =>
-        this.gains.push(...('names' in gains ? gains.names().map((item): [string, number] => [item, 1]) : gains)),
+        this.gains.push(...('shown' in gains ? gains.shown('latest').map(({ item }): [string, number] => [item, 1]) : gains)),
       undefined,
       this.inlineRowBytes,
     );
