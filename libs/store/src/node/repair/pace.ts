@@ -4,13 +4,17 @@ const BURST_MS = 100;
 export class Pace {
   #paidUntilMs = 0;
 
-  constructor(public bytesPerSecond: number) {}
+  /** @param share returns the fraction of the rate that may be used at the moment */
+  constructor(
+    public bytesPerSecond: number,
+    private readonly share: () => number = () => 1,
+  ) {}
 
   delayMs(nowMs: number): number {
     return Math.max(0, this.#paidUntilMs - BURST_MS - nowMs);
   }
 
   sent(byteCount: number, nowMs: number): void {
-    this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + (byteCount / this.bytesPerSecond) * 1_000;
+    this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + (byteCount / (this.bytesPerSecond * this.share())) * 1_000;
   }
 }

@@ -4,7 +4,7 @@ import { firstTokenOf, leafOf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
 import type { RowStore } from '../rows/row-store.js';
 
-const ROWS_PER_SCAN = 64;
+const ROWS_PER_SCAN = 32;
 
 /**
  * Yields the rows of some Merkle leaves in token order. Unlike a visitor of `rowsByToken`, the caller may read each row at once.

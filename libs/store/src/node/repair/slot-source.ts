@@ -38,11 +38,15 @@ const ROWS_PER_ANSWER = 256;
 const PAGES_PER_ROW = 4;
 
 export class SlotSource {
-  /** @param pageBytes the size of the records at which a page is full, before compression */
+  /**
+   * @param pageBytes the size of the records at which a page is full, before compression
+   * @param share returns the fraction of `pageBytes` to use at the moment, because requests wait while a page is read
+   */
   constructor(
     private readonly ports: SlotSourcePorts,
     private readonly standingIn: (slots: readonly number[]) => Standing,
     private readonly pageBytes: number,
+    private readonly share: () => number,
   ) {}
 
   /**
@@ -84,6 +88,7 @@ export class SlotSource {
     const held = new Map(decodeLeafRows(request.held).map(({ key, digest }) => [idOf(key), digest]));
     const whole: StoredRow[] = [];
     const listed: LeafRow[] = [];
+    const fullBytes = this.pageBytes * this.share();
     let byteCount = 0;
     let rowCount = 0;
     let last: RowKey | null = null;
@@ -96,7 +101,7 @@ export class SlotSource {
         else whole.push(row);
         byteCount += row?.byteCount ?? 0;
       }
-      if (++rowCount < ROWS_PER_ANSWER && byteCount < this.pageBytes) continue;
+      if (++rowCount < ROWS_PER_ANSWER && byteCount < fullBytes) continue;
       last = key;
       break;
     }

@@ -154,6 +154,26 @@ describe('[W14] an empty node', () => {
     cluster.advance(2_000);
     expect(syncOf(cluster)).toMatchObject({ rowsStreamed: USERS.length, bytesPerSecond: null });
   });
+
+  it('receives a quarter as much, in smaller pages, while clients are writing', () => {
+    const [quiet, busy] = [false, true].map((hasClients) => {
+      const cluster = filled({ settings: { slotSync: { pageBytes: 4_000, bytesPerSecond: 8_000 } } }, []);
+      for (const user of USERS) cluster.add(user, 'x', { value: 'v'.repeat(400) });
+      const run = (durationMs: number): void => {
+        for (const endMs = cluster.clock.monotonicMs() + durationMs; cluster.clock.monotonicMs() < endMs; cluster.advance(1))
+          if (hasClients) for (const via of SOURCES) cluster.add('client', `film-${cluster.clock.monotonicMs()}`, { via });
+      };
+      wipe(cluster);
+      run(800);
+      const [rowsBefore, pagesBefore] = [syncOf(cluster).rowsStreamed, cluster.node('a1').stats().asked.stream];
+      run(1_500);
+      const rows = syncOf(cluster).rowsStreamed - rowsBefore;
+      return { rows, rowsPerPage: rows / (cluster.node('a1').stats().asked.stream - pagesBefore) };
+    });
+    expect(busy!.rows).toBeGreaterThan(0);
+    expect(busy!.rows).toBeLessThan(quiet!.rows / 2);
+    expect(busy!.rowsPerPage).toBeLessThan(quiet!.rowsPerPage / 2);
+  });
 });
 
 describe('[W14] a stream that is cut short', () => {
