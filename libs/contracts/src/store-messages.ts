@@ -209,7 +209,7 @@ export interface ListReply extends RowReply {
 export const BATCH_ITEMS_MAX = 500;
 
 /** The default of the setting `rebuild-rate`: how fast a store node fetches the rows that it lacks, before compression. */
-export const REBUILD_BYTES_PER_SECOND = 60_000_000;
+export const REBUILD_BYTES_PER_SECOND_MAX = 60_000_000;
 
 /** Maximum number of items in one GetRequest or AddAllRequest. */
 export const ITEMS_AT_ONCE_MAX = 200;

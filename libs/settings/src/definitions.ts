@@ -4,7 +4,7 @@
  * `Settings` is a plain frozen object that is replaced on each change. A request that holds a reference to it sees one version
  * throughout, and reading a setting is an ordinary property access.
  */
-import { REBUILD_BYTES_PER_SECOND, USER_TABLES, type UserTable } from '@app/contracts';
+import { REBUILD_BYTES_PER_SECOND_MAX, USER_TABLES, type UserTable } from '@app/contracts';
 import {
   byteRate,
   choice,
@@ -249,7 +249,7 @@ export function ownTextOf(name: string, own: OwnSettings): string | null {
     case 'log-level':
       return own.logLevel ?? 'info';
     case 'rebuild-rate':
-      return byteRate.write(REBUILD_BYTES_PER_SECOND);
+      return byteRate.write(REBUILD_BYTES_PER_SECOND_MAX);
     case 'read-level':
     case 'write-level':
       return DEFINITIONS[name].kind.write({});

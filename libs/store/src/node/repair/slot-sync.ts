@@ -21,7 +21,7 @@
  * merged rather than discarded, because an old replica state is still valid. The node must not reuse dots that it has forgotten,
  * so it switches to a fresh actor (F10).
  */
-import { REBUILD_BYTES_PER_SECOND, type NodeId, type RowKey } from '@app/contracts';
+import { REBUILD_BYTES_PER_SECOND_MAX, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { slotOf, SLOT_COUNT } from '../../core/ring/token-allocator.js';
@@ -55,7 +55,7 @@ export interface SlotSyncSettings {
   readonly pageBytes: number;
 }
 
-export const SLOT_SYNC_SETTINGS: SlotSyncSettings = { bytesPerSecond: REBUILD_BYTES_PER_SECOND, pageBytes: 64 * 1024 };
+export const SLOT_SYNC_SETTINGS: SlotSyncSettings = { bytesPerSecond: REBUILD_BYTES_PER_SECOND_MAX, pageBytes: 64 * 1024 };
 
 export interface SlotSyncPorts extends SlotPullPorts, SlotSourcePorts {
   readonly engine: StorageEngine;
