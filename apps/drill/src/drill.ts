@@ -57,6 +57,7 @@ export async function runDrill(
   const generator = startGenerator(build, access);
   let injector: FaultInjector | null = null;
   let injecting: Promise<void> | null = null;
+  const over = new AbortController();
   try {
     const { lists, films } = await phase('filling lists', generator.prepare(plan));
     output.print(`      filled ${lists} lists with ${films} films`);
@@ -76,7 +77,7 @@ export async function runDrill(
     });
     timetableOf(script, Date.now()).forEach(output.warn);
     const running = generator.run();
-    injecting = carryOutScript(script, injector, signal, limit.signal, plan.tracePrefix);
+    injecting = carryOutScript(script, injector, AbortSignal.any([signal, over.signal]), limit.signal, plan.tracePrefix);
     const [run] = await unlessAborted(Promise.all([running, injecting]), signal).finally(view.end);
     const notUndone = [...injector.notRecovered, ...(await undoList.undoAll())];
     const volumes = cluster && volumesBefore && difference(volumesBefore, await volumesOf(cluster, processes));
@@ -103,6 +104,8 @@ export async function runDrill(
       peakPerS: load.peakPerS,
     };
   } finally {
+    // If the generator has crashed, nothing watches the error rate, so the script must not go on.
+    over.abort();
     injector?.close();
     // A supervisor call that is still in flight could reapply a fault after it has been undone.
     await injecting?.catch(() => {});
