@@ -6,10 +6,10 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { metricsOf, pushFigures } from './push-figures.js';
 import { madeUpReport } from './testing/made-up-run.js';
 
-const received: { method: string | undefined; url: string | undefined; body: string }[] = [];
+const received: { method: string | undefined; url: string | undefined; body: string; authorization?: string | undefined }[] = [];
 const server = createServer((request, response) => {
   void text(request).then((body) => {
-    received.push({ method: request.method, url: request.url, body });
+    received.push({ method: request.method, url: request.url, body, authorization: request.headers.authorization });
     response.writeHead(request.url!.startsWith('/full') ? 507 : 200).end('no room');
   });
 });
@@ -36,4 +36,13 @@ it('sends every measured figure in base units, under the name of the drill', asy
 
 it('says what the Pushgateway answered', async () => {
   await expect(pushFigures(`${gateway()}/full`, madeUpReport())).rejects.toThrow(/responded with status 507: no room/);
+});
+
+it('sends the credentials of the URL in a header, and keeps them out of its errors', async () => {
+  const url = `${gateway().replace('//', '//ann:se%40cret@')}/full?key=secret`;
+  await expect(pushFigures(url, madeUpReport())).rejects.toThrow(`${gateway()}/full responded with status 507`);
+  expect(received.at(-1)).toMatchObject({
+    url: expect.stringMatching(/^\/full\/metrics\/.*\?key=secret$/),
+    authorization: `Basic ${btoa('ann:se@cret')}`,
+  });
 });

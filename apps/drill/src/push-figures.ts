@@ -1,21 +1,28 @@
 /** Sends a drill's measurements to a Prometheus Pushgateway, for tracking them over time. */
+import { unescape } from 'node:querystring';
 import type { DrillReport } from './report/drill-report.js';
 
 const PUSH_TIMEOUT_MS = 10_000;
 
 /**
- * @param gateway URL of the Pushgateway
+ * @param gateway URL of the Pushgateway, which may have a user and a password
  * @throws Error if the push fails
  */
 export async function pushFigures(gateway: string, report: DrillReport): Promise<void> {
-  const url = `${gateway.replace(/\/+$/, '')}/metrics/job/triptych_drill/drill@base64/${Buffer.from(report.drill).toString('base64url')}`;
+  const { origin, pathname, search, username, password } = new URL(gateway);
+  const base = `${origin}${pathname}`.replace(/\/+$/, '');
+  const url = `${base}/metrics/job/triptych_drill/drill@base64/${Buffer.from(report.drill).toString('base64url')}${search}`;
+  const credentials = Buffer.from(unescape(`${username}:${password}`)).toString('base64');
   const response = await fetch(url, {
     method: 'PUT',
-    headers: { 'content-type': 'text/plain; version=0.0.4' },
+    headers: {
+      'content-type': 'text/plain; version=0.0.4',
+      ...((username || password) && { authorization: `Basic ${credentials}` }),
+    },
     body: metricsOf(report),
     signal: AbortSignal.timeout(PUSH_TIMEOUT_MS),
   });
-  if (!response.ok) throw new Error(`${url} responded with status ${response.status}: ${(await response.text()).slice(0, 300)}`);
+  if (!response.ok) throw new Error(`${base} responded with status ${response.status}: ${(await response.text()).slice(0, 300)}`);
 }
 
 /** Returns the measurements in the Prometheus text format, omitting those without a value. */
