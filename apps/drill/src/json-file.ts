@@ -1,13 +1,19 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { parseJson } from '@app/contracts';
 import { localPath } from '@app/environment';
 import { z } from 'zod';
 import { CommandError } from '@app/terminal';
 import { suggestion } from './suggestion.js';
 
+/** A pipe such as /dev/stdin can be read only once, but the report needs its content again. */
+const piped = new Map<string, Buffer>();
+
 export function readUserFile(file: string): Buffer {
   try {
-    return readFileSync(localPath(file, 'the file'));
+    const local = localPath(file, 'the file');
+    const content = piped.get(local) ?? readFileSync(local);
+    if (!statSync(local).isFile()) piped.set(local, content);
+    return content;
   } catch (error) {
     throw new CommandError(`cannot read ${file}: ${(error as Error).message}`);
   }

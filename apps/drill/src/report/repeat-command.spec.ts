@@ -1,8 +1,8 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { DEFAULT_OPTIONS, type DrillOptions } from '../drill-options.js';
 import { repeatOf, repeatText } from './repeat-command.js';
 
@@ -46,4 +46,13 @@ it('names a script with commands instead of copying it', () => {
   const text = repeatText(repeat({ script }));
   expect(text).toContain(script);
   expect(text).not.toContain('secret');
+});
+
+it('copies a script that arrived through a pipe', () => {
+  const [pipe, script] = [path.join(directory, 'pipe'), scriptWith({ kind: 'kill', target: 'b1' })];
+  execFileSync('mkfifo', [pipe]);
+  // Only the first reader gets the script.
+  const writer = spawn('sh', ['-c', 'printf %s "$1" > "$0"; while :; do : > "$0"; done', pipe, script]);
+  onTestFinished(() => void writer.kill());
+  expect(repeat({ script: pipe }).files).toEqual({ 'repeat-script.json': script });
 });
