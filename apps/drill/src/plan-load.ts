@@ -86,7 +86,7 @@ const patienceOf = (patienceMs: number): PatiencePolicy => ({
 });
 
 /** Returns the time that the scripts need, including the requests that fill, read back (twice) and clear (twice) the lists. */
-export function expectedDurationS(scripts: readonly DrillScript[], { plan }: Load): number {
+export function expectedDurationS(scripts: readonly Pick<DrillScript, 'durationS'>[], { plan }: Load): number {
   const setUpS = (plan.users * (plan.listSize + 2 * plan.gateways.length + 2)) / (plan.setUpPerS ?? Infinity);
   return scripts.reduce((sum, { durationS }) => sum + setUpS + durationS + RECOVERY_S, 0);
 }

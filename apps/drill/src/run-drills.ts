@@ -36,7 +36,9 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
   const customScript = options.script === undefined ? null : readScript(readUserFile(options.script), options.script);
   const routes = Object.keys(routesOf(options));
   const customGoals =
-    options.slo === undefined ? null : readGoals(readUserFile(options.slo), options.slo, customScript?.name, routes);
+    options.slo === undefined
+      ? null
+      : readGoals(readUserFile(options.slo), options.slo, { script: customScript?.name, routes, warn: output.warn });
   await rejectBuiltInFaults(options, customScript, environment);
   return withCluster(options, customScript, context, async (tested, ports) => {
     if (options.clean !== undefined) {

@@ -10,6 +10,10 @@ export function suggestion(name: string, known: readonly string[]): string {
   return meant === undefined ? `expected one of ${known.join(', ')}` : `did you mean ${JSON.stringify(meant)}?`;
 }
 
+/** Whether `name` differs from `known` by at most two letters, and does not add a word to it as "zone-kill-b" does. */
+export const isMisspelling = (name: string, known: string): boolean =>
+  name.split('-').length <= known.split('-').length && editDistance(normalized(name), normalized(known)) <= 2;
+
 const LETTERS_COMPARED = 100;
 const normalized = (name: string): string =>
   name

@@ -172,6 +172,7 @@ describe('a trial', () => {
       { result: 'generator' },
     ],
     ['is not measured with too few samples', { samples: slow.slice(0, 850) }, { result: 'unmeasured' }],
+    ['is not measured if the responses do not name their zones', { run: { claims: [] } }, { result: 'unmeasured' }],
     [
       'stops the search at a lost add',
       { history: [{ ...add, outcome: 'acknowledged' }] },

@@ -5,10 +5,10 @@ import type { CiResults } from '../ci/ci-files.js';
 import type { DrillOptions } from '../drill-options.js';
 import { inPhase } from '../drill-ports.js';
 import { readUserFile } from '../json-file.js';
-import { readGoals } from '../judge/goals-file.js';
+import { type GoalsContext, readGoals } from '../judge/goals-file.js';
 import { appliesTo, type Goal, targetOf } from '../judge/slo.js';
 import { routesOf } from '../load/own-routes.js';
-import { planLoad } from '../plan-load.js';
+import { expectedDurationS, planLoad } from '../plan-load.js';
 import { environmentOf } from '../report/drill-environment.js';
 import { repeatOf } from '../report/repeat-command.js';
 import { reportName, writeReport } from '../report/report-files.js';
@@ -40,7 +40,6 @@ export type CapacityOptions = DrillOptions &
 /** The last step overloads the cluster, so the steps are small where real users would notice. */
 const GROWTH = { local: 2, production: 1.25 };
 const EXPECTED_TRIALS = 25;
-const EXPECTED_SET_UP_S = 30;
 
 /** @throws CommandError if the search cannot be carried out */
 export async function runCapacity(options: CapacityOptions, context: DrillContext, ci: CiResults): Promise<DrillsOutcome> {
@@ -48,7 +47,9 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
   ci.expect([CAPACITY]);
   const script = options.script === undefined ? null : readScript(readUserFile(options.script), options.script);
   const routes = Object.keys(routesOf(options));
-  const goals = trialGoals(options.slo === undefined ? null : customGoals(options.slo, script?.name, routes));
+  const goals = trialGoals(
+    options.slo === undefined ? null : customGoals(options.slo, { script: script?.name, routes, warn: output.warn }),
+  );
   const isLive = isProduction(await selectCluster(options, context));
   if (isLive && options.maxRate === undefined)
     throw new CommandError('a capacity search overloads the deployment: set the highest rate that it may send with --max-rate');
@@ -58,18 +59,14 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
   const { startRate, maxRate = CAPACITY_DEFAULTS.localMaxRate, requiredRate, duration } = options;
   return withCluster(options, script, context, async (tested, ports) => {
     const loss = zoneLossOf(script, tested);
-    requireLastingToken(tested.access, EXPECTED_TRIALS * (duration + EXPECTED_SET_UP_S));
+    const load = await planLoad(tested, { ...options, rate: Math.min(startRate, maxRate) }, ports);
+    requireLastingToken(tested.access, EXPECTED_TRIALS * expectedDurationS([{ durationS: duration }], load));
     const conditions = await environmentOf(tested, build, repeatOf(options, [CAPACITY]));
     const servedPerS =
       tested.kind === 'temporary'
         ? null
         : await inPhase(output, 'measuring the current traffic', servedRateOf(tested, 1_000 * duration, ports.signal));
-    const setting = {
-      tested,
-      goals,
-      options,
-      load: await planLoad(tested, { ...options, rate: Math.min(startRate, maxRate) }, ports),
-    };
+    const setting = { tested, goals, options, load };
     const printRow = (cells: readonly string[]): void =>
       output.print(
         cells.map((cell, index) => cell.padStart(index < cells.length - 1 ? TRIAL_HEADER[index]!.length : 0)).join('  '),
@@ -115,8 +112,8 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
 }
 
 /** A goal for every drill ("*") is skipped if only a drill can measure it. */
-function customGoals(file: string, script: string | undefined, routes: readonly string[]): readonly Goal[] {
-  const applying = readGoals(readUserFile(file), file, script, routes).filter((goal) => appliesTo(goal, CAPACITY));
+function customGoals(file: string, context: GoalsContext): readonly Goal[] {
+  const applying = readGoals(readUserFile(file), file, context).filter((goal) => appliesTo(goal, CAPACITY));
   const impossible = applying.find(({ drills, figure }) => drills.includes(CAPACITY) && !isTrialFigure(figure));
   if (impossible !== undefined) throw new CommandError(`${file}: a capacity search does not measure ${impossible.figure}`);
   const goals = applying.filter(({ figure }) => isTrialFigure(figure));

@@ -2,7 +2,7 @@
 import type { Evidence } from '../judge/evidence.js';
 import type { Figures } from '../judge/figures.js';
 import { type Goal, type Judged, judgeGoals, PROMISES, samplesNeededBy } from '../judge/slo.js';
-import { judge } from '../judge/verdict.js';
+import { judge, NO_CLAIMS } from '../judge/verdict.js';
 import type { Answers } from '../report/drill-report.js';
 import { measuredText } from '../report/report-table.js';
 
@@ -72,7 +72,8 @@ export function judgeTrial(evidence: Evidence, goals: readonly Goal[]): Trial {
   if (evidence.stopReason !== undefined)
     return trial(busy ? 'unmeasured' : 'stopped', [evidence.stopReason, busy].filter(Boolean).join(', but '));
   const unmet = judged.filter(({ passed }) => !passed);
-  if (unmet.length === 0) return trial('held', '');
+  // Without the header, a fault that had no effect would go unnoticed.
+  if (unmet.length === 0) return evidence.run.claims.length > 0 ? trial('held', '') : trial('unmeasured', NO_CLAIMS);
   if (busy) return trial('generator', `${textOf(unmet)}, but ${busy}`);
   const missed = unmet.filter(({ result }) => result === 'missed');
   if (missed.length > 0) return trial('missed', textOf(missed));

@@ -15,6 +15,7 @@ import { checkScript } from '../script/check-script.js';
 import type { DrillScript, Fault } from '../script/drill-script.js';
 import { sleepUntil } from '../sleep-until.js';
 import { requestOnce } from '../target/entrance.js';
+import { readyProcesses } from '../target/healthy-cluster.js';
 import { newUserPrefix } from '../target/test-users.js';
 import type { TestedCluster } from '../target/tested-cluster.js';
 
@@ -33,6 +34,7 @@ export interface LostZone {
 
 const LOSING: ReadonlySet<Fault['kind']> = new Set(['exec', 'external', 'kill', 'stop', 'pause', 'cut']);
 const KILLED_WITHIN_S = 60;
+const HEALTHY_WITHIN_MS = 60_000;
 const PROBES = 12;
 const PROBE_TIMEOUT_MS = 3_000;
 const PROBE_PAUSE_MS = 500;
@@ -61,13 +63,19 @@ export function zoneLossOf(script: DrillScript | null, tested: TestedCluster): Z
 export const namesZone = ({ servedBy, achieved }: Pick<ClaimedAnswer, 'servedBy' | 'achieved'>, zone: string): boolean =>
   zoneIn(servedBy) === zone || (readAchieved(achieved)?.zones.includes(zone) ?? false);
 
-/** If `work` fails, the fault stays in the undo list. */
+/**
+ * If `work` fails, the fault stays in the undo list.
+ * @param healthyWithinMs how long a deployment gets to recover from the overload of the first search
+ * @throws CommandError if it would then not survive the loss of a zone
+ */
 export async function withZoneLost<T>(
   loss: ZoneLoss,
   tested: TestedCluster,
   { undoList, output, signal }: DrillPorts,
   work: (lost: LostZone) => Promise<T>,
+  healthyWithinMs: number = HEALTHY_WITHIN_MS,
 ): Promise<{ readonly result: T; readonly notUndone: readonly string[] }> {
+  if (tested.kind === 'deployment') await unlessAborted(readyProcesses(tested.cluster!, true, output, healthyWithinMs), signal);
   const log = (line: string): void => output.print(`      ${line}`);
   const injector = new FaultInjector(tested.cluster, tested.processes, undoList, log, signal, tested.isZoneBack);
   try {

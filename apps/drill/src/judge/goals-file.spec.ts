@@ -6,13 +6,13 @@ import { readGoals } from './goals-file.js';
 import { judge } from './verdict.js';
 
 const GOAL = { drills: ['zone-kill'], figure: 'device.failed', atMost: 0 };
-const read = (content: object, script?: string) => readGoals(Buffer.from(JSON.stringify(content)), 'slo.json', script);
+const read = (content: object, script?: string, warn = (line: string): unknown => expect.fail(line)) =>
+  readGoals(Buffer.from(JSON.stringify(content)), 'slo.json', { script, warn });
 
 it.each<[object, string]>([
   [{ drills: ['*', 'zone-kil'] }, 'slo.json: goals.0.drills: unknown drill "zone-kil": did you mean "zone-kill"?'],
   [{ drills: ['Zone_Kill'] }, 'did you mean "zone-kill"?'],
   [{ except: ['overlaod'] }, 'goals.0.except: unknown drill "overlaod": did you mean "overload"?'],
-  [{ drills: ['earthquake'] }, 'unknown drill "earthquake": expected one of zone-kill, '],
   [{ figure: 'device.slowest' }, 'goals.0.figure: unknown measurement "device.slowest": did you mean "device.slowestMs"?'],
   [{ figure: 'p99.9' }, 'did you mean "overall.p999Ms"?'],
   [{ figure: 'p99' }, 'did you mean "overall.p99Ms"?'],
@@ -31,7 +31,13 @@ it('rejects a file without goals', () => {
 it('accepts the name of the running script, and of the scripts that the file lists', () => {
   const goals = [{ ...GOAL, drills: ['mine', 'theirs', 'capacity'] }];
   expect(read({ scripts: ['theirs'], goals }, 'mine')).toHaveLength(1);
-  expect(() => read({ goals }, 'mine')).toThrow('unknown drill "theirs"');
+  expect(() => read({ scripts: [], goals }, 'mine')).toThrow('unknown drill "theirs": expected one of zone-kill, ');
+});
+
+it.each(['theirs', 'cut-c', 'zone-loss', 'zone-kill-b'])('only warns about %s, which may be another script', (other) => {
+  const warnings: string[] = [];
+  expect(read({ goals: [{ ...GOAL, drills: [other] }] }, 'cut-b', (line) => warnings.push(line))).toHaveLength(1);
+  expect(warnings).toEqual([expect.stringContaining(`slo.json: goals.0.drills: unknown drill "${other}"`)]);
 });
 
 const TEXT = `${JSON.stringify({ goals: [GOAL] })}\r\n`;

@@ -6,11 +6,12 @@
 import { z } from 'zod';
 import { parseJsonFile } from '../json-file.js';
 import { DRILL_NAMES } from '../script/named-drills.js';
-import { suggestion } from '../suggestion.js';
+import { isMisspelling, suggestion } from '../suggestion.js';
 import { FIGURE_NAMES } from './figure-names.js';
 import { routeFigureNames } from './route-figures.js';
 import type { Goal } from './slo.js';
 
+const BUILT_IN = [...DRILL_NAMES, 'capacity'];
 const name = z.string().min(1);
 
 const goalEntry = (figures: readonly string[]) =>
@@ -30,26 +31,34 @@ const goalEntry = (figures: readonly string[]) =>
       error: 'overall.errorRate is a fraction below 1: write 0.01 for 1%',
     });
 
-/**
- * @param script the name of the script that is about to run, if any
- * @param routes the names of the team's own routes in the mix
- * @throws CommandError with one line for each problem
- */
-export function readGoals(content: Uint8Array, file: string, script?: string, routes: readonly string[] = []): readonly Goal[] {
+export interface GoalsContext {
+  /** The name of the script that is about to run, if any. */
+  readonly script?: string | undefined;
+  /** The names of the team's own routes in the mix. */
+  readonly routes?: readonly string[];
+  /** Receives a line for each unknown drill that may be another script. */
+  readonly warn?: (line: string) => void;
+}
+
+/** @throws CommandError with one line for each problem */
+export function readGoals(content: Uint8Array, file: string, { script, routes = [], warn }: GoalsContext = {}): readonly Goal[] {
   const GoalsFile = z
     .strictObject({
       /** The names of other scripts that share this file. */
-      scripts: z.array(name).default([]),
+      scripts: z.array(name).optional(),
       goals: z.array(goalEntry([...FIGURE_NAMES, ...routeFigureNames(routes)])).min(1),
     })
     .superRefine(({ scripts, goals }, context) => {
-      const known = [...DRILL_NAMES, 'capacity', ...(script === undefined ? [] : [script]), ...scripts];
+      const known = [...BUILT_IN, ...(script === undefined ? [] : [script]), ...(scripts ?? [])];
       for (const [index, goal] of goals.entries())
         for (const key of ['drills', 'except'] as const)
           for (const drill of goal[key]) {
             if (known.includes(drill) || (drill === '*' && key === 'drills')) continue;
             const message = `unknown drill ${JSON.stringify(drill)}: ${suggestion(drill, known)} (list the names of your own scripts in "scripts")`;
-            context.addIssue({ code: 'custom', path: ['goals', index, key], message });
+            // The files of earlier releases name other scripts without listing them.
+            if (scripts === undefined && !BUILT_IN.some((one) => isMisspelling(drill, one)))
+              warn?.(`${file}: goals.${index}.${key}: ${message}`);
+            else context.addIssue({ code: 'custom', path: ['goals', index, key], message });
           }
     });
   return parseJsonFile(content, file, GoalsFile).goals;

@@ -47,3 +47,8 @@ it('fails a stopped drill with the reason, even if the run was too short to meas
   expect(report.outcome).toBe('failed');
   expect(linesOf(report)).toContain('service: bad: the drill was stopped, because the error rate reached 9%');
 });
+
+it('does not pass if a load balancer removes the Consistency-Achieved header', () => {
+  const { outcome, faultsOfTheDrill } = madeUpReport({ run: { claims: [] }, more: balanced });
+  expect([outcome, faultsOfTheDrill]).toEqual(['not measured', ['no response had a Consistency-Achieved header']]);
+});

@@ -59,6 +59,7 @@ export interface FailureCount {
 const TIMERS_APART_MS = 500;
 /** The fraction of its step for which an operator's fault must have been active. */
 const ACTIVE_SHARE_MIN = 0.1;
+export const NO_CLAIMS = 'no response had a Consistency-Achieved header';
 const VIOLATIONS_KEPT = 50;
 const FAILURES_SHOWN = 40;
 const SLOWEST_SHOWN = 10;
@@ -210,6 +211,7 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
     .map(([kind]) => (Object.hasOwn(plan.routes ?? {}, kind) ? `route:${kind}` : kind));
   for (const kind of planned)
     if (!run.samples.some((sample) => sample.kind === kind && sample.ok)) faults.push(`no ${kind} succeeded`);
+  if (run.claims.length === 0) faults.push(NO_CLAIMS);
   // A load balancer may send all requests of one machine to one zone, which the notes then say.
   if (!plan.isBalanced) {
     for (const [gateway, zone] of zones.entries())

@@ -33,6 +33,9 @@ it.each<[routes: object, message: RegExp]>([
   [{ mine: { path: '/x', body: {} } }, /routes\.mine\.body: a GET has no body/],
   [{ mine: { method: 'PUT', path: '/x', body: 'x'.repeat(70_000) } }, /is longer than 65536/],
   [{ mine: { method: 'DELETE', path: '/v1/users/{user}/favorites/{film}' } }, /changes the favorites/],
+  [{ mine: { method: 'DELETE', path: '/v1/users/{user}?now=1' } }, /changes the favorites/],
+  [{ mine: { method: 'DELETE', path: '/v1/users/ann/favorites/{film}' } }, /may change a real user/],
+  [{ mine: { method: 'PUT', path: '/v1/users/{film}/ratings/{film}' } }, /may change a real user/],
   [{ list: { path: '/x' } }, /routes\.list: is the name of a built-in operation/],
   [{ 'a.b': { path: '/x' } }, /expected a name of lowercase letters/],
   [{ mines: { path: '/x' } }, /unknown operation "mine": did you mean "mines"\?/],
@@ -60,7 +63,7 @@ it('has its own measurements, which goals can name', () => {
   expect(Object.values(figures)).toEqual([21, 1, 5, 0.25, 7, null]);
   const goals = (...names: string[]) => {
     const file = { goals: names.map((figure) => ({ drills: ['*'], figure, atMost: 0 })) };
-    return readGoals(Buffer.from(JSON.stringify(file)), 'slo.json', undefined, ['mine']);
+    return readGoals(Buffer.from(JSON.stringify(file)), 'slo.json', { routes: ['mine'] });
   };
   const judged = judgeGoals('any', figures, goals('route.mine.failed', 'route.mine.p99Ms'));
   expect(judged.map(({ result }) => result)).toEqual(['missed', 'open']);

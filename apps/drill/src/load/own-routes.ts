@@ -37,9 +37,13 @@ const Route = z
     degradedIf: z.string().min(1).optional(),
   })
   .refine(({ method, body }) => method !== 'GET' || body === undefined, { path: ['body'], error: 'a GET has no body' })
-  .refine(({ method, path }) => method === 'GET' || !/^\/v1\/users\/\{user\}(\/favorites\b|\/?$)/.test(path), {
+  .refine(({ method, path }) => method === 'GET' || !/^\/v1\/users\/\{user\}(\/favorites\b|\/?($|\?))/.test(path), {
     path: ['path'],
     error: 'changes the favorites that the drill checks: use add, remove or move in --mix',
+  })
+  .refine(({ method, path }) => method === 'GET' || !/^\/v1\/users\/(?!\{user\}([/?]|$))/.test(path), {
+    path: ['path'],
+    error: 'may change a real user: write /v1/users/{user}',
   });
 
 const RoutesFile = z.strictObject({ routes: z.record(z.string(), Route) }).superRefine(({ routes }, context) => {

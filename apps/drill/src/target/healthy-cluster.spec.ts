@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { zoneId } from '@app/contracts';
 import { plainOutput } from '@app/terminal';
+import { withZoneLost } from '../capacity/zone-loss.js';
+import type { DrillPorts } from '../drill-ports.js';
 import { readyProcesses, requireHealthy } from './healthy-cluster.js';
+import type { TestedCluster } from './tested-cluster.js';
 
 const running = (name: string, more: Partial<ProcessRecord> = {}) =>
   ({ name, role: 'store', state: 'running', adminPort: 1, ...more }) as ProcessRecord;
@@ -60,4 +63,11 @@ it('a process that a deployment does not depend on is ignored, with a warning', 
   const output = { ...plainOutput(() => {}), warn: (line: string) => void warnings.push(line) };
   expect(await readyProcesses(deployment('gateway-c2'), true, output, 0)).toHaveLength(6);
   expect(warnings).toEqual(['gateway-c2 does not respond; the drill ignores this process']);
+});
+
+it('a capacity search takes no zone away from a deployment that its overload has damaged', async () => {
+  const tested = { kind: 'deployment', cluster: deployment('c1'), processes: [] } as unknown as TestedCluster;
+  const ports = { output: plainOutput(() => {}), signal: new AbortController().signal } as DrillPorts;
+  const loss = { zone: 'b', fault: { kind: 'external', zone: 'b', recoverS: 0 }, withinS: 1 } as const;
+  await expect(withZoneLost(loss, tested, ports, expect.unreachable as () => never, 0)).rejects.toThrow('could cause an outage');
 });

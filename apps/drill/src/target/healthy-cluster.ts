@@ -46,7 +46,7 @@ export async function readyProcesses(
   };
   const { processes, verdict } = await waitForVerdict(check, mustSurvive ? withinMs : 0, output);
   if (mustSurvive && !verdict.ok)
-    throw new CommandError(verdictLines(verdict, 'the drill did not start, because a fault could cause an outage: ').join('\n'));
+    throw new CommandError(verdictLines(verdict, 'the drill injects no fault, because that could cause an outage: ').join('\n'));
   for (const { detail } of verdict.findings) output.warn(`${detail}; the drill ignores this process`);
   return processes.filter(({ name }) => !verdict.findings.some(({ process }) => process === name));
 }
