@@ -1,7 +1,7 @@
 /** Reads erasure records from a cluster rather than from a backup. */
 import { lastValueFrom } from 'rxjs';
 import type { ClusterRecord, ProcessRecord } from '@app/cluster-admin';
-import { FILM_TABLES, ownerOfRow, type RowKey } from '@app/contracts';
+import { FILM_TABLES, ownerOfRow, type RowKey, SHARED_TABLE } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { type Erasure, erasedAt, erasuresIn, listErasures } from '@app/privacy';
 import { readStoppedNode } from '@app/store/adapters';
@@ -33,10 +33,11 @@ export async function erasuresOfStoppedCluster({
 }: Pick<ClusterRecord, 'clusterId'> & {
   readonly processes: readonly Pick<ProcessRecord, 'name' | 'role' | 'dataDirectory'>[];
 }): Promise<Erasure[]> {
+  const schema = FILM_TABLES.find(({ name }) => name === SHARED_TABLE)!;
   const found: Erasure[][] = [];
   for (const { name, role, dataDirectory } of processes) {
     if (role !== 'store' || dataDirectory === null) continue;
-    found.push(await readStoppedNode(dataDirectory, { clusterId, nodeId: name }, FILM_TABLES, erasuresIn));
+    found.push(await readStoppedNode(dataDirectory, { clusterId, nodeId: name }, schema, erasuresIn));
   }
   return found.flat();
 }

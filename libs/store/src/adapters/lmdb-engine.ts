@@ -4,6 +4,7 @@ import { bufferedTables, type BufferLimits } from '../node/storage/buffered-tabl
 import type { DirectoryOwner } from '../node/storage/data-directory.js';
 import { openLogEngine, type EngineSettings, type OpenedEngine } from '../node/storage/log-engine.js';
 import type { Disk } from '../ports/disk.js';
+import type { TableFiles } from '../ports/ordered-table.js';
 import { LmdbTables } from './lmdb-table.js';
 import { NodeDisk } from './node-disk.js';
 import { zstdCompressor } from './zstd-compressor.js';
@@ -15,6 +16,7 @@ export interface LmdbEngineOptions extends DirectoryOwner {
   /** Limits on the writes that are buffered in memory before they are flushed to LMDB. */
   readonly tableBuffer?: BufferLimits;
   readonly wrapDisk?: (disk: Disk) => Disk;
+  readonly wrapTables?: (tables: TableFiles) => TableFiles;
 }
 
 /**
@@ -27,11 +29,12 @@ export function openLmdbEngine({
   directory,
   tableBuffer,
   wrapDisk = (disk) => disk,
+  wrapTables = (tables) => tables,
   ...options
 }: LmdbEngineOptions): OpenedEngine {
   const disk = new NodeDisk(directory);
   try {
-    const tables = bufferedTables(new LmdbTables(directory), tableBuffer);
+    const tables = wrapTables(bufferedTables(new LmdbTables(directory), tableBuffer));
     return openLogEngine({
       ...options,
       disk: wrapDisk(disk),

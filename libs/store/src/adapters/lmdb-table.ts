@@ -15,7 +15,7 @@ import { MAX_KEY_BYTES, type KeyRange } from '../ports/storage-engine.js';
 import { MapSize } from './map-size.js';
 import { cacheOf, checkWriteBack } from './page-cache.js';
 
-const LIVE_FILE = 'live.table';
+export const LIVE_FILE = 'live.table';
 /** Key of the table's LSN. It is longer than any record key, and sorts last. */
 const LSN_KEY = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 const FIRST_KEY = Buffer.alloc(1);

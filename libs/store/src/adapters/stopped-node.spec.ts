@@ -6,10 +6,9 @@ import { systemClock } from '@app/time';
 import { expect, it, onTestFinished } from 'vitest';
 import { actorIdFrom } from '../core/causality/dot.js';
 import { digestKeyOf, RowHasher } from '../core/row/row-header.js';
-import { keysOf } from '../node/rows/row-records.js';
 import { RowStore } from '../node/rows/row-store.js';
 import { openLmdbEngine } from './lmdb-engine.js';
-import { LmdbTables } from './lmdb-table.js';
+import { LIVE_FILE } from './lmdb-table.js';
 import { readStoppedNode } from './stopped-node.js';
 
 const OWNER = { clusterId: 'c', nodeId: 'a1' };
@@ -33,35 +32,27 @@ async function stoppedNode(): Promise<string> {
   return directory;
 }
 
-const filmsIn = (directory: string, owner = OWNER): Promise<string[]> =>
-  readStoppedNode(directory, owner, FILM_TABLES, (rows) => rows.items(ANN).map(({ item }) => item));
+const FAVORITES = FILM_TABLES.find(({ name }) => name === ANN.table)!;
+const filmsIn = (directory: string, owner = OWNER, key = ANN): Promise<string[]> =>
+  readStoppedNode(directory, owner, FAVORITES, (rows) => rows.items(key).map(({ item }) => item));
 const dataOf = (directory: string): string[] =>
-  ['identity.json', 'live.table'].map((name) => fs.readFileSync(path.join(directory, name), 'hex'));
+  fs.readdirSync(directory).map((name) => fs.readFileSync(path.join(directory, name), 'hex'));
 
-it('reads the table of a cleanly stopped node in place, and leaves it unchanged', async () => {
+it.each<[string, (table: Buffer) => Buffer]>([
+  ['intact', (table) => table],
+  ['cut short', (table) => table.subarray(0, 8_192)],
+  ['overwritten', (table) => table.fill(0x55)],
+])('reads a cleanly stopped node whose table is %s, and leaves it unchanged', async (_, change) => {
   const directory = await stoppedNode();
+  const table = path.join(directory, LIVE_FILE);
+  fs.writeFileSync(table, change(fs.readFileSync(table)));
   const before = dataOf(directory);
-  // A copy would be recovered from this log.
-  fs.rmSync(path.join(directory, 'log-0000000000000001'));
   expect(await filmsIn(directory)).toEqual(['alien']);
   expect(dataOf(directory)).toEqual(before);
-  await expect(filmsIn(directory, { ...OWNER, nodeId: 'b1' })).rejects.toThrow('it belongs to node a1');
 });
 
-it.each(['damaged', 'stale after an unclean stop'])('recovers a copy if the table is %s', async (flaw) => {
+it('rejects the directory of another node, and a row of a table that it did not recover', async () => {
   const directory = await stoppedNode();
-  const table = new LmdbTables(directory).openLive(1);
-  const everything = { start: Uint8Array.of(0), end: Uint8Array.of(0xff) };
-  const keys: Uint8Array[] = [];
-  table.scan(everything, (key) => void keys.push(Uint8Array.from(key)));
-  table.apply(
-    flaw === 'damaged' ? [{ key: keysOf(ANN).header(), value: new Uint8Array(9) }] : keys.map((key) => ({ key, value: null })),
-  );
-  await new Promise((resolve) => table.close(1, resolve));
-  const identity = path.join(directory, 'identity.json');
-  if (flaw !== 'damaged')
-    fs.writeFileSync(identity, JSON.stringify({ ...JSON.parse(fs.readFileSync(identity, 'utf8')), cleanStopLsn: null }));
-  const before = dataOf(directory);
-  expect(await filmsIn(directory)).toEqual(['alien']);
-  expect(dataOf(directory)).toEqual(before);
+  await expect(filmsIn(directory, { ...OWNER, nodeId: 'b1' })).rejects.toThrow('it belongs to node a1');
+  await expect(filmsIn(directory, OWNER, { ...ANN, table: 'bookmarks' })).rejects.toThrow('only one table was recovered');
 });

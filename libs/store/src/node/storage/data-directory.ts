@@ -76,13 +76,6 @@ export function openDirectory(disk: Disk, owner: DirectoryOwner, isPeriodic: boo
   };
 }
 
-/** Returns what `openDirectory` would report as `cleanStopLsn`, without changing the directory. */
-export function cleanStopLsnOf(disk: Disk, owner: DirectoryOwner): number | null {
-  const found = readIdentity(disk);
-  if (found !== null) checkOwner(found, owner);
-  return found?.fingerprint === disk.fingerprint() ? found.cleanStopLsn : null;
-}
-
 /** Durably replaces the mark of an open directory's table. */
 export function markTable(disk: Disk, table: TableMark): void {
   writeIdentity(disk, { ...readIdentity(disk)!, table });
