@@ -114,6 +114,15 @@ it('delays its share of the calls, and a delay within the timeout is only a dela
   expect(clock.monotonicMs() - startMs).toBe(30 * callsHit());
 });
 
+it('does not hit a call that is repeated after the fault has ended', () => {
+  const { similar, contextOf, outcomes, inject } = scene();
+  const { lift } = inject({ fail: true, requests: 'all' });
+  const call$ = similar.strict('x', contextOf(REAL));
+  expect(outcomes(call$)).toEqual(['SERVICE_UNREACHABLE']);
+  lift();
+  expect(outcomes(call$)).toEqual(['real']);
+});
+
 it('keeps one fault when another is lifted', () => {
   const { similar, page, ask, inject } = scene();
   const first = inject({ fail: true });

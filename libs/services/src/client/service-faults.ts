@@ -78,7 +78,7 @@ export class ServiceFaults {
   #divert(service: FaultableService): void {
     const active = this.#active;
     const faults = active.filter((fault) => fault.service === service.name);
-    const implementation = faults.length === 0 ? service.implementation : this.#faulty(service, faults);
+    const implementation = faults.length === 0 ? service.implementation : this.#faulty(service);
     const hitsAll = faults.some(({ requests }) => requests === 'all');
     for (const [, method] of service.methods) {
       const isolated = method.copyFor({ ...service, implementation, protection: this.#isolatedProtectionOf(service) });
@@ -92,12 +92,11 @@ export class ServiceFaults {
     return this.#isolated.get(name)!;
   }
 
-  #faulty(
-    { name, implementation, methods }: FaultableService,
-    faults: readonly ActiveFault[],
-  ): ProtectedService['implementation'] {
+  #faulty({ name, implementation, methods }: FaultableService): ProtectedService['implementation'] {
     const { clock, random } = this.environment;
     const attempt = (key: string, request: unknown, context: CallContext): Observable<unknown> => {
+      // A caller may subscribe to a call again long after its fault has ended.
+      const faults = this.#active.filter(({ service }) => service === name);
       const hits = faults.filter(
         (fault) => (fault.requests === 'all' || selects(fault, context.traceId)) && random.fraction() < fault.share,
       );
