@@ -25,7 +25,7 @@ spec:
   podSelector:
     matchLabels:
       app: triptych-store
-      zone: $zone
+      zone: "$zone"
   policyTypes: [Ingress, Egress]
 END
     # Many network plugins apply a policy only to new connections. The replacement pods start isolated.

@@ -17,6 +17,7 @@ import type { LoadPlan } from './load/load-plan.js';
 import { machineClock as clock } from './load/machine-clock.js';
 import { allUsers } from './load/population.js';
 import type { Load } from './plan-load.js';
+import { carryOutScript } from './script/carry-out-script.js';
 import type { DrillScript } from './script/drill-script.js';
 import { sleepUntil } from './sleep-until.js';
 import { copiesOf, type ListCopies, whyNoCopies } from './target/list-copies.js';
@@ -118,40 +119,6 @@ function shortened(script: DrillScript, plan: LoadPlan, { samples, startMs }: Ru
   const lastMs = samples.reduce((ms, { dueMs }) => Math.max(ms, dueMs - startMs), 0);
   const durationMs = Math.min(plan.durationMs, WINDOW_MS * Math.ceil(lastMs / WINDOW_MS));
   return { script: { ...script, durationS: durationMs / 1_000 }, plan: { ...plan, durationMs } };
-}
-
-/**
- * Runs each step on its own schedule, and resolves when all are undone. If a step fails to start, all steps are aborted.
- * @param early ends the active steps at once, and skips the remaining ones
- */
-async function carryOutScript(
-  { steps }: DrillScript,
-  injector: FaultInjector,
-  signal: AbortSignal,
-  early: AbortSignal,
-  tracePrefix?: string,
-): Promise<void> {
-  const startMs = clock.monotonicMs();
-  const failure = new AbortController();
-  const stopped = AbortSignal.any([signal, failure.signal]);
-  const sleep = (untilS: number): Promise<void> =>
-    sleepUntil(startMs + 1_000 * untilS, AbortSignal.any([stopped, early])).catch(() => stopped.throwIfAborted());
-  await Promise.allSettled(
-    steps.map(async ({ atS, forS, fault }) => {
-      try {
-        await sleep(atS);
-        if (!early.aborted) await injector.untilSafeToBegin();
-        stopped.throwIfAborted();
-        if (early.aborted) return;
-        const activeFault = await injector.begin(fault, tracePrefix);
-        await sleep(atS + forS);
-        await injector.end(activeFault);
-      } catch (error) {
-        failure.abort(error);
-      }
-    }),
-  );
-  failure.signal.throwIfAborted();
 }
 
 async function converged(

@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { devNull, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { carryOutScript } from '../script/carry-out-script.js';
 import { checkScript } from '../script/check-script.js';
 import { type Command, type DrillScript, readScript, withoutArguments } from '../script/drill-script.js';
 import { FaultInjector } from './fault-injector.js';
@@ -97,6 +98,26 @@ describe('an exec fault', SLOW, () => {
     await expect(beginning).rejects.toThrow('Ctrl-C');
     await undoList.undoAll();
     expect(logged()).toEqual(['started', 'stopped', 'undo']);
+  });
+
+  it('stops the children of a failed command before the undo', async () => {
+    const child = '(trap \'echo stopped >> "$0"; exit\' TERM; echo started >> "$0"; while [ -e "$0" ]; do sleep 0.05; done) &';
+    const { begin, undoList } = scene({ run: sh(`${child} until [ -s "$0" ]; do sleep 0.05; done; exit 1`), undo: undo() });
+    await expect(begin()).rejects.toThrow('exited with code 1');
+    await undoList.undoAll();
+    expect(logged()).toEqual(['started', 'stopped', 'undo']);
+  });
+
+  it('overlaps another step only if the script says so, however long its command takes', async () => {
+    const { injector, interruption } = scene({ run: ['true'], undo: ['true'] });
+    const step = (zone: string, atS: number, forS: number) => {
+      const commands = { run: sh(`sleep 0.1; echo cut ${zone} >> "$0"`), undo: sh(`echo heal ${zone} >> "$0"`) };
+      return { atS, forS, fault: { kind: 'exec', zone, recoverS: 0, timeoutS: 60, ...commands } as const };
+    };
+    const steps = [step('c', 0.009, 0), step('b', 0.001, 0.008), step('a', 0, 0)];
+    const script = { name: 'mine', about: '', warmUpS: 0, durationS: 2, steps };
+    await carryOutScript(script, injector, interruption.signal, interruption.signal);
+    expect(logged()).toEqual(['cut a', 'heal a', 'cut b', 'heal b', 'cut c', 'heal c']);
   });
 
   it('retries its undo, and the next step waits for that', async () => {

@@ -27,7 +27,7 @@ export async function beginOperatorFault(
   const timeoutMs = 1_000 * fault.timeoutS;
   const undo: Undo = { kind: 'exec', what, command: fault.undo, timeoutMs };
   undoList.add(undo);
-  const failure = await runCommand(fault.run, { timeoutMs, signal, onStart: undoList.onCommand });
+  const failure = await runCommand(fault.run, { timeoutMs, signal, stopsChildrenOnFailure: true, onStart: undoList.onCommand });
   if (failure === null) return undo;
   signal.throwIfAborted();
   undoList.warn(`run failed: ${failure.reason}${failure.output}`);

@@ -15,6 +15,8 @@ export interface CommandOptions {
   readonly timeoutMs: number;
   /** Stops the command. */
   readonly signal?: AbortSignal;
+  /** Whether to end the processes that the command leaves behind if it fails. */
+  readonly stopsChildrenOnFailure?: boolean;
   /** Receives the id of the command's process group. The returned function is called when the command has ended. */
   readonly onStart?: ((pid: number) => () => void) | undefined;
 }
@@ -47,7 +49,7 @@ export const commandLineOf = (command: Command): string =>
 /** Resolves when the command has exited: to null if it succeeded. */
 export async function runCommand(
   command: Command,
-  { timeoutMs, signal, onStart }: CommandOptions,
+  { timeoutMs, signal, stopsChildrenOnFailure, onStart }: CommandOptions,
 ): Promise<CommandFailure | null> {
   const name = commandLineOf(command.slice(0, 1));
   const [program, ...args] = command.map(valueOf);
@@ -71,6 +73,7 @@ export async function runCommand(
     clearTimeout(timer);
     signal?.removeEventListener('abort', stop);
     await stopping;
+    if (code !== 0 && stopsChildrenOnFailure && stopping === undefined) await stopCommand(pid);
     onEnd?.();
     if (code === 0 && stopping === undefined) return null;
     await Promise.race([closed, sleep(DRAIN_WITHIN_MS)]);

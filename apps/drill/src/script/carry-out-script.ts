@@ -1,0 +1,43 @@
+import type { FaultInjector } from '../faults/fault-injector.js';
+import { machineClock as clock } from '../load/machine-clock.js';
+import { sleepUntil } from '../sleep-until.js';
+import type { DrillScript, Step } from './drill-script.js';
+
+/**
+ * Runs each step on its own schedule, and resolves when all are undone. If a step fails to start, all steps are aborted.
+ * @param early ends the active steps at once, and skips the remaining ones
+ */
+export async function carryOutScript(
+  { steps }: DrillScript,
+  injector: FaultInjector,
+  signal: AbortSignal,
+  early: AbortSignal,
+  tracePrefix?: string,
+): Promise<void> {
+  const startMs = clock.monotonicMs();
+  const failure = new AbortController();
+  const stopped = AbortSignal.any([signal, failure.signal]);
+  const sleep = (untilS: number): Promise<void> =>
+    sleepUntil(startMs + 1_000 * untilS, AbortSignal.any([stopped, early])).catch(() => stopped.throwIfAborted());
+  const carryOut = async ({ atS, forS, fault }: Step, earlier: readonly Promise<void>[]): Promise<void> => {
+    await sleep(atS);
+    await Promise.all(earlier);
+    if (!early.aborted) await injector.untilSafeToBegin();
+    stopped.throwIfAborted();
+    if (early.aborted) return;
+    const activeFault = await injector.begin(fault, tracePrefix);
+    await sleep(atS + forS);
+    await injector.end(activeFault);
+  };
+  const scheduled: { readonly step: Step; readonly ended: Promise<void> }[] = [];
+  for (const step of steps.toSorted((a, b) => a.atS - b.atS)) {
+    const earlier = scheduled.filter((other) => mustEndBefore(other.step, step)).map(({ ended }) => ended);
+    scheduled.push({ step, ended: carryOut(step, earlier).catch((error: unknown) => failure.abort(error)) });
+  }
+  await Promise.all(scheduled.map(({ ended }) => ended));
+  failure.signal.throwIfAborted();
+}
+
+/** Timers alone would let a slow command, or a step that starts as another ends, take two zones of a real deployment away. */
+const mustEndBefore = ({ atS, forS, fault }: Step, next: Step): boolean =>
+  (fault.kind === 'exec' || fault.kind === 'external') && Math.round(1_000 * (atS + forS)) <= Math.round(1_000 * next.atS);
