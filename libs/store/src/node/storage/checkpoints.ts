@@ -191,7 +191,9 @@ export class Checkpoints {
         this.take();
       });
     };
-    this.source.atTurnEnd(readOn);
+    if (this.taken > 0) return this.source.atTurnEnd(readOn);
+    // An earlier run wrote the file, and may have been killed before it synced it.
+    this.source.disk.sync(newest.name, (error) => (error === undefined ? readOn() : this.log.fail(error)));
   }
 
   #retain(checkpoint: Checkpoint): void {

@@ -164,6 +164,35 @@ describe('the table after a crash', () => {
     }
   });
 
+  it.each([null, EIO])('[F12] keeps the log for a checkpoint that the crash left unsynced (next sync: %s)', (syncError) => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const machine = new Machine(seed);
+      const { disk, clock } = machine;
+      const checkpoint = (): void => {
+        machine.write(3);
+        machine.opened.engine.takeCheckpoint();
+        clock.advance(100);
+      };
+      checkpoint();
+      const sync = disk.syncOperation.bind(disk);
+      const syncs = vi.spyOn(disk, 'syncOperation');
+      const syncCheckpointsIn = (durationMs: number, error?: Error) =>
+        syncs.mockImplementation((name, settled) =>
+          name.startsWith('checkpoint-') ? { durationMs, run: () => error, settled } : sync(name, settled),
+        );
+      syncCheckpointsIn(60_000);
+      checkpoint();
+      expect(machine.restart()).toMatch(/^log-tail/);
+      if (syncError === null) syncs.mockRestore();
+      else syncCheckpointsIn(1, syncError);
+      disk.limitTo(1_000_000); // no room for a third checkpoint
+      checkpoint();
+      expect(disk.names().filter((name) => name.startsWith('checkpoint-'))).toHaveLength(syncError === null ? 1 : 2);
+      disk.powerLoss();
+      expect(machine.restart()).toMatch(/^checkpoint/);
+    }
+  });
+
   it('[S15] does not rewrite the durable part of the last segment', () => {
     const machine = new Machine();
     const replace = vi.spyOn(machine.disk, 'replace');
