@@ -2,22 +2,32 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '@app/time';
-import { describe } from 'vitest';
+import { afterEach, beforeEach, describe, vi } from 'vitest';
 import type { StorageEngine } from '../ports/storage-engine.js';
 import { describeCrashRecovery } from '../testing/engine-crash-contract.js';
 import { describeStorageEngine } from '../testing/engine-contract.js';
 import type { EngineBench } from '../testing/engine-use.js';
 import { FaultDisk } from '../testing/fault-disk.js';
 import { openLmdbEngine } from './lmdb-engine.js';
+import { LmdbTables } from './lmdb-table.js';
 
 const OWN_FILES = ['LOCK', 'live.table', 'live.table-lock'];
 
 const NAME = 'LMDB on a real disk';
-/** Whether temporary directories are on ext4 or XFS. Elsewhere, a table is never reused after a crash. */
-const HAS_KNOWN_CACHE = process.platform === 'linux' && [0xef53, 0x58465342].includes(fs.statfsSync(tmpdir()).type);
 
 describeStorageEngine(NAME, makeBench);
-describe.runIf(HAS_KNOWN_CACHE)('on ext4 or XFS', () => {
+
+// Not every system identifies its page cache, and any may evict a page. test/power-loss asks the real kernel.
+describe('with a page cache that keeps the table', () => {
+  beforeEach(() => {
+    const { readFileSync } = fs;
+    vi.spyOn(LmdbTables.prototype, 'cache').mockReturnValue({ boot: 'boot', mount: 'mount', file: 'file' });
+    vi.spyOn(fs, 'readFileSync').mockImplementation((file, options) =>
+      file === '/proc/thread-self/io' ? 'read_bytes: 0' : readFileSync(file, options),
+    );
+  });
+  afterEach(() => void vi.restoreAllMocks());
+
   describeCrashRecovery(NAME, makeBench);
 });
 
