@@ -157,7 +157,7 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
     name: 'import-round-repeats-copied-lists',
     breaks: 'a later round of a file import does not bring back a film that was removed from a copied list',
     file: 'libs/import/src/copy-file.ts',
-    find: 'leftIn.get(group) ?? lists.keys()',
+    find: 'before?.left ?? lists.keys()',
     replace: 'lists.keys()',
     foundBy: 'libs/import/src/copy-file.spec.ts',
   },

@@ -4,13 +4,16 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type AddAllRequest, PATTERNS, serviceContext, TriptychError } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
+import { MemoryListStore } from '@app/list-store/testing';
 import { isComplete } from '@app/migration';
 import { guardedStore } from '@app/privacy';
 import { favorites, TestCluster } from '@app/store/testing';
+import { SimClock } from '@app/time';
 import { defer, finalize, NEVER, of, throwError } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { clientOf } from '../../store-client/src/testing/client-of-cluster.js';
 import { copyFile } from './copy-file.js';
+import type { FileSource } from './sources/file-options.js';
 import { fileSource } from './sources/file-source.js';
 import { inVirtualTime, NOW_MS } from './testing/copied-lists.js';
 
@@ -121,13 +124,49 @@ describe('a copy from a file', () => {
   });
 
   it('keeps few lists in flight while the store is slow, and stops when unsubscribed', async () => {
-    const { target, rounds } = await open(users(100));
+    const { cluster, target, rounds } = await open(users(100));
     const inFlight = new Set<AddAllRequest>();
     target.addAll = (request) => defer(() => (inFlight.add(request), NEVER)).pipe(finalize(() => inFlight.delete(request)));
     const copying = rounds().subscribe();
+    cluster.advance(1);
     await new Promise(setImmediate);
     expect(inFlight.size).toBe(8);
     copying.unsubscribe();
     expect(inFlight.size).toBe(0);
+  });
+});
+
+describe('a copy from a file of many groups', () => {
+  /** Each group has one list, which is named after the group. The store rejects the lists in `down` at once. */
+  function groups(groupCount: number, down: Set<string>) {
+    const clock = new SimClock();
+    const store = new MemoryListStore(clock);
+    const read: number[] = [];
+    const items = () => [{ item: 'a', position: '0', value: Uint8Array.of(1), writtenAtMs: 1 }];
+    const listsIn = (group: number) => (read.push(group), [{ row: String(group), items }]);
+    const source: FileSource = { table: 'favorites', lists: 0, films: 0, reading: [], groupCount, listsIn, close: () => {} };
+    const addAll = store.addAll.bind(store);
+    store.addAll = (request, context) => (down.has(request.row) ? UNAVAILABLE$ : addAll(request, context));
+    const context = () => serviceContext('test', clock.monotonicMs() + 10_000);
+    return { clock, read, round$: copyFile(source, { target: store, clock, context, turn: () => of(null), concurrency: 2 }) };
+  }
+
+  it('reads only the groups with failed lists in a later round, and still counts all lists', async () => {
+    const down = new Set(['0', '1']);
+    const { clock, read, round$ } = groups(4_096, down);
+    expect(await inVirtualTime(clock, round$)).toMatchObject({ lists: 4_096, left: 2 });
+    down.clear();
+    read.length = 0;
+    expect(await inVirtualTime(clock, round$)).toMatchObject({ lists: 4_096, copied: 2, left: 0, partsDone: 4_096 });
+    expect(read).toEqual([0, 1]);
+  });
+
+  it('returns to the event loop while the store is down, so that the command can reconnect or be stopped', async () => {
+    const { clock, read, round$ } = groups(100, new Set(Array.from({ length: 100 }, (_, group) => String(group))));
+    const copying = round$.subscribe();
+    clock.advance(1);
+    await new Promise(setImmediate);
+    copying.unsubscribe();
+    expect(read).toEqual([0, 1]);
   });
 });

@@ -3,6 +3,7 @@
  * one write and no comparison. Any other list is compared and repaired, as in a migration, except that the target keeps the films
  * that the file lacks.
  */
+import { pause } from '@app/circuit';
 import { ITEMS_AT_ONCE_MAX, type ListRequest } from '@app/contracts';
 import {
   addCounts,
@@ -18,7 +19,7 @@ import {
   type TablePart,
 } from '@app/migration';
 import type { Clock } from '@app/time';
-import { asapScheduler, catchError, concatMap, defer, from, mergeMap, type Observable, of, reduce, subscribeOn, tap } from 'rxjs';
+import { asapScheduler, catchError, concatMap, from, mergeMap, type Observable, of, reduce, subscribeOn, tap } from 'rxjs';
 import type { FileList, FileSource } from './sources/file-options.js';
 import { pageOf } from './sources/film-list.js';
 
@@ -35,25 +36,28 @@ const LISTS_PER_WORKER = 8;
 export function copyFile(source: FileSource, ports: FileCopyPorts): Observable<CopyRound> {
   const { table, groupCount } = source;
   const listsAtOnce = (ports.concurrency * LISTS_PER_WORKER) / GROUPS_AT_ONCE;
-  /** For each group that a round has finished, the indexes of the lists that were not copied. */
-  const leftIn = new Map<number, ReadonlySet<number>>();
-  const copyGroup = ({ part: group }: TablePart): Observable<CopyCounts> =>
-    defer(() => {
-      const lists = source.listsIn(group);
-      const left = new Set<number>();
-      const copy = (at: number): Observable<CopyCounts> =>
-        ports.turn().pipe(
-          // A store that is unreachable fails at once. Without this break, each list would start the next on the same stack.
-          subscribeOn(asapScheduler),
-          concatMap(() => copyFileList(table, lists[at]!, ports)),
-          tap((counts) => counts.left > 0 && left.add(at)),
-        );
-      return from(leftIn.get(group) ?? lists.keys()).pipe(
-        mergeMap(copy, listsAtOnce),
-        reduce(addCounts, { ...NO_COPIES, lists: lists.length }),
-        tap(() => leftIn.set(group, left)),
+  /** For each group that a round has finished, the number of its lists and the indexes of those that were not copied. */
+  const finished = new Map<number, { readonly listCount: number; readonly left: readonly number[] }>();
+  const copyLeft = (group: number): Observable<CopyCounts> => {
+    const before = finished.get(group);
+    if (before?.left.length === 0) return of({ ...NO_COPIES, lists: before.listCount });
+    const lists = source.listsIn(group);
+    const left: number[] = [];
+    const copy = (at: number): Observable<CopyCounts> =>
+      ports.turn().pipe(
+        // A store that is unreachable fails at once. Without this break, each list would start the next on the same stack.
+        subscribeOn(asapScheduler),
+        concatMap(() => copyFileList(table, lists[at]!, ports)),
+        tap((counts) => counts.left > 0 && left.push(at)),
       );
-    });
+    return from(before?.left ?? lists.keys()).pipe(
+      mergeMap(copy, listsAtOnce),
+      reduce(addCounts, { ...NO_COPIES, lists: lists.length }),
+      tap(() => finished.set(group, { listCount: lists.length, left })),
+    );
+  };
+  // A group can finish without any I/O. The pause unwinds the stack, and lets the event loop handle connections and signals.
+  const copyGroup = ({ part }: TablePart): Observable<CopyCounts> => pause(ports.clock, 0).pipe(concatMap(() => copyLeft(part)));
   return roundOf(copyGroup, partsOf([table], groupCount), GROUPS_AT_ONCE, ports.clock);
 }
 
