@@ -10,6 +10,13 @@ export class Pace {
     private readonly share: () => number = () => 1,
   ) {}
 
+  /** A higher rate also shortens the wait for the bytes that were already sent. */
+  setRate(bytesPerSecond: number, nowMs: number): void {
+    if (bytesPerSecond > this.bytesPerSecond)
+      this.#paidUntilMs = nowMs + (this.#paidUntilMs - nowMs) * (this.bytesPerSecond / bytesPerSecond);
+    this.bytesPerSecond = bytesPerSecond;
+  }
+
   delayMs(nowMs: number): number {
     return Math.max(0, this.#paidUntilMs - BURST_MS - nowMs);
   }

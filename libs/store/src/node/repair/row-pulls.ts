@@ -77,8 +77,8 @@ export class RowPulls {
       const difference = decodeDifference(reply.difference);
       const applied = (error?: Error): void => {
         if (error !== undefined) return this.#pulled(false);
-        if (difference.kind === 'deltas' && difference.isPartial) return this.#pull(key);
-        session.counts.rowsPulled++;
+        if (difference.kind === 'deltas' && difference.isPartial) this.#waiting.unshift(key);
+        else session.counts.rowsPulled++;
         this.#pulled(true);
       };
       rows.applyDifference(key, difference, (error) => session.attempt(() => applied(error)));

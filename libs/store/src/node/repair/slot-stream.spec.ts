@@ -1,4 +1,5 @@
 /** Tests how rows reach a node that syncs slots. slot-sync.spec.ts tests when the node votes. */
+import { createHash } from 'node:crypto';
 import { map } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
@@ -111,12 +112,15 @@ describe('[W14] an empty node', () => {
   });
 
   it('receives split rows as records, and pulls a row that is larger than a few pages while it changes', () => {
-    const cluster = filled({ settings: { inlineRowBytes: 0, slotSync: { pageBytes: 400 } } });
+    const cluster = filled({ settings: { inlineRowBytes: 0, slotSync: { pageBytes: 400, bytesPerSecond: 1e6 } } });
     const value = 'v'.repeat(8_000);
     for (let i = 0; i < 300; i++) cluster.add(ANN, `film-${i}`, { value });
     cluster.advance(1_000);
     wipe(cluster);
+    const startMs = cluster.clock.monotonicMs();
     cluster.clock.runUntil(() => cluster.node('a1').stats().asked.pull === 2, 5_000);
+    // The second part waits for the rate limit of 1,000 bytes per millisecond, less a short burst.
+    expect(cluster.clock.monotonicMs() - startMs).toBeGreaterThan(syncOf(cluster).bytes / 1_000 - 110);
     cluster.network.onDelivery = ({ kind, to }) => kind !== 'apply' || to !== 'a1';
     cluster.remove(ANN, 'film-0', { via: 'b1' });
     expectRebuilt(cluster);
@@ -142,6 +146,37 @@ describe('[W14] an empty node', () => {
     expect([syncOf(cluster).rowsStreamed, cluster.engine('a1').stats().checkpoints]).toEqual([USERS.length, 0]);
     cluster.advance(3_000);
     expect(cluster.engine('a1').stats().checkpoints).toBe(1);
+  });
+
+  it('takes checkpoints earlier if its disk cannot hold the whole stream as a log', () => {
+    const users = Array.from({ length: 150 }, (_, i) => `user-${i}`);
+    const cluster = filled({ engine: { checkpoint: { minLogBytes: 8_000 } } }, []);
+    const noise = (user: string): string => createHash('shake256', { outputLength: 200 }).update(user).digest('base64');
+    for (const user of users) cluster.add(user, 'x', { value: noise(user).padEnd(1_500, 'v') });
+    wipe(cluster);
+    cluster.disk('a1').limitTo(users.length * 1_500);
+    expectRebuilt(cluster, 'b1', users);
+    expect(cluster.engine('a1').state).toBe('open');
+  });
+
+  it('takes checkpoints while it waits for a source that is down', () => {
+    const cluster = filled({ engine: { checkpoint: { minLogBytes: 8_000, sizeShare: 0 } } }, []);
+    for (const user of USERS) cluster.add(user, 'x', { value: 'v'.repeat(1_500) });
+    wipe(cluster);
+    cluster.advance(2_000);
+    cluster.crash('c1');
+    cluster.advance(LONGEST_WRITE_MS + 5_000);
+    expect([syncOf(cluster).waitingSlots, cluster.engine('a1').stats().checkpoints]).toEqual([4096, 1]);
+  });
+
+  it('follows a higher rate at once, however long the previous rate would have made it wait', () => {
+    const cluster = filled({ settings: { slotSync: { pageBytes: 400, bytesPerSecond: 1 } } });
+    wipe(cluster);
+    cluster.advance(2_000);
+    expect(syncOf(cluster).rowsStreamed).toBe(0);
+    cluster.node('a1').setRebuildRate(1e6);
+    cluster.advance(2_000);
+    expect(syncOf(cluster).rowsStreamed).toBe(USERS.length);
   });
 
   it('keeps to its rate, which can change while it runs', () => {

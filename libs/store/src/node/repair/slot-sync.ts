@@ -141,7 +141,7 @@ export class SlotSync {
 
   /** Changes the rate limit, also for a sync that is running. */
   setRate(bytesPerSecond: number): void {
-    this.#pace.bytesPerSecond = bytesPerSecond;
+    this.#pace.setRate(bytesPerSecond, this.ports.clock.monotonicMs());
   }
 
   hasVote(key: RowKey): boolean {
@@ -284,6 +284,8 @@ export class SlotSync {
         } else if (outcome === 'complete') this.#synced(slots, pull.amnesicSources);
         else {
           this.#counts.failures++;
+          // The sync may be blocked for days, and each attempt would defer the checkpoint further.
+          engine.resumeCheckpoints();
           this.#nextSlot = (slots.at(-1)! + 1) % SLOT_COUNT;
           if (outcome === 'damaged') this.#slotsAtOnce = Math.max(1, slots.length >> 2);
           this.#schedule(RETRY_MS);

@@ -24,6 +24,8 @@ export interface SyncCounts {
 }
 
 const ANSWER_TIMEOUT_MS = 2_000;
+/** The rate can be raised during a wait. */
+const RATE_LOOK_MS = 1_000;
 
 export class SourceSession {
   /** Whether the source had a vote in every response. */
@@ -61,9 +63,9 @@ export class SourceSession {
     this.pace.sent(byteCount, this.ports.clock.monotonicMs());
   }
 
-  /** Returns the time until the rate limit allows the next request. */
+  /** Returns 0 if the rate limit allows the next request, and otherwise the time after which to check again. */
   get delayMs(): number {
-    return this.pace.delayMs(this.ports.clock.monotonicMs());
+    return Math.min(this.pace.delayMs(this.ports.clock.monotonicMs()), RATE_LOOK_MS);
   }
 
   /** Runs a step in a later event loop turn. Replaces any step that is still waiting. */

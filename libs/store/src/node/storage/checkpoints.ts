@@ -123,8 +123,9 @@ export class Checkpoints {
     if (this.#grownBytes >= this.#dueAtBytes + this.deferredBytes) return true;
     if (this.#grownBytes < this.#lookAtBytes) return false;
     this.#lookAtBytes = this.#grownBytes + this.#reserveBytes / 8;
-    // Twice the reserve, because the log grows while the checkpoint is written.
-    return !hasRoomFor(this.source.disk, this.#newestBytes + 2 * this.#reserveBytes);
+    // Twice the reserve, because the log grows while the checkpoint is written. Deferred growth is new data, which the
+    // newest checkpoint lacks. Once the next one no longer fits, the log can never be trimmed.
+    return !hasRoomFor(this.source.disk, this.#newestBytes + this.deferredBytes + 2 * this.#reserveBytes);
   }
 
   #write(lsn: number): void {
