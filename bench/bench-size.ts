@@ -27,7 +27,7 @@ const SIZES = {
   othersPerSecond: [100, 20],
   starts: [3, 1],
   favorites: [1_000_000, 2_000],
-  /** The favorites on each store node, in the two clusters of `large-node`. If they are equal, only one cluster is measured. */
+  /** The number of favorites per store node in the two `large-node` clusters. If the numbers are equal, only one is measured. */
   smallNodeFavorites: [1_000_000, 2_000],
   largeNodeFavorites: [10_000_000, 2_000],
   /** The number of users in the two clusters that are compared. Each user has one favorite. */

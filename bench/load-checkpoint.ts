@@ -1,5 +1,5 @@
 /**
- * Deletes the table of a stopped store node, and rebuilds it from the node's checkpoint and log. Prints the seconds that this took.
+ * Deletes the table of a stopped store node, and rebuilds it from the node's checkpoint and log. Prints the duration in seconds.
  *
  *     node load-checkpoint.js DIRECTORY CLUSTER_ID NODE_ID
  */

@@ -6,7 +6,7 @@ import { anyFilms } from '../../test/costs/films.js';
 
 const DEVICES = ['Living room TV', 'Phone', 'Tablet'];
 
-/** Writes a CSV file with random lists, for users that the cluster does not know yet. */
+/** Writes a CSV file with random lists, for users that do not exist in the cluster yet. */
 export function writeImportFile(file: string, users: number, films: number): Promise<void> {
   function* lists(): Generator<string> {
     yield 'user,film,date,device\n';

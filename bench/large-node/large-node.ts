@@ -1,4 +1,4 @@
-/** Measures how restarts, rebuilds, backups, imports and restores grow with the data on a store node. */
+/** Measures how restarts, rebuilds, backups, imports and restores scale with the amount of data on a store node. */
 import type { Bench } from '../bench.js';
 import { failuresText } from '../load.js';
 import { p99 } from '../open-loop.js';
@@ -21,15 +21,15 @@ export async function largeNode(bench: Bench): Promise<Finding> {
     name: 'Large nodes',
     how: [
       `Each of three store nodes holds all favorites, in lists of ${SHORT_LIST} random films. The goals apply to the last column.`,
-      `A node's times run from the start of its process. Starts after a clean stop and after a kill are medians of ${starts}; the rest are single runs.`,
-      'The yardstick is the time that a node needs to load its own checkpoint into an empty table.',
-      'Adds during a rebuild are measured from when the node listens until it votes.',
-      `The import adds ${imported.toLocaleString('en')} favorites from a CSV file. The restore runs from \`npm start -- --restore\` until "ready".`,
+      `A node's times are measured from the start of its process. Times after a clean stop and after a kill are medians of ${starts} runs; the others are single runs.`,
+      'The baseline is the time that a node needs to load its own checkpoint into an empty table.',
+      'Adds during a rebuild are measured from when the node starts listening until it votes (counts toward read quorums).',
+      `The import adds ${imported.toLocaleString('en')} favorites from a CSV file. The restore is timed from \`npm start -- --restore\` until "ready".`,
     ].join('\n'),
     goals: goalsOf(columns.at(-1)!),
     table: [
       row('favorites on each node', ({ favorites }) => favorites.toLocaleString('en')),
-      row('loading its own checkpoint (the yardstick), s', ({ checkpointLoad }) => checkpointLoad),
+      row('loading its own checkpoint (baseline), s', ({ checkpointLoad }) => checkpointLoad),
       row('empty disk, until the node votes, s', ({ emptyDisk }) => emptyDisk.votes),
       row('clean start, until the node votes, s', ({ cleanStart }) => cleanStart.votes),
       row('clean start, until anti-entropy and item counts work, s', ({ cleanStart }) => cleanStart.complete),

@@ -1,4 +1,4 @@
-/** Takes a cluster of three store nodes through restarts, rebuilds, a backup, an import and a restore. */
+/** Measures restarts, rebuilds, a backup, an import and a restore on a cluster of three store nodes. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import type { Bench } from '../bench.js';
@@ -14,7 +14,7 @@ import { timedCommand } from '../timed-command.js';
 import { writeImportFile } from './import-file.js';
 import { isComplete, loseDisk, NODE, type Return, timedCheckpointLoad, timedReturn } from './restarts.js';
 
-/** Adds during some background work, and in the quiet period before it. */
+/** The results of adds during a background task, and in the period before the task. */
 export interface Disturbance {
   readonly seconds: number;
   readonly before: OpenLoopResult;
@@ -33,7 +33,7 @@ export interface NodeFigures {
   readonly backup: Disturbance;
   readonly importedPerSecond: number;
   readonly restore: number;
-  /** The largest private memory of any store node at any time. */
+  /** The peak private memory of any store node, not including the restore. */
   readonly peakMemoryBytes: number;
 }
 
@@ -73,7 +73,7 @@ export async function measureNodes(bench: Bench, favorites: number): Promise<Nod
   return { ...figures, restore, peakMemoryBytes };
 }
 
-/** Runs one measurement once the cluster is at rest, and logs its result. */
+/** Runs one measurement once every store node is ready, and logs its result. */
 type Step = <T>(what: string, run: () => Promise<T>, describe: (result: T) => string) => Promise<T>;
 
 async function measureRunning(
@@ -154,4 +154,4 @@ const secondsText = (seconds: number): string => `${seconds.toFixed(1)} s`;
 const returnText = ({ votes, complete }: Return): string =>
   `votes after ${secondsText(votes)}, complete after ${secondsText(complete)}`;
 const disturbanceText = ({ seconds, before, during }: Disturbance): string =>
-  `${secondsText(seconds)}, p99 of adds ${p99(during).toFixed(1)} ms against ${p99(before).toFixed(1)} ms, ${during.failures.length} failed`;
+  `${secondsText(seconds)}, p99 of adds ${p99(during).toFixed(1)} ms (${p99(before).toFixed(1)} ms before), ${during.failures.length} failed`;

@@ -1,4 +1,4 @@
-/** Stops and starts one store node in different ways, and measures how long it takes to return. */
+/** Stops and starts one store node in different ways, and measures how long it takes to recover. */
 import { execFile } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import path from 'node:path';
@@ -10,14 +10,14 @@ import { endWithBench } from '../end-with-bench.js';
 
 export const NODE = 'b1';
 const RETURN_WITHIN_MS = 60 * 60_000;
-/** The node is polled after this share of the time that has passed, so that polling a long wait costs it little. */
+/** The polling interval is this fraction of the elapsed time, so that polling adds little load during a long wait. */
 const POLL_SHARE = 1 / 50;
 const POLL_MIN_MS = 25;
 
-/** Seconds from the start of the process. */
+/** Recovery times, in seconds from the start of the process. */
 export interface Return {
   readonly votes: number;
-  /** Until anti-entropy and item counts work too. */
+  /** The time until anti-entropy and item counts are also available. */
   readonly complete: number;
 }
 
@@ -37,7 +37,7 @@ export async function timedReturn(cluster: ClusterHandle, { onListening, onVote 
   const secondsUntil = async (holds: (state: StoreState) => boolean): Promise<number> => {
     while (!holds(await ask<StoreState>(cluster, nodeOf(cluster), 'state'))) {
       const passedMs = performance.now() - beganMs;
-      if (passedMs > RETURN_WITHIN_MS) throw new Error(`${NODE} has not returned after ${RETURN_WITHIN_MS / 1_000} s`);
+      if (passedMs > RETURN_WITHIN_MS) throw new Error(`${NODE} did not recover within ${RETURN_WITHIN_MS / 1_000} s`);
       await delay(Math.max(POLL_MIN_MS, passedMs * POLL_SHARE));
     }
     return (performance.now() - beganMs) / 1_000;

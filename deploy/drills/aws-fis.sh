@@ -1,7 +1,7 @@
 #!/bin/sh
-# UNTESTED: this recipe has not been run against AWS. Read it, and try it in an account that you can afford to break.
+# UNTESTED: this recipe has not been run against AWS. Read it, and try it in a non-production account first.
 #
-# Starts and stops an experiment of AWS Fault Injection Service. See docs/operate/drill-scripts.md.
+# Starts and stops an AWS Fault Injection Service experiment. See docs/operate/drill-scripts.md.
 #
 #     aws-fis.sh cut TEMPLATE_ID      returns when the experiment is running
 #     aws-fis.sh heal TEMPLATE_ID     stops the template's experiments that this recipe started; succeeds if there are none
@@ -10,7 +10,8 @@
 #
 #     aws fis create-experiment-template --cli-input-json file://aws-fis-template.json
 #
-# The template cuts off EVERYTHING in the subnet from the other zones. Its duration ends the fault even if nobody heals it.
+# The template cuts off EVERYTHING in the subnet from the other zones. The fault ends after the template's duration, even
+# if `heal` is never run.
 set -eu
 usage="usage: $0 cut|heal TEMPLATE_ID"
 action="${1:?$usage}" template="${2:?$usage}"

@@ -1,12 +1,12 @@
 #!/bin/sh
-# UNTESTED: this recipe has not been run against a Kubernetes cluster. Read it, and try it on a cluster that you can afford to break.
+# UNTESTED: this recipe has not been run against a Kubernetes cluster. Read it, and try it on a non-production cluster first.
 #
-# Isolates the pods of one zone of deploy/kubernetes, in the current context of kubectl. See docs/operate/drill-scripts.md.
+# Isolates the pods of one zone of deploy/kubernetes, in the current kubectl context. See docs/operate/drill-scripts.md.
 #
 #     kubernetes.sh cut NAMESPACE ZONE
 #     kubernetes.sh heal NAMESPACE ZONE     succeeds if the zone is not isolated
 #
-# The network plugin must enforce NetworkPolicy, and no other policy may allow traffic for these pods. The cut does not expire.
+# The network plugin must enforce NetworkPolicy, and no other policy may allow traffic for these pods. The fault does not expire.
 set -eu
 usage="usage: $0 cut|heal NAMESPACE ZONE"
 action="${1:?$usage}" namespace="${2:?$usage}" zone="${3:?$usage}"

@@ -4,8 +4,8 @@
 #     nftables-over-ssh.sh cut SECONDS HOST...    drop the packets of each host, for at most SECONDS
 #     nftables-over-ssh.sh heal HOST...           stop dropping them; succeeds if nothing is dropped
 #
-# HOST is a destination for ssh, which must log in without a prompt, as root or as a user who may run `sudo nft` without a
-# password. The rules are in a table of their own, so the host's firewall is not changed.
+# HOST is an ssh destination. ssh must be able to log in without a prompt, as root or as a user who may run `sudo nft` without a
+# password. The rules are in a separate table, so the host's firewall is not changed.
 set -eu
 
 usage() {
@@ -29,7 +29,7 @@ port="${port##* }"
 apply <<RULES
 $remove
 table inet triptych_drill {
-  # The kernel removes the elements when they time out, so the cut ends even if nobody heals it.
+  # The kernel removes the elements when they time out, so the fault ends even without an undo.
   set dropping {
     type nf_proto
     flags timeout
@@ -74,7 +74,7 @@ case "${1-}" in
 esac
 [ "$#" -gt 0 ] || usage
 
-# All hosts at once, as when a zone fails. A failure on one host does not keep the others from being healed.
+# Run on all hosts in parallel, to mimic a zone failure. An error on one host does not prevent the others from being healed.
 pids=
 for host in "$@"; do
   { remote_script | ssh -o BatchMode=yes -o ConnectTimeout=10 -- "$host" "sh -s $action" || {

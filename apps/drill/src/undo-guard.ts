@@ -16,13 +16,13 @@ function warn(text: string): void {
   } catch {} // The terminal may be gone, and the remaining undos matter more.
 }
 
-// A cancelled CI job signals every process. The guard exits by itself once the drill has.
+// A cancelled CI job signals every process. The guard ignores these signals, and exits after the drill does.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
 let undos: readonly Undo[] = [];
 for await (const line of createInterface({ input: process.stdin })) {
   try {
     undos = JSON.parse(line) as Undo[];
-  } catch {} // The drill died while it wrote this line, and so before it acted on it.
+  } catch {} // The drill died while writing this line, so it had not yet acted on the change.
 }
 const failures = await carryOutAll(undos, { warn });
 for (const undo of undos) if (undo.kind === 'exec' && !failures.has(undo)) warn(`undone: ${undo.what}`);

@@ -1,7 +1,7 @@
 /**
  * Injects a script's faults into a running cluster, and records which processes were affected and when. Kills and pauses go
- * through the supervisor. Network, clock and disk faults go to each process's admin port, under a lease that this class renews,
- * and so do service faults. The operator's own faults (operator-faults.ts) need no access to the cluster.
+ * through the supervisor. Network, clock, disk and service faults go to each process's admin port, under a lease that this class
+ * renews. Operator faults (operator-faults.ts) need no access to the cluster.
  */
 import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
 import { assert } from '@app/contracts';
@@ -64,11 +64,11 @@ export class FaultInjector {
   readonly lapsed: string[] = [];
   readonly #injected = new Set<Injected>();
   readonly #renewing: NodeJS.Timeout;
-  /** The operator's faults that are being undone or have ended. Each resolves to whether the deployment recovered. */
+  /** Operator faults that are being undone or have ended. Each promise resolves to whether the deployment recovered. */
   readonly #recoveries = new Map<FaultSpan, Promise<boolean>>();
 
   /**
-   * @param cluster null if there is no admin access, in which case the script has only faults that need none (check-script.ts)
+   * @param connection null without admin access; check-script.ts then rejects any fault that requires it
    * @param signal stops further injection and waiting
    */
   constructor(
@@ -93,13 +93,13 @@ export class FaultInjector {
   }
 
   /**
-   * Waits for the recovery from the operator's faults that are being undone. A second lost zone would take a real deployment down.
+   * Waits until the deployment has recovered from the operator faults that are being undone, because losing a second zone would
+   * cause an outage.
    * @throws CommandError if the deployment has not recovered from one of them
    */
   async untilSafeToBegin(): Promise<void> {
     for (const [{ what }, recovery] of this.#recoveries)
-      if (!(await recovery))
-        throw new CommandError(`the drill stops before its next step, because this fault has not ended: ${what}`);
+      if (!(await recovery)) throw new CommandError(`cannot start the next step, because this fault has not ended: ${what}`);
   }
 
   /** @param tracePrefix identifies the drill's requests, for a service fault */
@@ -354,7 +354,7 @@ export class FaultInjector {
 interface AdminState {
   readonly draining?: boolean;
   readonly notReadyReason?: string | null;
-  /** What earlier releases call `notReadyReason`. */
+  /** The name of `notReadyReason` in earlier releases. */
   readonly obstacle?: string | null;
   readonly storage?: { readonly state?: string };
   readonly peers?: Readonly<Record<string, { readonly state: string }>>;

@@ -1,4 +1,4 @@
-/** The faults that the operator provides: commands that the drill runs (`exec`), and faults that it only announces (`external`). */
+/** Operator faults: commands that the drill runs (`exec`), and faults that it only announces (`external`). */
 import { CommandError } from '@app/terminal';
 import type { DrillScript, FaultOf } from '../script/drill-script.js';
 import { describeFault } from './fault-effects.js';
@@ -7,9 +7,9 @@ import type { UndoList } from './undo-list.js';
 import type { Undo } from './undo.js';
 
 /**
- * Starts a fault, and returns its undo. The undo is in `undoList` before anything happens, and stays there if the command fails,
- * because the command may have done part of its work.
- * @throws CommandError if the command fails, or the reason of `signal`
+ * Starts a fault, and returns its undo. The undo is added to `undoList` first, and stays there if the command fails, because
+ * the command may have applied part of the fault.
+ * @throws CommandError if the command fails, or the abort reason if `signal` is aborted
  */
 export async function beginOperatorFault(
   fault: FaultOf<'exec' | 'external'>,

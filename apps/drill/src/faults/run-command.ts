@@ -1,6 +1,6 @@
 /**
- * Runs an operator's command without a shell. The command gets its own session, so Ctrl-C does not interrupt an undo, a prompt for
- * a password fails instead of waiting, and a timeout also ends the command's children.
+ * Runs an operator's command without a shell. The command gets its own session, so Ctrl-C does not interrupt an undo, a password
+ * prompt fails instead of waiting, and a timeout also terminates the command's child processes.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,7 +15,7 @@ export interface CommandOptions {
   readonly timeoutMs: number;
   /** Stops the command. */
   readonly signal?: AbortSignal;
-  /** Whether to end the processes that the command leaves behind if it fails. */
+  /** Whether to terminate any remaining child processes if the command fails. */
   readonly stopsChildrenOnFailure?: boolean;
   /** Receives the id of the command's process group. The returned function is called when the command has ended. */
   readonly onStart?: ((pid: number) => () => void) | undefined;
@@ -36,7 +36,7 @@ const TERMINATE_WITHIN_MS = 2_000;
 const DRAIN_WITHIN_MS = 500;
 const POLL_MS = 20;
 const SECRET_NAME = /SECRET|TOKEN|PASSW|CREDENTIAL|_KEY/i;
-/** Shorter values of such variables are switches, such as `on`. */
+/** Shorter values are not masked, because they are usually flags such as `on`. */
 const SECRET_LENGTH_MIN = 8;
 
 export const valueOf = (argument: Command[number]): string =>
@@ -46,7 +46,7 @@ export const valueOf = (argument: Command[number]): string =>
 export const commandLineOf = (command: Command): string =>
   command.map((argument) => (typeof argument === 'string' ? shellQuoted(argument) : `"$${argument.env}"`)).join(' ');
 
-/** Resolves when the command has exited: to null if it succeeded. */
+/** Runs a command until it exits. Returns the failure, or null if the command succeeded. */
 export async function runCommand(
   command: Command,
   { timeoutMs, signal, stopsChildrenOnFailure, onStart }: CommandOptions,
@@ -78,13 +78,13 @@ export async function runCommand(
     if (code === 0 && stopping === undefined) return null;
     await Promise.race([closed, sleep(DRAIN_WITHIN_MS)]);
     if (stopping !== undefined) return failure(signal?.aborted ? 'was stopped' : `did not finish within ${timeoutMs / 1_000} s`);
-    return failure(code === null ? `was ended by ${killedBy}` : `exited with code ${code}`);
+    return failure(code === null ? `was terminated by ${killedBy}` : `exited with code ${code}`);
   } catch (error) {
     return failure(`could not be started (${(error as NodeJS.ErrnoException).code})`);
   }
 }
 
-/** Ends a command and its children: with SIGTERM, and with SIGKILL if that takes too long. */
+/** Sends SIGTERM to a command's process group, followed by SIGKILL if the group does not exit in time. */
 export async function stopCommand(pid: number): Promise<void> {
   sendSignal(-pid, 'SIGTERM');
   const deadlineMs = performance.now() + TERMINATE_WITHIN_MS;

@@ -1,4 +1,4 @@
-/** The drill's side of a service fault. The gateways recognize the drill's requests by the start of their trace ids. */
+/** The drill's side of a service fault. The gateways recognize the drill's requests by a trace id prefix. */
 import { randomBytes } from 'node:crypto';
 import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
 import { assert } from '@app/contracts';
@@ -18,7 +18,7 @@ export function serviceFaultBody({ service, share, delayMs, fail, users }: Fault
 }
 
 /**
- * Checks before any load is sent that the gateways accept each service fault, by injecting it for requests that nobody sends.
+ * Checks that the gateways accept each service fault before any load is sent, by injecting it with an unused trace id prefix.
  * @throws CommandError that names the step and the gateway
  */
 export async function checkServiceFaults(
@@ -35,7 +35,7 @@ export async function checkServiceFaults(
   }
 }
 
-/** Returns how many calls the injected faults have hit so far, in the gateways that respond. */
+/** Returns how many calls the injected faults have affected so far. Gateways that do not respond are not counted. */
 export async function callsHitBy(
   cluster: ClusterConnection,
   injected: readonly { readonly process: ProcessRecord; readonly id: string }[],

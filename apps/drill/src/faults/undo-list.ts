@@ -41,7 +41,7 @@ export class UndoList implements UndoPorts {
     this.#change(this.due.filter((one) => !undos.includes(one)));
   }
 
-  /** Undoes every fault, but leaves a temporary cluster and the test users. Returns the error message of each failed undo. */
+  /** Undoes every fault, but does not remove a temporary cluster or the test users. Returns the message of each failure. */
   async undoAll(): Promise<string[]> {
     const due = this.due.filter(({ kind }) => kind !== 'end' && kind !== 'clear');
     const failures = await carryOutAll(due, this);
@@ -49,7 +49,7 @@ export class UndoList implements UndoPorts {
     return [...failures.values()];
   }
 
-  /** @param leftToGuard the undos that the guard must still carry out. It always retries the operator's commands. */
+  /** @param leftToGuard the undos that the guard must still carry out. The guard always retries `exec` undos. */
   close(leftToGuard: readonly Undo[] = []): void {
     this.#change(this.due.filter((undo) => undo.kind === 'exec' || leftToGuard.includes(undo)));
     this.#guard.stdin!.end();

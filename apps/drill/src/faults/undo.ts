@@ -20,14 +20,14 @@ export type Undo =
   | {
       readonly kind: 'lift';
       readonly directory: string | null;
-      /** Does not reach the guard, which connects through `directory`, or else lets the fault's lease expire. */
+      /** Not sent to the guard. The guard connects through `directory`, or lets the fault's lease expire if that is null. */
       readonly admin?: ClusterConnection['admin'];
       readonly process: ProcessRecord;
       readonly id: string;
     }
   | { readonly kind: 'end'; readonly directory: string; readonly pid: number }
   | { readonly kind: 'exec'; readonly what: string; readonly command: Command; readonly timeoutMs: number }
-  /** Ends a command that is still running, so that it cannot apply a fault after the undo. */
+  /** Terminates a command that is still running, so that it cannot apply a fault after the undo. */
   | { readonly kind: 'stop-command'; readonly pid: number }
   | { readonly kind: 'remind'; readonly what: string }
   | ({ readonly kind: 'clear' } & TestUsers);
@@ -68,7 +68,7 @@ export async function carryOut(undo: Undo, ports: UndoPorts): Promise<void> {
   }
 }
 
-/** Through a context, a process is reached by way of a store node, and only a rejection is a CommandError. */
+/** With a context, requests are relayed by a store node, and any error other than a CommandError means no response. */
 export const isNoResponse = (error: Error, directory: string | null): boolean =>
   directory === null ? !(error instanceof CommandError) : isUnreachable(error);
 
@@ -88,7 +88,7 @@ async function runUndoCommand({ what, command, timeoutMs }: Extract<Undo, { kind
     ports.warn(`undo failed (attempt ${attempt} of ${UNDO_ATTEMPTS}): ${failure.reason}${failure.output}`);
     if (attempt === UNDO_ATTEMPTS) {
       ports.warn(
-        `>>> THE FAULT MAY STILL BE ACTIVE: ${what}\n>>> Undo it by hand, in ${process.cwd()}:\n    ${commandLineOf(command)}`,
+        `>>> THE FAULT MAY STILL BE ACTIVE: ${what}\n>>> To undo it, run this in ${process.cwd()}:\n    ${commandLineOf(command)}`,
       );
       throw new CommandError(`the undo command failed: ${failure.reason}`);
     }

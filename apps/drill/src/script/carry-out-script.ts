@@ -38,6 +38,6 @@ export async function carryOutScript(
   failure.signal.throwIfAborted();
 }
 
-/** Timers alone would let a slow command, or a step that starts as another ends, take two zones of a real deployment away. */
+/** With timers alone, a slow command or back-to-back steps could take down two zones of a production deployment at once. */
 const mustEndBefore = ({ atS, forS, fault }: Step, next: Step): boolean =>
   (fault.kind === 'exec' || fault.kind === 'external') && Math.round(1_000 * (atS + forS)) <= Math.round(1_000 * next.atS);

@@ -15,7 +15,7 @@ export interface ScriptTarget {
 }
 
 /**
- * Returns the script with each zone named as the deployment names it.
+ * Returns the script with each zone name replaced by the deployment's name for that zone.
  * @throws CommandError that names the step
  */
 export function checkScript(script: DrillScript, target: ScriptTarget): DrillScript {

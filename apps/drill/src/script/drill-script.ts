@@ -29,9 +29,9 @@ const Command = z
   });
 export type Command = z.output<typeof Command>;
 
-/** The fields of a fault that the drill does not make itself, and therefore knows only from the script. */
+/** The fields of a fault that the drill does not implement, so the script must describe its effect. */
 const declared = {
-  /** The zone that is lost. Without it, the clients of every zone must still be served. */
+  /** The zone that becomes unavailable. If omitted, the clients of every zone must still be served. */
   zone: z.string().min(1).max(128).optional(),
   about: z.string().min(1).max(200).optional(),
   /** How long the zone still counts as affected after the fault has ended. */
@@ -58,9 +58,9 @@ const Fault = z.discriminatedUnion('kind', [
   /** Shifts the wall clocks of the target. */
   z.strictObject({ kind: z.literal('clock-skew'), target, skewMs: z.int() }),
   z.strictObject({ kind: z.literal('load'), factor: z.number().gt(0).max(20) }),
-  /** Runs the operator's commands. `timeoutS` limits each of them. */
+  /** Runs the operator's commands. `timeoutS` applies to each command. */
   z.strictObject({ kind: z.literal('exec'), ...declared, run: Command, undo: Command, timeoutS: seconds.gt(0).default(30) }),
-  /** Someone else starts and ends the fault when the drill says so. */
+  /** Someone else starts and ends the fault when the drill prompts them. */
   z.strictObject({ kind: z.literal('external'), ...declared }),
   /** Delays or fails a share of the calls to one service, in the gateways of `target`. */
   z
@@ -111,7 +111,7 @@ export function readScript(content: Uint8Array, name: string): DrillScript {
   return parseJsonFile(content, name, Script);
 }
 
-/** Returns the script for a report. Of each command only the program is kept, because arguments may contain secrets. */
+/** Returns a copy of the script for a report. Command arguments are omitted, because they may contain secrets. */
 export function withoutArguments(script: DrillScript): DrillScript {
   const hidden = (command: Command): Command => (command.length > 1 ? [command[0]!, OMITTED] : command);
   const steps = script.steps.map(({ fault, ...step }) => ({

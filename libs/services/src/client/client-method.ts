@@ -42,7 +42,7 @@ export interface ProtectedService {
 }
 
 export class ClientMethod {
-  /** Set only while a fault is active (service-faults.ts). Returns the copy of this method that takes a request's calls, if any. */
+  /** Set only while a fault is active (service-faults.ts). Returns the copy of this method that handles a request's calls, if any. */
   divert: ((traceId: string | undefined) => ClientMethod | undefined) | undefined;
   readonly #pattern: string;
   readonly #action: 'read' | 'write';
@@ -89,7 +89,7 @@ export class ClientMethod {
     });
   }
 
-  /** Returns this method for another implementation or protection. The copy has its own batches, and shares the fallback. */
+  /** Copies this method for another implementation or protection. The copy has its own batches, but shares the fallback state. */
   copyFor(service: ProtectedService): ClientMethod {
     return new ClientMethod(service, this.name, this.method, this.environment, this.fallbacks);
   }

@@ -1,10 +1,10 @@
 /**
- * Makes services slow or failing for a drill. A fault replaces the implementation, inside the circuit, so timeouts, retries,
+ * Injects delays and failures into services for a drill. A fault wraps the implementation inside the circuit, so timeouts, retries,
  * breakers and fallbacks act as they would in a real failure.
  *
- * Requests that a fault selects by trace id get a second set of circuits, bulkheads, batches and retry budget, for every service:
- * a service that calls the failing one would otherwise open its own circuit for all users. While no fault is active, calls do not
- * pass through this file.
+ * Requests that a fault selects by trace id use separate circuits, bulkheads, batches and a separate retry budget. This applies to
+ * every service, because a service that calls the failing one would otherwise open its own circuit for all users. While no fault
+ * is active, calls bypass this code.
  */
 import { concatMap, defer, type Observable, throwError } from 'rxjs';
 import { ExtraLoadBudget, observableOf, pause, tenPercentMore, withDeadline } from '@app/circuit';
@@ -17,11 +17,11 @@ import { ServiceProtection } from './service-protection.js';
 
 export interface ServiceFault {
   readonly service: string;
-  /** The probability that an attempt is hit, in (0, 1]. */
+  /** The probability that an attempt is affected, in (0, 1]. */
   readonly share: number;
-  /** How long a hit attempt waits before it reaches the service, or before it fails. */
+  /** How long an affected attempt waits before it reaches the service, or before it fails. */
   readonly delayMs?: number | undefined;
-  /** Whether a hit attempt fails with SERVICE_UNREACHABLE, without reaching the service. */
+  /** Whether an affected attempt fails with SERVICE_UNREACHABLE, without reaching the service. */
   readonly fail: boolean;
   readonly requests: 'all' | { readonly tracePrefix: string };
 }
@@ -51,7 +51,7 @@ export class ServiceFaults {
 
   /**
    * Activates a fault until `lift` is called.
-   * @throws REQUEST_INVALID if no service has the fault's name
+   * @throws REQUEST_INVALID if the fault names an unknown service
    */
   add(fault: ServiceFault): { readonly lift: () => void; readonly callsHit: () => number } {
     if (!this.services.has(fault.service)) {
