@@ -143,7 +143,7 @@ it("a drill of the project's routes shows the fallback of its service", async ()
   expect(existsSync(file), output).toBe(true);
   const { figures, violations, faultsOfTheDrill, environment } = JSON.parse(readFileSync(file, 'utf8')) as DrillReport;
   expect(violations).toEqual([]);
-  expect(faultsOfTheDrill.filter((gap) => /hit no call|no route:/.test(gap))).toEqual([]);
+  expect(faultsOfTheDrill.filter((gap) => /did not affect any call|no route:/.test(gap))).toEqual([]);
   for (const name of ['route.similar.degraded', 'route.hide.operations', 'volumes.fallbacks'])
     expect(figures[name], name).toBeGreaterThan(0);
   expect(environment.command).toContain('--routes routes.json');

@@ -235,7 +235,7 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
     // A slow machine can miss a goal.
     const { code, stdout, output } = await failRowsIn('a');
     expect([0, 1, 3], output).toContain(code);
-    expect(output).not.toContain('the fault hit no call');
+    expect(output).not.toContain('the fault did not affect any call');
     const { figures, violations } = JSON.parse(stdout) as DrillReport;
     expect([violations, figures['undo.failures']]).toEqual([[], 0]);
     expect(figures['home.degraded']).toBeGreaterThan(0);

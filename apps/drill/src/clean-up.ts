@@ -28,7 +28,7 @@ export async function removeTestUsers(options: DrillOptions, { undoList, output 
   for (const undo of due) {
     await inPhase(output, 'removing the test users', undoList.undo([undo])).catch((error: Error) => {
       isComplete = false;
-      // The removal has been retried already, and the guard would keep standard error open for as long again.
+      // The removal has already been retried. Another retry by the guard process would only keep standard error open.
       undoList.forget([undo]);
       const { context, data, target, ca } = options;
       const flags = Object.entries({ context, data, target: target?.join(','), ca, users: undo.users }).flatMap(([name, value]) =>

@@ -105,7 +105,7 @@ export async function runDrill(
       peakPerS: load.peakPerS,
     };
   } finally {
-    // If the generator has crashed, nothing watches the error rate, so the script must not go on.
+    // If the generator has crashed, nothing monitors the error rate, so the script must not continue.
     over.abort();
     injector?.close();
     // A supervisor call that is still in flight could reapply a fault after it has been undone.
@@ -129,7 +129,7 @@ async function converged(
 ): Promise<Pick<Evidence, 'lists' | 'copies' | 'convergedAfterMs'>> {
   const startMs = clock.monotonicMs();
   for (;;) {
-    // Reading many lists can take longer than the limit, so only a round that starts after the limit is the last.
+    // Reading many lists can outlast the timeout, so give up only after a round that started after the timeout.
     const isLast = clock.monotonicMs() - startMs > CONVERGE_WITHIN_MS;
     const [lists, copies] = await unlessAborted(Promise.all([read(), copiesNow()]), signal);
     const tookMs = clock.monotonicMs() - startMs;

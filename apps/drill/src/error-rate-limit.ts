@@ -1,4 +1,4 @@
-/** Stops a drill that harms clients who should not notice its fault. On a production deployment, real users are failing too. */
+/** Stops a drill when requests fail for clients that its fault should not affect, because real users may be affected too. */
 import type { DrillOptions } from './drill-options.js';
 import type { FaultSpan } from './faults/fault-injector.js';
 import type { LiveFigures } from './load/live-figures.js';

@@ -16,7 +16,7 @@ const PEAK_MS = 4_000;
 const PEAK_IN_FLIGHT = 32;
 const MIN_RATE_PER_S = 20;
 const WATCHERS_PER_ZONE = 8;
-/** Real users need the capacity that a search for the peak would take. The patience is that of the device client for writes. */
+/** The rate is fixed, because measuring the peak would affect real users. The patience is the device client's for writes. */
 export const PRODUCTION_DEFAULTS = { rate: 100, patience: 1_000 };
 const ATTEMPTS_LEAST = 5;
 const RECOVERY_S = 30;

@@ -77,7 +77,7 @@ it.each<[args: string[], message: RegExp]>([
   [['capacity', '--max-rate', '0'], /--max-rate is "0": expected a number from 1/],
   [['capacity', '--generators', '3', '--users', '2'], /--generators cannot exceed --users/],
   [['capacity', '--target', 'http://127.0.0.1:1'], /set the highest rate that it may send with --max-rate/],
-  [['capacity', '--target', 'http://127.0.0.1:1', '--max-rate', '9'], /pass --script with one exec or external step/],
+  [['capacity', '--target', 'http://127.0.0.1:1', '--max-rate', '9'], /requires --script, with one exec or external step/],
   [['results'], /missing required argument 'file'/],
 ])('rejects %o', async (args, message) => {
   expect(await triptych(['drill', ...args])).toMatchObject({ code: 2, errors: [expect.stringMatching(message)] });

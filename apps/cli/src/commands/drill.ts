@@ -41,12 +41,12 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
       'data directory of a running local cluster or of a host (default: start a temporary cluster)',
       path('--data'),
     )
-    .addOption(new Option('--context <name>', 'the production deployment to drill').conflicts('data'))
+    .addOption(new Option('--context <name>', 'context of the production deployment to test').conflicts('data'))
     .option('--target <urls>', 'URL of a load balancer, or URLs of gateways, separated by commas', readOrigins)
     .option('--ca <file>', 'certificate authority to trust for https URLs', path('--ca'))
     .option(
       '--max-error-rate <share>',
-      `stop and undo the fault above this error rate, or off (default: ${100 * DEFAULT_MAX_ERROR_RATE}% in production, otherwise off)`,
+      `error rate above which the drill stops and undoes the fault, or off (default: ${100 * DEFAULT_MAX_ERROR_RATE}% in production, otherwise off)`,
       readErrorRate,
     )
     .option(
@@ -72,9 +72,9 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
     .option('--list-size <n>', 'films in each list at the start', integer('--list-size', 1, 200), listSize)
     .option('--skew <n>', 'Zipf exponent of user activity, from 0 (even) to 2', number('--skew', 0, 2), skew)
     .option('--mix <weights>', `weights of the operations and of your routes (default: ${textOfMix(DEFAULT_MIX)})`, readMix)
-    .option('--routes <file>', 'JSON file with routes of your own gateway, which --mix can then name')
+    .option('--routes <file>', 'JSON file that declares custom gateway routes for use in --mix')
     .option('--seed <n>', 'seed of the generated load', integer('--seed', 0, 2 ** 31), seed)
-    .option('--generators <n>', 'processes that generate the load', integer('--generators', 1, 64), DEFAULT_OPTIONS.generators)
+    .option('--generators <n>', 'number of load generator processes', integer('--generators', 1, 64), DEFAULT_OPTIONS.generators)
     .option('--duration <seconds>', 'duration of the fault', number('--duration', 1, 3_600))
     .option('--brief', 'shorten every phase')
     .option('--push <url>', 'send the measurements to this Prometheus Pushgateway', readPushUrl)
@@ -93,13 +93,13 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
         if ([drills.length > 0 || options.all, options.script !== undefined, options.peak].filter(Boolean).length > 1)
           throw new UsageError('choose only one: a drill, --all, --script or --peak');
         if ((options.peak || options.clean !== undefined) && (options.junit ?? options.summary) !== undefined)
-          throw new UsageError('--peak and --clean have no verdict for --junit or --summary');
+          throw new UsageError('--junit and --summary cannot be used with --peak or --clean, which produce no verdict');
         requireUsersForGenerators(options);
         if (
           options.clean !== undefined &&
           (drills.length > 0 || (options.context ?? options.data ?? options.target) === undefined)
         )
-          throw new UsageError('--clean takes no drill, and needs --context, --data or --target');
+          throw new UsageError('--clean requires --context, --data or --target, and does not accept a drill name');
         return run({ ...DEFAULT_OPTIONS, ...options, drills }, { ...context, output }, ci);
       }),
     );
@@ -110,17 +110,24 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
     .summary('find the highest request rate that meets the goals, with all zones up and with one lost')
     .description(
       'Raises the request rate until a goal is missed, first with all zones up and then with one zone lost, and reports the ' +
-        'headroom. This overloads the cluster on purpose. The exit codes are those of a drill.',
+        'headroom. This deliberately overloads the cluster. The exit codes are the same as for a drill.',
     )
     .option(
       '--required-rate <n>',
       'requests per second that the cluster must serve (default: report the headroom over the current traffic)',
       rate('--required-rate'),
     )
-    .option('--max-rate <n>', `highest rate to send; required in production (default: ${localMaxRate})`, rate('--max-rate'))
+    .option(
+      '--max-rate <n>',
+      `highest rate to send; required in production (default: ${localMaxRate} on a local cluster)`,
+      rate('--max-rate'),
+    )
     .option('--start-rate <n>', 'rate of the first trial', rate('--start-rate'), startRate)
-    .option('--duration <seconds>', 'measured time of each trial', number('--duration', 1, 600), duration)
-    .option('--script <file>', 'JSON script whose only step takes a zone away (default: kill a zone of a local cluster)');
+    .option('--duration <seconds>', 'measurement period of each trial', number('--duration', 1, 600), duration)
+    .option(
+      '--script <file>',
+      'JSON script whose only step takes a zone out of service (default: kill a zone of a local cluster)',
+    );
   for (const option of command.options) if (!NOT_FOR_CAPACITY.has(option.name())) capacity.addOption(option);
   capacity.action((given) => {
     const { json, ...options } = given as CapacityOptions & { readonly json?: boolean };
@@ -212,7 +219,7 @@ function readOrigins(text: string): string[] {
   );
 }
 
-/** Rejects a bare `1` or `5`, which could mean a percentage or switch the limit off. */
+/** Rejects a bare `1` or `5`, which is ambiguous: as a fraction it would disable the limit, but a percentage may be meant. */
 function readErrorRate(text: string): number | 'off' {
   const [, number, unit] = /^\s*(\d*[.,]?\d+(?:e-\d+)?)\s*(%?)\s*$/.exec(text) ?? [];
   const share = Number(number?.replace(',', '.')) / (unit ? 100 : 1);

@@ -1,4 +1,4 @@
-/** Searches for the capacity with all zones up and with one lost, and decides what the two results mean. */
+/** Searches for the capacity with all zones up and with one lost, and combines the two results. */
 import type { Answers, Outcome } from '../report/drill-report.js';
 import { type SearchPolicy, type SearchResult, searchRate } from './rate-search.js';
 import type { Trial } from './trial.js';
@@ -6,7 +6,7 @@ import type { Trial } from './trial.js';
 export interface CapacityPorts {
   /** @param isZoneLost whether to send the whole rate to the remaining zones */
   runTrial(ratePerS: number, isZoneLost: boolean): Promise<Trial>;
-  /** Holds the fault while `work` runs. `notUndone` says what did not recover afterwards. */
+  /** Keeps the fault active while `work` runs. `notUndone` lists what did not recover afterwards. */
   withZoneLost<T>(work: () => Promise<T>): Promise<{ readonly result: T; readonly notUndone: readonly string[] }>;
 }
 
@@ -21,7 +21,7 @@ export interface Capacity extends Demand {
   readonly outcome: Outcome;
   readonly guarantees: Answers['promises'];
   readonly allZones: SearchResult;
-  /** Null if no zone was taken away, because the first search found no rate or a violated guarantee. */
+  /** Null if the second search was skipped, because no rate met the goals or a guarantee was violated. */
   readonly zoneLost: SearchResult | null;
   /** The lower of the two rates plus `servedPerS`, since the trials ran on top of that traffic. Null if a search found no rate. */
   readonly capacityPerS: number | null;
@@ -43,7 +43,7 @@ export async function findCapacity(policy: SearchPolicy, demand: Demand, ports: 
 
 export const isClusterLimit = ({ limit }: SearchResult): boolean => limit === 'missed' || limit === 'stopped';
 
-/** Judges one search. Without a required rate, any rate passes, provided that the cluster or `--max-rate` set the limit. */
+/** Evaluates one search. Without a required rate, any rate passes, provided that the cluster or `--max-rate` set the limit. */
 export function outcomeOfSearch(search: SearchResult, { servedPerS, requiredPerS }: Demand): Outcome {
   const isEnough =
     search.ratePerS > 0 &&

@@ -1,6 +1,6 @@
 /**
- * Finds the highest rate at which the goals hold: raises the rate until a trial fails, and then bisects. The first failure is
- * repeated, because one hiccup at a low rate would otherwise decide the result.
+ * Finds the highest rate at which the goals hold: raises the rate until a trial fails, and then bisects. The first failed
+ * trial is repeated, because one transient slowdown at a low rate would otherwise decide the result.
  */
 import type { Trial } from './trial.js';
 
@@ -8,7 +8,7 @@ import type { Trial } from './trial.js';
 export interface SearchPolicy {
   readonly startPerS: number;
   readonly maxPerS: number;
-  /** The factor between two rates while every trial holds, > 1. */
+  /** The factor by which the rate grows until a trial fails, > 1. */
   readonly growth: number;
 }
 

@@ -54,7 +54,9 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
   if (isLive && options.maxRate === undefined)
     throw new CommandError('a capacity search overloads the deployment: set the highest rate that it may send with --max-rate');
   if (isLive && script === null)
-    throw new CommandError('to take a zone of a deployment away, pass --script with one exec or external step');
+    throw new CommandError(
+      'a capacity search in production requires --script, with one exec or external step that takes a zone out of service',
+    );
   await rejectBuiltInFaults(options, script, environment);
   const { startRate, maxRate = CAPACITY_DEFAULTS.localMaxRate, requiredRate, duration } = options;
   return withCluster(options, script, context, async (tested, ports) => {
@@ -104,7 +106,7 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
     };
     ci.add(suiteOfCapacity(report));
     ['', ...conclusionsOf(report), `${CAPACITY}: ${report.outcome}`].forEach(output.print);
-    // `drill compare` and `drill results` take every report in the report directory itself for a drill.
+    // Use a subdirectory, because `drill compare` and `drill results` treat every top-level report as a drill report.
     const files = { name: reportName(CAPACITY, new Date()), latest: CAPACITY };
     output.print(`report: ${writeReport(path.join(options.report, CAPACITY), files, report, pageOfCapacity(report))}`);
     return { exitCode: exitCodeOf([report.outcome]), result: report };

@@ -24,7 +24,7 @@ export interface TrialSetting {
 }
 
 /**
- * @param lost a zone that gets no requests, so that the other zones serve the whole rate
+ * @param lost a zone that gets no requests, so that the other zones serve all of the load
  * @throws CommandError if the lost zone served requests, or the reason of `signal`
  */
 export async function runTrial(
@@ -63,7 +63,7 @@ export async function runTrial(
     const limit = new ErrorRateLimit({ kind: tested.kind, zones }, options, plan.patience.giveUpMs);
     generator.onLive((figures) => limit.add(figures, [], machineClock.monotonicMs()));
     limit.signal.addEventListener('abort', () => {
-      // Real users are failing too, so the undo does not wait for the trial to end.
+      // Real users' requests are failing too, so the undo does not wait for the trial to end.
       for (const ending of [generator.stop(), lost?.restore()]) ending?.catch(() => {});
     });
     const run = await phase(`sending ${ratePerS} requests per second`, generator.run());

@@ -1,4 +1,4 @@
-/** A trial is a short run at one rate. This file decides whether the goals held, and if not, what is to blame. */
+/** A trial is a short run at one rate. This file decides whether the goals were met and, if not, determines the cause. */
 import type { Evidence } from '../judge/evidence.js';
 import type { Figures } from '../judge/figures.js';
 import { type Goal, type Judged, judgeGoals, PROMISES, samplesNeededBy } from '../judge/slo.js';
@@ -9,11 +9,11 @@ import { measuredText } from '../report/report-table.js';
 export interface Trial {
   readonly ratePerS: number;
   /**
-   * `missed`: the cluster missed a goal. `generator`: the load generator could not keep up. `stopped`: going on would do harm, or a
-   * guarantee was violated. `unmeasured`: a goal could not be measured for another reason.
+   * `missed`: the cluster missed a goal. `generator`: the load generator could not keep up. `stopped`: continuing would be harmful,
+   * or a guarantee was violated. `unmeasured`: a goal could not be measured for another reason.
    */
   readonly result: 'held' | 'missed' | 'generator' | 'stopped' | 'unmeasured';
-  /** Why the goals did not hold. Empty if they did. */
+  /** Why the goals were not met. Empty if they were met. */
   readonly reason: string;
   readonly guarantees: Answers['promises'];
   readonly goals: readonly Judged[];
@@ -35,7 +35,7 @@ const BUSY_SHARE_MOST = 0.9;
 const SAMPLE_MARGIN = 1.2;
 const LONGEST_EXTENSION_S = 120;
 
-/** Some goal must limit the failures: a cluster that rejects most requests can serve the others very quickly. */
+/** At least one goal must limit failures: a cluster that rejects most requests can serve the others very quickly. */
 export function trialGoals(custom: readonly Goal[] | null): readonly Goal[] {
   if (custom === null) return DEFAULT_GOALS;
   return custom.some(({ figure }) => /^(overall\.errorRate|(operations|device)\.failed)$/.test(figure))

@@ -1,6 +1,6 @@
 /**
- * Takes one zone away for the length of a search. The responses must show that the zone is gone, because a fault that had no
- * effect would report the capacity of the healthy cluster.
+ * Takes one zone out of service for the duration of a search. The responses must confirm that the zone is down, because with
+ * an ineffective fault the search would report the capacity of the healthy cluster.
  */
 import { readAchieved } from '@app/history';
 import { unlessAborted } from '@app/runtime';
@@ -22,7 +22,7 @@ import type { TestedCluster } from '../target/tested-cluster.js';
 export interface ZoneLoss {
   readonly zone: string;
   readonly fault: Fault;
-  /** How long the fault may take to have its effect. */
+  /** How long the fault may take to become effective. */
   readonly withinS: number;
 }
 
@@ -38,15 +38,16 @@ const HEALTHY_WITHIN_MS = 60_000;
 const PROBES = 12;
 const PROBE_TIMEOUT_MS = 3_000;
 const PROBE_PAUSE_MS = 500;
-/** How long the remaining zones and a load balancer get to notice the loss. */
+/** How long the remaining zones and a load balancer may take to detect the loss. */
 const FAILOVER_WITHIN_MS = 15_000;
 
 /**
- * @param script its only step is the fault; null kills a zone of a local cluster
- * @throws CommandError unless the fault takes away exactly one of several zones
+ * @param script a script whose only step is the fault, or null to kill a zone of a local cluster
+ * @throws CommandError unless the fault takes down exactly one of several zones
  */
 export function zoneLossOf(script: DrillScript | null, tested: TestedCluster): ZoneLoss {
-  if (tested.zones.length < 2) throw new CommandError('the drill found only one zone, so it cannot take a zone away');
+  if (tested.zones.length < 2)
+    throw new CommandError('a capacity search requires at least two zones, but the drill found only one');
   if (script === null) {
     const { zone } = tested.targets!;
     return { zone, fault: { kind: 'kill', target: zone }, withinS: KILLED_WITHIN_S };
@@ -55,7 +56,9 @@ export function zoneLossOf(script: DrillScript | null, tested: TestedCluster): Z
   const { fault, forS } = steps[0]!;
   const zones = harmedBy(fault, affectedBy(fault, tested.processes));
   if (steps.length > 1 || zones.length !== 1 || !LOSING.has(fault.kind))
-    throw new CommandError('the script of a capacity search must have exactly one step, which names one zone and takes it away');
+    throw new CommandError(
+      'the script of a capacity search must have exactly one step, which names one zone and takes it out of service',
+    );
   return { zone: zones[0]!, fault, withinS: forS };
 }
 
@@ -65,8 +68,8 @@ export const namesZone = ({ servedBy, achieved }: Pick<ClaimedAnswer, 'servedBy'
 
 /**
  * If `work` fails, the fault stays in the undo list.
- * @param healthyWithinMs how long a deployment gets to recover from the overload of the first search
- * @throws CommandError if it would then not survive the loss of a zone
+ * @param healthyWithinMs how long a deployment may take to recover from the overload of the first search
+ * @throws CommandError if the deployment still cannot survive the loss of a zone
  */
 export async function withZoneLost<T>(
   loss: ZoneLoss,

@@ -1,6 +1,6 @@
 /**
- * Keeps the JUnit file and the Markdown summary of a run truthful, however the run ends. The JUnit file is rewritten after each
- * drill and lists the remaining ones as unfinished, so even a killed run leaves no stale or green file. The summary is appended
+ * Keeps the JUnit file and the Markdown summary of a run accurate, however the run ends. The JUnit file is rewritten after each
+ * drill and lists the remaining ones as unfinished, so even a killed run leaves no stale or passing file. The summary is appended
  * once, because other commands of a CI step may write to the same file.
  */
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { markdownOf } from './markdown.js';
 import type { Suite } from './suite.js';
 
 export interface CiResults {
-  /** Announces the suites of the run, in order. */
+  /** Declares the expected suites of the run, in order. */
   expect(names: readonly string[]): void;
   add(suite: Suite): void;
 }
@@ -29,7 +29,7 @@ export async function withCiFiles<T extends { readonly exitCode: number }>(
   let problem: string | null = null;
   const suites = (): Suite[] => {
     const missing = expected.slice(done.length);
-    // An error after the last drill, such as a failed cleanup, must also show.
+    // An error after the last drill, such as a failed cleanup, must also be reported.
     const names = missing.length === 0 && problem !== null ? ['cleanup'] : missing;
     return [...done, ...names.map((name): Suite => ({ name, outcome: 'not run', reasons: [problem ?? UNFINISHED], checks: [] }))];
   };

@@ -3,7 +3,7 @@ import type { DrillEnvironment } from '../report/drill-environment.js';
 
 export interface Suite {
   readonly name: string;
-  /** `not measured` and `not run` are errors in JUnit, so that its file is green only if the exit code is 0. */
+  /** `not measured` and `not run` are errors in JUnit, so that the JUnit file passes only if the exit code is 0. */
   readonly outcome: 'passed' | 'failed' | 'not measured' | 'not run';
   /** Sentences that explain the outcome. */
   readonly reasons: readonly string[];

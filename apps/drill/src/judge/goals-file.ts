@@ -34,7 +34,7 @@ const goalEntry = (figures: readonly string[]) =>
 export interface GoalsContext {
   /** The name of the script that is about to run, if any. */
   readonly script?: string | undefined;
-  /** The names of the team's own routes in the mix. */
+  /** The names of the custom routes in the mix. */
   readonly routes?: readonly string[];
   /** Receives a line for each unknown drill that may be another script. */
   readonly warn?: (line: string) => void;
@@ -55,7 +55,7 @@ export function readGoals(content: Uint8Array, file: string, { script, routes = 
           for (const drill of goal[key]) {
             if (known.includes(drill) || (drill === '*' && key === 'drills')) continue;
             const message = `unknown drill ${JSON.stringify(drill)}: ${suggestion(drill, known)} (list the names of your own scripts in "scripts")`;
-            // The files of earlier releases name other scripts without listing them.
+            // Goals files written for earlier releases refer to other scripts without listing them in "scripts".
             if (scripts === undefined && !BUILT_IN.some((one) => isMisspelling(drill, one)))
               warn?.(`${file}: goals.${index}.${key}: ${message}`);
             else context.addIssue({ code: 'custom', path: ['goals', index, key], message });

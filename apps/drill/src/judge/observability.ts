@@ -1,4 +1,4 @@
-/** What a drill can observe of a cluster that it does not control, and what it cannot. */
+/** Determines which measurements are available on a cluster that the drill does not control. */
 import type { LoadPlan } from '../load/load-plan.js';
 import { zoneIn } from '../load/node-http.js';
 import type { Fault } from '../script/drill-script.js';
@@ -13,7 +13,7 @@ export const isMeasurable = (figure: string, { isBalanced }: Pick<LoadPlan, 'isB
 
 /**
  * Of the successful requests that were sent and completed during a fault, returns the fraction that a gateway of the faulty zone
- * served. Returns null if there were none. This shows whether a fault took effect, also behind a load balancer.
+ * served. Returns null if there were none. This shows whether a fault took effect, even behind a load balancer.
  */
 export function servedByFaultyZone({ run, spans }: Evidence): number | null {
   const faulty = spans.filter(({ harmedZones }) => harmedZones.length > 0);

@@ -1,4 +1,4 @@
-/** The latency percentiles and the error rate of a whole run, which need a minimum number of samples to mean anything. */
+/** The latency percentiles and the error rate of a whole run, which need a minimum number of samples to be meaningful. */
 import { percentile } from '../load/live-figures.js';
 import type { Sample } from '../load/sample.js';
 import { activeMs, type Stall } from '../load/stall-detector.js';
@@ -13,7 +13,7 @@ export const LEAST_SAMPLES: Readonly<Record<string, number>> = {
 };
 
 /**
- * The percentiles cover only successes, because a fast rejection would improve them. A figure is null if there are too few samples.
+ * The percentiles cover only successes, because a fast rejection would improve them. A value is null if it has too few samples.
  * @param stalls periods that do not count towards a latency
  */
 export function overallFigures(samples: readonly Sample[], stalls: readonly Stall[]): Figures {

@@ -1,4 +1,4 @@
-/** The measurements of a team's own routes, named `route.NAME.*`. */
+/** The measurements of custom routes, named `route.NAME.*`. */
 import type { Sample } from '../load/sample.js';
 import type { Stall } from '../load/stall-detector.js';
 import type { Figures } from './figures.js';

@@ -280,7 +280,7 @@ describe('a drill is not measured', () => {
       const steps = spans.map(({ fault }) => ({ atS: 10, forS: 4, fault }));
       return judge({ ...made, script: { ...made.script, steps } }).faultsOfTheDrill.join();
     };
-    expect(gaps([{ ...service, callsHit: 0 }])).toMatch(/the fault hit no call/);
+    expect(gaps([{ ...service, callsHit: 0 }])).toMatch(/the fault did not affect any call/);
     expect(gaps([{ ...service, callsHit: 1 }])).toBe('');
     const exec = span({ kind: 'exec', run: ['true'], undo: ['true'], timeoutS: 30, recoverS: 0 }, 10_000, 14_000, []);
     expect(gaps([{ ...exec, inForceMs: at(13_900) }])).toMatch(/the fault started too late/);

@@ -29,7 +29,7 @@ export interface Verdict {
   readonly faultsOfTheDrill: readonly string[];
   /** Why the load and the faults ended early, which fails the drill. */
   readonly stopReason?: string;
-  /** What the drill could not check or measure on this cluster. The verdict holds without it. */
+  /** What the drill could not check or measure on this cluster. These notes do not affect the verdict. */
   readonly notes?: readonly string[];
   /** Failures after the warm-up, grouped by client, operation and last response, most frequent first. */
   readonly failures: readonly FailureCount[];
@@ -212,7 +212,7 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
   for (const kind of planned)
     if (!run.samples.some((sample) => sample.kind === kind && sample.ok)) faults.push(`no ${kind} succeeded`);
   if (run.claims.length === 0) faults.push(NO_CLAIMS);
-  // A load balancer may send all requests of one machine to one zone, which the notes then say.
+  // A load balancer may send all requests of one machine to one zone, which is reported in the notes.
   if (!plan.isBalanced) {
     for (const [gateway, zone] of zones.entries())
       if (!run.claims.some((claim) => claim.gateway === gateway)) faults.push(`no request was served through ${zone}`);
@@ -233,7 +233,7 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
     if (evidence.stopReason === undefined && healMs > loadedUntilMs + TIMERS_APART_MS)
       faults.push(`${what}: the load ended before the fault did; use a longer --duration, or durationS in a script`);
   for (const { fault, what, inForceMs, healMs, callsHit } of evidence.spans) {
-    if (callsHit === 0) faults.push(`${what}: the fault hit no call; add a route that uses the service to --mix`);
+    if (callsHit === 0) faults.push(`${what}: the fault did not affect any call; add a route that uses the service to --mix`);
     if (fault.kind !== 'exec' && fault.kind !== 'external') continue;
     const forS = evidence.script.steps.find((step) => step.fault === fault)?.forS ?? 0;
     if (evidence.stopReason === undefined && healMs - inForceMs < ACTIVE_SHARE_MIN * 1_000 * forS)

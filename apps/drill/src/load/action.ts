@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { HttpRequest } from '@app/client/core';
 import type { Level } from '@app/history';
 
-/** A team's own route (own-routes.ts). `path` and `body`, which is JSON, may contain {user} and {film}. */
+/** A custom route (own-routes.ts). `path` and `body`, which is JSON, may contain {user} and {film}. */
 export interface OwnRoute {
   readonly method: HttpRequest['method'];
   readonly path: string;
@@ -35,7 +35,7 @@ export const PAGE = 500;
 export const isRead = (action: Action): boolean =>
   'route' in action ? action.route.method === 'GET' : action.kind === 'list' || action.kind === 'home';
 
-/** Returns the level that a request asks for, such as "QUORUM, ONE". A team's own route uses its default. */
+/** Returns the level that a request asks for, such as "QUORUM, ONE". A custom route uses its default. */
 export function levelOf(action: Action, { readLevel, writeLevel, fallback }: Sender): string {
   if ('route' in action) return 'default';
   if (!isRead(action)) return writeLevel;
@@ -78,7 +78,7 @@ export function requestOf(action: Action, sender: Sender, { session, retry, trac
 
 const randomHex = (): string => randomBytes(8).toString('hex');
 
-/** Whether an error response is a correct one. A move can fail, because the film may not be in the list. */
+/** Whether an error response is expected. A move can fail, because the film may not be in the list. */
 export const isExpectedError = (action: Action, status: number | null, code: string | null): boolean =>
   'route' in action ? action.route.okStatuses.includes(status ?? 0) : action.kind === 'move' && code === 'ITEM_NOT_FOUND';
 

@@ -170,7 +170,7 @@ class OperationRun {
   }
 
   #succeed({ headers, body }: HttpAnswer, gateway: number, sentMs: number): void {
-    // The drill does not know which consistency a team's own route should have.
+    // The drill does not know which consistency a custom route should have.
     if ('route' in this.action) return;
     const { profile, environment } = this.device;
     const achieved = headers['consistency-achieved'] ?? '';

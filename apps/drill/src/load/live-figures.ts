@@ -12,7 +12,7 @@ export interface LiveFigures {
   readonly p999Ms: number;
 }
 
-/** What one generator saw of one population. Percentiles cannot be combined, so it holds the successes' latencies. */
+/** One generator's results for one population. Percentiles cannot be merged, so it holds the raw latencies of successes. */
 export interface LiveBatch {
   readonly population: string;
   readonly latenciesMs: readonly number[];

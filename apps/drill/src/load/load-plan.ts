@@ -11,7 +11,7 @@ export interface Mix {
   readonly remove: number;
   readonly move: number;
   readonly home: number;
-  /** A team's own routes, by name. */
+  /** The weights of custom routes, by name. */
   readonly [route: string]: number;
 }
 
@@ -22,7 +22,7 @@ export interface LoadPlan extends ArrivalPlan {
   readonly gateways: Gateways;
   /** Whether a load balancer chooses the zone of each request. */
   readonly isBalanced?: boolean;
-  /** Films of the deployment's catalog. The load makes up ids once it has used all of these. */
+  /** Films of the deployment's catalog. The load generates ids once it has used all of these. */
   readonly films?: readonly string[];
   /** Limit on the requests per second that fill, read back and clear the lists; default: no limit. */
   readonly setUpPerS?: number;
@@ -36,7 +36,7 @@ export interface LoadPlan extends ArrivalPlan {
   /** Initial number of films per list. The size stays roughly constant during the run. */
   readonly listSize: number;
   readonly mix: Mix;
-  /** The team's own routes that the mix includes. */
+  /** The custom routes that the mix includes. */
   readonly routes?: OwnRoutes;
   /** Fraction of requests that come from devices that fail over. The rest come from single-zone clients. */
   readonly roamingShare: number;
@@ -47,9 +47,9 @@ export interface LoadPlan extends ArrivalPlan {
   readonly watchersPerZone: number;
   /** Whether the engine offers LINEARIZABLE; default: true. */
   readonly hasLinearizable?: boolean;
-  /** Number of generator processes; default: 1. Each draws the whole load, and sends the requests of its own users. */
+  /** Number of generator processes; default: 1. Each generates the whole schedule, but sends only its own users' requests. */
   readonly generators?: number;
-  /** Which of the generators this is, from 0. */
+  /** The zero-based index of this generator. */
   readonly generatorIndex?: number;
 }
 

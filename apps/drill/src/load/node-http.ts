@@ -8,7 +8,7 @@ import type { HttpAnswer, HttpPort, HttpRequest, HttpResult } from '@app/client/
 const SOCKETS_MAX = 2_048;
 const REQUEST_TIMEOUT_MS = 10_000;
 
-/** What the gateways require of a caller. It is kept out of the load plan, because the plan appears in reports. */
+/** The credentials for the gateways. They are kept out of the load plan, because the plan appears in reports. */
 export interface Access {
   /** A token that may act for every user. */
   readonly token?: string | undefined;
@@ -19,7 +19,7 @@ export interface Access {
 /** The URLs of each zone's gateways, by the index of the zone. */
 export type Gateways = readonly (readonly string[])[];
 
-/** Sends requests to a zone. The zone's gateways take turns. */
+/** Sends requests to a zone. The zone's gateways are used in round-robin order. */
 export class NodeHttp implements HttpPort {
   readonly #zones: readonly { readonly gateways: readonly RequestOptions[]; turn: number }[];
   readonly #authorization: { readonly authorization?: string };

@@ -30,7 +30,7 @@ it.each<[routes: object, message: RegExp]>([
   [{ mine: { path: 'http://elsewhere.example/x' } }, /routes\.mine\.path: expected a path/],
   [{ mine: { path: '/v1/users/{userId}/x' } }, /the only placeholders are/],
   [{ mine: { path: '/v1/users/:userId/x' } }, /the only placeholders are/],
-  [{ mine: { path: '/x', body: {} } }, /routes\.mine\.body: a GET has no body/],
+  [{ mine: { path: '/x', body: {} } }, /routes\.mine\.body: a GET request cannot have a body/],
   [{ mine: { method: 'PUT', path: '/x', body: 'x'.repeat(70_000) } }, /is longer than 65536/],
   [{ mine: { method: 'DELETE', path: '/v1/users/{user}/favorites/{film}' } }, /changes the favorites/],
   [{ mine: { method: 'DELETE', path: '/v1/users/{user}?now=1' } }, /changes the favorites/],
@@ -42,7 +42,7 @@ it.each<[routes: object, message: RegExp]>([
 ])('rejects a mistake: %#', (routes, message) => expect(() => read(routes)).toThrow(message));
 
 it('rejects a mix and a file that do not belong together', () => {
-  expect(() => read({ mine: { path: '/x' } }, {})).toThrow(/--mix includes no route of .*mine=20/);
+  expect(() => read({ mine: { path: '/x' } }, {})).toThrow(/--mix does not include any route from .*mine=20/);
   expect(() => routesOf({ mix: { ...DEFAULT_MIX, sing: 2 } })).toThrow(/unknown operation "sing".*--routes FILE/);
 });
 

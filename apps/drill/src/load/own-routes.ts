@@ -1,5 +1,5 @@
 /**
- * A team's own routes, which `--routes` declares and `--mix` includes by name. They are measured, but not part of the history.
+ * Custom routes, which `--routes` declares and `--mix` includes by name. They are measured, but are not recorded in the history.
  *
  *     {"routes": {"similar": {"path": "/v1/users/{user}/similar/{film}"}}}
  */
@@ -36,14 +36,17 @@ const Route = z
     okStatuses: z.array(z.int().min(300).max(499)).default([]),
     degradedIf: z.string().min(1).optional(),
   })
-  .refine(({ method, body }) => method !== 'GET' || body === undefined, { path: ['body'], error: 'a GET has no body' })
+  .refine(({ method, body }) => method !== 'GET' || body === undefined, {
+    path: ['body'],
+    error: 'a GET request cannot have a body',
+  })
   .refine(({ method, path }) => method === 'GET' || !/^\/v1\/users\/\{user\}(\/favorites\b|\/?($|\?))/.test(path), {
     path: ['path'],
     error: 'changes the favorites that the drill checks: use add, remove or move in --mix',
   })
   .refine(({ method, path }) => method === 'GET' || !/^\/v1\/users\/(?!\{user\}([/?]|$))/.test(path), {
     path: ['path'],
-    error: 'may change a real user: write /v1/users/{user}',
+    error: 'may change a real user: use /v1/users/{user}',
   });
 
 const RoutesFile = z.strictObject({ routes: z.record(z.string(), Route) }).superRefine(({ routes }, context) => {
@@ -69,7 +72,7 @@ export function routesOf({ routes: file, mix }: { readonly routes?: string; read
   const included = Object.entries(declared).filter(([name]) => (mix[name] ?? 0) > 0);
   if (file !== undefined && included.length === 0)
     throw new CommandError(
-      `--mix includes no route of ${file}: name one, as in --mix list=60,add=20,${known[BUILT_IN.length] ?? 'NAME'}=20`,
+      `--mix does not include any route from ${file}: add one, as in --mix list=60,add=20,${known[BUILT_IN.length] ?? 'NAME'}=20`,
     );
   return Object.fromEntries(included);
 }

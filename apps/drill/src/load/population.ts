@@ -123,7 +123,7 @@ export const allUsers = (plan: Names & Pick<LoadPlan, 'users'>): string[] => [
   ...linearizableUsers(plan),
   ...Array.from({ length: plan.users }, (_, index) => userName(plan, index)),
 ];
-/** Returns the users of one generator. They are dealt in turn, so that each generator has active and inactive users. */
+/** Returns the users of one generator. Users are assigned round-robin, so that each generator has active and inactive users. */
 export const ownUsers = (plan: LoadPlan): string[] =>
   allUsers(plan).filter((_, index) => index % (plan.generators ?? 1) === (plan.generatorIndex ?? 0));
 export const linearizableUsers = ({ userPrefix, hasLinearizable = true }: Names): string[] =>

@@ -16,8 +16,8 @@ const OUTPUTS = new Set(['report', 'junit', 'summary']);
 
 /**
  * Omits defaults other than the seed, credentials, and output files outside the working directory. A script with commands and a
- * routes file are named instead of copied, because arguments and request bodies may contain secrets.
- * @param words what precedes the flags; default: the names of the drills
+ * routes file are referenced instead of copied, because arguments and request bodies may contain secrets.
+ * @param words the arguments before the flags; default: the names of the drills
  */
 export function repeatOf({ drills, ...options }: DrillOptions, words: readonly string[] = drills): Repeat {
   const files: Record<string, string> = {};

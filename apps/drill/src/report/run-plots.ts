@@ -43,7 +43,7 @@ export function plotsOf({ series, bands, stalls = [], script: { durationS, warmU
       const value = point[key];
       if (isEarlier && (point.failed > 0 || !point.isMeasured)) return { value: null, text: 'not measured' };
       if (value === null) return { value, text: point.due === 0 ? 'no requests' : 'all failed' };
-      // When most requests fail, those that succeed are the easy ones, and would make a failing zone look fastest.
+      // When most requests fail, the remaining successes are unrepresentative, and would make a failing zone look fastest.
       if (2 * point.failed > point.due) return { value: null, text: `${rounded(value)} ms, but most failed` };
       return { value, text: `${rounded(value)} ms (n = ${point.due - point.failed})` };
     });

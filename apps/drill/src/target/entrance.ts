@@ -1,4 +1,4 @@
-/** Finds out where the load enters the cluster, and which zone each URL leads to. */
+/** Determines the URLs that receive the load, and the zones behind each URL. */
 import type { ProcessRecord } from '@app/cluster-admin';
 import type { HttpAnswer, HttpRequest } from '@app/client/core';
 import { CommandError } from '@app/terminal';
@@ -10,19 +10,19 @@ export interface Entrance {
   readonly gateways: Gateways;
   /** Whether a load balancer chooses the zone. Every zone in `gateways` then has the balancer's URLs. */
   readonly isBalanced: boolean;
-  /** The zones that the load balancer does not choose for this machine, as with affinity by client address. */
+  /** The zones that the load balancer does not choose for this machine, as with client IP affinity. */
   readonly unusedZones?: readonly string[];
 }
 
-/** A balancer that picks one of three zones at random hides a zone from this many requests once in 100,000 runs. */
+/** If a load balancer picks one of three zones at random, this many requests miss a zone about once in 100,000 runs. */
 const PROBES = 32;
 const LIVE: HttpRequest = { method: 'GET', path: '/health/live', headers: {} };
 const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/;
 
-/** @throws CommandError if the cluster knows no gateway */
+/** @throws CommandError if the cluster reports no gateway */
 export function entranceOf(processes: readonly ProcessRecord[]): Entrance {
   const gateways = processes.filter(({ role }) => role === 'gateway');
-  if (gateways.length === 0) throw new CommandError('the cluster knows no running gateway: pass the URLs with --target');
+  if (gateways.length === 0) throw new CommandError('the cluster reports no running gateway: pass the URLs with --target');
   return byZone(gateways.map((gateway) => ({ url: urlOf(gateway), zone: gateway.zone ?? gateway.name })));
 }
 

@@ -30,7 +30,7 @@ export async function requireHealthy(
 const HEALTHY_WITHIN_MS = 15_000;
 
 /**
- * Returns the processes of a deployment that have no problem, and warns about the others.
+ * Returns the processes of a deployment that are healthy, and warns about the others.
  * @param mustSurvive whether to require the positive verdict of `triptych status`, without which a fault would be an outage
  * @throws CommandError if the deployment is unreachable, or lacks the required verdict
  */
@@ -46,7 +46,9 @@ export async function readyProcesses(
   };
   const { processes, verdict } = await waitForVerdict(check, mustSurvive ? withinMs : 0, output);
   if (mustSurvive && !verdict.ok)
-    throw new CommandError(verdictLines(verdict, 'the drill injects no fault, because that could cause an outage: ').join('\n'));
+    throw new CommandError(
+      verdictLines(verdict, 'the drill will not inject a fault, because that could cause an outage: ').join('\n'),
+    );
   for (const { detail } of verdict.findings) output.warn(`${detail}; the drill ignores this process`);
   return processes.filter(({ name }) => !verdict.findings.some(({ process }) => process === name));
 }

@@ -25,7 +25,8 @@ export async function whyNoCopies(
   if (stores.length === 0) return 'the cluster has no store nodes of the built-in engine';
   return cluster.admin(stores[0]!, { method: 'GET', path: `rows/favorites/${user}`, timeoutMs: 5_000 }).then(
     () => null,
-    (error: Error) => (error instanceof CommandError ? `that needs a credential with the role admin (${error.message})` : null),
+    (error: Error) =>
+      error instanceof CommandError ? `comparing replicas requires a credential with the role admin (${error.message})` : null,
   );
 }
 

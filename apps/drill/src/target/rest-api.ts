@@ -23,7 +23,7 @@ export async function requireAccess(api: Api): Promise<void> {
     if (status === 401) throw new CommandError(`${url} rejected the token in TRIPTYCH_TOKEN; the gateway's log has the reason`);
     if (status === 403) throw new CommandError(`${url} denied access to the lists of the test users: ${remedy}`);
     throw new CommandError(
-      `${url} did not return a list, but ${status} ${codeIn(body) ?? ''}`.trim() + ': is it the URL of a gateway?',
+      `${url} responded with ${status} ${codeIn(body) ?? ''}`.trim() + ' instead of a list: is it the URL of a gateway?',
     );
   };
   await Promise.all([...new Set(api.gateways.flat())].map(check));

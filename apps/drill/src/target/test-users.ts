@@ -1,6 +1,6 @@
 /**
  * Names and removes the users of a drill. Their ids have a random prefix, so they cannot belong to real users. Their lists are
- * cleared rather than erased, because a cluster keeps the record of an erasure forever and has room for a limited number.
+ * cleared rather than erased, because a cluster keeps the record of an erasure forever and can store only a limited number.
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -17,7 +17,7 @@ import { isZoneBack } from './zone-recovery.js';
 const FAULTY_ZONE = 1;
 
 export interface TestedCluster extends Entrance {
-  /** A `deployment` is reached with a credential. Of `urls`, only the REST API is known. */
+  /** A `deployment` is reached with a credential. For `urls`, only the REST API is available. */
   readonly kind: 'temporary' | 'local' | 'deployment' | 'urls';
   /** Null if only URLs are known. */
   readonly cluster: ClusterConnection | null;
@@ -27,7 +27,7 @@ export interface TestedCluster extends Entrance {
   readonly about: string;
   readonly isCassandra: boolean;
   readonly access: Access;
-  /** Checks once whether a zone serves again after a fault. */
+  /** Checks once whether a zone has recovered after a fault. */
   readonly isZoneBack: (zone: string) => Promise<boolean>;
   readonly end: () => Promise<void>;
 }
@@ -36,8 +36,8 @@ export interface TestedCluster extends Entrance {
 export const isProduction = ({ kind }: Pick<TestedCluster, 'kind'>): boolean => kind === 'deployment' || kind === 'urls';
 
 /**
- * Selects the cluster without contacting or starting it. Only the flags count: a variable or the current context must never turn
- * a drill of a temporary cluster into a drill of production.
+ * Selects the cluster without contacting or starting it. Only flags are considered: an environment variable or the current
+ * context must never turn a drill of a temporary cluster into a drill of production.
  */
 export async function selectCluster(
   { data, context, target }: DrillOptions,
@@ -60,7 +60,7 @@ export async function connect(options: DrillOptions, ports: DrillPorts): Promise
 
 type Found = Omit<TestedCluster, 'kind' | 'isZoneBack'>;
 const leaveRunning = async (): Promise<void> => {};
-/** Whether the run will judge the cluster, which must then be healthy at the start. */
+/** Whether the run will evaluate the cluster, which must then be healthy at the start. */
 const isJudged = ({ peak, clean }: DrillOptions): boolean => !peak && clean === undefined;
 
 async function production(

@@ -13,7 +13,7 @@ const PROBE_TIMEOUT_MS = 2_000;
 
 /**
  * Checks once whether a zone has recovered: its gateways are ready, a load balancer sends requests to it again, and, if the
- * cluster can be asked, none of its processes has a problem that it did not have before the drill.
+ * admin API is available, none of the zone's processes has a problem that it did not have before the drill.
  */
 export async function isZoneBack(
   { zones, gateways, isBalanced, unusedZones, access, cluster, processes }: Watched,
