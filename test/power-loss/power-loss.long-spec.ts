@@ -13,7 +13,7 @@ import { buildWriter, Writer } from './writer-process.js';
 const RELEASE = '8aafa1c';
 const IDENTIFIES_CACHE = ['/proc/thread-self/io', '/sys/dev/block', '/sys/fs/ext4'].every((name) => fs.existsSync(name));
 /** A reason for a rebuild that a test cannot prevent. The kernel may evict a page at any time. */
-const SYSTEM_REASON = IDENTIFIES_CACHE ? /left the page cache/ : /cannot show that the table survived/;
+const SYSTEM_REASON = IDENTIFIES_CACHE ? /evicted from the page cache/ : /cannot be verified on this/;
 
 /** Returns the method that a recovery should have used, given the one that the test has prepared for. */
 const methodFor = ({ reason }: Recovery, method: string | undefined) =>
@@ -162,7 +162,7 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
     expect(replays.length > 0, last.reason).toBe(IDENTIFIES_CACHE);
     expect(Math.max(...replays)).toBeLessThan(150);
     machine.losePower();
-    expect(await runOnce(machine.data, last.acknowledged)).toMatchObject(rebuiltBecause(/mounted again/));
+    expect(await runOnce(machine.data, last.acknowledged)).toMatchObject(rebuiltBecause(/remounted/));
   });
 
   it('rebuild a table that the kernel failed to write back', async () => {
@@ -185,7 +185,11 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
       last = await runOnce(data, last.acknowledged);
       expect(last).toMatchObject(rebuiltBecause(reason));
     };
-    await rebuildsAfter(/left the page cache/, ['sync', table], ['dd', `if=${table}`, 'iflag=nocache', 'count=0', 'status=none']);
+    await rebuildsAfter(
+      /evicted from the page cache/,
+      ['sync', table],
+      ['dd', `if=${table}`, 'iflag=nocache', 'count=0', 'status=none'],
+    );
     await rebuildsAfter(/replaced or changed/, ['cp', '-p', table, copy], ['cp', '-p', copy, table], ['rm', copy]);
     await rebuildsAfter(/replaced or changed/, ['cp', '-r', data, copy], ['cp', '-r', `${copy}/.`, data]);
   });

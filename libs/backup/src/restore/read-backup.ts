@@ -39,7 +39,7 @@ export async function withBackup<T>(
 
 /**
  * Like `withBackup`, for a backup that is already open.
- * @param opened `clusterId` names the cluster that receives all rows, if any
+ * @param opened its `clusterId` identifies the target cluster, if all rows are restored into one
  */
 export async function withRows<T>(
   opened: OpenedBackup & { readonly clusterId?: string },

@@ -8,7 +8,7 @@ import { readFully, syncPath } from './node-disk.js';
 const UNFINISHED = '.part';
 /**
  * A file is synced each time it grows by this much. If the backup shares a disk with a store node, the node's log would otherwise
- * wait for one sync of a whole checkpoint.
+ * be blocked while a whole checkpoint is synced.
  */
 const SYNC_BYTES = 1024 * 1024;
 

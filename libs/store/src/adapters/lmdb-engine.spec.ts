@@ -17,7 +17,7 @@ const NAME = 'LMDB on a real disk';
 
 describeStorageEngine(NAME, makeBench);
 
-// Not every system identifies its page cache, and any may evict a page. test/power-loss asks the real kernel.
+// Some systems cannot identify their page cache, and any system may evict a page. test/power-loss tests the real kernel.
 describe('with a page cache that keeps the table', () => {
   beforeEach(() => {
     const { readFileSync } = fs;

@@ -70,7 +70,7 @@ export class LmdbTables implements TableFiles {
     try {
       fs.rmSync(this.#path, { force: true });
     } catch {
-      // A file system that rejects this has shut down, and must be mounted again. That also ends the trust in the table.
+      // If this fails, the file system has shut down and must be remounted, which also prevents reuse of the table.
     }
   }
 }

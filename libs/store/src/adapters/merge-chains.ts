@@ -1,4 +1,4 @@
-/** Reads the backups of single nodes, and merges their rows. */
+/** Reads the backups of individual nodes, and merges their rows. */
 import { mkdirSync, rmSync } from 'node:fs';
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 import { TriptychError, type RowKey } from '@app/contracts';
@@ -32,11 +32,11 @@ export interface ArchivedChain {
 
 export interface MergeOptions {
   readonly chains: readonly ArchivedChain[];
-  /** A temporary directory, which holds what the log of one archived node changed, for one node at a time. */
+  /** A temporary directory, which holds the logged changes of one archived node at a time. */
   readonly scratch: string;
-  /** Reads only these rows, which is much faster if they are few. Default: all rows. */
+  /** Reads only these rows, which is much faster if there are few of them. Default: all rows. */
   readonly only?: (key: RowKey) => boolean;
-  /** Selects the rows to keep. Unlike with `only`, all rows are counted. Default: `only`. */
+  /** Selects the rows to keep. Rows that it excludes are still counted, unlike those that `only` excludes. Default: `only`. */
   readonly keeps?: (key: RowKey) => boolean;
   /** Called after each archived node has been merged. */
   readonly onMerged?: (chain: ArchivedChain, counts: MergeCounts) => void;
@@ -100,7 +100,7 @@ async function mergeChain(
   }
 }
 
-/** Creates an empty table in a temporary directory, and removes whatever the directory held. */
+/** Creates an empty table in a temporary directory, after deleting the directory's contents. */
 export function openScratch(directory: string): OrderedTable {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true, mode: 0o700 });

@@ -229,7 +229,7 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** Makes the file equal to `bytes`, durably. Writing the same bytes again makes the kernel retry pages whose write failed. */
+/** Durably sets the file's content to `bytes`. Rewriting the same bytes makes the kernel retry pages whose write failed. */
 function rewriteFrom(path: string, bytes: Uint8Array, offset: number): void {
   const descriptor = fs.openSync(path, 'r+');
   try {

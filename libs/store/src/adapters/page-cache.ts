@@ -1,10 +1,10 @@
 /**
- * Asks Linux whether a file that was never synced still has everything that a dead process wrote to it.
+ * Determines, on Linux, whether an unsynced file still contains everything that a crashed process wrote to it.
  *
- * The boot id alone cannot tell, because a volume can be detached by force, changed elsewhere and mounted again within one boot.
- * The mount id cannot tell either: it is reused, and it differs in each container although the page cache is the same. However,
- * ext4 and XFS create a directory in /sys/fs each time that they read a device's superblock, and sysfs does not reuse inode
- * numbers. Other file systems, other operating systems and sandboxes such as gVisor offer no such evidence.
+ * The boot id alone is not sufficient, because a volume can be forcibly detached, changed elsewhere and remounted within one
+ * boot. The mount id is not suitable either: it is reused, and it differs in each container although the page cache is the same.
+ * However, ext4 and XFS create a directory in /sys/fs each time that they read a device's superblock, and sysfs does not reuse
+ * inode numbers. Other file systems, other operating systems and sandboxes such as gVisor offer no such evidence.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -37,11 +37,11 @@ export function cacheOf(file: string): TableCache | null {
 }
 
 /**
- * Verifies that the kernel has not failed to write any page of the file. It treats such a page as clean, and may since have
- * replaced it with the old content from the disk.
+ * Verifies that the kernel has not failed to write any page of the file. The kernel treats such a page as clean, and may since
+ * have replaced it with the old content from the disk.
  *
  * A sync would report the failure, but could first write gigabytes. Rewriting one byte with O_DSYNC writes a single page, and
- * also reports a failure anywhere in the file. The kernel forgets the failure if it evicts the file's inode. It does so only
+ * also reports a failure anywhere in the file. The kernel discards the error if it evicts the file's inode. It does so only
  * after it has evicted all pages, so the first page, which every transaction uses, must still be cached.
  * @throws if a write-back failed or may have failed
  */
@@ -50,8 +50,9 @@ export function checkWriteBack(file: string): void {
   try {
     const byte = Buffer.alloc(1);
     const fetchedBefore = bytesFetched();
-    if (fs.readSync(descriptor, byte, 0, 1, 0) === 0) throw new Error('it is empty');
-    if (bytesFetched() > fetchedBefore) throw new Error('it has left the page cache, so a failed write could go unreported');
+    if (fs.readSync(descriptor, byte, 0, 1, 0) === 0) throw new Error('the file is empty');
+    if (bytesFetched() > fetchedBefore)
+      throw new Error('the file was evicted from the page cache, so a failed write could go unreported');
     fs.writeSync(descriptor, byte, 0, 1, 0);
   } finally {
     fs.closeSync(descriptor);

@@ -43,7 +43,7 @@ export interface RemoteNodeOptions {
   readonly network: WireNetwork;
   /** Unique id of this backup run: 1 to 64 letters, digits, underscores or hyphens. */
   readonly run: string;
-  /** Rate limit for copying and for verifying, which leaves the disk, the network and the CPU to client requests. */
+  /** Rate limit for copying and verification, which reserves disk, network and CPU capacity for client requests. */
   readonly bytesPerSecond: number;
   /** Null if the backup is not encrypted. */
   readonly cipher?: ArchiveCipher | null;
@@ -202,7 +202,7 @@ export class RemoteNode {
     }
   }
 
-  /** Verification decompresses the whole copy. Without pacing, it would occupy a core that a store node may share. */
+  /** Verification decompresses the whole copy. Unthrottled, it would saturate a core that a store node may also use. */
   async #verify(folder: ArchiveFolder, steps: Generator<unknown, void>): Promise<void> {
     let pacedBytes = folder.readBytes;
     for (const _ of steps) {

@@ -92,7 +92,7 @@ export class RestoredRows {
     return runToEnd(editRows(this.copy, edits, actorIdFrom(systemRandom.bytes(8))));
   }
 
-  /** Yields all records as the nodes of the cluster `clusterId` store them. */
+  /** Yields all records in the form in which the nodes of cluster `clusterId` store them. */
   records(): Iterable<SealedRecord> {
     return this.copy.records();
   }

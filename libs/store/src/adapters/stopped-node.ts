@@ -14,9 +14,9 @@ import { LIVE_FILE } from './lmdb-table.js';
 
 /**
  * Reads rows of a node that is not running. It recovers a copy of the checkpoints and the log in TMPDIR, because opening a data
- * directory changes it. The node's own table is never opened: LMDB trusts its pages, so a damaged table could kill the process
- * or hide a row.
- * @param schema the only table that `read` may use. Skipping the others saves most of the time of a recovery.
+ * directory changes it. The node's own table is never opened: LMDB does not validate its pages, so a damaged table could crash
+ * the process or hide a row.
+ * @param schema the only table that `read` may use. Skipping the others saves most of the recovery time.
  * @throws the errors of `openLmdbEngine`; STORE_ROW_DAMAGED; ENOENT if it is not a data directory
  */
 export async function readStoppedNode<T>(

@@ -16,7 +16,7 @@ export interface OrderedTable {
   /**
    * Applies all mutations in order and atomically, or throws and applies none. Does not retain the given bytes. The mutations may
    * be buffered in the process. A call without mutations writes the buffer to the file.
-   * @param lsn the last batch that the table then holds. It reaches the file together with the mutations, for `openAfterCrash`.
+   * @param lsn the last batch in the table after this call. It is written with the mutations, for `openAfterCrash`.
    */
   apply(mutations: readonly Mutation[], lsn?: number): void;
   /**
@@ -49,7 +49,7 @@ export interface TableFiles {
 export interface TableCache {
   /** Changes when the machine restarts, and differs between machines. */
   readonly boot: string;
-  /** Changes when the file system is mounted again. */
+  /** Changes when the file system is remounted. */
   readonly mount: string;
   /** Changes when another program replaces the file. */
   readonly file: string;

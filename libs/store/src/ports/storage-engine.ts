@@ -58,8 +58,9 @@ export interface StorageEngine {
    */
   takeCheckpoint(): void;
   /**
-   * Lets the log grow by `byteCount` more before the next checkpoint is due, until `resumeCheckpoints` is called. Without this, a
-   * bulk load would write the growing table again and again. Low disk space and `takeCheckpoint` still start a checkpoint.
+   * Lets the log grow by an additional `byteCount` bytes before the next checkpoint is due, until `resumeCheckpoints` is called.
+   * Without this, a bulk load would checkpoint the growing table repeatedly. Low disk space and `takeCheckpoint` still start a
+   * checkpoint.
    */
   deferCheckpoint(byteCount: number): void;
   /** Ends the effect of `deferCheckpoint`, and starts a checkpoint if one is due. */
@@ -76,11 +77,11 @@ export interface StorageEngine {
   raiseFormat(): void;
   /**
    * Registers the source of the stop note (stop-note.ts). During a clean stop, `note` is called once, after the last write has
-   * settled. It may still read. It returns null to leave no note.
+   * settled. The callback may still read records. It returns null if no note should be stored.
    */
   onCleanStop(note: () => Uint8Array | null): void;
   /**
-   * Returns the previous run's stop note, if the records are exactly as they were when it was made. Otherwise, and on every later
+   * Returns the previous run's stop note, if no record has changed since the note was written. Otherwise, and on every later
    * call, returns null.
    */
   takeStopNote(): Uint8Array | null;
@@ -126,7 +127,7 @@ export interface Recovery {
   /**
    * How the table was recovered. With 'none', the directory is new or was closed cleanly. With 'log-tail', the table survived a
    * process crash, and only the batches that it lacked were replayed. With 'checkpoint', the table was rebuilt from the newest
-   * intact checkpoint, if there is one, and the log. Only that method takes longer the more data the node has.
+   * intact checkpoint, if there is one, and the log. Only 'checkpoint' takes longer as the data grows.
    */
   readonly method: 'none' | 'log-tail' | 'checkpoint';
   /** Why that method was used, for operators. The wording may change. */

@@ -1,6 +1,6 @@
 /**
- * The contract tests for recovery from a process crash: when the table is reused, and when it is rebuilt although the page cache
- * has survived. [S..] ids refer to SPEC.md.
+ * Contract tests for recovery from a process crash. They cover when the table is reused, and when it is rebuilt although the page
+ * cache has survived. [S..] ids refer to SPEC.md.
  */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { EngineSettings } from '../node/storage/log-engine.js';

@@ -11,7 +11,7 @@ export interface EngineBench {
   until(condition: () => boolean): Promise<void>;
   /** Kills the process that has the directory open. Its log remains readable, but its table cannot be reused. */
   kill(): void;
-  /** Kills the process, and leaves the page cache as it is. */
+  /** Kills the process, and leaves the page cache intact. */
   crash(): Promise<void>;
   /** Replaces the closed directory with a copy of itself. */
   copy(): void;

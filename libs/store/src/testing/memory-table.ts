@@ -16,7 +16,7 @@ import { SimPageCache, type SimTableFile } from './sim-page-cache.js';
 
 const LIVE_FILE = 'live.table';
 const BLOCK_KEYS = 256;
-/** Like BufferedTable, the table loses its latest mutations in a crash: up to this many. */
+/** The maximum number of recent mutations that the table loses in a crash, as BufferedTable does. */
 const BUFFERED_MUTATIONS = 16;
 
 export class MemoryTables implements TableFiles {

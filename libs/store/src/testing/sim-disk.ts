@@ -84,7 +84,7 @@ export class SimDisk {
     this.#mount = null;
   }
 
-  /** Cuts the power of the machine, or only of the volume, which is then mounted again. The seed decides what survives. */
+  /** Cuts power to the machine, or only to the volume, which is then remounted. The seed decides what survives. */
   powerLoss(of: 'machine' | 'volume' = 'machine'): void {
     this.crash();
     if (of === 'machine') this.cache.reboot();
@@ -203,7 +203,7 @@ export class SimDisk {
     const held = this.#files.get(name)?.length ?? 0;
     if (this.#usedBytes() - held + bytes.length > this.#capacityBytes) throw systemError('ENOSPC', 'no space left on device');
     if (this.#syncError !== null) throw this.#syncError;
-    // Bytes that are not written again stay in doubt after a failed sync.
+    // After a failed sync, bytes that are not rewritten may still be lost.
     const doubtful = durableBytes === 0 ? [] : this.file(name).doubtful.filter(([start]) => start < durableBytes);
     this.#files.set(name, {
       bytes: new Uint8Array(bytes),

@@ -1,7 +1,7 @@
 /**
- * The page cache of a simulated machine, as far as it concerns the live table's file, which is not synced while a node runs. The
+ * Simulates a machine's page cache for the live table's file, which is not synced while a node runs. The
  * file survives a process crash. After a power loss, a remount or a failed write-back, it still opens and shows its latest LSN,
- * but lacks records. That is the worst that LMDB's file can do, because nothing in the file reveals the damage.
+ * but lacks records. This is the worst case for an LMDB file, because nothing in the file reveals the damage.
  */
 export interface SimTableFile {
   readonly id: number;
@@ -34,7 +34,7 @@ export class SimPageCache {
     this.#lose(null);
   }
 
-  /** Detaches the volume by force, and mounts it again. */
+  /** Forcibly detaches the volume, and remounts it. */
   remount(): void {
     this.mounts++;
     this.#lose(null);

@@ -1,4 +1,4 @@
-/** Checks a node's Merkle tree and item counts against a plain computation from its decoded records. */
+/** Checks a node's Merkle tree and item counts against values computed directly from its decoded records. */
 import type { RowKey } from '@app/contracts';
 import { leafOf, MerkleTree, rowHash, slotOfLeaf } from '../core/merkle/merkle-tree.js';
 import { replicaSets } from '../core/ring/replica-sets.js';
@@ -11,8 +11,8 @@ import { rowId, RowRecords } from '../node/rows/row-records.js';
 import { DIGEST_KEY, type TestMachines } from './test-machines.js';
 
 /**
- * Returns what is wrong with the node's tree and its counts of favorites. Reads without side effects. Returns null if a record
- * fails its checksum, because the right values are then unknown.
+ * Returns the errors in the node's tree and its counts of favorites. Reads without side effects. Returns null if a record
+ * fails its checksum, because the correct values are then unknown.
  * @param items checked in addition to the items that the node holds
  */
 export function summaryErrors(cluster: TestMachines, name: string, items: readonly string[] = []): string[] | null {

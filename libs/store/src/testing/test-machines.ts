@@ -221,7 +221,7 @@ export class TestMachines {
     return this.#machine(name).starts;
   }
 
-  /** Cuts the power of the machine, or only of its volume. The seed decides how much unsynced data survives. */
+  /** Cuts power to the machine, or only to its volume. The seed decides how much unsynced data survives. */
   powerLoss(name: string, of?: 'machine' | 'volume'): void {
     this.crash(name);
     this.disk(name).powerLoss(of);

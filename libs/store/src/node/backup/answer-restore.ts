@@ -36,7 +36,7 @@ export function answerRestore(node: Parts, ring: () => RingReply, payload: unkno
   });
 }
 
-/** Like a push, this checks the epoch both before the write and after it (peer-answers.ts). */
+/** Like a push, this checks the epoch both before and after the write (peer-answers.ts). */
 function takeRecords(node: Parts, parts: readonly RecordPart[], epochMark: number): Observable<null> {
   return new Observable((subscriber) => {
     const mismatch = node.members.epochMismatch(epochMark);

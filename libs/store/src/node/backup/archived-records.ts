@@ -1,6 +1,6 @@
 /**
  * Reads a node's records as of a mark from its chain of backup files, in key order. A checkpoint is already sorted, so it is never
- * loaded into a table. Only the log is, and its changes are laid over the checkpoint while that is read.
+ * loaded into a table. Only the log is loaded, and its changes are merged with the checkpoint's records as they are read.
  */
 import type { TimeCut } from '../../core/backup/time-cut.js';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
@@ -13,7 +13,7 @@ import { replayToMark } from './replay-to-mark.js';
 
 const PAGE_BYTES = 256 * 1024;
 const END_OF_KEYS = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
-/** Stands for a deletion among the log's changes. No record is empty, because each has a checksum. */
+/** Represents a deletion among the log's changes. No record is empty, because each has a checksum. */
 const DELETED = new Uint8Array(0);
 
 /** A record whose value ends with its checksum (log-record.ts). */
@@ -72,7 +72,7 @@ function* checkpointRecords(files: CheckpointFiles, name: string, only: (key: Ui
   }
 }
 
-/** Yields copies of all records of a table, in key order. The table may be used between two records. */
+/** Yields copies of all records of a table, in key order. The caller may use the table during the iteration. */
 export function* recordsOf(table: Pick<OrderedTable, 'scan'>): Generator<SealedRecord, void> {
   for (let start: Uint8Array = new Uint8Array(0); ;) {
     const page: SealedRecord[] = [];

@@ -1,7 +1,7 @@
 /**
- * Writes the data directories of a new cluster from the records of a working copy. Each directory is left as a clean stop leaves
- * it: with a live table, and with a checkpoint from which to recover that table. The records arrive in key order, so both are
- * written sequentially, and nothing passes through a log.
+ * Writes the data directories of a new cluster from the records of a working copy. Each directory ends up in the same state as
+ * after a clean stop, with a live table and a checkpoint from which that table can be recovered. The records arrive in key order,
+ * so both are written sequentially, and nothing passes through a log.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
 import { encodeFileHeader, encodeFrame, GroupWriter, unseal } from '../../core/codec/log-record.js';

@@ -1,5 +1,5 @@
 /**
- * Moves a single-record row to another cluster without encoding it again. The record is the same in every cluster, except for the
+ * Copies a single-record row to another cluster without re-encoding it. The record is the same in every cluster, except for the
  * hash of its versions, whose key is derived from the cluster's id (row-header.ts).
  */
 import type { RowKey } from '@app/contracts';
@@ -8,7 +8,7 @@ import { decodeHeader, HASH_BYTES, seekItems, type RowHasher } from '../../core/
 import { inlineOf, unlessCorrupt } from '../rows/row-records.js';
 import { isEmpty } from '../rows/row-store.js';
 
-/** Returns a header record with the hash of `hasher`, or null unless the record is a whole and consistent row. */
+/** Returns a copy of a header record, rehashed with `hasher`, or null if the record is not a complete, consistent row. */
 export function rehashed({ table, row }: RowKey, record: Uint8Array, hasher: RowHasher): Uint8Array | null {
   return unlessCorrupt(() => {
     const header = decodeHeader(record);
@@ -20,7 +20,7 @@ export function rehashed({ table, row }: RowKey, record: Uint8Array, hasher: Row
   }, null);
 }
 
-/** Returns whether two header records are the same single-record row, in any two clusters. `known` must be well-formed. */
+/** Returns whether two header records hold the same single-record row, ignoring the hash. `known` must be well-formed. */
 export function isSameRow(known: Uint8Array, other: Uint8Array): boolean {
   const at = known.length === other.length ? hashOffset(known) : null;
   if (at === null) return false;

@@ -139,7 +139,7 @@ function merged(copy: WorkingCopy, records: Iterable<SealedRecord>) {
   return step.value;
 }
 
-/** Everything that a reader, a repair or the scrubber can tell about the rows. */
+/** Returns all row state that is visible to a reader, a repair or the scrubber. */
 function stateOf(rows: RowStore) {
   const indexed: RowKey[] = [];
   rows.rowsByToken(0n, 1n << 64n, (key) => indexed.push(key) > 0);
@@ -165,7 +165,7 @@ describe('a restored node', () => {
     const copy = scene.workingCopy();
     const expected = scene.open('new');
     for (let replica = 0; replica < 3; replica++) {
-      // A replica has half of the rows as they were written. Of the others, it misses some operations or gets them late.
+      // A replica has half of the rows exactly as written. For the rest, it misses some operations or receives them late.
       const differing = KEYS.filter(() => random.below(2) === 0);
       const late = operations.filter(({ key }) => differing.includes(key) && random.below(3) === 0);
       const applied = [...operations.filter((one) => !late.includes(one)), ...late.filter(() => random.below(2) === 0)];

@@ -30,14 +30,14 @@ import { isSameRow, rehashed } from './row-copy.js';
 import { readerOf, snapshotOfRecords } from './row-snapshot.js';
 
 const RECORDS_A_TURN = 1_000;
-/** Copied records per transaction. Token index entries are scattered, so a larger transaction rewrites fewer pages for each. */
+/** Copied records per transaction. Token index entries are scattered, so larger transactions rewrite fewer pages per entry. */
 const COPIES_AT_ONCE = 8_192;
 const HINTS = hintRange(null, null);
 const NO_BYTES = new Uint8Array(0);
 
 export interface MergeCounts {
   rows: number;
-  /** Kept rows with damaged records. Their intact records were merged. */
+  /** The number of kept rows that had damaged records. Their intact records were merged. */
   damagedRows: number;
 }
 
@@ -53,7 +53,7 @@ export class WorkingCopy {
 
   /**
    * @param table an empty table, which the caller closes
-   * @param hasher has the key of the cluster that receives the records
+   * @param hasher uses the hash key of the target cluster
    */
   constructor(
     table: OrderedTable,
@@ -105,7 +105,7 @@ export class WorkingCopy {
     return counts;
   }
 
-  /** Runs one write of `rows` to its end, and throws its error. */
+  /** Runs one write on `rows` to completion, and throws if it fails. */
   write(begin: (settle: Settle) => void): void {
     begin((error) => {
       if (error !== undefined) throw error;
@@ -139,7 +139,7 @@ export class WorkingCopy {
     const isHint = key[1] === HINTS.start[1] && Buffer.compare(key, HINTS.start) >= 0 && Buffer.compare(key, HINTS.end) < 0;
     const intact = isHint ? unseal(key, value) : null;
     if (intact === null) return;
-    // Copied, because the row store remembers recent deltas, and a view would keep its whole group in memory.
+    // Copy the hint, because the row store caches recent deltas, and a view would keep its whole group in memory.
     const hint = decodeHint(Uint8Array.from(intact));
     if (keeps(hint.key)) this.write((settle) => this.rows.apply(hint.key, decodeDelta(hint.delta), settle));
   }

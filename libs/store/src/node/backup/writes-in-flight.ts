@@ -1,4 +1,4 @@
-/** What a generator yields while it has nothing to do but wait. */
+/** The value that a generator yields while it waits for pending writes. */
 export type Waiting = 'waiting';
 
 /** Lets a generator wait for the writes that it has started. A wait throws the first write error. */

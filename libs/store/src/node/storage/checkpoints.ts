@@ -193,7 +193,7 @@ export class Checkpoints {
       });
     };
     if (this.taken > 0) return this.source.atTurnEnd(readOn);
-    // An earlier run wrote the file, and may have been killed before it synced it.
+    // An earlier run wrote the file, and may have been killed before syncing it.
     this.source.disk.sync(newest.name, (error) => (error === undefined ? readOn() : this.log.fail(error)));
   }
 

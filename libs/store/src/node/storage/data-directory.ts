@@ -33,11 +33,11 @@ interface Identity extends DirectoryOwner {
   readonly fingerprint: string;
   /** LSN of the last batch at a clean stop. Null while the node is running and after an unclean stop. */
   readonly cleanStopLsn: number | null;
-  /** Checksum of the note that the clean stop left (stop-note.ts). */
+  /** Checksum of the stop note written at the clean stop (stop-note.ts). */
   readonly stopNote?: number;
   /** Set if any table has been periodic since the last clean stop. This flag changes how the log is recovered. */
   readonly periodic?: boolean;
-  /** Absent after a clean stop, and if an earlier release opened the directory last. */
+  /** Absent after a clean stop, or if the directory was last opened by an earlier release. */
   readonly table?: TableMark;
 }
 

@@ -343,7 +343,7 @@ class LogEngine implements StorageEngine {
     }
   }
 
-  /** Other records may be damaged too, and a crash is an opportunity to restore them all from the checkpoint and the log. */
+  /** Other records may be damaged too, so the table is rebuilt from the checkpoint and the log if this run crashes. */
   #foundDamage(recordCount: number): void {
     this.#corruptRecords += recordCount;
     this.trust.revoke('the previous run found a damaged record');

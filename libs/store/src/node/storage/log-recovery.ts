@@ -32,7 +32,7 @@ import type { Segment } from './commit-log.js';
 
 export type LogReplay = Pick<Recovery, 'durableLsn' | 'replayedBatches' | 'tornBytes' | 'isCut'>;
 
-/** What the previous run is known to have achieved. */
+/** The log positions that the previous run is known to have reached. */
 export interface KnownProgress {
   /** The log must reach this batch. */
   readonly writtenLsn: number;

@@ -1,9 +1,9 @@
 /**
- * A stop note carries data that is derived from the records across one clean stop, so that the next run need not derive it again.
+ * A stop note preserves derived data across one clean stop, so that the next run does not have to recompute it from the records.
  *
- * The note is a file of its own, but it counts only while the clean-stop marker holds its checksum (data-directory.ts). Every
+ * The note is a separate file, and is valid only while the clean-stop marker holds its checksum (data-directory.ts). Every
  * release clears the marker when it opens a directory, and a copy of a directory has no valid marker. A note is therefore read at
- * most once, by the run that directly follows its writer, on the same disk and at the same LSN.
+ * most once, by the run that directly follows the one that wrote it, on the same disk and at the same LSN.
  */
 import { crc32 } from '../../core/codec/checksum.js';
 import type { Disk } from '../../ports/disk.js';
@@ -22,7 +22,7 @@ export function writeStopNote(disk: Disk, note: Uint8Array | null): number | nul
 }
 
 /**
- * Reads and deletes the note. Returns null if it is missing or unreadable, or is not the note that the marker names.
+ * Reads and deletes the note. Returns null if it is missing or unreadable, or does not match the marker's checksum.
  * @param checksum from the clean-stop marker; null if there is no valid marker
  */
 export function consumeStopNote(disk: Disk, checksum: number | null): Uint8Array | null {

@@ -1,12 +1,12 @@
 /**
- * Brings the table to the end of the log when a directory is opened, by the cheapest method that is safe:
+ * Brings the table up to date with the log when a directory is opened, using the fastest safe method:
  *
  *     after a clean stop       the table was synced, and is complete
  *     after a process crash    the table is intact in the page cache (table-trust.ts), and lacks only the log's last batches
  *     otherwise                the table is rebuilt from a checkpoint and the log
  *
- * If one of the first two methods meets anything unexpected, it leaves the log unchanged and the table is rebuilt. Only the
- * rebuild can therefore declare a directory damaged.
+ * If one of the first two methods fails, it leaves the log unchanged and the table is rebuilt. Therefore, only the rebuild can
+ * declare a directory damaged.
  */
 import { TriptychError } from '@app/contracts';
 import { unseal, type Mutation } from '../../core/codec/log-record.js';
@@ -74,7 +74,7 @@ function openAfterCrash({ disk, tables, segments, checkpoints, cutsTail }: Store
   const { table, lsn } = tables.openAfterCrash();
   return reuse(table, checkpoints, () => {
     if (!reachesBackTo(lsn, segments)) throw new Error(`the log does not reach back to batch ${lsn + 1}`);
-    // A periodic batch reaches the table before it is synced, so the table's LSN then says nothing about what is durable.
+    // A periodic batch reaches the table before it is synced, so the table's LSN does not prove that it is durable.
     const known = { writtenLsn: Math.max(lsn, checkpointLsn), durableLsn: cutsTail ? 0 : lsn };
     return replayLog(disk, segments, lsn, (mutations) => table.apply(mutations), cutsTail, known);
   });

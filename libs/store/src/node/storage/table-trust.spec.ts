@@ -1,4 +1,4 @@
-/** The ways in which a table can look intact after a crash without being so. engine-crash-contract.ts has the remaining ones. */
+/** Tests tables that appear intact after a crash but are not. engine-crash-contract.ts covers the remaining cases. */
 import { SeededRandom, SimClock } from '@app/time';
 import { describe, expect, it, vi } from 'vitest';
 import type { Durability } from '../../ports/storage-engine.js';
@@ -52,7 +52,7 @@ class Machine {
 describe('the table after a crash', () => {
   it.each<[string, (machine: Machine) => void, RegExp]>([
     ['a power loss', ({ disk }) => disk.powerLoss(), /machine restarted/],
-    ['a volume was detached by force', ({ disk }) => disk.powerLoss('volume'), /mounted again/],
+    ['a volume was detached by force', ({ disk }) => disk.powerLoss('volume'), /remounted/],
     ['a replaced file', ({ disk }) => disk.cache.createTable(), /replaced or changed/],
     ['a failed write-back', ({ disk }) => disk.cache.failWriteBack(), /EIO/],
     [
@@ -106,7 +106,9 @@ describe('the table after a crash', () => {
   it('[S15] is always rebuilt on a system that cannot identify its page cache', () => {
     const machine = new Machine();
     machine.disk.cache.isIdentified = false;
-    expect([machine.restart(), machine.restart()]).toEqual(Array(2).fill(expect.stringMatching(/^checkpoint: .*cannot show/)));
+    expect([machine.restart(), machine.restart()]).toEqual(
+      Array(2).fill(expect.stringMatching(/^checkpoint: .*cannot be verified/)),
+    );
   });
 
   it.each(['openAfterCrash', 'create'] as const)('[S15] is rebuilt if the previous start was killed in %s', (method) => {

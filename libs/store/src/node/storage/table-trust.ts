@@ -2,18 +2,18 @@
  * Decides whether the live table can be reused after a crash. The table is not synced, so its file is intact only while the
  * operating system's page cache holds every write that has not reached the disk.
  *
- * A running node therefore keeps a **mark** in the identity file, which names the page cache that holds its table. The next start
- * reuses the table only if it finds the mark and sees the same page cache. Otherwise, the identity file or the comparison gives
- * the reason for doubt, and the table is rebuilt from a checkpoint.
+ * A running node therefore records in the identity file a **mark** that identifies the page cache holding its table. The next
+ * start reuses the table only if it finds the mark and sees the same page cache. Otherwise, the table is rebuilt from a
+ * checkpoint, and the reason is taken from the identity file or from the comparison.
  *
  * - Opening the directory removes the mark, and only a completed recovery sets it. A partly loaded table is therefore never
- *   reused, nor is a table that kills the process while it is being opened.
+ *   reused, nor is a table that crashes the process while it is being opened.
  * - Earlier releases do not maintain the table's LSN. They drop the mark, because they rewrite the identity file at every start.
  * - The kernel reports a failed write-back only once. The mark is therefore removed before the table is synced at a clean stop:
  *   the process could receive the error and be killed before it has recorded it.
  * - A storage failure deletes the table, because a full or failing disk may not accept a new identity file.
- * - A damaged table can also kill the process later, because LMDB trusts its pages. The mark therefore lists recent crashes, and
- *   the table is rebuilt if there are too many.
+ * - A damaged table can also crash the process later, because LMDB does not validate its pages. The mark therefore lists recent
+ *   crashes, and the table is rebuilt if there are too many.
  */
 import type { Disk } from '../../ports/disk.js';
 import type { OrderedTable, TableCache, TableFiles } from '../../ports/ordered-table.js';
@@ -38,12 +38,13 @@ export class TableTrust {
     this.#crashesAtMs = directory.tableMark?.crashesAtMs?.filter((atMs) => Math.abs(wallMs - atMs) < CRASH_WINDOW_MS) ?? [];
   }
 
-  /** Returns why the table that the previous run left open must not be reused, or null. Call this before opening the table. */
+  /** Returns the reason why the previous run's table must not be reused, or null. Call this before opening the table. */
   doubt(): string | null {
     const { sameDirectory, tableMark } = this.directory;
     if (!sameDirectory) return 'the directory is a copy';
-    if (tableMark?.cache === undefined) return tableMark?.doubt ?? 'an earlier release ran last, and did not stop cleanly';
-    if (!this.tables.exists()) return 'the table is missing, as it is after a storage failure';
+    if (tableMark?.cache === undefined)
+      return tableMark?.doubt ?? 'the previous run used an earlier release and did not stop cleanly';
+    if (!this.tables.exists()) return 'the table is missing, possibly because of a storage failure';
     const cache = this.tables.cache();
     if (cache === null) return UNKNOWN_CACHE;
     return changeOf(tableMark.cache, cache) ?? (this.#crashesAtMs.length < CRASHES_MAX ? null : REPEATED_CRASHES);
@@ -80,12 +81,12 @@ export class TableTrust {
   }
 }
 
-const UNKNOWN_CACHE = 'this operating system or file system cannot show that the table survived';
+const UNKNOWN_CACHE = 'the table cannot be verified on this operating system or file system';
 const REPEATED_CRASHES = `the process crashed more than ${CRASHES_MAX} times within an hour, possibly because of the table`;
 
 function changeOf(before: TableCache, now: TableCache): string | null {
   if (now.boot !== before.boot) return 'the machine restarted, or the disk comes from another machine';
-  if (now.mount !== before.mount) return 'the file system was mounted again';
+  if (now.mount !== before.mount) return 'the file system was remounted';
   if (now.file !== before.file) return 'another program replaced or changed the files';
   return null;
 }

@@ -62,7 +62,7 @@ class Counted {
     this.counts = this.#made();
   }
 
-  /** Counts made from the current records. */
+  /** Counts computed from the current records. */
   recounted(): RowSummary {
     const counts = this.#made();
     expect(this.clock.runUntil(() => counts.stats().areCountsReady, 600_000)).toBe(true);

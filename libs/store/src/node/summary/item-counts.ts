@@ -3,8 +3,8 @@
  * separately for each replica set (replica-sets.ts), so querying one node per set covers the ring exactly once. Slots with the
  * same replicas share a count, so three zones of k nodes need k^2 counts per item instead of up to 4,096.
  *
- * The counts are kept in memory, and are valid for one division of the ring into replica sets. A record for each count would cost
- * an extra write per add, for a number that is allowed to lag anyway. row-summary.ts builds the counts and keeps them current.
+ * The counts are kept in memory, and are valid for one division of the ring into replica sets. Storing each count as a record
+ * would cost an extra write per add, although counts are allowed to lag. row-summary.ts builds the counts and keeps them current.
  *
  * A node tracks a limited number of items (item-tally.ts), and reports counts only for those.
  */

@@ -15,7 +15,7 @@ describe('[N1] a tally of items', () => {
     const tally = new ItemTally(2, 7);
     const model = new Map<string, number>();
     for (let step = 0; step < 20_000; step++) {
-      // The names drift, so that entries die and are compacted away.
+      // The names change over time, so that entries drop to zero and are removed by compaction.
       const number = random.below(200) + Math.floor(step / 10);
       const item = `${'é'.repeat(number % 7)}${number}`;
       const [table, counter, gain] = [random.below(2), random.below(2), random.pick([1, -1, -2])];

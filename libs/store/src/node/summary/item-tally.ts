@@ -1,5 +1,5 @@
 /**
- * A hash table from item names to a fixed number of counters each. It lives in a few typed arrays, and is looked up by the bytes
+ * A hash table from item names to a fixed number of counters each. It is stored in a few typed arrays, and is keyed by the bytes
  * of a name. Counting the items of a stored row therefore allocates nothing. A Map would need a string for each lookup, and an
  * array object for each item.
  *
@@ -8,7 +8,7 @@
 import type { ByteReader } from '../../core/codec/byte-reader.js';
 import type { ByteWriter } from '../../core/codec/byte-writer.js';
 
-/** The number of items that a tally tracks. Once it has rejected an item, it accepts no new ones. */
+/** The maximum number of items that a tally tracks. Once it has rejected an item, it accepts no new ones. */
 export const ITEMS_MAX = 200_000;
 const CAPACITY_MIN = 64;
 const COUNT_MAX = 2 ** 32 - 1;
@@ -29,7 +29,7 @@ export class ItemTally {
 
   /**
    * @param width counters per item
-   * @param seed of the hash function, so that colliding names differ between clusters
+   * @param seed seeds the hash function, so that colliding names differ between clusters
    */
   constructor(
     private readonly width: number,
@@ -101,7 +101,7 @@ export class ItemTally {
     for (let left = reader.varint(); left > 0; left--) {
       const table = reader.varint();
       const name = reader.bytes();
-      if (table >= tableCount || this.get(table, name) !== null) throw reader.corrupt('an item is repeated or has no table');
+      if (table >= tableCount || this.get(table, name) !== null) throw reader.corrupt('duplicate item or unknown table');
       for (let i = 0; i < this.width; i++) {
         const count = reader.varint();
         if (count > COUNT_MAX) throw reader.corrupt('a count exceeds 2^32 - 1');
@@ -153,7 +153,7 @@ export class ItemTally {
     return entry;
   }
 
-  /** Moves the live entries into arrays that have room for as many again. */
+  /** Moves the live entries into new arrays with room for twice as many. */
   #resize(): void {
     const { width } = this;
     const [starts, tables, counts, entryCount] = [this.#starts, this.#tables, this.#counts, this.#entryCount];

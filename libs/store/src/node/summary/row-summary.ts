@@ -1,14 +1,14 @@
 /**
- * Keeps the two things that a node derives from all of its rows: the Merkle tree (row-tree.ts) and the item counts
- * (item-counts.ts). Both live in memory and follow every durable change.
+ * Maintains the two structures that a node derives from all of its rows: the Merkle tree (row-tree.ts) and the item counts
+ * (item-counts.ts). Both are held in memory and are updated on every durable change.
  *
  * A clean stop stores them, and the next start loads them (stored-summary.ts). After any other stop, a scan rebuilds them
  * (summary-scan.ts). Storing them with checkpoints would not help after a crash: the log holds only the new value of each record,
  * and bringing a hash or a count up to date needs the old one too.
  *
- * A scan also runs when the replica sets change, a minute after damage was found, and slowly after a load. The last of these
- * keeps an error from outliving restarts, and finds rows that were corrupted while the node was down. The previous values are
- * served until a scan ends.
+ * A scan also runs when the replica sets change, one minute after damage is found, and after a stored summary is loaded. The scan
+ * after a load is throttled. It prevents an error from persisting across restarts, and finds rows that were corrupted while the
+ * node was down. The previous values are served until a scan ends.
  */
 import { TriptychError, type CountReply, type CountRequest, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -40,7 +40,7 @@ export interface RowSummaryPorts extends SummaryScanPorts {
 }
 
 export interface SummarySettings {
-  /** The work of one event loop turn, in bytes of records. A scan that nothing waits for does a quarter of it. */
+  /** Bytes of records to scan per event loop turn. A scan uses a quarter of this if the summary is already available. */
   readonly stepBytes: number;
   /** The delay between loading a stored summary and verifying it. */
   readonly verifyAfterMs: number;
@@ -48,7 +48,7 @@ export interface SummarySettings {
 
 export const SUMMARY_SETTINGS: SummarySettings = { stepBytes: 256 * 1024, verifyAfterMs: 60_000 };
 
-/** Counts since the node started. */
+/** Statistics since the node started. */
 export interface SummaryStats {
   readonly isTreeReady: boolean;
   /** Whether the node has item counts for the current replica sets. */
@@ -58,7 +58,7 @@ export interface SummaryStats {
   /** Completed scans. */
   readonly scans: number;
   readonly rowsScanned: number;
-  /** Leaves and items that a scan found wrong although no known damage explained it. */
+  /** The number of incorrect leaves and item counts that scans found and that no known damage explains. */
   readonly leavesCorrected: number;
   readonly countsCorrected: number;
 }
@@ -76,7 +76,7 @@ export class RowSummary {
   /** Null while the node is not a member. */
   #scope: CountScope | null;
   #counts: ItemCounts | null = null;
-  /** Incremented by each damage. The counts are exact if their scan began after the last one. */
+  /** Incremented whenever damage is found. The counts are exact if their scan began after the last increment. */
   #damageCount = 0;
   #countedAtDamage = 0;
   #scan: SummaryScan | null = null;
@@ -108,7 +108,7 @@ export class RowSummary {
     return { isTreeReady: this.tree.isReady, areCountsReady: this.#isCurrent(this.#counts), ...this.#stats };
   }
 
-  /** Stops scanning. Changes are still followed, because writes in flight complete before the summary is stored. */
+  /** Stops scanning. Changes are still applied, because writes in flight complete before the summary is stored. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelStep();
@@ -123,7 +123,7 @@ export class RowSummary {
     this.#scan?.changed(key, leaf, before, after, gains);
   }
 
-  /** Must be called when a row is found damaged or its indexes are repaired, because it is then unknown what the row contributed. */
+  /** Must be called when a row is found damaged or its indexes are repaired, because its contribution is then unknown. */
   damaged(key: RowKey): void {
     this.tree.rereadLeafOf(key);
     this.#scan?.tree.rereadLeafOf(key);
@@ -131,7 +131,7 @@ export class RowSummary {
     if (this.#isStopped) return;
     this.#cancelRescan ??= this.ports.clock.after(RECOUNT_AFTER_MS, () => {
       this.#cancelRescan = null;
-      // A running scan is not restarted, because frequent damage would keep it from ever ending.
+      // A running scan is not restarted, because frequent damage would prevent it from finishing.
       if (this.#scan === null) this.#beginScan();
     });
   }
@@ -194,7 +194,7 @@ export class RowSummary {
     return !this.tree.isReady && this.ports.isAwaited() ? PAUSE_MIN_MS : Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS + requests);
   }
 
-  /** @param damageCount at the time when the scan began */
+  /** @param damageCount the value of `#damageCount` when the scan began */
   #endScan({ tree, counts }: SummaryScan, damageCount: number): void {
     const previous = this.#counts;
     this.#scan = null;
@@ -213,8 +213,8 @@ export class RowSummary {
   }
 
   /**
-   * Stores nothing while a row is damaged. Only a scan tells the next run about that row, and until then the run would take its
-   * tree for a complete one.
+   * Stores nothing while a row is damaged. The next run can discover that row only by scanning, and until then it would treat the
+   * loaded tree as complete.
    */
   #encode(): Uint8Array | null {
     if (!this.tree.isReady) return null;

@@ -16,7 +16,7 @@ import { HASH_BYTES, sameBytes } from '../../core/row/row-header.js';
 import { unlessCorrupt } from '../rows/row-records.js';
 import { ItemCounts, type CountScope } from './item-counts.js';
 
-/** Raise this number when the encoding changes, or the way in which rows are hashed or counted. */
+/** Increment this number after any change to the encoding, or to how rows are hashed or counted. */
 const FORMAT = 1;
 
 export interface StoredSummary {
@@ -42,8 +42,8 @@ export function encodeSummary({ leaves, counts }: StoredSummary, hashKey: Uint8A
 }
 
 /**
- * Returns null if the bytes are malformed, or were made with another format or hash key. The counts are null unless they were
- * made for `scope`.
+ * Returns null if the bytes are malformed, or were encoded with a different format or hash key. The counts are null unless they
+ * were computed for `scope`.
  */
 export function decodeSummary(bytes: Uint8Array, hashKey: Uint8Array, scope: CountScope | null): StoredSummary | null {
   return unlessCorrupt(() => {

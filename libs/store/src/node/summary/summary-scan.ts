@@ -1,6 +1,6 @@
 /**
  * Builds a Merkle tree and item counts in one pass over the records, in key order. Token order would cost a random read per row.
- * A single-record row is hashed and counted straight from its bytes. Of a split row, only the header and the names in the order
+ * A single-record row is hashed and counted directly from its bytes. For a split row, only the header and the names in the order
  * index are read.
  *
  * The scan proceeds in steps of whole rows while the node accepts writes. A change to a row that the scan has passed is applied
@@ -25,7 +25,7 @@ export interface SummaryScanPorts {
   readonly hashKey: Uint8Array;
 }
 
-/** The work of a step is measured in bytes read, plus these charges. */
+/** The work of a step is measured in bytes read, plus these fixed costs. */
 const RECORD_COST_BYTES = 256;
 const SPLIT_ROW_COST_BYTES = 4_096;
 const END = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
@@ -53,7 +53,7 @@ export class SummaryScan {
   }
 
   /**
-   * Reads about `workBytes` more. Returns true once all rows have been read; the caller must then take over the result in the same
+   * Reads about `workBytes` more. Returns true once all rows have been read; the caller must then adopt the result in the same
    * event loop turn. Must not be called inside an engine callback.
    * @throws STORE_RECORD_CORRUPT if the table cannot be read
    */
@@ -67,7 +67,7 @@ export class SummaryScan {
     return false;
   }
 
-  /** Reads until the work is used up, or until `next`, a row that needs the row store. */
+  /** Reads until the step's budget is spent, or until it reaches a row (`next`) that must be read through the row store. */
   #readInlineRows(): { next: RowNames | null; failing: RowNames[]; isAtEnd: boolean } {
     const found = { next: null as RowNames | null, failing: [] as RowNames[], isAtEnd: true };
     const start = this.#lastId === '' ? ROWS_START : Buffer.from(`${this.#lastId}\x01`, 'latin1');
@@ -76,7 +76,7 @@ export class SummaryScan {
       if (key === null) return true;
       const names = new RowNames(key.table, key.row);
       const isHeader = isHeaderKey(recordKey, key);
-      // The key of a failing record may be corrupt and out of order, so it must not determine where the scan resumes.
+      // If a record fails its checksum, its key may be corrupt and out of order, so the scan must not resume from it.
       if (record === null && isHeader) found.failing.push(names);
       if (record === null || names.id === this.#lastId) return true;
       this.#workLeft -= record.length + RECORD_COST_BYTES;
@@ -105,7 +105,7 @@ export class SummaryScan {
     return true;
   }
 
-  /** The row store detects damage, and queues a row that is marked damaged for its rebuild. */
+  /** The row store detects damage, and queues a rebuild for any row that is marked as damaged. */
   #readRow(key: RowNames): void {
     const { rows } = this.ports;
     const { leaf } = key;
