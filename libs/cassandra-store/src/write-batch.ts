@@ -1,4 +1,4 @@
-/** `writeAll`, `addAll` and `clear` for Cassandra. Call them at subscription, because they throw the errors of an invalid request. */
+/** `writeAll`, `addAll` and `clear` for Cassandra. Call them inside `defer`, because they throw if the request is invalid. */
 import { type AddAllRequest, type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import {
   type AddAllReply,

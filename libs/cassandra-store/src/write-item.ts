@@ -1,4 +1,4 @@
-/** `write` for Cassandra. Call it at subscription, because it throws the errors of an invalid request. */
+/** `write` for Cassandra. Call it inside `defer`, because it throws if the request is invalid. */
 import { type CallContext, TriptychError } from '@app/contracts';
 import { type PendingWrite, sameOperation, UncertainWrite, type WriteReply, type WriteRequest } from '@app/list-store';
 import { catchError, concatMap, map, type Observable, of, throwError } from 'rxjs';

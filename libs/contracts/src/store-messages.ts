@@ -129,7 +129,7 @@ export interface AddAllRequest extends RowKey {
   /** 1 to ITEMS_AT_ONCE_MAX distinct items. New items are appended in this order. */
   readonly items: readonly NewItem[];
   /**
-   * Adds nothing if a read at the request's level finds any of the items in the row. This saves the caller a read of its own. It
+   * Adds nothing if a read at the request's level finds any of the items in the row. This saves the caller a separate read. It
    * is not a compare-and-set: a concurrent add may go unnoticed.
    */
   readonly onlyIfNew?: boolean;
@@ -146,7 +146,7 @@ export interface PrepareAllReply {
   readonly achieved: Achieved;
   /** One delta per changed item, to be passed unchanged to a single COMMIT. Items already in the row need no delta. */
   readonly deltas: readonly Uint8Array[];
-  /** Set if the request has `onlyIfNew` and the row has none of the items. Older releases ignore the condition and omit this. */
+  /** Set if the request has `onlyIfNew` and the row has none of the items. Older releases ignore `onlyIfNew` and omit this. */
   readonly areNew?: true;
 }
 

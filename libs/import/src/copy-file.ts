@@ -27,12 +27,12 @@ export interface FileCopyPorts extends Pick<CopyPorts, 'target' | 'context' | 't
   readonly clock: Clock;
 }
 
-/** One group alone would leave the store idle while the group's last lists finish. Each group is held in memory. */
+/** With a single group, the store would be idle while the group's last lists finish. Each group is held in memory. */
 const GROUPS_AT_ONCE = 2;
-/** The lists in flight are all that a device's request can find queued ahead of it at a node, so they are kept few. */
+/** Kept low, because a client request may have to queue at a node behind all of the lists in flight. */
 const LISTS_PER_WORKER = 8;
 
-/** Each subscription is one round over the file's groups. A later round copies only the lists that earlier rounds have left. */
+/** Each subscription is one round over the file's groups. A later round retries only the lists that were not copied. */
 export function copyFile(source: FileSource, ports: FileCopyPorts): Observable<CopyRound> {
   const { table, groupCount } = source;
   const listsAtOnce = (ports.concurrency * LISTS_PER_WORKER) / GROUPS_AT_ONCE;
@@ -45,7 +45,7 @@ export function copyFile(source: FileSource, ports: FileCopyPorts): Observable<C
     const left: number[] = [];
     const copy = (at: number): Observable<CopyCounts> =>
       ports.turn().pipe(
-        // A store that is unreachable fails at once. Without this break, each list would start the next on the same stack.
+        // Calls to an unreachable store fail synchronously. Scheduling each list separately prevents a stack overflow.
         subscribeOn(asapScheduler),
         concatMap(() => copyFileList(table, lists[at]!, ports)),
         tap((counts) => counts.left > 0 && left.push(at)),

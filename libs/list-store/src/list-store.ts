@@ -151,7 +151,7 @@ export interface PendingBatch {
 
 export interface AddAllReply {
   readonly achieved: Achieved;
-  /** Set if nothing was added because of `onlyIfNew`: the row has one of the items, or a node of an older release cannot tell. */
+  /** Set if `onlyIfNew` prevented the write: the row has one of the items, or the node's release does not support the option. */
   readonly isSkipped?: true;
 }
 

@@ -90,7 +90,7 @@ export function scanPart(scan: TableScan, part: TablePart, context: () => CallCo
     .pipe(expand(({ next }) => (next === null ? EMPTY : scan.scan({ ...part, after: next }, context()))));
 }
 
-/** Emits the counts for one changed list. Never fails: an error leaves the list for the next round. */
+/** Emits the counts for one changed list. Never fails: after an error, the list is retried in the next round. */
 export function copyList(ports: ListCopyPorts, key: RowKey): Observable<CopyCounts> {
   return repairList(ports, key).pipe(
     map(({ found, isEqual }) => ({ ...countsOfCopied(found.steps.length), left: isEqual ? 0 : 1 })),

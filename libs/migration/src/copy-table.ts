@@ -25,7 +25,7 @@ export const copyRound = (
   workers: number,
 ): Observable<CopyRound> => roundOf((part) => copyPart(ports, part), parts, workers, ports.clock);
 
-/** Like `copyRound`, with another way to copy a part. */
+/** Like `copyRound`, but the caller supplies the function that copies a part. */
 export function roundOf(
   copyOne: (part: TablePart) => Observable<CopyCounts>,
   parts: readonly TablePart[],

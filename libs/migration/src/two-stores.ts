@@ -91,7 +91,7 @@ export class TwoStores implements ListStore {
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {
     return this.#underPlan(context, ({ serving, writesBoth }) => {
       const { sides } = this.ports;
-      // The serving store alone decides whether the items are new.
+      // Only the serving store decides whether the items are new.
       const { onlyIfNew: _, ...copy } = request;
       return sides[serving].store.addAll(request, context).pipe(
         concatMap((reply) => {

@@ -32,7 +32,7 @@ import type { UserStores } from './user-stores.js';
 const TIME_BYTES = 6;
 
 export interface GuardOptions {
-  /** Whether writes share their reads of the open erasures (recent-erasures.ts). Only for a command. Default: false. */
+  /** Whether writes share their reads of the open erasures (recent-erasures.ts). Not for gateways. Default: false. */
   readonly sharesErasureReads?: boolean;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Lets an import of many users share its reads of the open erasures, of which there are only a few rows. A write may then miss an
+ * Lets an import of many users share its reads of the open erasures, which occupy only a few rows. A write may then miss an
  * erasure that was opened just before it. That erasure stays open, and its sweep removes the write, as if the write had come
  * first. A gateway must not share reads, because its client may have waited for the erasure before it sent the write.
  */
@@ -10,7 +10,7 @@ import { defer, map, type Observable, shareReplay, tap } from 'rxjs';
 import { openErasureIn, openRowOf } from './erasure-rows.js';
 import type { RowReader } from './read-row.js';
 
-/** A read serves the writes that begin within this time after it began. */
+/** Writes reuse the result of a read for this long, measured from the start of the read. */
 export const READ_SHARED_FOR_MS = 1_000;
 
 interface SharedRead {

@@ -115,7 +115,7 @@ export const DEFINITIONS = {
   'log-level': define(logLevel, 'The least severe level that gateways and store nodes log.', 'TRIPTYCH_LOG_LEVEL'),
   'rebuild-rate': define(
     byteRate,
-    'The maximum rate at which each store node fetches rows after a lost disk or a membership change, before compression; a node that is serving clients uses a quarter of it.',
+    'The maximum rate at which each store node fetches rows after a disk loss or a membership change, measured before compression. A node that is busy with client requests uses a quarter of this rate.',
   ),
 } as const;
 

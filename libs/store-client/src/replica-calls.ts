@@ -179,7 +179,7 @@ export class ReplicaCalls {
     });
   }
 
-  /** Makes a call that has no effect. */
+  /** Makes a call that has no side effects. */
   ask<T, R>(phase: Phase, payload: RowRequest, context: CallContext, answer: (value: T, node: NodeId) => R): Observable<R> {
     return this.run(phase, payload, context, { effect: 'none', answer, failure: (failed) => this.plain(failed, payload) });
   }

@@ -41,8 +41,8 @@ export async function* csvRecords(
 }
 
 /**
- * Like `csvRecords`, but yields the records of a whole chunk, which saves a promise for each. The records are parsed as they are
- * iterated, so iterate them to the end before taking the next chunk.
+ * Like `csvRecords`, but yields the records of a whole chunk, which avoids one promise per record. The records are parsed
+ * lazily, so consume all of them before requesting the next chunk.
  */
 export async function* csvChunks(
   file: Pick<TextFile, 'name' | 'stream'>,

@@ -118,7 +118,7 @@ function clean(field: Field, text: string, exactIds: boolean): string {
   return isMarked ? content.replace(/^="(.*)"$/, '$1').replace(/^'/, '') : content;
 }
 
-/** Returns the note to print for a text that `clean` has changed, if the change is worth one. */
+/** Returns the note to print for a text that `clean` has changed, or undefined if the change needs no note. */
 function noteOn(field: Field, text: string): string | undefined {
   const content = bare(text);
   if (field === 'device' && isPlaceholder(content)) return 'placeholders in the device column are ignored';

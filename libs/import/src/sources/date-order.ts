@@ -17,7 +17,7 @@ const MONTH_BETWEEN = /(?<!\d)\d\d([-/])\p{L}{3,}\1\d\d(?!\d)/u;
 /** Matches dates even if they cannot be parsed, for example because they include a time zone name. */
 const DATE_SHAPE =
   /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d|^\p{L}{3},? [\p{L}\d ]{5,12} \d\d:\d\d:\d\d |^\d\d-\p{L}{3}-\d{2,4} \d|^\/Date\(\d/u;
-/** The usual date of an export, on a day that every month has. `Date.parse` reads it correctly, and much faster than `dateOf`. */
+/** The usual export format, limited to days 1 to 28. `Date.parse` reads such dates correctly, and much faster than `dateOf`. */
 const PLAIN_UTC = /^[12]\d{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{3})?Z$/;
 const DAY_MS = 86_400_000;
 

@@ -15,7 +15,7 @@ export interface FieldRows {
   /** Returns lines that tell the user how the rows read so far were changed or interpreted. */
   notes(): readonly string[];
   /**
-   * Yields the rows in batches. Iterate each batch to its end before taking the next.
+   * Yields the rows in batches. Consume each batch completely before requesting the next.
    * @throws SourceError
    */
   batches(): AsyncIterable<Iterable<FieldRow>>;

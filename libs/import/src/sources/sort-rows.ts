@@ -90,7 +90,7 @@ export class RowParser implements SortedRows {
   }
 
   /**
-   * Call this for each row before `recordOf`. Returns true for the first ambiguous date, which needs `learnDates`.
+   * Call this for each row before `recordOf`. Returns true at the first ambiguous date; the caller must then call `learnDates`.
    * @throws SourceError if the row does not show which table it is for
    */
   observe({ texts }: FieldRow): boolean {

@@ -12,7 +12,7 @@ export class SortedLists implements FileSource {
   readonly table: ListTable;
   lists = 0;
   films = 0;
-  /** The groups in which a list has several records for one film. The others need no second search for such records. */
+  /** The groups in which a list has several records for one film. Other groups are not checked for duplicates again. */
   readonly #withRepeats = new Set<number>();
 
   constructor(
@@ -73,7 +73,7 @@ export class SortedLists implements FileSource {
     const lists = new Map<string, FilmRecord[]>();
     let list: FilmRecord[] = [];
     this.scratch.forEach(group, (record) => {
-      // Most files have each user's records together.
+      // In most files, each user's records are consecutive.
       if (list[0]?.user !== record.user) {
         list = lists.get(record.user) ?? [];
         lists.set(record.user, list);

@@ -26,7 +26,7 @@ import { checkRole } from './check-role.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
 import { ofKnownTable } from './requested-table.js';
 
-/** Registers the messages of reads and writes. All except `get` and those of batches have their own binary codecs. */
+/** Registers the handlers for reads and writes. All messages except `get` and the batch messages have their own binary codecs. */
 export function handleHotMessages(
   server: Pick<WireServer, 'handle'>,
   node: Pick<

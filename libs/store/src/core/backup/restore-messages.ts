@@ -21,7 +21,7 @@ export interface DifferencePart extends RowKey {
   readonly hlc: number;
 }
 
-/** A single-record row, which a node that lacks it writes unchanged. Only for nodes that report `takesRecords`. */
+/** A single-record row. A node that lacks the row writes it unchanged. Sent only to nodes that report `takesRecords`. */
 export interface RecordPart extends RowKey {
   /** The header record (row-header.ts), with the hash of the receiving cluster. */
   readonly record: Uint8Array;

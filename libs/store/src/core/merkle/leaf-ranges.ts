@@ -2,7 +2,7 @@
  * Finds the Merkle leaves that a syncing node must fetch. The source sends the hashes of its non-empty leaves in a batch of slots,
  * and the receiver reduces those that differ from its own to a few ranges.
  *
- * Anti-entropy descends the tree instead (merkle-diff.ts), which is cheaper if few leaves differ. In a sync, all of them may.
+ * Anti-entropy descends the tree instead (merkle-diff.ts), which is cheaper if few leaves differ. In a sync, all leaves may differ.
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -35,8 +35,8 @@ export function encodeLeafHashes(tree: SharedTree, slots: readonly number[]): Ui
 }
 
 /**
- * Returns the leaves in which the source may have something that `ours` lacks. A range also spans leaves that are empty at the
- * source, but never leaves the given slots.
+ * Returns the leaves in which the source may have data that `ours` lacks. A range can include leaves that are empty at the
+ * source, but never extends beyond the given slots.
  * @param slots in ascending order
  * @param theirs the result of `encodeLeafHashes`, or null if the source has no usable tree
  * @param ours null if this node has no usable tree

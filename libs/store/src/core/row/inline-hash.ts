@@ -15,7 +15,7 @@ const OMITTED_BYTES = 64;
 const words = new Uint32Array(4);
 
 /**
- * Returns what `RowHeader` has under the same names.
+ * Returns the `versionsHash` and `itemCount` fields of the row's header.
  * @param items see `InlineItems.bytes`
  * @throws TriptychError STORE_RECORD_CORRUPT
  */

@@ -101,7 +101,7 @@ export class InlineItems {
     return items;
   }
 
-  /** Passes the name of each item that readers see, as the UTF-8 bytes record[start, end). Call `check` first. */
+  /** Calls `visit` with the name of each visible item, as the UTF-8 bytes record[start, end). Call `check` first. */
   visitShown(visit: (record: Uint8Array, start: number, end: number) => void): void {
     const record = this.#record;
     const reader = this.#readItems();

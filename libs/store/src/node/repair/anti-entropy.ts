@@ -24,7 +24,7 @@ export interface AntiEntropySettings {
   readonly roundEveryMs: number;
   readonly lookEveryMs: number;
   readonly bytesPerSecond: number;
-  /** The number of rows that one response lists. Default: 256. */
+  /** The maximum number of rows listed in one response. Default: 256. */
   readonly rowsPerPage?: number;
 }
 

@@ -10,7 +10,7 @@ export class Pace {
     private readonly share: () => number = () => 1,
   ) {}
 
-  /** A higher rate also shortens the wait for the bytes that were already sent. */
+  /** Raising the rate also shortens the delay caused by bytes that were already sent. */
   setRate(bytesPerSecond: number, nowMs: number): void {
     if (bytesPerSecond > this.bytesPerSecond)
       this.#paidUntilMs = nowMs + (this.#paidUntilMs - nowMs) * (this.bytesPerSecond / bytesPerSecond);

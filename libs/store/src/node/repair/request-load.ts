@@ -1,8 +1,8 @@
-/** Tells background work whether clients are using this node, judging by the row requests that it receives from coordinators. */
+/** Tells background work whether clients are using this node, based on the row requests that it receives from coordinators. */
 import type { Clock } from '@app/time';
 
 const WINDOW_MS = 250;
-/** Well above the rate of the snitch's probes. */
+/** The request rate at which the node counts as busy. It is well above the rate of the snitch's probes. */
 const BUSY_PER_SECOND = 100;
 
 export class RequestLoad {
@@ -15,7 +15,7 @@ export class RequestLoad {
     this.#windowStartMs = clock.monotonicMs();
   }
 
-  /** Describes the last complete window. A window ends at the first call after its minimum length. */
+  /** Returns whether the node was busy in the last complete window. A window ends at the first call after WINDOW_MS. */
   isBusy(): boolean {
     const elapsedMs = this.clock.monotonicMs() - this.#windowStartMs;
     if (elapsedMs < WINDOW_MS) return this.#isBusy;

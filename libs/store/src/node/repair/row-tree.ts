@@ -20,7 +20,7 @@ import { tokenIndexKey } from '../../core/row/token-index.js';
 import { rowId } from '../rows/row-records.js';
 import { isEmpty, type RowStore } from '../rows/row-store.js';
 
-/** Rows that one call of `recheck` reads. */
+/** The approximate number of rows that one call of `recheck` reads. */
 const RECHECK_ROWS = 256;
 /** Maximum number of changed rows waiting to be hashed. */
 const CHANGES_MAX = 512;
@@ -52,13 +52,13 @@ export class RowTree {
     return this.#isReady;
   }
 
-  /** Starts following changes, from the given leaves or from none. */
+  /** Starts tracking changes. The tree starts from the given leaves, or empty by default. */
   load(leaves = this.#tree): void {
     this.#tree = leaves;
     this.#isReady = true;
   }
 
-  /** Takes over a tree that was built from the records. Returns the number of leaves that were wrong without a known cause. */
+  /** Adopts a tree built from the records. Returns the number of leaves that differed but were not marked stale. */
   replaceWith(built: RowTree): number {
     this.#hashChanges();
     built.#hashChanges();

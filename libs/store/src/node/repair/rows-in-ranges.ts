@@ -7,7 +7,7 @@ import type { RowStore } from '../rows/row-store.js';
 const ROWS_PER_SCAN = 32;
 
 /**
- * Yields the rows of some Merkle leaves in token order. Unlike a visitor of `rowsByToken`, the caller may read each row at once.
+ * Yields the rows of the given leaf ranges in token order. Unlike with `rowsByToken`, the caller may read rows while iterating.
  * @param after the row to resume after
  * @throws STORE_RECORD_CORRUPT
  */

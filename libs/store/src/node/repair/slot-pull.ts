@@ -36,7 +36,7 @@ export class SlotPull {
   #session: SourceSession | null = null;
   /** Sources that were read completely but had themselves lost data in these slots. */
   readonly amnesicSources: NodeId[] = [];
-  /** Whether each source can stream, for the sources whose responses have shown it. */
+  /** Whether each source supports streaming. A source is absent until one of its responses reveals this. */
   readonly canStream = new Map<NodeId, boolean>();
 
   constructor(

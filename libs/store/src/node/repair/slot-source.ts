@@ -39,7 +39,7 @@ const PAGES_PER_ROW = 4;
 
 export class SlotSource {
   /**
-   * @param pageBytes the size of the records at which a page is full, before compression
+   * @param pageBytes the total size of records at which a page is full, before compression
    * @param share returns the fraction of `pageBytes` to use at the moment, because requests wait while a page is read
    */
   constructor(

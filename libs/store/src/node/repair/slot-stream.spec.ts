@@ -17,7 +17,7 @@ import type { SlotSyncStats } from './slot-sync.js';
 const USERS = Array.from({ length: 700 }, (_, i) => `user-${i}`).filter((user) => slotOf(tokenOf('favorites', user)) < 256);
 const ANN = USERS[0]!;
 const SOURCES = ['b1', 'c1'];
-/** Only the sync may repair anything. */
+/** Ensures that only the slot sync repairs rows. */
 const NO_REPAIR = {
   hints: { maxBytes: 0, maxBytesPerTarget: 0, maxInFlight: 1, bytesPerSecond: 1 },
   antiEntropy: { roundEveryMs: 1e9, lookEveryMs: 1e9, bytesPerSecond: 1 },
@@ -119,7 +119,7 @@ describe('[W14] an empty node', () => {
     wipe(cluster);
     const startMs = cluster.clock.monotonicMs();
     cluster.clock.runUntil(() => cluster.node('a1').stats().asked.pull === 2, 5_000);
-    // The second part waits for the rate limit of 1,000 bytes per millisecond, less a short burst.
+    // The second part waits for the rate limit of 1,000 bytes per millisecond, minus a short burst.
     expect(cluster.clock.monotonicMs() - startMs).toBeGreaterThan(syncOf(cluster).bytes / 1_000 - 110);
     cluster.network.onDelivery = ({ kind, to }) => kind !== 'apply' || to !== 'a1';
     cluster.remove(ANN, 'film-0', { via: 'b1' });
@@ -286,7 +286,7 @@ describe('[W13] damage', () => {
     cluster.add(ANN, 'y', { via: 'a1' });
     cluster.advance(3_000);
     cluster.heal();
-    cluster.restart('b1'); // otherwise it sends the add from its memory of recent deltas
+    cluster.restart('b1'); // otherwise b1 sends the add from its cache of recent deltas
     cluster.advance(3_000);
     damage(cluster);
     cluster.network.onDelivery = ({ kind, to }) =>

@@ -23,11 +23,11 @@ export interface SlotStreamPorts extends RowPullsPorts {
 }
 
 const RANGES_PER_WINDOW = 64;
-/** A window ends with the leaf in which this node's rows reach this number. */
+/** Once a window contains this many local rows, it ends with the current leaf. */
 const HELD_PER_WINDOW = 128;
-/** Limits the request even if one leaf has very many rows. The source sends the unlisted rows, which is merely wasteful. */
+/** Caps the request size if one leaf has very many rows. The source resends unlisted rows, which is wasteful but safe. */
 const HELD_MAX = 2_048;
-/** Pages waiting for the disk. Limits the memory, and the work of one log group, during which the node serves nothing else. */
+/** Maximum number of unwritten pages. Limits memory use, and the time for which one log group blocks other requests. */
 const PAGES_IN_FLIGHT = 4;
 
 export class SlotStream {

@@ -12,9 +12,9 @@
  * `periodic` table that all lost power would wait for each other forever. If W replicas lost their data, acknowledged writes may
  * be gone, and the node reports this (possible-loss.ts).
  *
- * After a loss, a batch of slots counts only if it starts when every write that was in flight has ended. Such a write may have
+ * After a loss, the sync of a batch counts only if it starts after all writes in flight have ended. Such a write may have
  * counted the lost copy towards its quorum and not yet reached the other replicas (F9c). While it waits, the node copies slots
- * from one source, so that little is left to do. A slot's new owner does not wait: it has acknowledged nothing, and the new epoch
+ * from one source, to shorten the sync that follows. A slot's new owner does not wait: it has acknowledged nothing, and the new epoch
  * fences off earlier writes.
  *
  * Only rows that differ are fetched (slot-pull.ts), so a node with an old disk fetches only what it lacks. Its existing rows are
@@ -51,7 +51,7 @@ import type { SyncCounts } from './source-session.js';
 export interface SlotSyncSettings {
   /** The rate at which this node fetches rows, before compression. */
   readonly bytesPerSecond: number;
-  /** The size of the pages that this node sends, before compression. It serves nothing else while it reads one. At most 256 KiB. */
+  /** The size of the pages that this node sends, before compression; at most 256 KiB. Reading a page blocks other requests. */
   readonly pageBytes: number;
 }
 
@@ -139,7 +139,7 @@ export class SlotSync {
     this.#schedule(0);
   }
 
-  /** Changes the rate limit, also for a sync that is running. */
+  /** Changes the rate limit. The new limit also applies to a running sync. */
   setRate(bytesPerSecond: number): void {
     this.#pace.setRate(bytesPerSecond, this.ports.clock.monotonicMs());
   }

@@ -1,4 +1,4 @@
-/** The requests of one attempt to read a batch of slots from one source. Applies the rate limit, and tracks the source's vote. */
+/** One attempt to read a batch of slots from one source. Applies the rate limit and tracks the source's vote. */
 import { Subscription } from 'rxjs';
 import type { NodeId, RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
@@ -15,7 +15,7 @@ export interface SourceSessionPorts extends RowPeerPorts {
 export interface SyncCounts {
   /** Rows that were compared by digest. */
   rowsCompared: number;
-  /** Rows in which a source had something that this node lacked. */
+  /** Rows for which a source had data that this node lacked. */
   rowsPulled: number;
   /** The part of `rowsPulled` that arrived as stored records. */
   rowsStreamed: number;
@@ -24,7 +24,7 @@ export interface SyncCounts {
 }
 
 const ANSWER_TIMEOUT_MS = 2_000;
-/** The rate can be raised during a wait. */
+/** The maximum wait before the rate limit is checked again, because the limit can be raised during a wait. */
 const RATE_LOOK_MS = 1_000;
 
 export class SourceSession {

@@ -118,7 +118,7 @@ export class TreeExchange {
       if (reply.kind !== 'leaves') return this.#end('failed');
       let theirs = decodeLeafRows(reply.rows);
       let last = reply.more ? (theirs.at(-1)?.key ?? null) : null;
-      // This node may have many more rows in the range than the peer. The page then ends at the last row that was listed here.
+      // This node may have many more rows in the range than the peer. The page then ends at the last local row listed.
       const ours = this.ports.tree.list(leaves, after, last, 2 * this.rowsPerPage);
       if (ours.more) {
         last = ours.rows.at(-1)!.key;

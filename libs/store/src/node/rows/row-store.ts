@@ -287,7 +287,7 @@ export class RowStore {
       items.set(delta.item, effect.versions);
       applied.push(delta);
     }
-    // An import creates rows far faster than devices change them, and would evict the deltas of the devices from the cache.
+    // An import creates rows far faster than devices change them, and would evict the devices' deltas from the cache.
     const isNewList = applied.length > 1 && isEmpty(header) && applied.every(isCell);
     const onDurable = isNewList ? undefined : (): void => this.#recent.add(rowId(key), applied);
     this.#writeChange(key, draft, { knowledge, held: latest, items, isDamaged: header.isDamaged, onDurable }, settle);
@@ -330,7 +330,7 @@ export class RowStore {
    * Merges whole rows from another replica. A row that this node lacks is written unchanged. The rows share log groups, so the
    * caller should pass a few hundred at a time, and limit the number of calls in flight.
    * @param settle called once all rows are durable or have failed, with the first error
-   * @returns the number of rows that had something new for this node
+   * @returns the number of rows that contained new data for this node
    */
   takeStored(rows: readonly StoredRow[], settle: Settle): number {
     const { writesInFlight } = this.#drafts;
@@ -426,7 +426,7 @@ export class RowStore {
     this.#drafts.write(key, draft, header, [{ key: tokenEntry, value: NO_BYTES }, ...row.records], change, settle);
   }
 
-  /** Returns true if there is no trace of the row, in memory or in the table. */
+  /** Returns true if the row exists neither in memory nor in the table. */
   #isAbsent(key: RowNames, tokenEntry: Uint8Array): boolean {
     if (this.#drafts.get(key) !== undefined || !isEmpty(this.#headers.get(key.id) ?? EMPTY_HEADER)) return false;
     const { engine } = this;

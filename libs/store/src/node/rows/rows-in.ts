@@ -20,7 +20,7 @@ export function* rowsIn(table: Pick<RecordReader, 'scan'>, only?: string, prefix
     table.scan({ start: from, end }, (recordKey) => {
       const [key, last] = [rowOfRecordKey(recordKey), rows.at(-1)];
       if (key === null) return true;
-      // End the scan in a split row, so that the next scan skips the row's other records.
+      // Stop at the second record of a split row, so that the next scan skips the row's other records.
       if (key.row === last?.row && key.table === last.table) return false;
       return key.row.startsWith(prefix) && rows.push(key) < limit;
     });
