@@ -47,7 +47,7 @@ it('writes a suite for each drill and a case for each goal, and appends the summ
 
 it('is not green if a drill measured too little', () =>
   expect(junitOf([suiteOfDrill(madeUpReport({ run: { claims: [] } }))])).toMatch(
-    /errors="1"[^]*<error message="not measured.*no request was served through zone-a/,
+    /errors="1"[^]*<error message="not measured[^]*no request was served through zone-a/,
   ));
 
 it.each<[string, () => Promise<{ exitCode: number }>, string]>([

@@ -53,6 +53,7 @@ it('a gateway gets its location, ports and the store nodes', () => {
   expect(gatewayConfiguration(told('gateway-c'))).toEqual({
     ...zoned,
     nodeId: 'gateway-c',
+    serviceFaults: false,
     agent: agentOf('gateway-c'),
     hostedServices: {},
     drainNoticeMs: 0,
