@@ -28,7 +28,7 @@ the gateways use 3016 to 3018. Send the contents of \`TRIPTYCH_ADMIN_TOKEN_FILE\
     curl -H "Authorization: Bearer $(cat .triptych/admin.token)" http://127.0.0.1:3010/admin/state
 
 A request without a valid token or credential fails with status 401. To prevent DNS rebinding, the API rejects an HTTP request with status 403
-if its \`Host\` is not a loopback name, or if it has an \`Origin\` other than that host.
+if its \`Host\` is not a loopback name or address, or if it has an \`Origin\` other than that host.
 
 Request and response bodies are JSON. A request with a body needs \`Content-Type: application/json\`, and the body can have at most
 64 KiB. Errors are problem documents, as in the REST API.

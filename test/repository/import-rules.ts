@@ -15,7 +15,7 @@ interface Import {
 
 /** Which libraries each library may use. Apps may use all of them, and nothing may use an app. */
 const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
-  'admin-api': ['contracts', 'http', 'time', 'wire'],
+  'admin-api': ['contracts', 'environment', 'http', 'time', 'wire'],
   backup: [
     'admin-api',
     'certificates',

@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import type { FastifyInstance } from 'fastify';
+import { isLoopback } from '@app/environment';
 import { ADMIN_HOST } from './admin-server.js';
 
 export interface RemoteListener {
@@ -28,7 +29,8 @@ const UNKNOWN_PEER_MS = 10_000;
 const CONNECTIONS_MAX = 2_000;
 const PROBE_AFTER_MS = 30_000;
 const INCLUDES_LOOPBACK = new Set([ADMIN_HOST, '0.0.0.0', '::']);
-const FROM_LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/;
+/** A dual-stack listener reports IPv4 clients as IPv4-mapped IPv6 addresses. */
+const isFromLoopback = (address = ''): boolean => isLoopback(address.replace(/^::ffff:/, ''));
 
 /** @throws the system's error if the port is unavailable */
 export async function listenAdmin(server: FastifyInstance, port: number, remote: RemoteListener | null): Promise<AdminListener> {
@@ -89,7 +91,7 @@ function acceptor({ server: http }: FastifyInstance, remote: RemoteListener): (s
       keepOpen();
       const bytes = socket.read() as Buffer | null;
       const isTls = bytes?.[0] === TLS_HANDSHAKE;
-      if (bytes === null || !(isTls || FROM_LOOPBACK.test(socket.remoteAddress ?? ''))) return void socket.destroy();
+      if (bytes === null || !(isTls || isFromLoopback(socket.remoteAddress))) return void socket.destroy();
       socket.unshift(bytes);
       (isTls ? tls : http).emit('connection', socket);
     });

@@ -78,11 +78,19 @@ describe('the admin port', () => {
   });
 
   it('only answers to loopback names, which stops DNS rebinding', async () => {
-    for (const host of ['evil.example', `evil.example:${port}`, `127.0.0.1.evil.example`, 'localhost.evil.example']) {
+    const lookalikes = [
+      '127.0.0.1.evil.example',
+      '127.0.0.2.example',
+      'localhost.evil.example',
+      '127.0.0.256',
+      '128.0.0.1',
+      '127.0.0.2:x',
+    ];
+    for (const host of ['evil.example', `evil.example:${port}`, ...lookalikes]) {
       const { status, body } = await ask('/admin/state', { ...AUTHORIZED, host });
       expect([host, status, body.code]).toEqual([host, 403, 'ACCESS_DENIED']);
     }
-    for (const host of [`localhost:${port}`, `127.0.0.1:${port}`, `[::1]:${port}`]) {
+    for (const host of [`localhost:${port}`, `127.0.0.1:${port}`, `127.0.0.2:${port}`, '127.255.10.254', `[::1]:${port}`]) {
       expect((await ask('/admin/state', { ...AUTHORIZED, host })).status).toBe(200);
     }
   });

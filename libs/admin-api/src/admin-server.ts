@@ -8,6 +8,7 @@ import { type IncomingMessage, maxHeaderSize } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { fastify, type FastifyInstance, type FastifyRequest } from 'fastify';
 import { type Principal, TriptychError } from '@app/contracts';
+import { isLoopback } from '@app/environment';
 import type { Random } from '@app/time';
 import { acceptJsonOnly, type ErrorLog, refusalOf, refuse, requestInvalid, traceIds } from '@app/http';
 import { type Access, accessOf, type AdminHandler, type Caller, isAllowed, TOKEN_CALLER } from './admin-route.js';
@@ -46,7 +47,6 @@ export const ADMIN_HOST = '127.0.0.1';
 export const ADMIN: Principal = { kind: 'admin', name: 'admin' };
 
 const BODY_MAX_BYTES = 64 * 1024;
-const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/i;
 
 interface RouteConfig {
   readonly isPage?: true;
@@ -133,7 +133,7 @@ function validBody({ body: schema }: AdminHandler, body: unknown): unknown {
 }
 
 function requireLoopback({ headers: { host = '', origin } }: FastifyRequest): void {
-  if (!LOOPBACK.test(host))
+  if (!isLoopback(host.replace(/:\d{1,5}$/, '')))
     throw new TriptychError('ACCESS_DENIED', 'the Host header must be a loopback name or address', { host });
   if (origin !== undefined && origin !== `http://${host}`)
     throw new TriptychError('ACCESS_DENIED', 'cross-origin requests are not allowed', { origin });

@@ -1,2 +1,5 @@
-/** Returns whether the host is a loopback name or address. An IPv6 address may be in brackets. */
-export const isLoopback = (host: string): boolean => /^(?:localhost|127(?:\.\d{1,3}){3}|\[?::1\]?)$/i.test(host);
+import { isIPv4 } from 'node:net';
+
+/** Returns whether the host is `localhost`, `::1` or a literal address in 127.0.0.0/8. An IPv6 address may be in brackets. */
+export const isLoopback = (host: string): boolean =>
+  isIPv4(host) ? host.startsWith('127.') : /^(?:localhost|::1|\[::1\])$/i.test(host);
