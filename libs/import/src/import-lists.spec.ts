@@ -70,6 +70,14 @@ async function pass(durationMs: number, stepMs = 50): Promise<void> {
   }
 }
 
+it('reports what it imported', async () => {
+  add(1, 'heat');
+  begin(false);
+  await pass(5_000);
+  expect(await running).toBe(0);
+  expect(said.at(-1)).toBe('4 lists found, 4 imported, 5 items updated');
+});
+
 describe('lists that devices continue to use', () => {
   it('get the films that are added during a copy of hours', async () => {
     begin(false, { perSecond: 1 / 3_600 });

@@ -5,6 +5,7 @@ import type { ListStore } from '@app/list-store';
 import { type Checkpoints, type CopyRound, isComplete, partsOf } from '@app/migration';
 import { callContext, copyRounds, type JobPorts, pacedPorts, repeatRound } from '@app/migration-control';
 import { unlessAborted } from '@app/runtime';
+import { counted } from '@app/terminal';
 import { repeat } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 import { copyFile } from './copy-file.js';
@@ -58,7 +59,12 @@ export async function importLists(from: string, options: SourceOptions, ports: I
   }
 }
 
-function roundsOf({ source, table }: OpenedSource, ports: ImportPorts): AsyncGenerator<CopyRound> {
+/** A list that already matches the source is found but not imported. */
+const describe = ({ lists, copied, items }: Pick<CopyRound, 'lists' | 'copied' | 'items'>): string =>
+  `${counted(lists, 'list')} found, ${copied} imported, ${counted(items, 'item')} updated`;
+
+function roundsOf({ source, table }: OpenedSource, importPorts: ImportPorts): AsyncGenerator<CopyRound> {
+  const ports = { ...importPorts, describe };
   const { target } = ports;
   if ('listsIn' in source)
     return repeatRound(copyFile(source, { ...pacedPorts(ports), target }), source.groupCount, ROUND_PAUSE_MS, ports);

@@ -12,8 +12,13 @@ export interface CopyJob extends Pick<CopyPorts, 'source' | 'target' | 'checkpoi
   readonly pauseMs: number;
 }
 
+export interface RoundPorts extends JobPorts {
+  /** Describes the counts of a round, except `left`. The default wording suits a migration. */
+  readonly describe?: (counts: CopyCounts) => string;
+}
+
 /** Prints and yields each finished round, until the caller leaves the loop or the signal is aborted. */
-export function copyRounds({ parts, pauseMs, ...job }: CopyJob, ports: JobPorts): AsyncGenerator<CopyRound> {
+export function copyRounds({ parts, pauseMs, ...job }: CopyJob, ports: RoundPorts): AsyncGenerator<CopyRound> {
   const copyPorts = { ...job, ...pacedPorts(ports), source: withoutLocalRows(job.source) };
   return repeatRound(copyRound(copyPorts, parts, ports.pace.workers), parts.length, pauseMs, ports);
 }
@@ -23,29 +28,31 @@ export async function* repeatRound(
   round$: Observable<CopyRound>,
   parts: number,
   pauseMs: number,
-  { clock, output, signal }: JobPorts,
+  { clock, output, signal, describe = describeCopy }: RoundPorts,
 ): AsyncGenerator<CopyRound> {
+  const countsText = (counts: CopyCounts): string =>
+    `${describe(counts)}${counts.left === 0 ? '' : `, ${counts.left} left for later`}`;
   for (let isFirst = true; ; isFirst = false) {
     const progress = output.progress({ label: 'copying lists', unit: 'parts', total: parts });
     const shown$ = round$.pipe(tap((round) => progress.update({ done: round.partsDone, detail: countsText(round) })));
     const round = await lastUnlessAborted(shown$, signal).finally(progress.end);
     if (round === null) return;
-    if (isFirst || round.copied > 0 || !isComplete(round)) roundLines(round).forEach(output.print);
+    if (isFirst || round.copied > 0 || !isComplete(round)) roundLines(round, countsText(round)).forEach(output.print);
     yield round;
     await lastUnlessAborted(pause(clock, pauseMs), signal);
   }
 }
 
-function roundLines(round: CopyRound): string[] {
+function roundLines(round: CopyRound, counts: string): string[] {
   const { failedParts, failedList } = round;
   const [failedPart] = failedParts;
   if (failedPart?.error instanceof ListsGone) return [`copying is paused: ${failedPart.error.message}`];
   return [
     failedPart && `could not read all of ${failedPart.part.table}: ${(failedPart.error as Error).message}`,
-    `${countsText(round)}${isComplete(round) ? '' : '; the copy is incomplete'}`,
+    `${counts}${isComplete(round) ? '' : '; the copy is incomplete'}`,
     failedList && `could not copy the ${failedList.key.table} of ${failedList.key.row}: ${(failedList.error as Error).message}`,
   ].filter((line) => typeof line === 'string');
 }
 
-const countsText = ({ lists, changed, copied, items, left }: CopyCounts): string =>
-  `${counted(lists, 'list')}, ${changed} changed, ${copied} copied with ${counted(items, 'difference')}${left === 0 ? '' : `, ${left} left for later`}`;
+const describeCopy = ({ lists, changed, copied, items }: CopyCounts): string =>
+  `${counted(lists, 'list')}, ${changed} changed, ${copied} copied with ${counted(items, 'difference')}`;
