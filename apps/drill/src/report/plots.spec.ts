@@ -23,6 +23,20 @@ describe('the plots of a run', () => {
     expect(dead.points.find(({ s }) => s === 12)).toMatchObject({ due: 33, failed: 33, p50Ms: null, p99Ms: null });
     expect(dead.points.find(({ s }) => s === 15.5)).toMatchObject({ failed: 17, p50Ms: 4 });
   });
+  it('count a success when it completed, so that a frozen zone shows none', () => {
+    const [frozenMs, resumedMs] = [START_MS + 10_000, START_MS + 14_000];
+    const samples = quietSamples().map((sample) =>
+      sample.device === 'zone' && sample.zone === 1 && sample.endMs >= frozenMs && sample.endMs < resumedMs
+        ? { ...sample, endMs: resumedMs + 1 }
+        : sample,
+    );
+    const report = madeUpReport({ samples });
+    const frozen = report.series.find(({ population }) => population === 'clients of zone-b')!;
+    expect(frozen.points.find(({ s }) => s === 12)).toMatchObject({ due: 33, failed: 0, completed: 0 });
+    expect(frozen.points.find(({ s }) => s === 14)!.completed).toBeGreaterThan(8 * 33);
+    const html = plotsOf({ ...report, series: [frozen] });
+    expect(html).toContain('[12,12.5,"0/s"]');
+  });
   it('leave a gap where most requests failed, and still tell the value', () => {
     const points = [{ s: 0, due: 10, failed: 6, p50Ms: 3, p99Ms: 3, isMeasured: true }];
     const html = plotsOf({ series: [{ population: 'a', windowS: 1, points }], bands: [], script: { durationS: 1 } });

@@ -73,6 +73,7 @@ const Stored = z.object({
           s: z.number(),
           due: z.number(),
           failed: z.number(),
+          completed: z.number().optional(),
           p50Ms: measured,
           p99Ms: measured,
           isMeasured: z.boolean(),

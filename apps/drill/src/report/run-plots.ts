@@ -34,9 +34,9 @@ export function plotsOf({ series, bands, stalls = [], script: { durationS, warmU
       ? { value: null, text: 'no requests' }
       : { value: (100 * failed) / due, text: `${rounded((100 * failed) / due)}% (${failed} of ${due})` },
   );
-  const successes = lines(({ due, failed }, lengthS) => ({
-    value: due === 0 ? null : (due - failed) / lengthS,
-    text: `${rounded((due - failed) / lengthS)}/s`,
+  const successes = lines(({ due, failed, completed = due - failed }, lengthS) => ({
+    value: due === 0 && completed === 0 ? null : completed / lengthS,
+    text: `${rounded(completed / lengthS)}/s`,
   }));
   const latencies = (key: 'p50Ms' | 'p99Ms'): Line[] =>
     lines((point, _, isEarlier) => {
@@ -48,6 +48,9 @@ export function plotsOf({ series, bands, stalls = [], script: { durationS, warmU
       return { value, text: `${rounded(value)} ms (n = ${point.due - point.failed})` };
     });
   const windows = [...new Set(series.map(({ windowS = EARLIER_WINDOW_S }) => `${windowS} s`))].join(' or ');
+  const exception = series.some(({ points }) => points[0]?.completed !== undefined)
+    ? ', except that the last plot counts successes when they completed'
+    : '';
   const latency = { ...shared, unit: 'ms, logarithmic', isLogarithmic: true };
   return [
     `<div class="plots">${legendOf(failures, shared.bands)}`,
@@ -55,7 +58,7 @@ export function plotsOf({ series, bands, stalls = [], script: { durationS, warmU
     plotOf({ ...latency, title: 'p99 latency of successes', lines: latencies('p99Ms') }),
     plotOf({ ...latency, title: 'Median latency of successes', lines: latencies('p50Ms') }),
     plotOf({ ...shared, title: 'Successful requests', unit: 'per second', lines: successes }),
-    `<p class="note">Each step covers the requests that were due in a window of ${windows}. A gap in a latency line means that most ` +
+    `<p class="note">Each step covers the requests that were due in a window of ${windows}${exception}. A gap in a latency line means that most ` +
       'requests failed. With fewer than 100 successes in a window, the p99 is the slowest one. To see the values, point at ' +
       'a plot or tap it, or focus it and press the arrow keys.</p></div>',
   ].join('');

@@ -17,6 +17,8 @@ export interface Point {
   readonly s: number;
   readonly due: number;
   readonly failed: number;
+  /** The successful operations that completed in the window, whenever they were due. Absent in reports of earlier releases. */
+  readonly completed?: number | undefined;
   /** Latencies of the successful operations. Null if there were none. */
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
@@ -72,6 +74,11 @@ export function seriesOf(
 ): Series {
   const windows = Array.from({ length: Math.ceil((endMs - startMs) / windowMs - 1e-6) }, (): Timed[] => []);
   for (const sample of samples) if (sample.dueMs < endMs) windows[Math.floor((sample.dueMs - startMs) / windowMs)]?.push(sample);
+  const completed = windows.map(() => 0);
+  for (const sample of samples) {
+    const index = Math.floor((sample.endMs - startMs) / windowMs);
+    if (sample.ok && sample.endMs < endMs && index in completed) completed[index]!++;
+  }
   const points = windows.map((due, index): Point => {
     const latencies = due.flatMap(({ ok, dueMs, endMs }) => (ok ? [endMs - dueMs] : [])).sort((a, b) => a - b);
     const latency = (percent: number): number | null =>
@@ -81,6 +88,7 @@ export function seriesOf(
       s: (index * windowMs) / 1_000,
       due: due.length,
       failed: due.length - latencies.length,
+      completed: completed[index]!,
       p50Ms: latency(50),
       p99Ms: latency(99),
       isMeasured: activeMs(fromMs, fromMs + windowMs, stalls) > windowMs - 1e-3,
