@@ -1,5 +1,6 @@
 /** Presents the result of a capacity search in the terminal, as an HTML page, and to CI. */
-import type { Check, Suite } from '../ci/suite.js';
+import { counted } from '@app/terminal';
+import type { Check, PartialResults, Suite } from '../ci/suite.js';
 import { type DrillEnvironment, releasesText } from '../report/drill-environment.js';
 import { escaped } from '../report/plot.js';
 import { cssOf, documentOf, environmentSection, table, textCell } from '../report/report-page.js';
@@ -70,6 +71,28 @@ export const conclusionsOf = (report: CapacityReport): string[] => [
   ...report.notUndone.map((problem) => `Not recovered: ${problem}`),
 ];
 
+const tablesOf = (allZones: readonly Trial[], zoneLost: readonly Trial[]): NonNullable<Suite['tables']> =>
+  [allZones, zoneLost].flatMap((trials, index) =>
+    trials.length === 0
+      ? []
+      : {
+          title: `Trials with ${index === 0 ? 'all zones up' : 'one zone lost'}`,
+          rows: [TRIAL_HEADER, ...trials.map(cellsOfTrial)],
+        },
+  );
+
+/** Presents the completed trials of a search that has not finished. */
+export function partialResultsOf(allZones: readonly Trial[], zoneLost: readonly Trial[]): PartialResults {
+  const reasons = [allZones, zoneLost].flatMap((trials, index) => {
+    if (trials.length === 0) return [];
+    const heldPerS = Math.max(0, ...trials.filter(({ result }) => result === 'held').map(({ ratePerS }) => ratePerS));
+    const found =
+      heldPerS === 0 ? 'no rate met the goals' : `the highest rate that met the goals was ${heldPerS} requests per second`;
+    return `${index === 0 ? 'All zones up' : 'One zone lost'}: ${counted(trials.length, 'trial')} completed; ${found}`;
+  });
+  return { reasons, tables: tablesOf(allZones, zoneLost) };
+}
+
 export function suiteOfCapacity(report: CapacityReport): Suite {
   const { outcome, requiredPerS, servedPerS, guarantees, durationS, environment } = report;
   const check = (name: string, search: SearchResult | null): Check => ({
@@ -88,14 +111,7 @@ export function suiteOfCapacity(report: CapacityReport): Suite {
       check('requests per second with one zone lost', report.zoneLost),
       { name: 'guarantees', result: GUARANTEES[guarantees], measured: guarantees, target: 'kept' },
     ],
-    tables: [report.allZones, report.zoneLost].flatMap((search, index) =>
-      search === null
-        ? []
-        : {
-            title: `Trials with ${index === 0 ? 'all zones up' : 'one zone lost'}`,
-            rows: [TRIAL_HEADER, ...search.trials.map(cellsOfTrial)],
-          },
-    ),
+    tables: tablesOf(report.allZones.trials, report.zoneLost?.trials ?? []),
     durationS,
     environment,
   };

@@ -8,10 +8,10 @@ import { Population } from '../load/population.js';
 import type { Sample } from '../load/sample.js';
 import { evidence, madeUpReport, quietSamples, START_MS } from '../testing/made-up-run.js';
 import { answer, problem, ScriptedHttp } from '../testing/scripted-http.js';
-import { type CapacityReport, conclusionsOf, pageOfCapacity, suiteOfCapacity } from './capacity-report.js';
+import { type CapacityReport, conclusionsOf, partialResultsOf, pageOfCapacity, suiteOfCapacity } from './capacity-report.js';
 import { type Demand, findCapacity } from './find-capacity.js';
 import { searchRate } from './rate-search.js';
-import { judgeTrial, type Trial, trialDurationS, trialGoals } from './trial.js';
+import { extensionNotice, judgeTrial, type Trial, trialDurationS, trialGoals } from './trial.js';
 
 const GOALS = [
   { drills: ['*'], except: [], figure: 'overall.p99Ms', atMost: 300 },
@@ -131,6 +131,25 @@ describe('a capacity search', () => {
     expect(await searched({ generatorPerS: 1 })).toMatchObject({ zoneLost: null, events: expect.stringMatching(/^[up ]+$/) }));
 });
 
+it('an unfinished search reports its completed trials', () => {
+  const trial = (ratePerS: number, result: Trial['result']): Trial => ({
+    ratePerS,
+    result,
+    reason: '',
+    guarantees: 'kept',
+    goals: [],
+    figures: {},
+  });
+  const allZones = [trial(50, 'held'), trial(100, 'held'), trial(200, 'missed')];
+  const { reasons, tables } = partialResultsOf(allZones, [trial(50, 'missed')]);
+  expect(reasons).toEqual([
+    'All zones up: 3 trials completed; the highest rate that met the goals was 100 requests per second',
+    'One zone lost: 1 trial completed; no rate met the goals',
+  ]);
+  expect(tables!.map(({ rows }) => rows.slice(1).map(([rate]) => rate))).toEqual([['50', '100', '200'], ['50']]);
+  expect(partialResultsOf([], [])).toEqual({ reasons: [], tables: [] });
+});
+
 describe('the search for one rate', () => {
   const search = (resultAt: (ratePerS: number) => Trial['result'], startPerS = 100, maxPerS = 50_000, growth = 2) =>
     searchRate({ startPerS, maxPerS, growth }, async (ratePerS) => ({ ratePerS, result: resultAt(ratePerS) }) as Trial);
@@ -184,6 +203,13 @@ describe('a trial', () => {
       { result: 'stopped' },
     ],
   ])('%s', (_, made, expected) => expect(judgeTrial(evidence({ ...made, spans: [] }), GOALS)).toMatchObject(expected));
+  it('says how long it will last and for which goal, if it is extended', () => {
+    const goals = trialGoals(null);
+    expect(extensionNotice(30, goals, 3)).toBe(
+      'the trial at 30 per second will measure for 40 s instead of 3 s, because the goal overall.errorRate <= 0.001 needs 1000 requests',
+    );
+    expect(extensionNotice(400, goals, 3)).toBeNull();
+  });
   it('always has a goal for failures, and lasts long enough to measure it', () => {
     const goals = trialGoals(GOALS.slice(0, 1));
     expect(goals.map(({ figure }) => figure)).toEqual(['overall.p99Ms', 'overall.errorRate']);

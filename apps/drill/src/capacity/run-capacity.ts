@@ -1,7 +1,7 @@
 /** `triptych drill capacity`: connects the search to a real cluster, and writes its reports. */
 import path from 'node:path';
 import { CommandError } from '@app/terminal';
-import type { CiResults } from '../ci/ci-files.js';
+import { type CiResults, INTERRUPTED } from '../ci/ci-files.js';
 import type { DrillOptions } from '../drill-options.js';
 import { inPhase } from '../drill-ports.js';
 import { readUserFile } from '../json-file.js';
@@ -22,13 +22,14 @@ import {
   cellsOfTrial,
   conclusionsOf,
   pageOfCapacity,
+  partialResultsOf,
   suiteOfCapacity,
   TRIAL_HEADER,
 } from './capacity-report.js';
 import { findCapacity } from './find-capacity.js';
 import { runTrial } from './run-trial.js';
 import { servedRateOf } from './served-rate.js';
-import { CAPACITY, isTrialFigure, trialGoals } from './trial.js';
+import { CAPACITY, isTrialFigure, type Trial, trialGoals } from './trial.js';
 import { type LostZone, withZoneLost, zoneLossOf } from './zone-loss.js';
 
 export const CAPACITY_DEFAULTS = { startRate: 200, duration: 10, localMaxRate: 20_000 };
@@ -59,7 +60,9 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
     );
   await rejectBuiltInFaults(options, script, environment);
   const { startRate, maxRate = CAPACITY_DEFAULTS.localMaxRate, requiredRate, duration } = options;
-  return withCluster(options, script, context, async (tested, ports) => {
+  const allZones: Trial[] = [];
+  const zoneLost: Trial[] = [];
+  const outcome = await withCluster(options, script, context, async (tested, ports) => {
     const loss = zoneLossOf(script, tested);
     const load = await planLoad(tested, { ...options, rate: Math.min(startRate, maxRate) }, ports);
     requireLastingToken(tested.access, EXPECTED_TRIALS * expectedDurationS([{ durationS: duration }], load));
@@ -83,6 +86,8 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
         runTrial: async (ratePerS, isZoneLost) => {
           const trial = await runTrial(ratePerS, isZoneLost ? lostZone : null, setting, ports);
           printRow(cellsOfTrial(trial));
+          (isZoneLost ? zoneLost : allZones).push(trial);
+          ci.update(partialResultsOf(allZones, zoneLost));
           return trial;
         },
         withZoneLost: (work) => {
@@ -111,6 +116,9 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
     output.print(`report: ${writeReport(path.join(options.report, CAPACITY), files, report, pageOfCapacity(report))}`);
     return { exitCode: exitCodeOf([report.outcome]), result: report };
   });
+  if (outcome.exitCode === INTERRUPTED)
+    ['', ...partialResultsOf(allZones, zoneLost).reasons, `${CAPACITY}: interrupted`].forEach(output.print);
+  return outcome;
 }
 
 /** A goal for every drill ("*") is skipped if only a drill can measure it. */

@@ -11,7 +11,7 @@ import type { LoadPlan } from '../load/load-plan.js';
 import { machineClock } from '../load/machine-clock.js';
 import type { Load } from '../plan-load.js';
 import type { TestedCluster } from '../target/tested-cluster.js';
-import { CAPACITY, judgeTrial, type Trial, trialDurationS } from './trial.js';
+import { CAPACITY, extensionNotice, judgeTrial, type Trial, trialDurationS } from './trial.js';
 import { type LostZone, namesZone } from './zone-loss.js';
 
 const WARM_UP_S = 2;
@@ -35,6 +35,8 @@ export async function runTrial(
 ): Promise<Trial> {
   const { build, output, signal } = ports;
   const durationS = WARM_UP_S + trialDurationS(ratePerS, goals, options.duration);
+  const notice = extensionNotice(ratePerS, goals, options.duration);
+  if (notice !== null) output.print(`      ${notice}`);
   const zones = tested.zones.filter((zone) => zone !== lost?.zone);
   const { setUpPerS } = load.plan;
   const ofTrial = {

@@ -1,7 +1,7 @@
 /** A trial is a short run at one rate. This file decides whether the goals were met and, if not, determines the cause. */
 import type { Evidence } from '../judge/evidence.js';
 import type { Figures } from '../judge/figures.js';
-import { type Goal, type Judged, judgeGoals, PROMISES, samplesNeededBy } from '../judge/slo.js';
+import { type Goal, type Judged, judgeGoals, PROMISES, samplesNeededBy, targetOf } from '../judge/slo.js';
 import { judge, NO_CLAIMS } from '../judge/verdict.js';
 import type { Answers } from '../report/drill-report.js';
 import { measuredText } from '../report/report-table.js';
@@ -47,6 +47,15 @@ export function trialGoals(custom: readonly Goal[] | null): readonly Goal[] {
 export function trialDurationS(ratePerS: number, goals: readonly Goal[], leastS: number): number {
   const neededS = Math.ceil((SAMPLE_MARGIN * Math.max(...goals.map(samplesNeededBy))) / ratePerS);
   return Math.max(leastS, Math.min(neededS, LONGEST_EXTENSION_S));
+}
+
+/** Tells the user how long an extended trial measures, and which goal needs that. Returns null if the trial is not extended. */
+export function extensionNotice(ratePerS: number, goals: readonly Goal[], leastS: number): string | null {
+  const durationS = trialDurationS(ratePerS, goals, leastS);
+  if (durationS === leastS) return null;
+  const neediest = goals.reduce((most, one) => (samplesNeededBy(one) > samplesNeededBy(most) ? one : most));
+  const cause = `the goal ${neediest.figure} ${targetOf(neediest)} needs ${samplesNeededBy(neediest)} requests`;
+  return `the trial at ${ratePerS} per second will measure for ${durationS} s instead of ${leastS} s, because ${cause}`;
 }
 
 export function judgeTrial(evidence: Evidence, goals: readonly Goal[]): Trial {

@@ -1,7 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { machineClock } from '../load/machine-clock.js';
 import { madeUpReport, quietSamples } from '../testing/made-up-run.js';
 import { type CiResults, withCiFiles } from './ci-files.js';
 import { suiteOfDrill } from './drill-suite.js';
@@ -51,7 +52,6 @@ it('is not green if a drill measured too little', () =>
   ));
 
 it.each<[string, () => Promise<{ exitCode: number }>, string]>([
-  ['is interrupted', async () => ({ exitCode: 130 }), 'The run was interrupted.'],
   ['fails', () => Promise.reject(new Error('no cluster')), 'Error: no cluster'],
   ['stops early', async () => ({ exitCode: 1 }), 'The run ended before this drill had a result.'],
 ])('keeps the finished drills and names the others if the run %s', async (_, end, reason) => {
@@ -67,6 +67,31 @@ it.each<[string, () => Promise<{ exitCode: number }>, string]>([
   expect(junit()).toContain(`<error message="not run; ${reason}">`);
   expect(summary()).toContain('✅ zone-kill: passed');
   expect(summary()).toContain(`node-kill: not run\n\n- ${reason}`);
+});
+
+it.each(['once', 'twice'])('reports the duration and partial results of a drill that is interrupted %s', async (times) => {
+  const now = vi.spyOn(machineClock, 'monotonicMs').mockReturnValue(1_000);
+  onTestFinished(() => now.mockRestore());
+  let atExit: string[] | undefined;
+  await withCiFiles(files, async (ci) => {
+    ci.expect(['zone-kill', 'capacity', 'node-kill']);
+    now.mockReturnValue(10_000);
+    ci.add(passed);
+    ci.update({ reasons: ['1 trial completed'], tables: [{ title: 'Trials', rows: [['rate'], ['200']] }] });
+    now.mockReturnValue(52_000);
+    if (times === 'twice') {
+      process.listeners('exit').at(-1)!(130);
+      atExit = [junit(), summary()];
+    }
+    return { exitCode: 130 };
+  });
+  const [xml, markdown] = atExit ?? [junit(), summary()];
+  expect(xml).toContain('<testsuite name="capacity" tests="1" failures="0" errors="1" skipped="0" time="42">');
+  expect(xml).toContain('<error message="interrupted; The run was interrupted after 42 s of this drill.; 1 trial completed">');
+  expect(xml).toContain('Trials\nrate\n200');
+  expect(xml).toContain('<error message="not run; The run was interrupted.">');
+  for (const part of ['✅ zone-kill: passed', '⚠️ capacity: interrupted', '| 200 |', 'node-kill: not run'])
+    expect(markdown).toContain(part);
 });
 
 it('rejects an unwritable file before the run', async () => {

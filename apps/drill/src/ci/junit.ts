@@ -10,7 +10,13 @@ interface TestCase {
   readonly message: string;
 }
 
-const OF_OUTCOME = { passed: null, failed: 'failure', 'not measured': 'error', 'not run': 'error' } as const;
+const OF_OUTCOME = {
+  passed: null,
+  failed: 'failure',
+  'not measured': 'error',
+  interrupted: 'error',
+  'not run': 'error',
+} as const;
 const OF_RESULT = { pass: null, missed: 'failure', open: 'skipped' } as const;
 
 export function junitOf(suites: readonly Suite[]): string {

@@ -3,7 +3,7 @@ import { releasesText } from '../report/drill-environment.js';
 import { repeatText } from '../report/repeat-command.js';
 import type { Check, Suite } from './suite.js';
 
-const SIGNS = { passed: '✅', failed: '❌', 'not measured': '⚠️', 'not run': '⚠️' };
+const SIGNS = { passed: '✅', failed: '❌', 'not measured': '⚠️', interrupted: '⚠️', 'not run': '⚠️' };
 const RESULTS = { pass: 'pass', missed: '❌ missed', open: '⚠️ not measured' };
 
 export function markdownOf(suites: readonly Suite[]): string {

@@ -3,8 +3,8 @@ import type { DrillEnvironment } from '../report/drill-environment.js';
 
 export interface Suite {
   readonly name: string;
-  /** `not measured` and `not run` are errors in JUnit, so that the JUnit file passes only if the exit code is 0. */
-  readonly outcome: 'passed' | 'failed' | 'not measured' | 'not run';
+  /** `not measured`, `interrupted` and `not run` are errors in JUnit, so that the JUnit file passes only if the exit code is 0. */
+  readonly outcome: 'passed' | 'failed' | 'not measured' | 'interrupted' | 'not run';
   /** Sentences that explain the outcome. */
   readonly reasons: readonly string[];
   readonly checks: readonly Check[];
@@ -13,6 +13,9 @@ export interface Suite {
   readonly durationS?: number;
   readonly environment?: DrillEnvironment;
 }
+
+/** What an unfinished suite has measured so far. */
+export type PartialResults = Pick<Suite, 'reasons' | 'tables'>;
 
 export interface Check {
   readonly name: string;
