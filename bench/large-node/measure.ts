@@ -108,6 +108,8 @@ async function measureRunning(
   const perSecond = Math.min(size.addsPerSecond, Math.ceil((peak.requests / peak.seconds) * SHARE_OF_PEAK));
   /** `work` calls `begin` and `end` around the period in which adds are measured. */
   const disturbedBy = async (work: (begin: () => void, end: () => void) => Promise<number>): Promise<Disturbance> => {
+    // The first period is discarded. The effects of the preceding load would inflate the baseline.
+    await runOpenLoop({ perSecond, seconds: seconds * rounds, next });
     const before = await runOpenLoop({ perSecond, seconds: seconds * rounds, next });
     let isOver = false;
     let during!: Promise<OpenLoopResult>;
