@@ -216,7 +216,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     file: COORDINATOR,
     find: 'level,\n      null,',
     replace: "'ONE',\n      null,",
-    foundBy: 'test/mutants/many-adds-seeds.ts',
+    foundBy: 'libs/store/src/node/replication/add-all.spec.ts',
   },
   {
     name: 'refusal-counts-as-acknowledgement',

@@ -42,6 +42,13 @@ describe('many adds at once', () => {
     for (const node of ['a1', 'b1', 'c1']) expect(cluster.locally(node, 'ann')).toEqual(['film-0', 'film-1', 'film-3', 'film-4']);
   });
 
+  it('are not acknowledged while only the coordinator has them', () => {
+    const cluster = testCluster();
+    const prepared = prepare(cluster, itemsOf(FILMS.slice(0, 5)));
+    cluster.isolate('a1');
+    expect(codeOf(() => commit(cluster, prepared))).toBe('STORE_WRITE_UNCERTAIN');
+  });
+
   it('all reach a replica that was away', () => {
     const cluster = testCluster();
     cluster.crash('c1');
