@@ -1,5 +1,5 @@
 import { nodeId, zoneId, type RingMember } from '@app/contracts';
-import { SeededRandom, systemClock } from '@app/time';
+import { SeededRandom, SimClock, systemClock } from '@app/time';
 import { tcpNetwork, type WireIdentity } from '@app/wire';
 import { expect, it } from 'vitest';
 import type { PeerRequest } from '../ports/transport.js';
@@ -55,4 +55,30 @@ it('never refuses within the call, whether the peer is down or unknown', async (
   } finally {
     transport.close();
   }
+});
+
+it.each([5, 47])('makes fewer than 20 connection attempts a second while all of its %i peers are down', (peerCount) => {
+  const clock = new SimClock();
+  let attempts = 0;
+  const transport = new WirePeerTransport({
+    self: nodeId('a1'),
+    members: Array.from({ length: peerCount }, (_, index) => memberAt(`b${index + 1}`, index + 1)),
+    identity,
+    network: {
+      ...tcpNetwork(),
+      connect(_, events) {
+        attempts++;
+        clock.after(0, () => events.closed(new Error('refused')));
+        return { send() {}, unsentBytes: 0, end() {}, destroy() {} };
+      },
+    },
+    clock,
+    random: new SeededRandom(1),
+  });
+  clock.advance(20_000);
+  attempts = 0;
+  clock.advance(60_000);
+  transport.close();
+  expect(attempts / 60).toBeGreaterThan(5);
+  expect(attempts / 60).toBeLessThan(20);
 });

@@ -3,6 +3,7 @@ import { Observable, type Subscriber } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
 import {
+  DEFAULT_WIRE_LIMITS,
   sumOfAccounts,
   WireClient,
   type CallAccount,
@@ -10,6 +11,7 @@ import {
   type ConnectionEvent,
   type LinkFaults,
   type WireIdentity,
+  type WireLimits,
   type WireNetwork,
 } from '@app/wire';
 import { decodePeerReply, encodePeerRequest } from './peer-messages.js';
@@ -25,6 +27,9 @@ export interface WirePeerTransportOptions {
   readonly faults?: LinkFaults;
   readonly onConnection?: (event: ConnectionEvent) => void;
 }
+
+const PEERS_AT_FULL_RATE = 8;
+const SLOWDOWN_MAX = 8;
 
 export class WirePeerTransport implements PeerTransport {
   readonly #clients = new Map<NodeId, { readonly client: WireClient; readonly address: string }>();
@@ -50,9 +55,10 @@ export class WirePeerTransport implements PeerTransport {
       client.close();
       this.#clients.delete(node);
     }
+    const limits = connectionLimits(wanted.size);
     for (const [node, member] of wanted) {
       if (this.#clients.has(node)) continue;
-      const client = new WireClient({ ...shared, address: { host: member.host, port: member.port }, peer: node });
+      const client = new WireClient({ ...shared, limits, address: { host: member.host, port: member.port }, peer: node });
       client.connect();
       this.#clients.set(node, { client, address: addressOf(member) });
     }
@@ -122,6 +128,20 @@ class ReplySink implements CallSink {
   complete(): void {
     this.subscriber.complete();
   }
+}
+
+/**
+ * Makes a node with many peers retry each one less often, and wait longer for it. Otherwise, the attempts of all nodes after a
+ * common restart can use so much CPU that every handshake times out, and the cluster never connects.
+ */
+function connectionLimits(peerCount: number): Partial<WireLimits> {
+  const factor = Math.min(SLOWDOWN_MAX, Math.max(1, peerCount / PEERS_AT_FULL_RATE));
+  const { connectTimeoutMs, reconnectMinMs, reconnectMaxMs } = DEFAULT_WIRE_LIMITS;
+  return {
+    connectTimeoutMs: factor * connectTimeoutMs,
+    reconnectMinMs: factor * reconnectMinMs,
+    reconnectMaxMs: factor * reconnectMaxMs,
+  };
 }
 
 const addressOf = ({ host, port }: RingMember): string => `${host}:${port}`;
