@@ -10,6 +10,7 @@ import { rowOfTokenIndexKey } from '../../core/row/token-index.js';
 import type { Compressor } from '../../ports/compressor.js';
 import type { Disk } from '../../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
+import { checkpointName } from '../storage/checkpoints.js';
 import { markCleanStop, openDirectory, type DirectoryOwner } from '../storage/data-directory.js';
 import { DEFAULT_SETTINGS } from '../storage/log-engine.js';
 import type { SealedRecord } from './archived-records.js';
@@ -17,7 +18,7 @@ import { WritesInFlight, type Waiting } from './writes-in-flight.js';
 
 /** All restored rows count as the node's first batch. */
 const LSN = 1;
-const CHECKPOINT = `checkpoint-${String(LSN).padStart(16, '0')}`;
+const CHECKPOINT = checkpointName(LSN);
 /** The size of one transaction, and of one append before compression. */
 const FLUSH_BYTES = 1024 * 1024;
 const APPENDS_MAX = 16;

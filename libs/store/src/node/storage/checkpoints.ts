@@ -39,6 +39,7 @@ export interface CheckpointPolicy {
 }
 
 const NAME = /^checkpoint-(\d{16})$/;
+export const checkpointName = (lsn: number): string => `checkpoint-${String(lsn).padStart(16, '0')}`;
 
 /**
  * Lists complete checkpoints, newest first. A file whose end is unreadable is included too, so that recovery tries to load it.
@@ -129,7 +130,7 @@ export class Checkpoints {
   }
 
   #write(lsn: number): void {
-    const name = `checkpoint-${String(lsn).padStart(16, '0')}`;
+    const name = checkpointName(lsn);
     const beganAtBytes = this.#grownBytes;
     this.deferredBytes = 0;
     const failed = (hasRoom: boolean): void => {

@@ -1,5 +1,5 @@
 /**
- * Builds a Merkle tree and item counts in one pass over the records, in key order. Token order would cost a random read per row.
+ * Builds a Merkle tree and item counts in a single scan of the records, in key order. Token order would cost a random read per row.
  * A single-record row is hashed and counted directly from its bytes. For a split row, only the header and the names in the order
  * index are read.
  *
