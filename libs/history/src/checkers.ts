@@ -12,7 +12,7 @@ interface Answered {
 }
 
 /** A completed quorum read. `films` is a set because every check looks up every film. */
-interface QuorumRead extends Answered {
+export interface QuorumRead extends Answered {
   readonly films: ReadonlySet<string>;
 }
 
@@ -32,10 +32,7 @@ export function checkHistory(history: readonly Operation[]): Violation[] {
     const answered = operations.filter(isRead).filter(({ outcome }) => outcome === 'acknowledged');
     const writes = operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused');
     const writesByFilm = Map.groupBy(writes, ({ film }) => film);
-    const reads = answered
-      .filter(isQuorum)
-      .map(({ id, startMs, endMs, films }) => ({ id, startMs, endMs: endMs!, films: new Set(films) }));
-    const lists: Lists = { reads: reads.sort((a, b) => a.endMs - b.endMs), writesByFilm };
+    const lists: Lists = { reads: quorumReadsOf(answered), writesByFilm };
     const found = [
       ...addsLost(lists),
       ...removedCameBack(lists),
@@ -50,6 +47,14 @@ export function checkHistory(history: readonly Operation[]): Violation[] {
     for (const violation of found) violations.push(violation);
   }
   return violations;
+}
+
+/** Selects the quorum reads from completed reads, ordered by completion time. */
+export function quorumReadsOf(reads: readonly ReadOperation[]): QuorumRead[] {
+  return reads
+    .filter(isQuorum)
+    .map(({ id, startMs, endMs, films }) => ({ id, startMs, endMs: endMs!, films: new Set(films) }))
+    .sort((a, b) => a.endMs - b.endMs);
 }
 
 /** Checks that quorum reads show an acknowledged add, unless a remove may have taken effect since the add began. */

@@ -44,6 +44,7 @@ function neededBy(level: string, copies: number): number {
     case 'ALL':
       return copies;
     case 'QUORUM':
+    case 'EACH_QUORUM':
     case 'LINEARIZABLE':
       return Math.floor(copies / 2) + 1;
     case 'TWO':

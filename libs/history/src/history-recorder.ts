@@ -21,6 +21,12 @@ export class HistoryRecorder {
     return this.#begin<WriteOperation>(write);
   }
 
+  /** Records the region of an attempt. A repeat of a write that has already been acknowledged does not change its regions. */
+  sentTo(operation: Operation, region: string): void {
+    if (operation.outcome === 'unknown')
+      operation.regions = [...(operation.regions ?? []).filter((other) => other !== region), region];
+  }
+
   /** Records the end of a first attempt, or of a retry after an unknown outcome. See OperationBase for `keptToken`. */
   ended(operation: Operation, outcome: Operation['outcome'], keptToken = false): void {
     assert(operation.outcome === 'unknown', `${operation.id} has already ended`);

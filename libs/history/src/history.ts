@@ -2,7 +2,7 @@
  * A history lists each client operation with its start time, result and end time, all on the recorder's clock. An operation
  * includes all its attempts, so a retried add counts once (see history-recorder.ts).
  */
-export type Level = 'ANY' | 'ONE' | 'TWO' | 'SESSION' | 'QUORUM' | 'ALL' | 'LINEARIZABLE';
+export type Level = 'ANY' | 'ONE' | 'TWO' | 'SESSION' | 'QUORUM' | 'ALL' | 'LINEARIZABLE' | 'EACH_QUORUM';
 
 export interface OperationBase {
   readonly id: string;
@@ -24,6 +24,8 @@ export interface OperationBase {
    * write is included in the next token. False if there was no token, or the response reported that it was not honoured.
    */
   keptToken?: boolean;
+  /** Every region that an attempt was sent to, ending with the region that responded. Absent in a store with one region. */
+  regions?: readonly string[];
 }
 
 export interface WriteOperation extends OperationBase {
@@ -53,7 +55,7 @@ export function lastEffectMs(write: WriteOperation): number {
 }
 
 /** SESSION writes to a quorum, but may read from a single replica. */
-const QUORUM_READS: ReadonlySet<Level> = new Set<Level>(['QUORUM', 'ALL', 'LINEARIZABLE']);
+const QUORUM_READS: ReadonlySet<Level> = new Set<Level>(['QUORUM', 'ALL', 'LINEARIZABLE', 'EACH_QUORUM']);
 const QUORUM_WRITES: ReadonlySet<Level> = new Set<Level>([...QUORUM_READS, 'SESSION']);
 
 /** Whether the level is a quorum at any replication factor. TWO is a quorum of three replicas, but not of five. */

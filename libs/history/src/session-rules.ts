@@ -5,8 +5,11 @@
 import { isQuorum, isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';
 import type { Violation } from './violation.js';
 
+/** Returns the time, in ms, from which `write` is certain to be ordered after `other`. */
+type KnownFrom = (other: WriteOperation, write: WriteOperation) => number;
+
 /** Runs the session checks on the operations of one list. */
-export function checkSessions(operations: readonly Operation[]): Violation[] {
+export function checkSessions(operations: readonly Operation[], knownFromMs: KnownFrom = lastEffectMs): Violation[] {
   const violations: Violation[] = [];
   const writesByFilm = Map.groupBy(
     operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused'),
@@ -22,7 +25,10 @@ export function checkSessions(operations: readonly Operation[]): Violation[] {
       .sort((a, b) => a.startMs - b.startMs);
     for (const [film, writes] of writesByFilm) {
       const ownWrites = own.filter(isWrite).filter((write) => write.film === film && write.outcome === 'acknowledged');
-      for (const violation of [...ownWritesUnseen(film, ownWrites, reads, writes), ...wentBack(film, reads, ownWrites, writes)]) {
+      for (const violation of [
+        ...ownWritesUnseen(film, ownWrites, reads, writes, knownFromMs),
+        ...wentBack(film, reads, ownWrites, writes),
+      ]) {
         violations.push(violation);
       }
     }
@@ -40,6 +46,7 @@ function ownWritesUnseen(
   own: readonly WriteOperation[],
   reads: readonly ReadOperation[],
   writes: readonly WriteOperation[],
+  knownFromMs: KnownFrom,
 ): Violation[] {
   const violations: Violation[] = [];
   for (const write of own) {
@@ -52,7 +59,7 @@ function ownWritesUnseen(
         if (other.startMs >= read.endMs!) return false;
         const isOwn = other.session === write.session && other.keptToken === true && other.outcome === 'acknowledged';
         if (isOwn) return other.endMs! > write.startMs;
-        return lastEffectMs(other) >= write.startMs || !isQuorum(write);
+        return knownFromMs(other, write) >= write.startMs || !isQuorum(write);
       });
       if (isExcused) continue;
       violations.push({

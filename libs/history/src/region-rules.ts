@@ -1,0 +1,72 @@
+/**
+ * Checks the guarantees of a store with several regions. A write binds its own region from its acknowledgement, and another region
+ * from the time that region's watermark covers it. Each check delays the writes accordingly, and then applies the single-region
+ * rule. A watermark that claims too much therefore appears as a lost add or as a removed film that came back.
+ */
+import { Arrivals, type WatermarkSample } from './arrivals.js';
+import { addsLost, fromNowhere, quorumReadsOf, readsWentBack, removedCameBack, shownTwice } from './checkers.js';
+import { isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';
+import { checkRegisters } from './register-rules.js';
+import { checkSessions } from './session-rules.js';
+import type { Violation } from './violation.js';
+
+/**
+ * Runs all checks that apply across regions. Linearizability is not one of them.
+ * @param history operations that each have their `regions`
+ * @param watermarks the watermarks observed during the run; a write that none covers binds only its own region
+ */
+export function checkRegionHistory(history: readonly Operation[], watermarks: readonly WatermarkSample[]): Violation[] {
+  const arrivals = new Arrivals(watermarks);
+  const regions = [...new Set(history.flatMap((operation) => operation.regions ?? []))];
+  return [...Map.groupBy(history, ({ user }) => user).values()].flatMap((operations) => {
+    const reads = operations.filter(isRead).filter(({ outcome }) => outcome === 'acknowledged');
+    const writes = operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused');
+    return [
+      ...shownTwice(reads),
+      ...fromNowhere(reads, byFilm(writes)),
+      ...checkSessions(operations, (other, write) =>
+        other.kind === 'add' ? knownToRemoveMs(arrivals, other, write) : lastEffectMs(other),
+      ),
+      ...regions.flatMap((region) => checkRegion(region, regions, arrivals, reads, writes)),
+    ];
+  });
+}
+
+function checkRegion(
+  region: string,
+  regions: readonly string[],
+  arrivals: Arrivals,
+  allReads: readonly ReadOperation[],
+  writes: readonly WriteOperation[],
+): Violation[] {
+  const ownReads = allReads.filter((read) => read.regions?.at(-1) === region);
+  const reads = quorumReadsOf(ownReads);
+  const [adds, removes] = [writes.filter(({ kind }) => kind === 'add'), writes.filter(({ kind }) => kind === 'remove')];
+  const arrived = (write: WriteOperation): WriteOperation => endingAt(write, arrivals.arrivedMs(write, [region]));
+  const arrivedAdds = adds.map(arrived);
+  // A remove can cancel an add that has yet to arrive from any region. That add still hides the versions that it replaced.
+  const settledRemoves = removes.map((remove) => endingAt(remove, arrivals.arrivedMs(remove, [region], regions)));
+  const removesByOrigin = Map.groupBy(removes, (remove) => `${remove.level === 'EACH_QUORUM'} ${remove.regions?.join()}`);
+  // An EACH_QUORUM read in another region must reflect this region's writes too.
+  const bound = quorumReadsOf(allReads.filter((read) => read.regions?.at(-1) === region || read.level === 'EACH_QUORUM'));
+  const isOwn = ({ regions: origins }: WriteOperation): boolean => origins?.length === 1 && origins[0] === region;
+  return [
+    // However late a remove arrives, it cannot undo an add that began after the remove was acknowledged.
+    ...addsLost({ reads: bound, writesByFilm: byFilm([...arrivedAdds, ...removes]) }),
+    ...[...removesByOrigin.values()].flatMap((group) => {
+      const knownAdds = adds.map((add) => endingAt(add, knownToRemoveMs(arrivals, add, group[0]!)));
+      return removedCameBack({ reads: bound, writesByFilm: byFilm([...knownAdds, ...group.map(arrived)]) });
+    }),
+    ...readsWentBack({ reads, writesByFilm: byFilm([...arrivedAdds, ...settledRemoves]) }),
+    ...checkRegisters([...ownReads, ...writes.map((write) => (isOwn(write) ? write : endingAt(write, Infinity)))]),
+  ].map((violation) => ({ ...violation, what: `in ${region}: ${violation.what}` }));
+}
+
+/** Returns the time from which a remove with the same level and regions as `remove` is certain to undo the add. */
+const knownToRemoveMs = (arrivals: Arrivals, add: WriteOperation, remove: WriteOperation): number =>
+  remove.level === 'EACH_QUORUM' ? lastEffectMs(add) : arrivals.arrivedMs(add, remove.regions ?? []);
+
+const endingAt = (write: WriteOperation, endMs: number): WriteOperation =>
+  endMs === Infinity ? { ...write, outcome: 'unknown' } : { ...write, endMs };
+
+const byFilm = (writes: readonly WriteOperation[]): Map<string, WriteOperation[]> => Map.groupBy(writes, ({ film }) => film);
