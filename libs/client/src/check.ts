@@ -70,12 +70,23 @@ export function checkToken(token: unknown): void {
   if (token && typeof token !== 'function') throw mistake('`token` must be a function that returns the bearer token');
 }
 
-/** @returns the distinct URLs, without trailing slashes */
-export function checkGateways(gateways: unknown): string[] {
+/** @returns the region of each distinct URL, or null for a plain list. The preferred region comes first. */
+export function checkGateways(gateways: unknown, preferred?: string): Map<string, string | null> {
+  const byRegion = Object(gateways) === gateways && !Array.isArray(gateways) ? Object.entries(gateways as object) : [];
+  const own = byRegion.filter(([region]) => region === preferred);
+  if (preferred !== undefined && own.length === 0) throw mistake(`\`gateways\` has no region ${shown(preferred)}`);
+  const regionOf = new Map<string, string | null>();
+  for (const [region, urls] of byRegion.length > 0 ? [...own, ...byRegion] : [[null, gateways] as const])
+    for (const url of checkUrls(urls)) if (!regionOf.has(url)) regionOf.set(url, region);
+  return regionOf;
+}
+
+/** @returns the URLs without trailing slashes */
+function checkUrls(gateways: unknown): string[] {
   if (!Array.isArray(gateways) || gateways.length === 0) {
-    throw mistake('`gateways` must be a list of URLs');
+    throw mistake('`gateways` must be a list of URLs, or have one for each region');
   }
-  const urls = gateways.map((gateway: unknown) => {
+  return gateways.map((gateway: unknown) => {
     try {
       // A page may refer to its own server as '/'.
       const { href, protocol, username, search, hash } = new platform.URL(
@@ -88,7 +99,6 @@ export function checkGateways(gateways: unknown): string[] {
     }
     throw mistake(`${shown(gateway)} is not a valid gateway URL: expected http:// or https://, without credentials or a query`);
   });
-  return [...new Set(urls)];
 }
 
 const shown = (value: unknown): string => String(JSON.stringify(value)).slice(0, 100);

@@ -32,12 +32,12 @@ const ACCOUNT_MS = 6_000;
 
 /** @throws ClientError if an option is invalid */
 export function clientOver(options: ClientOptions, portsOf: (urls: readonly string[]) => ClientPorts): ClientParts {
-  const urls = checkGateways(options.gateways);
+  const regionOf = checkGateways(options.gateways, options.region);
   const user = checkId(options.user, 'user');
   checkToken(options.token);
   const { device, deadlineMs = DEADLINE_MS } = options;
-  const ports = portsOf(urls);
-  const board = openStatusBoard(urls, ports.clock, ports.random());
+  const ports = portsOf([...regionOf.keys()]);
+  const board = openStatusBoard(regionOf, ports.clock, ports.random());
   const session = openSession(ports.storage, `triptych.session.${user}`);
   const running = new Set<Cancel>();
   const userPath = `/v1/users/${user}`;

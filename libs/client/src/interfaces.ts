@@ -25,8 +25,13 @@ import type { ClientStorage, FetchLike } from './platform.js';
 import type { ClientStatus, StatusListener } from './status.js';
 
 export interface ClientOptions {
-  /** URLs of the gateways, or of a load balancer. Each client picks one, and fails over to the others. */
-  readonly gateways: readonly string[];
+  /**
+   * URLs of the gateways, or of a load balancer. Each client picks one, and fails over to the others. With several regions, give
+   * the URLs by region, as in `{ us: [...], eu: [...] }`.
+   */
+  readonly gateways: readonly string[] | Readonly<Record<string, readonly string[]>>;
+  /** The key of `gateways` to use while that region is healthy. Default: the first. The others are tried in their order. */
+  readonly region?: string;
   /** Id of the user who owns the lists. */
   readonly user: string;
   /** Name of this device, such as `Living room TV`. It is stored with each film that the device adds. */

@@ -40,27 +40,40 @@ interface SeenGateway {
   tookMs: number | null;
 }
 
-/** @param draw a random number in [0, 1) that selects the preferred gateway, which spreads clients across the gateways */
-export function openStatusBoard(urls: readonly string[], clock: ClientClock, draw: number): StatusBoard {
+/**
+ * @param regionOf the region of each gateway's URL, the preferred region first
+ * @param draw a random number in [0, 1) that selects the preferred gateway of each region, which spreads clients across them
+ */
+export function openStatusBoard(regionOf: ReadonlyMap<string, string | null>, clock: ClientClock, draw: number): StatusBoard {
+  const urls = [...regionOf.keys()];
+  const names = [...regionOf.values()];
+  const regions = [...new Set(names)].map((name) => [...names.keys()].filter((index) => names[index] === name));
   const gateways = urls.map(newGateway);
   const seen = urls.map((): SeenGateway => ({ zone: null, tookMs: null }));
-  const home = Math.floor(draw * urls.length);
+  // A multiple of every region's size, so that clients spread evenly in each.
+  const home = Math.floor(regions.reduce((range, own) => range * own.length, draw));
   const listeners = new Set<StatusListener>();
   const failureListeners = new Set<(gateway: number) => void>();
   let state: ClientStatus['state'] = 'starting';
   let followingState: ClientStatus['following'] = 'off';
   let calls = 0;
 
-  const order = (): number[] => gatewayOrder(gateways, home, clock.monotonicMs());
+  const order = (): number[] => gatewayOrder(gateways, home, clock.monotonicMs(), regions);
   const status = (): ClientStatus => {
     const [next] = order() as [number];
     return {
       state,
       gateway: urls[next]!,
+      region: names[next] as string | null,
       zone: seen[next]!.zone,
       gateways: urls.map((url, index) => {
         const isAvoided = gateways[index]!.avoidedUntilMs > clock.monotonicMs();
-        return { url, ...seen[index]!, state: isAvoided ? 'avoided' : seen[index]!.tookMs === null ? 'unknown' : 'well' };
+        return {
+          url,
+          region: names[index] as string | null,
+          ...seen[index]!,
+          state: isAvoided ? 'avoided' : seen[index]!.tookMs === null ? 'unknown' : 'well',
+        };
       }),
       following: followingState,
     };

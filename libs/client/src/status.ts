@@ -4,9 +4,11 @@ export interface ClientStatus {
   readonly state: 'starting' | 'online' | 'offline';
   /** URL of the gateway that the next request goes to. */
   readonly gateway: string;
+  /** The region of that gateway. Null if the `gateways` option is a plain list. */
+  readonly region: string | null;
   /** The zone of that gateway. Null until the gateway has responded. */
   readonly zone: string | null;
-  /** In the same order as the `gateways` option. */
+  /** In the same order as the `gateways` option, except that the preferred region comes first. */
   readonly gateways: readonly GatewayStatus[];
   /** `live`: changes are streamed. `polling`: the list is read every few seconds. `off`: no listener, or a hidden page. */
   readonly following: 'off' | 'connecting' | 'live' | 'polling';
@@ -14,6 +16,7 @@ export interface ClientStatus {
 
 export interface GatewayStatus {
   readonly url: string;
+  readonly region: string | null;
   readonly zone: string | null;
   /** `avoided`: the gateway failed or was slow, and is temporarily tried last. */
   readonly state: 'unknown' | 'well' | 'avoided';

@@ -100,9 +100,11 @@ export class Call {
     const { next } = verdict;
     if (result.kind === 'answer') this.retryToken = result.headers['retry-token'] || this.retryToken;
     if (next === 'done') {
-      // A late success does not clear the gateway's failure, because the gateway is still slow.
-      if (attempt.state === 'open') noteSuccess(gateway);
       this.answer = result as HttpAnswer;
+      // A gateway of a drained region still serves, but asks devices to leave.
+      if (/drained=yes/.test(this.answer.headers['served-by']!)) noteFailure(gateway, policy, nowMs);
+      // A late success does not clear the gateway's failure, because the gateway is still slow.
+      else if (attempt.state === 'open') noteSuccess(gateway);
       this.isOver = true;
     } else {
       this.failure = { result, verdict };

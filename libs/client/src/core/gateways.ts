@@ -15,11 +15,28 @@ export interface AvoidPolicy {
 
 export const newGateway = (): GatewayRecord => ({ failures: 0, avoidedUntilMs: -Infinity });
 
-/** Returns gateway indexes in rotation from `first`, with recently failed gateways last. */
-export function gatewayOrder(gateways: readonly GatewayRecord[], first: number, nowMs: number): number[] {
-  const turns = gateways.map((_, index) => (first + index) % gateways.length);
-  const isAvoided = (index: number): boolean => gateways[index]!.avoidedUntilMs > nowMs;
-  return [...turns.filter((index) => !isAvoided(index)), ...turns.filter(isAvoided)];
+/**
+ * Returns gateway indexes in the order to try them, with recently failed gateways last. The regions take turns, two gateways at a
+ * time: a failed zone does not send the device abroad, and a silent region costs two timeouts however many gateways it has.
+ * @param first where the rotation through each region's gateways begins
+ * @param regions the gateway indexes of each region, the preferred region first
+ */
+export function gatewayOrder(
+  gateways: readonly GatewayRecord[],
+  first: number,
+  nowMs: number,
+  regions: readonly (readonly number[])[] = [gateways.map((_, index) => index)],
+): number[] {
+  const order: number[] = [];
+  for (const isAvoided of [false, true]) {
+    const queues = regions.map((own) =>
+      own
+        .map((_, turn) => own[(first + turn) % own.length]!)
+        .filter((each) => gateways[each]!.avoidedUntilMs > nowMs === isAvoided),
+    );
+    while (queues.some((queue) => queue.length > 0)) queues.forEach((queue) => order.push(...queue.splice(0, 2)));
+  }
+  return order;
 }
 
 export function noteFailure(gateway: GatewayRecord, { avoidMs, avoidMaxMs }: AvoidPolicy, nowMs: number): void {
