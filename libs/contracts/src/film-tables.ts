@@ -1,7 +1,12 @@
 /** The tables of the films product (see TableSchema in libs/store). Processes compare a hash of them in the handshake. */
 export const FILM_TABLES = [
   { name: 'favorites', siblings: 'earliest', maxItemsPerRow: 10_000, attributes: true, counted: true },
-  { name: 'catalog', siblings: 'latest', maxItemsPerRow: 10_000 },
+  {
+    name: 'catalog',
+    siblings: 'latest',
+    maxItemsPerRow: 10_000,
+    regionalRows: ['settings', 'gateways', 'gateway-keys', 'store'],
+  },
   { name: 'bookmarks', siblings: 'latest', maxItemsPerRow: 10_000 },
   { name: 'ratings', siblings: 'latest', maxItemsPerRow: 10_000 },
   // These two tables hold all declared lists (user-rows.ts).

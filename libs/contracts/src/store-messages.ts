@@ -324,6 +324,7 @@ export const PATTERNS = {
   scan: 'store.scan',
   watch: 'store.watch',
   peer: 'store.peer',
+  region: 'store.region',
   backup: 'store.backup',
   restore: 'store.restore',
 } as const;

@@ -2,7 +2,7 @@
  * Creates the components of a store node and wires them together. Some components depend on each other. In that case, the one
  * created first accesses the other through a function. Request handling is in store-node.ts.
  */
-import { Observable } from 'rxjs';
+import { NEVER, Observable } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import type { CallContext, ListReply, ListRequest, NodeId, RowKey } from '@app/contracts';
 import { type Clock, type Random, TokenBucket, type TokenBucketPolicy } from '@app/time';
@@ -18,6 +18,7 @@ import { rowsIn } from './rows/rows-in.js';
 import { TABLES } from './default-tables.js';
 import { ringOf, type ClusterView } from './membership/cluster-view.js';
 import type { Compressor } from '../ports/compressor.js';
+import type { RegionTransport } from '../ports/region-transport.js';
 import type { EngineStats, Recovery, StorageEngine } from '../ports/storage-engine.js';
 import type { PeerRequestBody, PeerTransport } from '../ports/transport.js';
 import { ANTI_ENTROPY_SETTINGS, AntiEntropy, type AntiEntropySettings, type AntiEntropyStats } from './repair/anti-entropy.js';
@@ -36,6 +37,7 @@ import { HINT_SETTINGS, HintedHandoff, type HintSettings, type HintStats } from 
 import { LatencyTracker, type PeerLatency } from './replication/latency-tracker.js';
 import { PeerAnswers } from './replication/peer-answers.js';
 import { PeerCalls } from './replication/peer-calls.js';
+import { RegionParts, type RegionsStatus } from './regions/region-parts.js';
 import { Replica } from './replication/replica.js';
 import { RowRebuild } from './repair/row-rebuild.js';
 import { RowRelease, type RowReleaseStats } from './membership/row-release.js';
@@ -58,6 +60,10 @@ export interface StoreNodeOptions {
   readonly compressor?: Compressor | undefined;
   /** Hash key for row digests: 16 bytes, identical on all nodes of the cluster. */
   readonly digestKey: Uint8Array;
+  /** The name of this node's region, and the id from which `digestKey` is derived. Both default to the cluster id. */
+  readonly region?: { readonly name: string; readonly storeId: string };
+  /** Without it, linked regions are unreachable. */
+  readonly regionTransport?: RegionTransport;
   readonly tables?: readonly TableSchema[];
   readonly hedgeBudget?: TokenBucketPolicy;
   readonly failureDetector?: FailureDetectorSettings;
@@ -89,6 +95,7 @@ export interface StoreNodeStats {
   readonly slotSync: SlotSyncStats;
   readonly witness: WitnessStats;
   readonly membership: MembershipStatus;
+  readonly regions: RegionsStatus;
   readonly release: RowReleaseStats;
   readonly watches: RowWatchStats;
   readonly peers: Readonly<Record<NodeId, PeerStanding & PeerLatency>>;
@@ -101,6 +108,8 @@ const HEDGE_BUDGET: TokenBucketPolicy = { perRequest: 0.05, burst: 20 };
 /** Timeout of the quorum read that brings a watched row up to date. */
 const OWN_READ_TIMEOUT_MS = 1_000;
 
+const NO_REGIONS: RegionTransport = { call: () => NEVER, isDown: () => true, reach: () => {} };
+
 export class NodeParts {
   readonly rows: RowStore;
   readonly members: ClusterMembers;
@@ -108,6 +117,7 @@ export class NodeParts {
   readonly coordinator: Coordinator;
   readonly answers: PeerAnswers;
   readonly rebuild: RowRebuild;
+  readonly regions: RegionParts;
   readonly #handoff: HintedHandoff;
   readonly summary: RowSummary;
   /** Requests from clients and peers so far. Background work yields to them. */
@@ -176,6 +186,7 @@ export class NodeParts {
       onEpoch: () => {
         options.onMembers?.();
         useTables();
+        this.regions.links.epochChanged();
         this.slotSync.sourcesChanged();
         this.#release.epochChanged();
         this.operations.epochChanged();
@@ -388,6 +399,23 @@ export class NodeParts {
       hedgeDelayMs: (node) => this.#latencies.hedgeDelayMs(node),
       hedgeBudget: new TokenBucket(options.hedgeBudget ?? HEDGE_BUDGET),
     });
+    this.regions = new RegionParts({
+      ...shared,
+      own: { name: view.clusterId, storeId: view.clusterId, ...options.region, clusterId: view.clusterId },
+      transport: options.regionTransport ?? NO_REGIONS,
+      engine,
+      random,
+      send,
+      isDown,
+      tables,
+      requestTable,
+      tree,
+      members: this.members,
+      coordinator: this.coordinator,
+      slotSync: this.slotSync,
+      rebuild: this.rebuild,
+      witness: this.witness,
+    });
     // A directory that was restored from a backup has rows, but no active features.
     for (const table of waitingTables) if (rowsIn(engine, table).next().done !== true) requestTable(table);
   }
@@ -416,6 +444,7 @@ export class NodeParts {
       slotSync: this.slotSync.stats(),
       witness: this.witness.stats(),
       membership: this.members.status(),
+      regions: this.regions.status(),
       release: this.#release.stats(),
       watches: this.watches.stats(),
       ...this.#peerStats(),
@@ -433,6 +462,7 @@ export class NodeParts {
 
   /** Stops all background work. The caller closes the engine. */
   stop(): void {
+    this.regions.stop();
     this.watches.stop();
     this.members.stop();
     this.#release.stop();

@@ -35,11 +35,13 @@ import type { Cancel } from '@app/time';
 import type { RestoreStanding } from '../core/backup/restore-messages.js';
 import { SLOT_COUNT } from '../core/ring/token-allocator.js';
 import type { UnsyncedReason } from '../core/sync/unsynced-slots.js';
+import type { RegionReply, RegionRequest } from '../ports/region-transport.js';
 import type { PeerReply, PeerRequest } from '../ports/transport.js';
 import { answerRestore } from './backup/answer-restore.js';
 import { TABLES } from './default-tables.js';
 import { NodeParts, type StoreNodeOptions, type StoreNodeStats } from './node-parts.js';
 import type { ClusterMembers } from './membership/cluster-members.js';
+import type { RegionParts } from './regions/region-parts.js';
 import { scanRows } from './rows/scan-rows.js';
 import { heldRow } from './rows/held-row.js';
 import type { ClientCall } from './replication/client-call.js';
@@ -67,6 +69,10 @@ export class StoreNode {
 
   get members(): ClusterMembers {
     return this.#parts.members;
+  }
+
+  get regions(): RegionParts {
+    return this.#parts.regions;
   }
 
   hasTable = (table: string): boolean => this.#parts.hasTable(table);
@@ -124,6 +130,10 @@ export class StoreNode {
     if ('from' in request) this.#parts.detector.requestReceived(request.from);
     return isFenced(request) ? this.#whenKnown(() => this.#parts.answers.answer(request)) : this.#parts.answers.answer(request);
   };
+
+  /** Responds to a node of another region. The caller must have verified that node's `clusterId`. */
+  region = (clusterId: string, request: RegionRequest, context: CallContext): Observable<RegionReply> =>
+    this.#whenKnown(() => this.#parts.regions.answers.answer(clusterId, request, context));
 
   ring = (): RingReply => this.options.view.describe();
 
@@ -208,7 +218,7 @@ export class StoreNode {
   }
 
   #rejection(key: RowKey): Observable<never> | null {
-    const error = this.#rejectionOf?.(key.table) ?? null;
+    const error = this.#rejectionOf?.(key.table) ?? this.#parts.regions.clientRejection(key.table);
     return error && throwError(() => error);
   }
 

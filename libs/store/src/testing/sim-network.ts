@@ -6,6 +6,7 @@
 import { Observable, type Subscription } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext } from '@app/contracts';
 import type { SeededRandom, SimClock } from '@app/time';
+import type { RegionReply, RegionTransport } from '../ports/region-transport.js';
 import type { PeerReply, PeerRequest, PeerTransport } from '../ports/transport.js';
 
 export interface LinkQuality {
@@ -20,7 +21,7 @@ export interface LinkQuality {
 export const GOOD_LINK: LinkQuality = { latencyMs: [0.2, 1], loss: 0, duplication: 0 };
 
 /** Handles the calls to one process. */
-export type CallHandler = (pattern: string, payload: unknown, context: CallContext) => Observable<unknown>;
+export type CallHandler = (pattern: string, payload: unknown, context: CallContext, from: string) => Observable<unknown>;
 
 /** `kind` is the peer message's kind (such as 'apply', or 'applied' for its reply), or the pattern for other calls. */
 export interface SimMessage {
@@ -121,6 +122,23 @@ export class SimNetwork {
     };
   }
 
+  /** Returns the transport for the store node named `from`, on a network whose processes are named `cluster/node`. */
+  regionTransportOf(from: string): RegionTransport {
+    const reached = new Map<string, readonly string[]>();
+    // As on a real network, a node cannot be called until its address is known.
+    const nameOf = (region: string, node: string): string => (reached.get(region)?.includes(node) ? `${region}/${node}` : '');
+    return {
+      call: (region, node, request, context) =>
+        this.call(from, nameOf(region, node), PATTERNS.region, request, context) as Observable<RegionReply>,
+      isDown: (region, node) => !this.isUp(nameOf(region, node)),
+      reach: (region, contacts) =>
+        void reached.set(
+          region,
+          contacts.map(({ node }) => node),
+        ),
+    };
+  }
+
   /** Behaves like a wire call: it is cold, and emits one reply or an error by the deadline. Unsubscribing stops the handler. */
   call(from: string, to: string, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
     return new Observable((subscriber) => {
@@ -142,7 +160,7 @@ export class SimNetwork {
           const code = isRefused ? 'WIRE_UNREACHABLE' : 'WIRE_CONNECTION_LOST';
           return this.#send({ from: to, to: from, kind: 'refusal', isReply: true }, () => fail(code));
         }
-        const answer = handler(pattern, payload, context).subscribe({
+        const answer = handler(pattern, payload, context, from).subscribe({
           next: (reply) => {
             if (this.#handlers.get(to) !== handler) return;
             this.#send({ from: to, to: from, kind: kindOf(reply, pattern), isReply: true }, () => {

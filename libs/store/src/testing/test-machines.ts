@@ -6,6 +6,7 @@ import { assert, nodeId, zoneId, type RingMember } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { initialMembership, type Membership } from '../core/membership/membership.js';
+import { digestKeyOf } from '../core/row/row-header.js';
 import { RowKeys } from '../core/row/row-keys.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { ClusterView } from '../node/membership/cluster-view.js';
@@ -13,6 +14,7 @@ import type { EngineSettings } from '../node/storage/log-engine.js';
 import { inlineOf } from '../node/rows/row-records.js';
 import type { StoreNodeOptions } from '../node/node-parts.js';
 import { StoreNode } from '../node/store-node.js';
+import type { RegionRequest } from '../ports/region-transport.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
 import { openMemoryEngine, type OpenedMemoryEngine } from './memory-engine.js';
 import type { MemoryTable } from './memory-table.js';
@@ -37,6 +39,18 @@ export interface TestClusterOptions {
   readonly tablesOf?: (node: string) => readonly TableSchema[] | undefined;
   /** Returns false for a node that syncs row by row, like earlier releases. Called on every start. */
   readonly canStream?: (node: string) => boolean;
+  /** Makes the cluster one of several regions (test-regions.ts). `seed` is then ignored. */
+  readonly site?: Site;
+}
+
+interface Site {
+  /** The name of the region, which is also its cluster id. */
+  readonly name: string;
+  readonly storeId: string;
+  readonly clock: SimClock;
+  readonly random: SeededRandom;
+  /** The network between regions. */
+  readonly wan: SimNetwork;
 }
 
 type NodeSettings = Pick<
@@ -75,7 +89,9 @@ export const CLUSTER_ID = 'test-cluster';
 export const DIGEST_KEY = new Uint8Array(16).fill(7);
 
 export class TestMachines {
-  readonly clock = new SimClock();
+  readonly clock: SimClock;
+  readonly clusterId: string;
+  readonly regionName: string;
   readonly random: SeededRandom;
   readonly network: SimNetwork;
   readonly founding: Membership;
@@ -92,6 +108,8 @@ export class TestMachines {
   readonly #canStream: (node: string) => boolean;
   readonly #engineSettings: Partial<EngineSettings>;
   readonly #witnesses: number | undefined;
+  readonly #site: Site | undefined;
+  readonly #wan: SimNetwork;
 
   constructor({
     seed = 1,
@@ -103,13 +121,18 @@ export class TestMachines {
     tablesOf = () => undefined,
     canStream = () => true,
     engine = {},
+    site,
   }: TestClusterOptions = {}) {
     this.#settings = settings;
     this.#tablesOf = tablesOf;
     this.#canStream = canStream;
     this.#witnesses = witnesses;
     this.#engineSettings = engine;
-    this.random = new SeededRandom(seed);
+    this.#site = site;
+    this.clusterId = this.regionName = site?.name ?? CLUSTER_ID;
+    this.clock = site?.clock ?? new SimClock();
+    this.random = site?.random ?? new SeededRandom(seed);
+    this.#wan = site?.wan ?? new SimNetwork(this.clock, this.random);
     this.network = new SimNetwork(this.clock, this.random);
     const members = zones.flatMap((zone) =>
       Array.from({ length: nodesPerZone }, (_, i): RingMember => ({
@@ -154,11 +177,12 @@ export class TestMachines {
     assert(machine.process === null, `${name} is up`);
     if (machine.isEnding) machine.disk.crash(); // kill the old process, which has not finished shutting down
     machine.isEnding = false;
-    const engine = openMemoryEngine({ disk: machine.disk, clusterId: CLUSTER_ID, nodeId: name, settings: this.#engineSettings });
+    const { clusterId } = this;
+    const engine = openMemoryEngine({ disk: machine.disk, clusterId, nodeId: name, settings: this.#engineSettings });
     const clock = new ProcessClock(this.clock.at(() => machine.wallSkewMs));
     const tables = this.#tablesOf(name);
     const node = new StoreNode({
-      view: new ClusterView(machine.member, CLUSTER_ID, this.founding.replicationFactor, [], this.#witnesses),
+      view: new ClusterView(machine.member, clusterId, this.founding.replicationFactor, [], this.#witnesses),
       founding: this.founding.members.some(({ node: founder }) => founder === machine.member.node)
         ? (this.toldOtherwise.get(machine.member.node) ?? this.founding)
         : null,
@@ -168,7 +192,9 @@ export class TestMachines {
       clock,
       random: this.random,
       compressor: this.#canStream(name) ? zstdCompressor : undefined,
-      digestKey: DIGEST_KEY,
+      digestKey: this.#site === undefined ? DIGEST_KEY : digestKeyOf(this.#site.storeId),
+      region: { name: this.regionName, storeId: this.#site?.storeId ?? clusterId },
+      regionTransport: this.#wan.regionTransportOf(this.#wanName(name)),
       recovery: engine.recovery,
       ...this.#settings,
       ...(tables && { tables }),
@@ -176,6 +202,9 @@ export class TestMachines {
     machine.process = { engine, node, clock };
     machine.starts++;
     this.network.up(name, (pattern, payload, context) => answerOf(node, pattern, payload, context));
+    this.#wan.up(this.#wanName(name), (_, request, context, from) =>
+      node.region(from.split('/')[0]!, request as RegionRequest, context),
+    );
     this.onStart?.(name);
   }
 
@@ -185,6 +214,7 @@ export class TestMachines {
     this.network.down(name);
     this.network.goOn(name);
     this.#ended(name, machine);
+    this.#wan.goOn(this.#wanName(name));
     machine.isEnding = false;
     machine.disk.crash();
   }
@@ -207,6 +237,7 @@ export class TestMachines {
     machine.process?.clock.stop();
     machine.disk.stall();
     this.network.stop(name);
+    this.#wan.stop(this.#wanName(name));
   }
 
   goOn(name: string): void {
@@ -214,6 +245,7 @@ export class TestMachines {
     machine.process?.clock.goOn();
     machine.disk.resume();
     this.network.goOn(name);
+    this.#wan.goOn(this.#wanName(name));
   }
 
   /** Returns the number of processes started on the machine so far. */
@@ -374,10 +406,15 @@ export class TestMachines {
 
   #ended(name: string, machine: Machine): void {
     if (machine.process === null) return;
+    this.#wan.down(this.#wanName(name));
     this.onEnd?.(name, machine.process.node);
     machine.process.node.stop();
     machine.process.clock.kill();
     machine.process = null;
+  }
+
+  #wanName(name: string): string {
+    return `${this.clusterId}/${name}`;
   }
 
   #machine(name: string): Machine {

@@ -7,8 +7,11 @@
  * possible.
  */
 
+/** Activated only by the first link to another region (region-changes.ts), because a single cluster does not need it. */
+export const REGIONS_FEATURE = 'regions';
+
 /** Features of the store itself. Once a name has been released, its meaning must never change. */
-const OWN_FEATURES: readonly string[] = [];
+const OWN_FEATURES: readonly string[] = [REGIONS_FEATURE];
 
 interface TableNames {
   readonly name: string;

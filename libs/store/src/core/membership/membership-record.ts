@@ -4,10 +4,13 @@ import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import { sipHash64 } from '../codec/sip-hash.js';
 import type { Survival } from '../ring/check-layout.js';
-import type { ChangeOutcome, HistoryEntry, Membership } from './membership.js';
+import type { ChangeOutcome, HistoryEntry, Membership, Regions } from './membership.js';
 
-/** Format 2 appends a list of features. If no feature is active, format 1 is written, which every release can read. */
-const [PLAIN, WITH_FEATURES] = [1, 2] as const;
+/**
+ * Format 2 appends a list of features, and format 3 also appends the links to other regions. The lowest possible format is
+ * written, so that older releases can read the record for as long as possible.
+ */
+const [PLAIN, WITH_FEATURES, WITH_REGIONS] = [1, 2, 3] as const;
 const AIMS: readonly Survival[] = ['nothing', 'node', 'zone'];
 const OUTCOMES: readonly ChangeOutcome[] = ['under-way', 'done', 'cancelled'];
 const HASH_KEY = Buffer.from('triptych members', 'latin1');
@@ -20,9 +23,11 @@ export function encodeMembership({
   next,
   history,
   features = [],
+  regions,
 }: Membership): Uint8Array {
   const writer = new ByteWriter(1024);
-  writer.u8(features.length === 0 ? PLAIN : WITH_FEATURES);
+  const format = regions !== undefined ? WITH_REGIONS : features.length > 0 ? WITH_FEATURES : PLAIN;
+  writer.u8(format);
   writer.varint(epoch);
   writer.varint(replicationFactor);
   writer.u8(AIMS.indexOf(survive));
@@ -37,14 +42,15 @@ export function encodeMembership({
     writer.u8(OUTCOMES.indexOf(entry.outcome));
     if (entry.outcome !== 'under-way') writer.varint(entry.endedAtMs ?? 0);
   });
-  if (features.length > 0) writer.list(features, (feature) => writer.string(feature));
+  if (format !== PLAIN) writer.list(features, (feature) => writer.string(feature));
+  if (regions !== undefined) writeRegions(writer, regions);
   return writer.finish();
 }
 
 /** @throws TriptychError STORE_RECORD_CORRUPT if the bytes are not a membership of a known format */
 export function decodeMembership(bytes: Uint8Array): Membership {
   return ByteReader.decode(bytes, (reader) => {
-    const format = reader.format('membership', WITH_FEATURES, PLAIN);
+    const format = reader.format('membership', WITH_REGIONS, PLAIN);
     const epoch = reader.varint();
     const replicationFactor = reader.varint();
     const survive = reader.oneOf(AIMS);
@@ -56,13 +62,36 @@ export function decodeMembership(bytes: Uint8Array): Membership {
       return { epoch: began, what, by, beganAtMs, outcome, endedAtMs: outcome === 'under-way' ? null : reader.varint() };
     });
     const features = format === PLAIN ? [] : reader.list(() => reader.string());
-    if (format === WITH_FEATURES && features.length === 0) throw reader.corrupt('a list of features is empty');
-    return { epoch, replicationFactor, survive, members, next, history, ...(features.length > 0 && { features }) };
+    if (format !== PLAIN && features.length === 0) throw reader.corrupt('a list of features is empty');
+    const later = { ...(features.length > 0 && { features }), ...(format === WITH_REGIONS && { regions: readRegions(reader) }) };
+    return { epoch, replicationFactor, survive, members, next, history, ...later };
   });
 }
 
 /** Returns the hash of an encoded membership, as 16 hex digits. */
 export const membershipHash = (bytes: Uint8Array): string => sipHash64(HASH_KEY, bytes).toString(16).padStart(16, '0');
+
+function writeRegions(writer: ByteWriter, { isServing, links }: Regions): void {
+  writer.u8(isServing ? 1 : 0);
+  writer.list(links, ({ name, clusterId, contacts }) => {
+    writer.string(name);
+    writer.string(clusterId);
+    writer.list(contacts, ({ node, host, port }) => {
+      writer.string(node);
+      writer.string(host);
+      writer.varint(port);
+    });
+  });
+}
+
+const readRegions = (reader: ByteReader): Regions => ({
+  isServing: reader.oneOf([false, true]),
+  links: reader.list(() => ({
+    name: reader.string(),
+    clusterId: reader.string(),
+    contacts: reader.list(() => ({ node: nodeId(reader.string()), host: reader.string(), port: reader.varint() })),
+  })),
+});
 
 function writeMembers(writer: ByteWriter, members: readonly RingMember[]): void {
   writer.list(members, ({ node, zone, region, host, port, weight, place }) => {

@@ -52,7 +52,25 @@ export interface Membership {
   readonly history: readonly HistoryEntry[];
   /** The active features (features.ts), sorted. Absent if there are none. */
   readonly features?: readonly string[];
+  /** Absent until the feature `regions` is active. */
+  readonly regions?: Regions;
 }
+
+export interface Regions {
+  /** False while a new region is still copying the others (G9). */
+  readonly isServing: boolean;
+  /** Sorted by name. */
+  readonly links: readonly RegionLink[];
+}
+
+export interface RegionLink {
+  readonly name: string;
+  readonly clusterId: string;
+  /** The nodes to ask for the region's ring. At least one. */
+  readonly contacts: readonly Contact[];
+}
+
+export type Contact = Pick<RingMember, 'node' | 'host' | 'port'>;
 
 /** Limits the history to about 50 kB. The history is sent only when the epoch changes. */
 export const HISTORY_MAX = 200;
@@ -125,15 +143,15 @@ export function endChange(joint: Membership, outcome: 'done' | 'cancelled', atMs
 
 /** Returns the next epoch, which has the same members and activates `features`. `by` is the node that proposes the activation. */
 export function beginFeatures(now: Membership, features: readonly string[], by: string, atMs: number): Membership {
-  const epoch = now.epoch + 1;
   const what = `${features.join(', ')} ${features.length === 1 ? 'is' : 'are'} in use`;
+  return { ...withEntry(now, what, by, atMs), features: [...(now.features ?? []), ...features].sort() };
+}
+
+/** Returns the next epoch, with the same members and a history entry for a step that completes at once. */
+export function withEntry(now: Membership, what: string, by: string, atMs: number): Membership {
+  const epoch = now.epoch + 1;
   const entry: HistoryEntry = { epoch, what, by, beganAtMs: atMs, outcome: 'done', endedAtMs: atMs };
-  return {
-    ...now,
-    epoch,
-    features: [...(now.features ?? []), ...features].sort(),
-    history: [...now.history, entry].slice(-HISTORY_MAX),
-  };
+  return { ...now, epoch, history: [...now.history, entry].slice(-HISTORY_MAX) };
 }
 
 export const rowHolders = (members: readonly RingMember[]): RingMember[] => members.filter(({ weight }) => weight > 0);

@@ -41,6 +41,11 @@ export interface TableSchema {
    * activated together. A cluster that never uses them can still be rolled back.
    */
   readonly activatedByUse?: boolean;
+  /**
+   * The rows of which each region has its own version, such as its settings. They are never replicated to a linked region. A
+   * table with such rows is also served while a region is joining, because processes need them to start.
+   */
+  readonly regionalRows?: readonly string[];
 }
 
 /**

@@ -11,7 +11,7 @@ import { TriptychError, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
 import type { ChangeStatus } from '../../core/membership/change-progress.js';
 import type { VoteAnswer } from '../../core/membership/epoch-vote.js';
-import type { HistoryEntry, MemberChange, Membership } from '../../core/membership/membership.js';
+import type { ChangeVerdict, HistoryEntry, MemberChange, Membership } from '../../core/membership/membership.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import type { MemberReply, MemberRequestBody, PeerMessage, PeerReply, SyncProgress } from '../../ports/transport.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
@@ -141,6 +141,16 @@ export class ClusterMembers {
    */
   change(change: MemberChange, by: string, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
     this.#changes.change(change, by, timeoutMs, settle);
+  }
+
+  /** See MemberChanges. */
+  amend(next: (now: Membership) => ChangeVerdict, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
+    this.#changes.amend(next, timeoutMs, settle);
+  }
+
+  /** See FeatureActivation. */
+  findLacking(feature: string, settle: (lacking: readonly NodeId[]) => void): void {
+    this.#activation.findLacking(feature, settle);
   }
 
   cancelChange(timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {

@@ -53,7 +53,7 @@ export class ClusterView {
    */
   constructor(
     self: RingMember,
-    private readonly clusterId: string,
+    readonly clusterId: string,
     readonly replicationFactor: number,
     private readonly addresses: readonly MemberAddress[] = [],
     private readonly witnessCount = WITNESSES,
@@ -166,6 +166,12 @@ export class ClusterView {
     return (this.#gaining ??= this.#findGaining());
   }
 
+  /** The current addresses of all members. */
+  get contacts(): MemberAddress[] {
+    const members = this.#membership === null ? [] : allMembers(this.#membership);
+    return members.map((member) => this.located(member)).map(({ node, host, port }) => ({ node, host, port }));
+  }
+
   describe(): RingReply {
     const { members = [] } = this.#membership ?? {};
     // During a membership change, clients are given the old members, because all of them still serve requests and the new members
@@ -274,7 +280,8 @@ function slotsWhere(holds: (slot: number) => boolean): number[] {
 /** Returns the number of the latest stable (non-joint) epoch. */
 const stableEpoch = ({ epoch, next }: Membership): number => (next === null ? epoch : epoch - 1);
 
-const ringsOf = ({ members, next, replicationFactor }: Membership): TokenRing[] =>
+/** Returns the ring, followed by the new ring during a membership change. */
+export const ringsOf = ({ members, next, replicationFactor }: Membership): TokenRing[] =>
   [members, ...(next === null ? [] : [next])].map((set) => ringOf(set, replicationFactor));
 
 const NONE: ReadonlySet<NodeId> = new Set();

@@ -11,6 +11,7 @@
  */
 import type { NodeId } from '@app/contracts';
 import { repeat, type Cancel } from '@app/time';
+import { REGIONS_FEATURE } from '../../core/membership/features.js';
 import { allMembers, beginFeatures } from '../../core/membership/membership.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
 import type { EpochAgreement, EpochAgreementPorts } from './epoch-agreement.js';
@@ -42,6 +43,7 @@ export interface FeatureStatus {
 const CHECK_EVERY_MS = 500;
 /** If any member has not responded within this time, all members are asked again. */
 const ANSWERS_WITHIN_MS = 2_000;
+const ASK_AGAIN_MS = 100;
 const PROPOSE_TIMEOUT_MS = 5_000;
 /**
  * Probability per check that a member proposes out of turn (about once every 25 s). This is a fallback in case the first live
@@ -69,6 +71,25 @@ export class FeatureActivation {
     this.#check();
   }
 
+  /** Asks every member whether it supports an inactive feature. `settle` receives the members that do not confirm in time. */
+  findLacking(feature: string, settle: (lacking: readonly NodeId[]) => void): void {
+    const { self, clock, keeper, gossip } = this.ports;
+    const askedAtMs = clock.monotonicMs();
+    const hasConfirmed = (node: NodeId): boolean => {
+      const report = gossip.reportOf(node);
+      return node === self || (report !== undefined && report.atMs >= askedAtMs && report.features.includes(feature));
+    };
+    const check = (): void => {
+      const { membership } = keeper.known!;
+      const members = membership.features?.includes(feature) === true ? [] : allMembers(membership);
+      const lacking = members.map(({ node }) => node).filter((node) => !hasConfirmed(node));
+      if (lacking.length === 0 || clock.monotonicMs() - askedAtMs >= ANSWERS_WITHIN_MS) return settle(lacking);
+      for (const node of lacking) gossip.exchangeWith(node);
+      clock.after(ASK_AGAIN_MS, check);
+    };
+    check();
+  }
+
   status(): FeatureStatus {
     const {
       keeper: { known, unknownFeatures },
@@ -86,7 +107,7 @@ export class FeatureActivation {
 
   get #wanted(): readonly string[] {
     const { features, onDemand } = this.ports;
-    return this.#isDemanded ? features : features.filter((feature) => !onDemand.includes(feature));
+    return features.filter((feature) => feature !== REGIONS_FEATURE && (this.#isDemanded || !onDemand.includes(feature)));
   }
 
   #startChecks(): void {

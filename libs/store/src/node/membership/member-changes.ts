@@ -11,7 +11,14 @@
 import type { NodeId, RingMember } from '@app/contracts';
 import { repeat, type Cancel } from '@app/time';
 import { ChangeProgress, type ChangeStatus } from '../../core/membership/change-progress.js';
-import { beginChange, endChange, allMembers, type MemberChange, type Membership } from '../../core/membership/membership.js';
+import {
+  beginChange,
+  endChange,
+  allMembers,
+  type ChangeVerdict,
+  type MemberChange,
+  type Membership,
+} from '../../core/membership/membership.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
 import type { SyncProgress } from '../../ports/transport.js';
 import type { Decision, EpochAgreement, EpochAgreementPorts } from './epoch-agreement.js';
@@ -90,6 +97,22 @@ export class MemberChanges {
           else settle(answer);
         });
       });
+    });
+  }
+
+  /**
+   * Decides an epoch that keeps the members. Such an epoch moves no rows and no witnesses, so a majority is enough.
+   * @param next returns the epoch to propose, or its argument if nothing has to change; called again if another epoch comes first
+   */
+  amend(next: (now: Membership) => ChangeVerdict, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
+    const { keeper } = this.ports;
+    const { known } = keeper;
+    if (known === null) return settle(refused('this node has not heard of its cluster yet'));
+    const verdict = next(known.membership);
+    if (!verdict.ok || verdict.membership === known.membership) return settle(verdict);
+    this.#propose(known, verdict.membership, timeoutMs, (answer) => {
+      if (!answer.ok && keeper.epoch > known.membership.epoch) this.amend(next, timeoutMs, settle);
+      else settle(answer);
     });
   }
 

@@ -1,0 +1,90 @@
+/** Creates the components that connect a store node to other regions (docs/internals/regions.md), and wires them together. */
+import { TriptychError, type NodeId } from '@app/contracts';
+import type { Contact } from '../../core/membership/membership.js';
+import type { RegionIdentity } from '../../core/regions/region-change.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import type { RowPeerPorts, SendToPeer } from '../ask-peer.js';
+import type { ClusterMembers } from '../membership/cluster-members.js';
+import type { Witness } from '../membership/witness.js';
+import type { RowRebuild } from '../repair/row-rebuild.js';
+import type { RowTree } from '../repair/row-tree.js';
+import type { SlotSync } from '../repair/slot-sync.js';
+import type { Coordinator } from '../replication/coordinator.js';
+import { RegionAnswers } from './region-answers.js';
+import { RegionChanges } from './region-changes.js';
+import { RegionLinks, type RegionLinksPorts } from './region-links.js';
+
+export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
+  readonly engine: StorageEngine;
+  readonly send: SendToPeer;
+  readonly isDown: (node: NodeId) => boolean;
+  readonly members: ClusterMembers;
+  readonly coordinator: Coordinator;
+  readonly slotSync: SlotSync;
+  readonly tree: RowTree;
+  readonly rebuild: RowRebuild;
+  readonly witness: Witness;
+}
+
+export type RegionState = 'joining' | 'serving';
+
+export interface RegionsStatus extends RegionIdentity {
+  readonly state: RegionState;
+  readonly epoch: number;
+  /** The addresses at which other regions reach this region's nodes. */
+  readonly contacts: readonly Contact[];
+  readonly links: readonly RegionLinkStatus[];
+}
+
+export interface RegionLinkStatus {
+  readonly name: string;
+  readonly clusterId: string;
+  readonly reachable: boolean;
+  /** Why the region is unreachable, or null. */
+  readonly problem: string | null;
+  /** Null until the region has responded. */
+  readonly state: RegionState | null;
+}
+
+export class RegionParts {
+  readonly links: RegionLinks;
+  readonly answers: RegionAnswers;
+  readonly changes: RegionChanges;
+
+  constructor(private readonly ports: RegionPartsPorts) {
+    const links = (this.links = new RegionLinks(ports));
+    this.answers = new RegionAnswers(links, ports.view);
+    this.changes = new RegionChanges({ ...ports, links, hasWatermark: () => false });
+  }
+
+  /** Returns an error if clients must not use the table yet (G9). */
+  clientRejection(table: string): TriptychError | null {
+    const { links } = this;
+    if (!links.isJoining || this.ports.tables.get(table)?.regionalRows !== undefined) return null;
+    const message = `region ${links.own.name} is joining, and serves clients only after it has copied the other regions`;
+    return new TriptychError('STORE_NOT_SYNCED', message, { node: this.ports.view.self });
+  }
+
+  status(): RegionsStatus {
+    const { own, view } = this.ports;
+    return {
+      ...own,
+      state: stateOf(this.links),
+      epoch: view.epoch,
+      contacts: view.contacts,
+      links: this.links.all.map((region) => ({
+        name: region.name,
+        clusterId: region.clusterId,
+        reachable: !region.isDown,
+        problem: region.problem,
+        state: region.ring && stateOf(region.ring),
+      })),
+    };
+  }
+
+  stop(): void {
+    this.links.stop();
+  }
+}
+
+const stateOf = ({ isJoining }: { readonly isJoining: boolean }): RegionState => (isJoining ? 'joining' : 'serving');

@@ -1,0 +1,37 @@
+/** The messages between the nodes of linked regions, and the port that carries them. */
+import type { Observable } from 'rxjs';
+import type { CallContext, NodeId } from '@app/contracts';
+import type { Contact } from '../core/membership/membership.js';
+
+/**
+ * `epoch` is the receiver's membership epoch, as far as the sender knows. If it is present, the request fails with
+ * STORE_EPOCH_OLD unless the receiver is in that epoch from the request's arrival until its reply.
+ */
+export type RegionRequest = RegionRequestBody & { readonly epoch?: number };
+/** `epoch` is the membership epoch of the responding node. */
+export type RegionReply = RegionReplyBody & { readonly epoch: number };
+
+export type RegionRequestBody =
+  /** A liveness probe. */
+  { readonly kind: 'ping' } | { readonly kind: 'ring' };
+
+export type RegionReplyBody =
+  | { readonly kind: 'pong' }
+  /** `membership` is encoded by membership-record.ts. `tables` maps each table that is in use to its schema hash. */
+  | {
+      readonly kind: 'ring';
+      readonly storeId: string;
+      readonly membership: Uint8Array;
+      readonly contacts: readonly Contact[];
+      readonly tables: Readonly<Record<string, string>>;
+    };
+
+/** A region is identified by its cluster id. */
+export interface RegionTransport {
+  /** Behaves like PeerTransport.call. */
+  call(region: string, node: NodeId, request: RegionRequest, context: CallContext): Observable<RegionReply>;
+  /** Returns whether the connection state suggests that the node is down. Only a hint for choosing nodes to query. */
+  isDown(region: string, node: NodeId): boolean;
+  /** Replaces the set of nodes that can be called in a region. An empty list closes all connections to the region. */
+  reach(region: string, contacts: readonly Contact[]): void;
+}
