@@ -5,6 +5,7 @@ import { adminState as storeState } from '../../apps/favorites-service/src/admin
 import { markRoutes } from '../../apps/favorites-service/src/admin/mark-route.js';
 import { memberRoutes } from '../../apps/favorites-service/src/admin/member-routes.js';
 import { possibleLossRoute } from '../../apps/favorites-service/src/admin/possible-loss-route.js';
+import { regionRoutes } from '../../apps/favorites-service/src/admin/region-routes.js';
 import { rowRoutes } from '../../apps/favorites-service/src/admin/row-route.js';
 import { restoreRoutes } from '../../apps/favorites-service/src/backup/restore-routes.js';
 import { scheduleRoutes } from '../../apps/favorites-service/src/backup/schedule-routes.js';
@@ -21,6 +22,7 @@ const GATEWAY = [gatewayState, servicesState, settingsRoutes, catalogRoutes, key
 const STORE = [
   storeState,
   memberRoutes,
+  regionRoutes,
   rowRoutes,
   possibleLossRoute,
   markRoutes,

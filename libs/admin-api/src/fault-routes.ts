@@ -91,8 +91,8 @@ const INJECTION = `Injects a fault and returns \`{"id": "1"}\`. The body has one
     {"disk": "full"}                                                        a full disk (store nodes only)
     {"service": "rows", "fail": true, "requests": "all", "leaseMs": 8000}   a failing service (gateways only)
 
-\`peer\` is a process name, an array of names, or \`*\`. The first link fault that matches a peer applies. An optional
-\`patternPrefix\`, such as \`store.peer\`, limits a link fault other than \`refuse\` to matching calls. With the optional \`leaseMs\`
+\`peer\` is a process name, the cluster id of a linked region, an array of these, or \`*\`. The first link fault that matches a
+peer applies. An optional \`patternPrefix\`, such as \`store.peer\`, limits a link fault other than \`refuse\` to matching calls. With the optional \`leaseMs\`
 (1 to ${LEASE_MAX_MS}), a fault ends unless its lease is renewed. Faults are kept in memory and end with the process.
 
 A service fault needs a lease, and \`delayMs\`, \`fail\` or both. \`share\` (default 1) is the fraction of calls that it hits. \`requests\`

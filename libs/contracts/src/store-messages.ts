@@ -334,3 +334,6 @@ export const PATTERNS = {
  * its other requests are rejected, so it cannot modify a list.
  */
 export const BACKUP_ROLE = 'backup';
+
+/** The role of a store node of another region. Its name is its own cluster id, and it may send only region messages. */
+export const REGION_ROLE = 'region';

@@ -104,6 +104,8 @@ export const storeSchema = z
     ...zonedVariables,
     TRIPTYCH_PORT_WIRE: port,
     TRIPTYCH_DATA_DIR: file,
+    TRIPTYCH_STORE_ID: name.optional(),
+    TRIPTYCH_REGION_DELAY_MS: wholeNumber(0, 500).default(0),
     TRIPTYCH_SURVIVE: oneOf('zone', 'node', 'nothing').default('nothing'),
     TRIPTYCH_DURABILITY: oneOf('commit', 'periodic').default('commit'),
     TRIPTYCH_PERIODIC_SYNC_MS: wholeNumber(1, 10_000).default(10_000),
@@ -122,6 +124,8 @@ export const storeSchema = z
     survive: read.TRIPTYCH_SURVIVE,
     durability: read.TRIPTYCH_DURABILITY,
     periodicSyncMs: read.TRIPTYCH_PERIODIC_SYNC_MS,
+    ...(read.TRIPTYCH_STORE_ID !== undefined && { storeId: read.TRIPTYCH_STORE_ID }),
+    ...(read.TRIPTYCH_REGION_DELAY_MS > 0 && { regionDelayMs: read.TRIPTYCH_REGION_DELAY_MS }),
     ...(read.TRIPTYCH_AWAIT_RESTORE === 'on' && { awaitsRestore: true }),
   }));
 export type StoreConfiguration = Readonly<z.infer<typeof storeSchema>>;

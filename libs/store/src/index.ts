@@ -49,6 +49,8 @@ export { placeMark } from './node/backup/place-mark.js';
 export { backgroundCall } from './node/ask-peer.js';
 export { ClusterView, imbalancesOf, ringOf } from './node/membership/cluster-view.js';
 export type { ChangeAnswer } from './node/membership/member-changes.js';
+export type { RegionChange } from './core/regions/region-change.js';
+export type { RegionLinkStatus, RegionsStatus } from './node/regions/region-parts.js';
 export type { Survival } from './core/ring/check-layout.js';
 export { schemaHash, TABLES } from './node/default-tables.js';
 export { LIST_LIMIT_MAX } from './node/replication/coordinator.js';

@@ -37,6 +37,8 @@ export interface LinkPorts {
   readonly defer: (task: () => void) => void;
   readonly limits: WireLimits;
   readonly faults?: LinkFaults | undefined;
+  /** See WireClientOptions. */
+  readonly faultTarget?: string | undefined;
   readonly counts: CallCounts;
   readonly tracing?: Tracing | undefined;
   readonly deadlines: DeadlineQueue;
@@ -90,7 +92,7 @@ export class FrameLink implements ChannelEvents {
       this.#line = new FaultyLine(
         ports.faults,
         ports.clock,
-        () => this.peer,
+        () => ports.faultTarget ?? this.peer,
         (frame) => this.#append(frame),
         refused,
       );

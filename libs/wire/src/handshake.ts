@@ -33,6 +33,8 @@ export interface WireIdentity {
   readonly tables?: Readonly<Record<string, string>>;
   /** The backup and time from which a store node was restored. If both peers have a restore point, the two must be equal. */
   readonly restorePoint?: string | undefined;
+  /** The id from which a store node derives its row hashes. If both peers have one, the two must be equal. */
+  readonly storeId?: string | undefined;
 }
 
 export interface Greeting extends WireIdentity {
@@ -62,7 +64,8 @@ export type RefusalReason =
   | 'tls'
   | 'untrusted'
   | 'distrusted'
-  | 'restore-point';
+  | 'restore-point'
+  | 'store-id';
 
 const MAGIC = Buffer.from('TRIP', 'latin1');
 const RELEASE_MAX_CHARACTERS = 100;
@@ -71,21 +74,23 @@ const TABLES_MAX_BYTES = 3_000;
 const packr = new Packr({ useRecords: false });
 
 export function greetingOf(identity: WireIdentity, maxFrameBytes: number, maxVersion = WIRE_VERSION): Greeting {
-  const { clusterId, name, role, schemaHash, release, tables, restorePoint } = identity;
+  const { clusterId, name, role, schemaHash, release, tables, restorePoint, storeId } = identity;
   return {
     ...{ clusterId, name, role, schemaHash, minVersion: OLDEST_WIRE_VERSION, maxVersion, maxFrameBytes },
     ...(release !== undefined && { release: release.slice(0, RELEASE_MAX_CHARACTERS) }),
     ...(tables !== undefined && Buffer.byteLength(JSON.stringify(tables)) <= TABLES_MAX_BYTES && { tables }),
     ...(restorePoint !== undefined && { restorePoint }),
+    ...(storeId !== undefined && { storeId }),
   };
 }
 
 export function encodeGreeting({ minVersion, maxVersion, ...rest }: Greeting): Buffer {
-  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint } = rest;
+  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId } = rest;
   const optional = {
     ...(release !== undefined && { release }),
     ...(tables && { tables }),
     ...(restorePoint !== undefined && { restorePoint }),
+    ...(storeId !== undefined && { storeId }),
   };
   const map = packr.pack({ clusterId, name, role, schemaHash, maxFrameBytes, ...optional });
   const versions = Buffer.from([minVersion >>> 8, minVersion, maxVersion >>> 8, maxVersion]);
@@ -103,8 +108,8 @@ export function decodeGreeting(body: Buffer): Greeting {
   } catch (error) {
     throw stranger(error);
   }
-  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint } = map ?? {};
-  const texts = [clusterId, name, role, schemaHash, release ?? '', restorePoint ?? ''];
+  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId } = map ?? {};
+  const texts = [clusterId, name, role, schemaHash, release ?? '', restorePoint ?? '', storeId ?? ''];
   const isComplete = texts.every(isText) && typeof maxFrameBytes === 'number' && isTextByName(tables ?? {});
   if (!isComplete) throw stranger();
   const versions = { minVersion: body.readUInt16BE(4), maxVersion: body.readUInt16BE(6) };
@@ -112,6 +117,7 @@ export function decodeGreeting(body: Buffer): Greeting {
     ...(release != null && { release }),
     ...(tables != null && { tables }),
     ...(restorePoint != null && { restorePoint }),
+    ...(storeId != null && { storeId }),
   };
   return { ...versions, clusterId, name, role, schemaHash, maxFrameBytes, ...optional } as Greeting;
 }
@@ -131,6 +137,8 @@ export function refusalOf(ours: Greeting, theirs: Greeting): TriptychError | und
   if (ours.restorePoint !== undefined && theirs.restorePoint !== undefined && ours.restorePoint !== theirs.restorePoint) {
     return refusal('restore-point', ours.restorePoint, theirs.restorePoint);
   }
+  if (ours.storeId !== undefined && theirs.storeId !== undefined && ours.storeId !== theirs.storeId)
+    return refusal('store-id', ours.storeId, theirs.storeId);
   if (ours.tables !== undefined && theirs.tables !== undefined) return tableRefusal(ours.tables, theirs.tables);
   if (theirs.schemaHash !== ours.schemaHash) return refusal('schema', ours.schemaHash, theirs.schemaHash);
   return undefined;
@@ -165,6 +173,7 @@ const REFUSALS: Record<RefusalReason, string> = {
   tls: 'Connections without TLS are not allowed.',
   'restore-point':
     'The peer was restored from a different restore point. Restore every node from the same backup with the same --at.',
+  'store-id': 'The peer has a different store id. Set the same TRIPTYCH_STORE_ID on every store node.',
   untrusted: 'The client certificate is missing, expired, or signed by an unknown authority.',
   distrusted: 'The connection used a certificate from an authority that is no longer trusted.',
 };

@@ -1,6 +1,7 @@
 export type { ByteChannel, ChannelEvents, PeerCertificate, WireAddress, WireListener, WireNetwork } from './byte-channel.js';
 export { type CallSink, wasNotSent } from './client-session.js';
 export { CreditWindow, drawnBy, type Demand } from './credit.js';
+export { delayedNetwork } from './delayed-network.js';
 export type { DirectClient } from './direct-client.js';
 export { DEFAULT_MAX_FRAME_BYTES, WIRE_VERSION } from './frame.js';
 export type { Peer, WireIdentity } from './handshake.js';

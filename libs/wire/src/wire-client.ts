@@ -26,6 +26,8 @@ export interface WireClientOptions {
   readonly random: Random;
   readonly limits?: Partial<WireLimits>;
   readonly faults?: LinkFaults;
+  /** The name by which fault rules refer to the peer. Defaults to the peer's name. */
+  readonly faultTarget?: string;
   /** Called when the connection opens, when it is lost or an attempt fails, and when the client is closed. */
   readonly onConnection?: (event: ConnectionEvent) => void;
 }
@@ -71,6 +73,7 @@ export class WireClient implements ClientSessionOwner {
       defer: (task) => options.network.defer(task),
       limits,
       faults: options.faults,
+      faultTarget: options.faultTarget,
       counts: zeroCounts(),
       deadlines: new DeadlineQueue(options.clock),
     };
@@ -234,7 +237,8 @@ export class WireClient implements ClientSessionOwner {
 
   #connect(): void {
     this.#cancelReconnect = null;
-    if (this.options.faults?.refuses(this.#name) === true) return this.#lost(this.unreachable('Refused by an injected fault.'));
+    if (this.options.faults?.refuses(this.options.faultTarget ?? this.#name) === true)
+      return this.#lost(this.unreachable('Refused by an injected fault.'));
     this.#session = this.#open();
     // Notify last, because a subscriber may synchronously make a call or close the client.
     this.#enter({ kind: 'connecting' });

@@ -15,6 +15,7 @@ import { adminState } from './admin-state.js';
 import { markRoutes } from './mark-route.js';
 import { memberRoutes } from './member-routes.js';
 import { possibleLossRoute } from './possible-loss-route.js';
+import { regionRoutes } from './region-routes.js';
 import { rowRoutes } from './row-route.js';
 import { reloadKeys } from './store-keys.js';
 
@@ -49,6 +50,7 @@ export class AdminPort implements OnApplicationShutdown {
       adminState(configuration, release, running, this.network.tls, this.health),
       ...rowRoutes(running.node),
       ...memberRoutes(running.node, configuration.region),
+      ...regionRoutes(running.node, configuration.tls?.mode === 'required'),
       possibleLossRoute(running.node),
       ...markRoutes(running),
       keysRoute(() => reloadKeys(agent, configuration.secretFile, this.network.tls)),

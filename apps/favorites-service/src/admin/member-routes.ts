@@ -5,11 +5,11 @@ import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';
 import { imbalancesOf, type ChangeAnswer, type MemberChange, type StoreNode } from '@app/store';
 
 /** How long to wait for a majority of the members to accept a change. */
-const AGREEMENT_TIMEOUT_MS = 10_000;
+export const AGREEMENT_TIMEOUT_MS = 10_000;
 
-const name = z.string().regex(ID_PATTERN, { error: '1 to 128 characters of A-Z a-z 0-9 . _ ~ -' });
+export const name = z.string().regex(ID_PATTERN, { error: '1 to 128 characters of A-Z a-z 0-9 . _ ~ -' });
 const Node = name.transform(nodeId);
-const Member = z.strictObject({
+export const Member = z.strictObject({
   node: Node,
   zone: name.transform(zoneId),
   region: name,
@@ -86,7 +86,7 @@ function state(node: StoreNode) {
 }
 
 /** @throws TriptychError MEMBERSHIP_REFUSED */
-function epochOf(ask: (settle: (answer: ChangeAnswer) => void) => void): Promise<{ epoch: number }> {
+export function epochOf(ask: (settle: (answer: ChangeAnswer) => void) => void): Promise<{ epoch: number }> {
   return new Promise((resolve, reject) => {
     ask((answer) => {
       if (answer.ok) resolve({ epoch: answer.membership.epoch });

@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { InvariantViolation } from '@app/contracts';
 import { ConnectionLog } from '@app/logging';
@@ -12,6 +13,7 @@ export class NodeNetwork {
   /** Null if TLS is off. */
   readonly tls: TlsNetwork | null;
   readonly connections: ConnectionLog;
+  readonly #regions = new Map<string, TlsNetwork>();
 
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
@@ -19,8 +21,19 @@ export class NodeNetwork {
   ) {
     const { tls } = options.configuration;
     this.tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });
-    agent?.tlsChanges$.subscribe(() => this.tls?.reload());
+    agent?.tlsChanges$.subscribe(() => [this.tls, ...this.#regions.values()].forEach((network) => network?.reload()));
     this.connections = new ConnectionLog(options.log, systemClock);
+  }
+
+  /**
+   * Returns the network for connections to a linked cluster, with the certificate that this cluster has issued. TLS must be on.
+   * @throws Error if the certificates cannot be read
+   */
+  tlsTo(clusterId: string): TlsNetwork {
+    const { mode, directory } = this.options.configuration.tls!;
+    const network = tlsNetwork({ mode, directory: path.join(directory, 'regions', clusterId), clock: systemClock });
+    this.#regions.set(clusterId, network);
+    return network;
   }
 
   report(report: WireReport): void {

@@ -40,6 +40,7 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
       clock,
       release: release ?? undefined,
       network: tls ?? undefined,
+      ...(tls && { regionNetworkOf: (clusterId) => this.network.tlsTo(clusterId) }),
       tracing: tracing ?? undefined,
       faults: this.faults.injectable?.links,
       onConnection: connections.outgoing,
@@ -61,10 +62,10 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
 
   #openStorage(clock: Clock): StartNodeOptions['opened'] {
     const { configuration, log } = this.options;
-    const { nodeId, clusterId, dataDirectory, durability, periodicSyncMs } = configuration;
+    const { nodeId, clusterId, storeId, dataDirectory, durability, periodicSyncMs } = configuration;
     const settings = { periodicSyncMs, cutsTail: durability === 'periodic' };
     const { wrapDisk } = this.faults;
-    const opened = openOrSetAside({ directory: dataDirectory, clusterId, nodeId, clock, settings, wrapDisk });
+    const opened = openOrSetAside({ directory: dataDirectory, clusterId, storeId, nodeId, clock, settings, wrapDisk });
     if (opened.setAside !== null)
       log.error(
         opened.setAside,

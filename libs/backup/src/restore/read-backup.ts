@@ -39,10 +39,10 @@ export async function withBackup<T>(
 
 /**
  * Like `withBackup`, for a backup that is already open.
- * @param opened its `clusterId` identifies the target cluster, if all rows are restored into one
+ * @param opened its `storeId` identifies the target store, if all rows are restored into one
  */
 export async function withRows<T>(
-  opened: OpenedBackup & { readonly clusterId?: string },
+  opened: OpenedBackup & { readonly storeId?: string },
   output: Output,
   use: (rows: RestoredRows, read: ReadBackup) => Promise<T> | T,
 ): Promise<T> {
@@ -52,7 +52,7 @@ export async function withRows<T>(
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   const read = async (): Promise<T> => {
     const open = (options: MergeOptions) =>
-      RestoredRows.open({ ...options, chains: opened.chainsIn(scratch), directory, clusterId: opened.clusterId ?? '' });
+      RestoredRows.open({ ...options, chains: opened.chainsIn(scratch), directory, storeId: opened.storeId ?? '' });
     const rows = await merge(opened, directory, { ...output, print: () => {} }, open);
     try {
       const applied = await BackupErasures.apply(rows, opened, path.join(directory, 'erasures'), output.warn);

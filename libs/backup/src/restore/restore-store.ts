@@ -13,7 +13,7 @@ import { restoreInto } from './read-backup.js';
 
 export type RestoredStore = Pick<
   StoreConfiguration,
-  'nodeId' | 'clusterId' | 'members' | 'replicationFactor' | 'dataDirectory' | 'secretFile'
+  'nodeId' | 'clusterId' | 'storeId' | 'members' | 'replicationFactor' | 'dataDirectory' | 'secretFile'
 >;
 
 /** @throws CommandError if the backup cannot be used, the node is not an initial member, or its data directory is not empty */
@@ -47,6 +47,7 @@ export async function restoreStore(source: BackupSource, store: RestoredStore, o
       member,
       members,
       clusterId,
+      storeId: store.storeId,
       replicationFactor,
       chainsIn,
       restorePoint,

@@ -22,14 +22,16 @@ const POLL_MS = 200;
 
 export class TargetCluster {
   readonly #nodes = new Map<string, RestoreTarget>();
+  #storeId: string | undefined;
 
   constructor(
     private readonly options: TargetOptions,
     private readonly output: Output,
   ) {}
 
-  get clusterId(): string {
-    return this.options.identity.clusterId;
+  /** The id from which the nodes derive their row hashes. It is known once any other method has completed. */
+  get storeId(): string {
+    return this.#storeId ?? this.options.identity.clusterId;
   }
 
   /** Waits until all store nodes can take rows, and returns their names. */
@@ -64,7 +66,7 @@ export class TargetCluster {
     for (const table of tables) total += await countRows(rows, table);
     const standings = await this.#untilReady(tables, false);
     const { ring: current, epochMark } = standings[0]!;
-    const takesRecords = standings.every((one) => one.takesRecords) ? this.clusterId : null;
+    const takesRecords = standings.every((one) => one.takesRecords) ? this.storeId : null;
     const ring = ringOf(current.members, current.replicationFactor);
     const progress = this.output.progress({ label: 'restoring', unit: 'lists', total });
     let done = 0;
@@ -132,6 +134,7 @@ export class TargetCluster {
     const reason = outcomes.find((outcome) => typeof outcome === 'string');
     if (reason !== undefined) return reason;
     const standings = outcomes as RestoreStanding[];
+    this.#storeId = standings[0]!.storeId;
     const isAgreed = standings.every((one) => one.ring.epoch === ring.epoch && one.epochMark === standings[0]!.epochMark);
     return isAgreed ? standings : 'the store nodes do not agree on the membership yet';
   }

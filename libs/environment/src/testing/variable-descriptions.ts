@@ -24,7 +24,9 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
   'Identity and membership': {
     TRIPTYCH_CLUSTER_ID: 'The name of the cluster, identical on all processes. Connections from other clusters are rejected.',
     TRIPTYCH_NODE_ID: 'The name of this process, unique in the cluster.',
-    TRIPTYCH_REGION: 'The region of this process.',
+    TRIPTYCH_REGION: 'The name of the [region](../operate/regions.md) of this process.',
+    TRIPTYCH_STORE_ID:
+      'The store that a new [region](../operate/regions.md) joins: the cluster id of its first region. It is identical on all store nodes, and fixed when a data directory is created. If unset, `TRIPTYCH_CLUSTER_ID` is used. With any other value, the cluster serves no lists until it has been linked.',
     TRIPTYCH_ZONE: 'The availability zone of this process.',
     TRIPTYCH_MEMBERS:
       'The initial members, identical on all processes: `[{"node": "a1", "zone": "zone-a", "region": "eu", "host": "10.0.1.5", "port": 3004, "weight": 1}, ...]`. A gateway that uses Cassandra does not need this variable.',
@@ -50,6 +52,7 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_HOST_METRICS: 'The address of the metrics port. If unset, `TRIPTYCH_HOST` is used.',
     TRIPTYCH_CORS:
       'The web origins that may call the API. `*.` matches subdomains, `:*` matches any port, and `null` allows pages from local files, as many TV apps are.',
+    TRIPTYCH_REGION_DELAY_MS: 'An artificial one-way delay on the connections that this node opens to other regions, for tests.',
     TRIPTYCH_GATEWAYS: 'The gateways to which requests are forwarded.',
     TRIPTYCH_KEEP_ALIVE_MS:
       "The timeout for idle connections. It must exceed the load balancer's, or clients see occasional 502 errors. The default suits AWS and nginx (60 s). Use `250000` for Azure (4 min) and `620000` for Google Cloud (10 min).",

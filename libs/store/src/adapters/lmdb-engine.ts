@@ -21,7 +21,7 @@ export interface LmdbEngineOptions extends DirectoryOwner {
 
 /**
  * Opens a data directory synchronously, and runs recovery if the last shutdown was unclean.
- * @throws TriptychError STORE_FAILED with `reason` in-use, other-cluster, other-node, other-format or not-a-data-directory
+ * @throws TriptychError STORE_FAILED with `reason` in-use, other-cluster, other-store, other-node, other-format or not-a-data-directory
  * @throws TriptychError STORE_RECORD_CORRUPT if acknowledged writes may be missing
  * @throws a system error if the directory is unusable
  */

@@ -14,7 +14,7 @@ import { restoreNodes, type RestoreOptions } from './restore-nodes.js';
 
 export interface RestoreDirectoryOptions extends Pick<
   RestoreOptions,
-  'clusterId' | 'replicationFactor' | 'tables' | 'restorePoint' | 'onMerged' | 'onDamaged' | 'edit'
+  'clusterId' | 'storeId' | 'replicationFactor' | 'tables' | 'restorePoint' | 'onMerged' | 'onDamaged' | 'edit'
 > {
   /** Must be empty, apart from the leftovers of an interrupted restore. Created if it does not exist. */
   readonly directory: string;

@@ -18,6 +18,8 @@ import { zstdCompressor } from './zstd-compressor.js';
 
 export interface RestoreOptions extends Omit<MergeOptions, 'only' | 'keeps'> {
   readonly clusterId: string;
+  /** The store that the new cluster joins as a region. Defaults to `clusterId`, which creates a new store. */
+  readonly storeId?: string | undefined;
   readonly replicationFactor: number;
   readonly tables: readonly TableSchema[];
   /** Identifies the backup and the point in time. Nodes with different restore points reject each other. */
@@ -42,6 +44,7 @@ export interface RestoreOptions extends Omit<MergeOptions, 'only' | 'keeps'> {
 export async function restoreNodes(options: RestoreOptions): Promise<void> {
   const {
     clusterId,
+    storeId = clusterId,
     replicationFactor,
     tables,
     restorePoint,
@@ -59,10 +62,16 @@ export async function restoreNodes(options: RestoreOptions): Promise<void> {
   const directories: NewDirectory[] = [];
   try {
     for (const { member, directory } of nodes) {
-      directories.push({ clusterId, nodeId: member.node, disk: new NodeDisk(directory), tables: new LmdbTables(directory) });
+      directories.push({
+        clusterId,
+        storeId,
+        nodeId: member.node,
+        disk: new NodeDisk(directory),
+        tables: new LmdbTables(directory),
+      });
       if (restorePoint !== undefined) writeRestorePoint(directory, restorePoint);
     }
-    const rows = await RestoredRows.open({ ...merge, clusterId, tables, directory: scratch, keeps });
+    const rows = await RestoredRows.open({ ...merge, storeId, tables, directory: scratch, keeps });
     try {
       await edit?.(rows);
       const wallMs = systemClock.wallMs();

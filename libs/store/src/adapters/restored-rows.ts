@@ -21,21 +21,21 @@ export interface RestoredRowsOptions extends Omit<MergeOptions, 'scratch'> {
   readonly tables: readonly TableSchema[];
   /** An empty or new working directory. The caller removes it afterwards. */
   readonly directory: string;
-  /** The cluster that receives the rows, if any. Stored records contain a hash that depends on its id. */
-  readonly clusterId?: string;
+  /** The store that receives the rows, if any. Stored records contain a hash that depends on its id. */
+  readonly storeId?: string;
 }
 
 export class RestoredRows {
   private constructor(
     private readonly table: OrderedTable,
     private readonly copy: WorkingCopy,
-    private readonly clusterId: string,
+    private readonly storeId: string,
   ) {}
 
   /** @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete, or a system error */
-  static async open({ tables, directory, clusterId = '', ...merge }: RestoredRowsOptions): Promise<RestoredRows> {
+  static async open({ tables, directory, storeId = '', ...merge }: RestoredRowsOptions): Promise<RestoredRows> {
     const table = openScratch(`${directory}/rows`);
-    const rows = new RestoredRows(table, new WorkingCopy(table, new RowHasher(digestKeyOf(clusterId)), tables), clusterId);
+    const rows = new RestoredRows(table, new WorkingCopy(table, new RowHasher(digestKeyOf(storeId)), tables), storeId);
     try {
       await mergeChains({ ...merge, scratch: `${directory}/scratch` }, rows.copy);
       return rows;
@@ -66,10 +66,10 @@ export class RestoredRows {
 
   /**
    * Yields a whole row with its causal context, in parts of about 1 MiB. Only the last part has the context (row model, C7).
-   * @param takesRecords the id of the receiving cluster, if its nodes accept stored records
+   * @param takesRecords the store id of the receiving cluster, if its nodes accept stored records
    */
   *partsOf(key: RowKey, takesRecords: string | null): Generator<RowPart> {
-    const record = takesRecords === this.clusterId ? this.copy.reader.get(keysOf(key).header()) : undefined;
+    const record = takesRecords === this.storeId ? this.copy.reader.get(keysOf(key).header()) : undefined;
     const inline = record && inlineOf(record);
     if (inline) return yield { table: key.table, row: key.row, record, hlc: highestHlc([...inline.all().values()].flat()) };
     for (let sent = NOTHING_KNOWN; ;) {
@@ -92,7 +92,7 @@ export class RestoredRows {
     return runToEnd(editRows(this.copy, edits, actorIdFrom(systemRandom.bytes(8))));
   }
 
-  /** Yields all records in the form in which the nodes of cluster `clusterId` store them. */
+  /** Yields all records in the form in which the nodes of store `storeId` keep them. */
   records(): Iterable<SealedRecord> {
     return this.copy.records();
   }

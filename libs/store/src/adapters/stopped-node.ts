@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { assert, type Item, type RowKey } from '@app/contracts';
@@ -6,7 +6,7 @@ import { systemClock } from '@app/time';
 import { digestKeyOf, RowHasher } from '../core/row/row-header.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { RowStore } from '../node/rows/row-store.js';
-import { type DirectoryOwner, IDENTITY_FILE } from '../node/storage/data-directory.js';
+import { type DirectoryOwner, IDENTITY_FILE, storeIdOf } from '../node/storage/data-directory.js';
 import type { OrderedTable, TableFiles } from '../ports/ordered-table.js';
 import { LOCK_FILE } from './directory-lock.js';
 import { openLmdbEngine } from './lmdb-engine.js';
@@ -25,8 +25,7 @@ export async function readStoppedNode<T>(
   schema: TableSchema,
   read: (rows: { items(key: RowKey): readonly Item[] }) => T,
 ): Promise<T> {
-  // Without its identity, the copy would be opened as a new and empty directory.
-  statSync(path.join(directory, IDENTITY_FILE));
+  const storeId = storeIdOf(JSON.parse(readFileSync(path.join(directory, IDENTITY_FILE), 'utf8')) as DirectoryOwner);
   const copy = mkdtempSync(path.join(tmpdir(), 'triptych-node-'));
   try {
     cpSync(directory, copy, { recursive: true, filter: (file) => ![LOCK_FILE, LIVE_FILE].includes(path.basename(file)) });
@@ -34,11 +33,11 @@ export async function readStoppedNode<T>(
       ...tables,
       create: () => restricted(tables.create(), schema.name),
     });
-    const { engine } = openLmdbEngine({ ...owner, directory: copy, clock: systemClock, wrapTables });
+    const { engine } = openLmdbEngine({ ...owner, storeId, directory: copy, clock: systemClock, wrapTables });
     try {
       const store = new RowStore(
         engine,
-        new RowHasher(digestKeyOf(owner.clusterId)),
+        new RowHasher(digestKeyOf(storeId)),
         () => schema.siblings,
         () => {},
       );

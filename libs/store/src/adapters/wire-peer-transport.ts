@@ -1,5 +1,5 @@
 /** Implements PeerTransport with one WireClient per peer. The clients connect as soon as the node starts. */
-import { Observable, type Subscriber } from 'rxjs';
+import { Observable } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
 import {
@@ -7,7 +7,6 @@ import {
   sumOfAccounts,
   WireClient,
   type CallAccount,
-  type CallSink,
   type ConnectionEvent,
   type LinkFaults,
   type WireIdentity,
@@ -15,6 +14,7 @@ import {
   type WireNetwork,
 } from '@app/wire';
 import { decodePeerReply, encodePeerRequest } from './peer-messages.js';
+import { ReplySink } from './reply-sink.js';
 import type { PeerReply, PeerRequest, PeerTransport } from '../ports/transport.js';
 
 export interface WirePeerTransportOptions {
@@ -75,7 +75,7 @@ export class WirePeerTransport implements PeerTransport {
   call(to: NodeId, request: PeerRequest, context: CallContext): Observable<PeerReply> {
     return new Observable((subscriber) => {
       const client = this.#clients.get(to)?.client;
-      const sink = new ReplySink(subscriber, this.options.clock);
+      const sink = new ReplySink(subscriber, this.options.clock, decodePeerReply);
       if (client === undefined)
         sink.error(new TriptychError('WIRE_UNREACHABLE', `${to} is not a peer of this node`, { peer: to }));
       const call = client?.begin(PATTERNS.peer, encodePeerRequest(request, client.version), context, sink);
@@ -95,38 +95,6 @@ export class WirePeerTransport implements PeerTransport {
   close(): void {
     this.#isClosed = true;
     for (const { client } of this.#clients.values()) client.close();
-  }
-}
-
-class ReplySink implements CallSink {
-  /**
-   * True during `begin`. A disconnected client fails synchronously, but PeerTransport guarantees that calls settle
-   * asynchronously. Errors are therefore deferred while this is true.
-   */
-  isStarting = true;
-
-  constructor(
-    private readonly subscriber: Subscriber<PeerReply>,
-    private readonly clock: Clock,
-  ) {}
-
-  next(payload: unknown): void {
-    let reply: PeerReply;
-    try {
-      reply = decodePeerReply(payload);
-    } catch (error) {
-      return this.error(error);
-    }
-    this.subscriber.next(reply);
-  }
-
-  error(error: unknown): void {
-    if (this.isStarting) this.subscriber.add(this.clock.after(0, () => this.subscriber.error(error)));
-    else this.subscriber.error(error);
-  }
-
-  complete(): void {
-    this.subscriber.complete();
   }
 }
 

@@ -112,9 +112,9 @@ export class StoreNode {
     this.#rejectionOf = rejectionOf;
   }
 
-  /** Returns an error while `rejectClients` rejects any table. The rows may then be incomplete, so they must not be backed up. */
+  /** Returns an error while clients of any table are rejected. The rows may then be incomplete, so they must not be backed up. */
   backupRejection(): TriptychError | null {
-    return (this.options.tables ?? TABLES).map(({ name }) => this.#rejectionOf?.(name)).find((error) => error) ?? null;
+    return (this.options.tables ?? TABLES).map(({ name }) => this.#tableRejection(name)).find((error) => error) ?? null;
   }
 
   /** Responds to a request of a restore into the running cluster (answer-restore.ts). */
@@ -217,8 +217,12 @@ export class StoreNode {
     this.#parts.stop();
   }
 
+  #tableRejection(table: string): TriptychError | null {
+    return this.#rejectionOf?.(table) ?? this.#parts.regions.clientRejection(table);
+  }
+
   #rejection(key: RowKey): Observable<never> | null {
-    const error = this.#rejectionOf?.(key.table) ?? this.#parts.regions.clientRejection(key.table);
+    const error = this.#tableRejection(key.table);
     return error && throwError(() => error);
   }
 

@@ -72,9 +72,10 @@ export interface StorageEngine {
   closeSegment(closed: (name: string) => void): void;
   /**
    * Synchronously and durably marks the directory, so that releases without feature support (features.ts) cannot open it.
+   * @param format a later format than that of features, which more releases reject (data-directory.ts)
    * @throws a system error if the write fails
    */
-  raiseFormat(): void;
+  raiseFormat(format?: number): void;
   /**
    * Registers the source of the stop note (stop-note.ts). During a clean stop, `note` is called once, after the last write has
    * settled. The callback may still read records. It returns null if no note should be stored.

@@ -1,4 +1,4 @@
-import { BACKUP_ROLE, PATTERNS, TriptychError } from '@app/contracts';
+import { BACKUP_ROLE, PATTERNS, REGION_ROLE, TriptychError } from '@app/contracts';
 import type { Peer } from '@app/wire';
 
 /**
@@ -7,7 +7,10 @@ import type { Peer } from '@app/wire';
  * @throws TriptychError ACCESS_DENIED
  */
 export function checkRole(pattern: string, { role }: Peer): void {
-  if (role === BACKUP_ROLE) {
+  if (role === REGION_ROLE) {
+    if (pattern !== PATTERNS.region) throw denied('Other regions may not send this message.', role);
+  } else if (pattern === PATTERNS.region) throw denied('Only other regions may send this message.', role);
+  else if (role === BACKUP_ROLE) {
     if (pattern !== PATTERNS.backup && pattern !== PATTERNS.ring)
       throw denied('Backup processes may not send this message.', role);
   } else if (pattern === PATTERNS.backup) throw denied('Only backup processes may send this message.', role);

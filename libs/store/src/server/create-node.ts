@@ -30,6 +30,7 @@ import { processIdentity } from '../adapters/process-identity.js';
 import { readRestorePoint } from '../adapters/restore-point-file.js';
 import { ServedBackups } from '../adapters/served-backups.js';
 import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
+import { WireRegionTransport } from '../adapters/wire-region-transport.js';
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { allMembers, initialMembership } from '../core/membership/membership.js';
 import { checkLayout, type Survival } from '../core/ring/check-layout.js';
@@ -77,6 +78,11 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
   readonly port?: number;
   /** The cluster's name. Nodes and clients with a different name are rejected. Defaults to 'store'. */
   readonly clusterId?: string;
+  /**
+   * The store to which the cluster belongs as one region. Defaults to `clusterId`, and is fixed when the data directory is created.
+   * A cluster with another cluster's store id rejects clients until it has joined that store (docs/operate/regions.md).
+   */
+  readonly storeId?: string;
   /** The build that this process runs, as reported to peers and clients. */
   readonly release?: string;
   /** Number of copies of each row, fixed at bootstrap. Defaults to 3, or to the number of members if that is lower. */
@@ -91,6 +97,10 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
   readonly clock?: Clock;
   /** Defaults to unencrypted TCP. Use `tlsNetwork` for TLS. */
   readonly network?: WireNetwork;
+  /** Returns the network for connections to a linked cluster. It may throw while certificates are missing. Defaults to `network`. */
+  readonly regionNetworkOf?: (clusterId: string) => WireNetwork;
+  /** An artificial one-way delay on the connections to other regions, in ms. Defaults to 0. */
+  readonly regionDelayMs?: number;
   readonly faults?: LinkFaults;
   /** Records the calls of traced requests. */
   readonly tracing?: Tracing;
@@ -143,6 +153,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     tables,
     directory,
     clusterId = 'store',
+    storeId = clusterId,
     clock = systemClock,
     network = tcpNetwork(),
     faults,
@@ -152,15 +163,17 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   const members = options.members?.map(ringMemberOf) ?? [self];
   const own = members.find(({ node }) => node === self.node);
   const { replicationFactor = Math.min(3, members.length), survive = 'nothing' } = options;
-  checkNames([clusterId, ...[self, ...members].flatMap(({ node, zone }) => [node, zone])], tables);
+  checkNames([clusterId, storeId, ...[self, ...members].flatMap(({ node, zone }) => [node, zone])], tables);
   checkMembers(members, replicationFactor, survive);
 
   const restorePoint = readRestorePoint(directory);
   const settings = { cutsTail: tables.some(({ durability }) => durability === 'periodic') };
-  const { engine, recovery } = options.opened ?? openLmdbEngine({ directory, clusterId, nodeId: self.node, clock, settings });
+  const { engine, recovery } =
+    options.opened ?? openLmdbEngine({ directory, clusterId, storeId, nodeId: self.node, clock, settings });
   const identity = {
     ...processIdentity({ clusterId, name: self.node, role: 'store', tables, release: options.release }),
     restorePoint,
+    storeId,
   };
   const shared = { identity, network, clock, random: systemRandom, ...(faults && { faults }) };
   const host = options.host ?? own?.host ?? self.host;
@@ -191,7 +204,13 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     clock,
     random: systemRandom,
     compressor: zstdCompressor,
-    digestKey: digestKeyOf(clusterId),
+    digestKey: digestKeyOf(storeId),
+    region: { name: self.region, storeId },
+    regionTransport: new WireRegionTransport({
+      ...{ clusterId, clock, random: systemRandom, faults, release: options.release, onConnection: options.onConnection },
+      networkOf: options.regionNetworkOf ?? (() => network),
+      delayMs: options.regionDelayMs ?? 0,
+    }),
     recovery,
     tables,
   };

@@ -18,6 +18,7 @@ import {
 } from '@app/contracts';
 import type { Peer, WireServer } from '@app/wire';
 import { decodePeerRequest, encodePeerReply } from '../adapters/peer-messages.js';
+import { decodeRegionRequest, encodeRegionReply } from '../adapters/region-messages.js';
 import type { ServedBackups } from '../adapters/served-backups.js';
 import { COMMIT, LIST, PREPARE } from '../core/codec/client-messages.js';
 import type { StoreNode } from '../node/store-node.js';
@@ -31,7 +32,7 @@ export function handleHotMessages(
   server: Pick<WireServer, 'handle'>,
   node: Pick<
     StoreNode,
-    'list' | 'get' | 'prepare' | 'prepareBatch' | 'prepareAll' | 'commit' | 'commitAll' | 'peer' | 'hasTable'
+    'list' | 'get' | 'prepare' | 'prepareBatch' | 'prepareAll' | 'commit' | 'commitAll' | 'peer' | 'region' | 'hasTable'
   >,
   counts: PeerMessageCounts,
 ): void {
@@ -66,6 +67,11 @@ export function handleHotMessages(
     return node.peer(request, context);
   };
   server.handle(PATTERNS.peer, answerPeer, encodePeerReply);
+  server.handle(
+    PATTERNS.region,
+    (payload, context, peer) => node.region(peer.name, decodeRegionRequest(payload), context),
+    encodeRegionReply,
+  );
 }
 
 /** Wraps a server, so that every handler registered through the wrapper first checks the caller's role. */

@@ -45,4 +45,6 @@ export interface RestoreStanding {
   readonly isIdle: boolean;
   /** Absent in releases that accept only a DifferencePart. */
   readonly takesRecords?: true;
+  /** The id from which the node derives the hash in a RecordPart. Absent in releases that always use the cluster id. */
+  readonly storeId?: string;
 }

@@ -101,7 +101,7 @@ export class RowHasher {
 }
 
 /** Derives the hash key from the cluster's name, so that identical rows in different clusters have different hashes. */
-export const digestKeyOf = (clusterId: string): Uint8Array => sipHash128(new Uint8Array(HASH_BYTES), Buffer.from(clusterId));
+export const digestKeyOf = (storeId: string): Uint8Array => sipHash128(new Uint8Array(HASH_BYTES), Buffer.from(storeId));
 
 export function xorInto(target: Uint8Array, hash: Uint8Array): void {
   for (let i = 0; i < HASH_BYTES; i++) target[i]! ^= hash[i]!;

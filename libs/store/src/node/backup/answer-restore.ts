@@ -19,7 +19,16 @@ import { StoredRow } from '../rows/stored-row.js';
 
 type Parts = Pick<
   NodeParts,
-  'answers' | 'hasTable' | 'members' | 'observe' | 'operations' | 'rows' | 'requestTable' | 'tablesWithRows' | 'witness'
+  | 'answers'
+  | 'hasTable'
+  | 'members'
+  | 'observe'
+  | 'operations'
+  | 'regions'
+  | 'rows'
+  | 'requestTable'
+  | 'tablesWithRows'
+  | 'witness'
 >;
 
 /** Fails with REQUEST_INVALID, STORE_TABLE_UNKNOWN, STORE_EPOCH_OLD, STORE_NOT_SYNCED or a write error. */
@@ -69,6 +78,7 @@ function inspect(node: Parts, ring: RingReply, activate: readonly string[]): Res
     tablesWithRows: node.tablesWithRows(),
     isIdle: node.operations.isIdle,
     takesRecords: true,
+    storeId: node.regions.links.own.storeId,
   };
 }
 

@@ -1,6 +1,6 @@
 /**
  * Copies a single-record row to another cluster without re-encoding it. The record is the same in every cluster, except for the
- * hash of its versions, whose key is derived from the cluster's id (row-header.ts).
+ * hash of its versions, whose key is derived from the store id (row-header.ts).
  */
 import type { RowKey } from '@app/contracts';
 import { ByteReader } from '../../core/codec/byte-reader.js';

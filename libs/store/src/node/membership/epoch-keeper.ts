@@ -27,6 +27,7 @@ import { decodeMembership, encodeMembership, membershipHash } from '../../core/m
 import { nodeKey } from '../../core/row/row-keys.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { isPreferredFounding } from './preferred-founding.js';
+import { FORMAT_WITH_FEATURES, FORMAT_WITH_REGIONS } from '../storage/data-directory.js';
 
 export interface KnownEpoch {
   readonly membership: Membership;
@@ -202,7 +203,8 @@ export class EpochKeeper {
     try {
       // Raise the data directory's format before any feature is used, so that an older release cannot mistake the new records for
       // corruption.
-      if (to.features !== undefined) this.ports.engine.raiseFormat();
+      if (to.features !== undefined)
+        this.ports.engine.raiseFormat(to.regions === undefined ? FORMAT_WITH_FEATURES : FORMAT_WITH_REGIONS);
     } catch (error) {
       return fail(error as Error);
     }

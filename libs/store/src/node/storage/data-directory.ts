@@ -18,6 +18,8 @@ import type { Recovery } from '../../ports/storage-engine.js';
 export const DIRECTORY_FORMAT = 3;
 /** The format written once the cluster has activated a feature that older releases lack (features.ts). */
 export const FORMAT_WITH_FEATURES = 4;
+/** The format written once the cluster has a link to another region, or a store id other than its cluster id. */
+export const FORMAT_WITH_REGIONS = 5;
 const OLDEST_FORMAT = 1;
 /** A subdirectory that exists until a restore into the data directory is complete. */
 export const RESTORING = 'restoring';
@@ -25,6 +27,8 @@ export const IDENTITY_FILE = 'identity.json';
 
 export interface DirectoryOwner {
   readonly clusterId: string;
+  /** The id from which the hashes in the rows are derived. Defaults to `clusterId`. */
+  readonly storeId?: string | undefined;
   readonly nodeId: string;
 }
 
@@ -61,7 +65,7 @@ export function openDirectory(disk: Disk, owner: DirectoryOwner, isPeriodic: boo
   const found = readIdentity(disk);
   if (found !== null) checkOwner(found, owner);
   const wasPeriodic = found?.periodic ?? false;
-  const format = Math.max(DIRECTORY_FORMAT, found?.format ?? 0);
+  const format = Math.max(storeIdOf(owner) === owner.clusterId ? DIRECTORY_FORMAT : FORMAT_WITH_REGIONS, found?.format ?? 0);
   const table = { doubt: 'the previous start did not complete its recovery' };
   writeIdentity(disk, { format, ...owner, fingerprint, cleanStopLsn: null, periodic: wasPeriodic || isPeriodic, table });
   if (found === null) return { isNew: true, sameDirectory: true, cleanStopLsn: null, stopNote: null, wasPeriodic };
@@ -93,11 +97,10 @@ export function markCleanStop(disk: Disk, owner: DirectoryOwner, lsn: number, st
   });
 }
 
-/** Durably raises an open directory's format, so that releases without feature support reject it. */
-export function raiseFormat(disk: Disk): void {
+/** Durably raises an open directory's format, so that releases that lack the format reject it. */
+export function raiseFormat(disk: Disk, format: number): void {
   const identity = readIdentity(disk);
-  if (identity !== null && identity.format < FORMAT_WITH_FEATURES)
-    writeIdentity(disk, { ...identity, format: FORMAT_WITH_FEATURES });
+  if (identity !== null && identity.format < format) writeIdentity(disk, { ...identity, format });
 }
 
 function readIdentity(disk: Disk): Identity | null {
@@ -121,24 +124,32 @@ function readIdentity(disk: Disk): Identity | null {
 }
 
 function checkOwner(found: Identity, owner: DirectoryOwner): void {
-  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_FEATURES)) {
+  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_REGIONS)) {
     throw refused(
       'other-format',
-      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_FEATURES}`,
+      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_REGIONS}`,
     );
   }
   if (found.clusterId !== owner.clusterId) {
     throw refused('other-cluster', `it belongs to cluster ${found.clusterId}, not ${owner.clusterId}`);
   }
+  if (storeIdOf(found) !== storeIdOf(owner))
+    throw refused(
+      'other-store',
+      `it has the store id ${storeIdOf(found)}, not ${storeIdOf(owner)}, and a store id cannot be changed`,
+    );
   if (found.nodeId !== owner.nodeId) throw refused('other-node', `it belongs to node ${found.nodeId}, not ${owner.nodeId}`);
 }
 
+export const storeIdOf = ({ clusterId, storeId = clusterId }: DirectoryOwner): string => storeId;
+
 function writeIdentity(disk: Disk, identity: Identity): void {
   const { format, clusterId, nodeId, fingerprint, cleanStopLsn, stopNote, periodic, table } = identity;
+  const storeId = identity.storeId === clusterId ? undefined : identity.storeId;
   disk.replace(
     IDENTITY_FILE,
     Buffer.from(
-      `${JSON.stringify({ format, clusterId, nodeId, fingerprint, cleanStopLsn, stopNote, ...(periodic && { periodic }), table })}\n`,
+      `${JSON.stringify({ format, clusterId, storeId, nodeId, fingerprint, cleanStopLsn, stopNote, ...(periodic && { periodic }), table })}\n`,
     ),
   );
 }

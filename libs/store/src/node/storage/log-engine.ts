@@ -25,7 +25,7 @@ import {
 } from '../../ports/storage-engine.js';
 import { Checkpoints, listCheckpoints, removeOtherCheckpoints, type CheckpointPolicy } from './checkpoints.js';
 import { CommitLog, type Segment } from './commit-log.js';
-import { markCleanStop, openDirectory, raiseFormat, type DirectoryOwner } from './data-directory.js';
+import { FORMAT_WITH_FEATURES, markCleanStop, openDirectory, raiseFormat, type DirectoryOwner } from './data-directory.js';
 import { checkFiles } from './file-check.js';
 import { listSegments } from './log-recovery.js';
 import { consumeStopNote, writeStopNote } from './stop-note.js';
@@ -260,8 +260,8 @@ class LogEngine implements StorageEngine {
     });
   }
 
-  raiseFormat(): void {
-    raiseFormat(this.options.disk);
+  raiseFormat(format = FORMAT_WITH_FEATURES): void {
+    raiseFormat(this.options.disk, format);
   }
 
   onCleanStop(note: () => Uint8Array | null): void {
