@@ -2,7 +2,16 @@
 import type { AbortSignalLike } from './platform.js';
 
 /** See docs/use/consistency.md. */
-export type ConsistencyLevel = 'one' | 'two' | 'quorum' | 'all' | 'session' | 'linearizable';
+export type ConsistencyLevel =
+  | 'one'
+  | 'two'
+  | 'quorum'
+  | 'all'
+  | 'session'
+  | 'linearizable'
+  | 'local_one'
+  | 'local_quorum'
+  | 'each_quorum';
 
 /** Options that every call accepts. */
 export interface CallOptions {

@@ -14,8 +14,8 @@ import type { ClientStorage } from './platform.js';
 const TOKEN = /^[\w.~+/=-]{1,1024}$/;
 const LISTS = ['favorites', 'bookmarks', 'ratings'];
 /** Levels that may read fewer replicas than a quorum if the token allows it. */
-const WEAK = /^(one|two|session)\b/;
-const STRONG = /^(quorum|all|linearizable)\b/;
+const WEAK = /^(local_one|one|two|session)\b/;
+const STRONG = /^(each_quorum|quorum|all|linearizable)\b/;
 /** Maximum number of tracked writes with an unknown outcome. Interactive use never reaches it. */
 const UNSURE_MAX = 50;
 

@@ -9,8 +9,14 @@
 import type { NodeId, ZoneId } from './ids.js';
 
 /** See libs/store/src/core/quorum/consistency-level.ts for the guarantees of each level. */
-export const CONSISTENCY_LEVELS = ['ANY', 'ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL', 'LINEARIZABLE'] as const;
+export const CONSISTENCY_LEVELS = ['ANY', 'ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL', 'LINEARIZABLE', 'EACH_QUORUM'] as const;
 export type ConsistencyLevel = (typeof CONSISTENCY_LEVELS)[number];
+
+/** Cassandra's names for the same levels. Every level except EACH_QUORUM involves only the region that serves the request. */
+export const LEVEL_ALIASES: ReadonlyMap<string, ConsistencyLevel> = new Map([
+  ['LOCAL_ONE', 'ONE'],
+  ['LOCAL_QUORUM', 'QUORUM'],
+]);
 
 /** Where an item goes in the list. `before` and `after` name another item, which must be in the list. */
 export type Placement = 'first' | 'last' | { readonly before: string } | { readonly after: string };
@@ -186,6 +192,8 @@ export interface ListRequest extends RowRequest {
   readonly anchor?: { readonly position: string; readonly item: string };
   /** Guarantees that a ListStore's reply has `total`, even if that takes further reads. */
   readonly withTotal?: true;
+  /** With level ALL, also read all replicas of every linked region, and fail if any of them is unreachable. */
+  readonly everyRegion?: true;
 }
 
 export interface ListReply extends RowReply {

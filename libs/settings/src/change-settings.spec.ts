@@ -131,7 +131,7 @@ describe('a change', () => {
   it('that would do harm is refused as a whole, with what is allowed', async () => {
     expect(await refusalOf({})).toBe('expected 1 to 50 settings');
     expect(await refusalOf({ 'read-level': 'linearizable' })).toBe(
-      'read-level is "linearizable": expected one, two, session, quorum or all, optionally followed by a comma and a fallback level',
+      'read-level is "linearizable": expected one, two, session, quorum, all or each_quorum, optionally followed by a comma and a fallback level',
     );
     expect(await refusalOf({ 'write-level': 'any', 'user-limit': '0' })).toMatch(
       /^write-level is "any": expected one, .*; user-limit is "0": expected a whole number/,

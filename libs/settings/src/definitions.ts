@@ -80,9 +80,9 @@ const define = <T>(kind: ValueKind<T>, about: string, variable?: string): Defini
 });
 
 /** Excludes LINEARIZABLE, which can read only the first page, and ANY, which applies only to writes. */
-const readLevel = levels('ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL');
+const readLevel = levels('ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL', 'EACH_QUORUM');
 /** Excludes ANY, which needs a table that allows sloppy quorums, and SESSION, which writes like QUORUM. */
-const writeLevel = levels('ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE');
+const writeLevel = levels('ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE', 'EACH_QUORUM');
 
 export const DEFINITIONS = {
   'read-level': define(readLevel, 'The consistency level for reads that do not specify one.'),

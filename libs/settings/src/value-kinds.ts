@@ -1,5 +1,5 @@
 /** The type of a setting's value. Values are stored as text, so that both people and later releases can read them. */
-import type { ConsistencyLevel } from '@app/contracts';
+import { type ConsistencyLevel, LEVEL_ALIASES } from '@app/contracts';
 
 export interface ValueKind<T> {
   /** Completes the sentence "expected ...". */
@@ -97,7 +97,8 @@ export function levels(...allowed: readonly ConsistencyLevel[]): ValueKind<Level
     read(text) {
       const [level, fallback, ...more] = text
         .split(',')
-        .map((name) => allowed.find((each) => each === name.trim().toUpperCase()) ?? null);
+        .map((name) => name.trim().toUpperCase())
+        .map((name) => allowed.find((each) => each === (LEVEL_ALIASES.get(name) ?? name)) ?? null);
       if (!level || fallback === null || more.length > 0) return undefined;
       return fallback === undefined ? { level } : { level, fallback };
     },

@@ -169,7 +169,10 @@ export class ReplicaCalls {
     if (fallback === undefined) return ask(level, context);
     return defer(() => {
       const { clock, policy } = this.options;
-      const deadlineMs = Math.min(context.deadlineMs, clock.monotonicMs() + policy.fallbackAfterMs);
+      const nowMs = clock.monotonicMs();
+      // EACH_QUORUM takes several round trips between regions, so it gets half of the remaining time.
+      const patienceMs = level === 'EACH_QUORUM' ? (context.deadlineMs - nowMs) / 2 : policy.fallbackAfterMs;
+      const deadlineMs = Math.min(context.deadlineMs, nowMs + patienceMs);
       return ask(level, { ...context, deadlineMs }).pipe(
         catchError((error: unknown) => {
           if (!isUnavailable(error)) return throwError(() => error);
@@ -211,7 +214,9 @@ export class ReplicaCalls {
     { effect, answer, failure }: Pick<AttemptRun<T, R>, 'effect' | 'answer' | 'failure'>,
     first?: NodeId,
   ): Observable<R> {
-    const { pattern, dependency, policy, firstLooks } = phase;
+    const { pattern, dependency } = phase;
+    // A call that waits for other regions is slow on every coordinator, so it is hedged as late as `addAll`.
+    const { policy, firstLooks } = payload.level === 'EACH_QUORUM' ? this.phases.commitMany : phase;
     const { transport } = this.options;
     const run: AttemptRun<T, R> = {
       first: first !== undefined && this.ring.ring?.find(first) !== undefined ? first : undefined,

@@ -195,16 +195,21 @@ describe('the consistency of an answer', () => {
       expect([status, body.code, body.known]).toEqual([
         400,
         'LEVEL_UNKNOWN',
-        ['any', 'one', 'two', 'session', 'quorum', 'all', 'linearizable'],
+        ['any', 'one', 'two', 'session', 'quorum', 'all', 'linearizable', 'each_quorum', 'local_one', 'local_quorum'],
       ]);
     }
     const tooMany = await gateway.ask('PUT', film('a'), { headers: { consistency: 'all, quorum, one' } });
     expect([tooMany.status, tooMany.body.code]).toEqual([400, 'LEVEL_UNKNOWN']);
-    for (const level of ['local_one', 'Local_Quorum', 'each_quorum', 'quorum, local_one']) {
-      const { status, body } = await gateway.ask('PUT', film('a'), { headers: { consistency: level } });
-      expect([status, body.code, body.title]).toEqual([400, 'LEVEL_NEEDS_REGIONS', 'This level needs regions']);
-    }
     expect(await ids()).toEqual([]);
+  });
+
+  it.each([
+    ['local_one', 'one'],
+    ['Local_Quorum', 'quorum'],
+    ['each_quorum, local_quorum', 'each_quorum'],
+  ])('serves %s at %s', async (consistency, level) => {
+    const { headers } = await gateway.ask('PUT', film('a'), { headers: { consistency } });
+    expect(headers['consistency-achieved']?.split(';')[0]).toBe(level);
   });
 
   it('falls back to the second level if the first is unavailable, and reports it', async () => {

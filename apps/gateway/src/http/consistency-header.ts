@@ -24,7 +24,7 @@ export interface RequestedLevels {
 
 /**
  * Parses the header, ignoring case. An empty header is treated as absent.
- * @throws LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS
+ * @throws LEVEL_UNKNOWN
  */
 export function levelsOf(header: string | readonly string[] | undefined): RequestedLevels {
   if (!header) return {};

@@ -1,10 +1,11 @@
 /** OpenAPI descriptions of the request and response headers. */
 import type { ParameterObject } from '@nestjs/swagger';
-import { CONSISTENCY_LEVELS } from '@app/contracts';
+import { CONSISTENCY_LEVELS, LEVEL_ALIASES } from '@app/contracts';
 import { SESSION_TOKEN_MAX_LENGTH } from '@app/list-store';
 
 /** ANY is omitted, because no table of this API allows it. */
-const LEVEL_NAMES = CONSISTENCY_LEVELS.filter((level) => level !== 'ANY')
+const LEVEL_NAMES = [...CONSISTENCY_LEVELS, ...LEVEL_ALIASES.keys()]
+  .filter((level) => level !== 'ANY')
   .map((level) => level.toLowerCase())
   .join('|');
 
@@ -14,7 +15,9 @@ export const CONSISTENCY_HEADER: ParameterObject = {
   required: false,
   description:
     'The number of replicas that must respond, or `session` (at least what this session has seen, from one replica if possible), or ' +
-    '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. Without this header, ' +
+    '`linearizable`. `each_quorum` requires a quorum in every region. All other levels involve only the region that serves the ' +
+    'request, so `local_one` and `local_quorum` are aliases of `one` and `quorum`. ' +
+    'A second level after a comma is the fallback if the first one is unavailable. Without this header, ' +
     'the configured default applies, usually `quorum`. `linearizable` is rejected if the request has a cursor, ' +
     'if sorting takes several reads, or if the store is Cassandra.',
   // The schema has no default, because generated clients would send it and override the level that the operators configured.

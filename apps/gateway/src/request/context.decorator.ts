@@ -5,7 +5,7 @@ import { contextOf } from './request-contexts.js';
 
 /**
  * Injects the `RequestContext` into a method of a gateway's controller. The response then carries the session token and any retry
- * tokens of the calls made with that context. Errors: LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS, SESSION_TOKEN_INVALID, and
+ * tokens of the calls made with that context. Errors: LEVEL_UNKNOWN, SESSION_TOKEN_INVALID, and
  * REQUEST_INVALID for a malformed `Deadline-Ms`.
  */
 export const Context: () => ParameterDecorator = createParamDecorator((_: unknown, execution: ExecutionContext): RequestContext =>

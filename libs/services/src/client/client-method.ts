@@ -177,7 +177,7 @@ export class ClientMethod {
     const { row, public: isPublic } = this.method;
     if (row === undefined) return false;
     const { level, fallback } = isPublic || request.level !== undefined ? request : scope.consistencyOf('read', row(request));
-    return [level, fallback].some((asked) => asked === 'ALL' || asked === 'LINEARIZABLE');
+    return [level, fallback].some((asked) => asked === 'ALL' || asked === 'LINEARIZABLE' || asked === 'EACH_QUORUM');
   }
 
   #priorityOf({ priority }: CallContext): CallContext['priority'] {

@@ -107,6 +107,7 @@ const list: Case<ListRequest, ListReply> = {
     anchor: fc.constant(undefined),
     withTotal: fc.constant(undefined),
     fromEnd: fc.constant(undefined),
+    everyRegion: fc.constant(undefined),
   }),
   reply: messageOf<ListReply>({
     ...rowReply,
@@ -216,4 +217,9 @@ it('an unknown level arrives under its name, so the coordinator can refuse it', 
 it('a page from the end is asked for and given only where both sides know it', () => {
   const request: ListRequest = { table: 'favorites', row: 'ann', limit: 1, fromEnd: true };
   expect([3, 4].map((version) => LIST.decodeRequest(LIST.encodeRequest(request, version)).fromEnd)).toEqual([undefined, true]);
+});
+
+it('sends `everyRegion` even before the protocol version is known', () => {
+  const request: ListRequest = { table: 'favorites', row: 'ann', limit: 1, everyRegion: true };
+  expect(LIST.decodeRequest(LIST.encodeRequest(request, null)).everyRegion).toBe(true);
 });

@@ -50,7 +50,8 @@ export const LATER_FIELDS = {
   commitReply: new OptionalFields<CommitReply>(),
   listRequest: new OptionalFields<ListRequest>()
     .add(1, 'fromEnd', writeTrue, readTrue)
-    .add(2, 'before', writePlace, (reader) => readPlace(reader)!),
+    .add(2, 'before', writePlace, (reader) => readPlace(reader)!)
+    .add(3, 'everyRegion', writeTrue, readTrue),
   listReply: new OptionalFields<ListReply>().add(1, 'fromEnd', writeTrue, readTrue).add(
     2,
     'total',
@@ -161,7 +162,8 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
       writer.string(attribute);
       writer.string(text);
     }
-    LATER_FIELDS.listRequest.write(writer, request, version);
+    // Dropping `everyRegion` would weaken the read unnoticed. If the peer turns out to be too old for it, the request fails.
+    LATER_FIELDS.listRequest.write(writer, request, version ?? (request.everyRegion ? Infinity : null));
     return writer.finish();
   },
   decodeRequest: (payload) =>
@@ -179,6 +181,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
         anchor: undefined,
         withTotal: undefined,
         fromEnd: undefined,
+        everyRegion: undefined,
       }),
     ),
   encodeReply: (reply, version = null) => {

@@ -2,15 +2,16 @@
  * The number of replicas that must respond at each consistency level. A read sees every acknowledged write if R + W > N. QUORUM
  * for both is the cheapest such combination that tolerates the loss of a replica.
  *
- * N is the replication factor, not the number of live replicas. Otherwise each side of a partition could form its own quorum. Two
- * levels go beyond Dynamo:
+ * N is the replication factor, not the number of live replicas. Otherwise each side of a partition could form its own quorum.
+ * Three levels go beyond Dynamo:
  *
  *     SESSION       reads from one replica if it has everything the session has seen, otherwise from a quorum; writes to a quorum
  *     LINEARIZABLE  reads a state that is identical on a quorum (quorum-read.ts); a write first reads its item from a quorum
+ *     EACH_QUORUM   requires a quorum in every linked region (G6); all other levels count only this region's replicas
  *
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.5.
  */
-import { assert, CONSISTENCY_LEVELS, TriptychError, type ConsistencyLevel } from '@app/contracts';
+import { assert, CONSISTENCY_LEVELS, LEVEL_ALIASES, TriptychError, type ConsistencyLevel } from '@app/contracts';
 import type { SeenRow } from '../causality/seen-row.js';
 
 type Count = (replicationFactor: number) => number;
@@ -27,6 +28,7 @@ const REQUIRED: Readonly<Record<ConsistencyLevel, Count>> = {
   QUORUM: majority,
   ALL: all,
   LINEARIZABLE: majority,
+  EACH_QUORUM: majority,
 };
 
 const FORGOTTEN: Readonly<Record<SeenRow['forgotten'], Count>> = { nothing: () => 0, 'on-quorum': majority, anywhere: all };
@@ -55,19 +57,11 @@ export function escalatedVotes(votes: number, replicationFactor: number): number
   return votes >= replicationFactor ? null : Math.max(votes + 1, majority(replicationFactor));
 }
 
-/** Levels that require regions, which are not implemented yet. */
-const REGIONAL_LEVELS = ['LOCAL_ONE', 'LOCAL_QUORUM', 'EACH_QUORUM'];
-
-/** Parses a level name, ignoring case. Throws LEVEL_UNKNOWN or LEVEL_NEEDS_REGIONS. */
+/** Parses a level's name or alias, ignoring case. Throws LEVEL_UNKNOWN. */
 export function parseLevel(name: string): ConsistencyLevel {
   const upper = name.toUpperCase();
-  const level = CONSISTENCY_LEVELS.find((each) => each === upper);
+  const level = CONSISTENCY_LEVELS.find((each) => each === upper) ?? LEVEL_ALIASES.get(upper);
   if (level !== undefined) return level;
-  const known = CONSISTENCY_LEVELS.map((each) => each.toLowerCase());
-  if (REGIONAL_LEVELS.includes(upper))
-    throw new TriptychError('LEVEL_NEEDS_REGIONS', 'this consistency level requires regions, which this cluster does not have', {
-      level: name,
-      known,
-    });
+  const known = [...CONSISTENCY_LEVELS, ...LEVEL_ALIASES.keys()].map((each) => each.toLowerCase());
   throw new TriptychError('LEVEL_UNKNOWN', 'unknown consistency level', { level: name.slice(0, 32), known });
 }

@@ -27,7 +27,7 @@ export interface TableSchema {
   readonly level?: Exclude<ConsistencyLevel, 'ANY'>;
   /**
    * Lets other nodes accept writes on behalf of unreachable replicas. The consistency level's guarantees then no longer hold.
-   * Ignored at SESSION, ALL and LINEARIZABLE.
+   * Ignored at SESSION, ALL, LINEARIZABLE and EACH_QUORUM.
    */
   readonly sloppy?: boolean;
   /**

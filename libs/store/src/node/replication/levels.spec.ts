@@ -485,11 +485,21 @@ describe('[L5] a level is chosen by the request, else by the table', () => {
     expect(codeOf(() => cluster.page('ann', { level: 'TWO' }))).toBe('STORE_QUORUM_UNAVAILABLE');
   });
 
-  it('is refused before any effect when it is unknown, needs regions or is not available', () => {
+  it.each([
+    ['LOCAL_ONE', 'ONE', 1],
+    ['LOCAL_QUORUM', 'QUORUM', 2],
+    ['EACH_QUORUM', 'EACH_QUORUM', 2],
+  ])('%s is served at %s in a cluster with one region', (name, achieved, replicaCount) => {
     const cluster = testCluster();
-    for (const level of ['LOCAL_ONE', 'LOCAL_QUORUM', 'EACH_QUORUM']) {
-      expect(codeOf(() => cluster.add('ann', 'x', { level: level as ConsistencyLevel }))).toBe('LEVEL_NEEDS_REGIONS');
-    }
+    const level = name as ConsistencyLevel;
+    cluster.add('ann', 'x', { level });
+    cluster.advance(100);
+    const page = cluster.page('ann', { level });
+    expect([page.items.length, page.achieved.level, page.achieved.replicas.length]).toEqual([1, achieved, replicaCount]);
+  });
+
+  it('is refused before any effect when it is unknown or is not available', () => {
+    const cluster = testCluster();
     expect(codeOf(() => cluster.add('ann', 'x', { level: 'MOST' as ConsistencyLevel }))).toBe('LEVEL_UNKNOWN');
     expect(codeOf(() => cluster.add('ann', 'x', { level: 'ANY' }))).toBe('LEVEL_NOT_ALLOWED');
     expect(codeOf(() => cluster.page('ann', { level: 'ANY' }))).toBe('LEVEL_NOT_ALLOWED');

@@ -1,6 +1,6 @@
 /**
- * Validates a client request before it has any effect. The checks throw REQUEST_INVALID, LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS,
- * LEVEL_NOT_ALLOWED or STORE_VALUE_TOO_LARGE.
+ * Validates a client request before it has any effect. The checks throw REQUEST_INVALID, LEVEL_UNKNOWN, LEVEL_NOT_ALLOWED or
+ * STORE_VALUE_TOO_LARGE.
  */
 import {
   BATCH_ITEMS_MAX,

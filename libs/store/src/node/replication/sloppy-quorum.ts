@@ -11,7 +11,7 @@ import type { CallContext, ConsistencyLevel, NodeId, RowKey } from '@app/contrac
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { AskPeer } from '../ask-peer.js';
 
-const STRICT: ReadonlySet<ConsistencyLevel> = new Set<ConsistencyLevel>(['SESSION', 'ALL', 'LINEARIZABLE']);
+const STRICT: ReadonlySet<ConsistencyLevel> = new Set<ConsistencyLevel>(['SESSION', 'ALL', 'LINEARIZABLE', 'EACH_QUORUM']);
 
 export const mayBeSloppy = (schema: TableSchema, level: ConsistencyLevel): boolean =>
   schema.sloppy === true && !STRICT.has(level);
