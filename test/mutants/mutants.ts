@@ -4,6 +4,7 @@ import { COORDINATION_MUTANTS } from './coordination-mutants.js';
 import { ERASURE_MUTANTS } from './erasure-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';
 import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
+import { LINK_MUTANTS } from './link-mutants.js';
 import type { Mutant } from './mutant.js';
 import { PEER_MUTANTS } from './peer-mutants.js';
 import { REPAIR_MUTANTS } from './repair-mutants.js';
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LEVEL_MUTANTS,
   ...PEER_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
+  ...LINK_MUTANTS,
   ...SYNC_MUTANTS,
   ...STREAM_MUTANTS,
   ...SCRUB_MUTANTS,

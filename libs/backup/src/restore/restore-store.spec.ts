@@ -62,6 +62,24 @@ describe.concurrent('a production deployment', () => {
     await has(restored, 'c1', 'alien', 'brazil', 'dune');
   });
 
+  it('is restored as a joining region of the same store, or as a new store', async ({ old, restored, onTestFinished }) => {
+    const region = await WireCluster.create({ clusterId: 'new', storeId: CLUSTER_ID });
+    onTestFinished(() => region.end());
+    await old.backUp();
+    await restoreFrom(old, region)('a1', { storeId: CLUSTER_ID });
+    await restoreFrom(old, restored)('a1');
+    const outcomes = [];
+    for (const cluster of [region, restored]) {
+      await cluster.startNode('a1');
+      const { state, links } = cluster.nodes.get('a1')!.node.regions.status();
+      outcomes.push({ state, links, hasSameDigest: cluster.digestOn('a1') === old.digestOn('a1') });
+    }
+    expect(outcomes).toEqual([
+      { state: 'joining', links: [], hasSameDigest: true },
+      { state: 'serving', links: [], hasSameDigest: false },
+    ]);
+  });
+
   it('is restored, and starts, beside the files that systems leave', async ({ old, restored }) => {
     const restore = restoreFrom(old, restored);
     await old.backUp();

@@ -4,7 +4,7 @@ import { BACKUP_ROLE, TriptychError } from '@app/contracts';
 import { processIdentity } from '@app/store';
 import type { RestoredRows } from '@app/store/adapters';
 import { tcpNetwork } from '@app/wire';
-import { WireCluster } from '../testing/wire-cluster.js';
+import { CLUSTER_ID, WireCluster } from '../testing/wire-cluster.js';
 import { openBackup } from './choose-restore-point.js';
 import { withRows as readRows } from './read-backup.js';
 import { TargetCluster } from './target-cluster.js';
@@ -25,7 +25,7 @@ async function clusters({ onTestFinished }: TestContext, zones: readonly string[
   const withRows = async <T>(use: (rows: RestoredRows) => Promise<T>): Promise<T> => {
     await old.backUp();
     const opened = await openBackup({ backup: old.in('backup'), atMs: null }, old.output.warn);
-    return readRows({ ...opened, clusterId: 'fresh' }, old.output, use);
+    return readRows({ ...opened, storeId: 'fresh' }, old.output, use);
   };
   return { old, fresh, target, withRows };
 }
@@ -52,6 +52,22 @@ describe.concurrent('a restore into a running cluster', () => {
     await firstValueFrom(node.commit({ ...ANN, delta: delta! }, context()));
     expect((await firstValueFrom(node.list({ ...ANN, limit: 10, level: 'ALL' }, context()))).items).toEqual([]);
     await expect(target().requireEmpty(false)).rejects.toThrow('the cluster is not empty: users have written to favorites');
+  });
+
+  test("hashes the rows of a new region with the id of its store, so that they equal the other region's", async (t) => {
+    const [old, region] = await Promise.all([
+      WireCluster.startOne(),
+      WireCluster.start({ clusterId: 'eu', storeId: CLUSTER_ID, zones: ['a'] }),
+    ]);
+    const identity = processIdentity({ clusterId: 'eu', name: 'operator', role: 'gateway' });
+    const target = new TargetCluster({ seeds: region.members, identity, network: tcpNetwork() }, region.output);
+    t.onTestFinished(async () => void (target.close(), await Promise.all([old.end(), region.end()])));
+    await old.add('alien');
+    await old.backUp();
+    const opened = await openBackup({ backup: old.in('backup'), atMs: null }, old.output.warn);
+    await target.members();
+    await readRows({ ...opened, storeId: target.storeId }, old.output, (rows) => target.fill(rows));
+    expect(region.digestOn('a1')).toBe(old.digestOn('a1'));
   });
 
   test('sends stored records, unless a node is too old for them, and gets the same rows either way', async (t) => {

@@ -23,6 +23,8 @@ export const CLUSTER_ID = 'far';
 
 export interface WireClusterOptions {
   readonly clusterId?: string;
+  /** Defaults to the cluster id. */
+  readonly storeId?: string;
   readonly zones?: readonly string[];
   readonly networkOf?: (node: string) => WireNetwork;
 }
@@ -56,7 +58,13 @@ export class WireCluster {
 
   /** Creates a cluster without starting its nodes. */
   static async create(given: WireClusterOptions = {}): Promise<WireCluster> {
-    const options = { clusterId: CLUSTER_ID, zones: ['a', 'b', 'c'], networkOf: () => tcpNetwork(), ...given };
+    const options = {
+      clusterId: CLUSTER_ID,
+      storeId: given.clusterId ?? CLUSTER_ID,
+      zones: ['a', 'b', 'c'],
+      networkOf: () => tcpNetwork(),
+      ...given,
+    };
     const port = await freePortBlock(HOST, options.zones.length);
     const members = options.zones.map((zone, index) => memberOf(`${zone}1`, zone, port + index));
     return new WireCluster(fs.mkdtempSync(path.join(tmpdir(), 'wire-cluster-')), members, options);
@@ -77,9 +85,17 @@ export class WireCluster {
 
   async startNode(node: string): Promise<void> {
     const { members } = this;
-    const { clusterId, networkOf } = this.options;
+    const { clusterId, storeId, networkOf } = this.options;
     const member = members.find((one) => one.node === node) ?? this.#joiner!;
-    const options = { ...member, members, clusterId, directory: this.in(node), tables: FILM_TABLES, network: networkOf(node) };
+    const options = {
+      ...member,
+      members,
+      clusterId,
+      storeId,
+      directory: this.in(node),
+      tables: FILM_TABLES,
+      network: networkOf(node),
+    };
     this.nodes.set(node, await startNode(options));
   }
 
@@ -103,6 +119,11 @@ export class WireCluster {
 
   readonly remove = (film: string): Promise<void> => this.write(film, { kind: 'remove' });
   readonly filmsOn = (node: string): Promise<string[]> => this.list('favorites', 'ann', node);
+
+  /** Returns the digest of ann's favorites on one node. */
+  digestOn(node: string): string {
+    return Buffer.from(this.nodes.get(node)!.node.rows.digest({ table: 'favorites', row: 'ann' })).toString('hex');
+  }
 
   /** Writes to ann's favorites by default. */
   async write(item: string, operation: Operation, row = { table: 'favorites', row: 'ann' }): Promise<void> {

@@ -9,6 +9,7 @@ import { PATTERNS, REGION_ROLE, TriptychError, type CallContext, type NodeId } f
 import type { Clock, Random } from '@app/time';
 import { delayedNetwork, WireClient, type ConnectionEvent, type LinkFaults, type WireLimits, type WireNetwork } from '@app/wire';
 import type { Contact } from '../core/membership/membership.js';
+import { isSameContact } from '../core/regions/region-change.js';
 import type { RegionReply, RegionRequest, RegionTransport } from '../ports/region-transport.js';
 import { processIdentity } from './process-identity.js';
 import { decodeRegionReply, encodeRegionRequest } from './region-messages.js';
@@ -56,7 +57,7 @@ export class WireRegionTransport implements RegionTransport {
     const link: Link = this.#links.get(region) ?? { contacts, network: null, failure: null, clients: new Map() };
     link.contacts = contacts;
     for (const [node, { client, contact }] of link.clients) {
-      if (contacts.some((other) => other.node === node && other.host === contact.host && other.port === contact.port)) continue;
+      if (contacts.some((other) => isSameContact(other, contact))) continue;
       link.clients.delete(node);
       client.close();
     }

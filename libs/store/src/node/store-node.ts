@@ -82,9 +82,9 @@ export class StoreNode {
   }
 
   list = (request: ListRequest, context: CallContext): Observable<ListReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.list(request, context, call));
+    this.#coordinate(request, (call) => this.#parts.coordinator.list(request, context, call), 'read');
   get = (request: GetRequest, context: CallContext): Observable<GetReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.get(request, context, call));
+    this.#coordinate(request, (call) => this.#parts.coordinator.get(request, context, call), 'read');
   prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> =>
     this.#coordinate(request, (call) => this.#parts.coordinator.prepare(request, context, call));
   prepareBatch = (request: PrepareBatchRequest, context: CallContext): Observable<PrepareBatchReply> =>
@@ -92,9 +92,9 @@ export class StoreNode {
   prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> =>
     this.#coordinate(request, (call) => this.#parts.coordinator.prepareAll(request, context, call));
   commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.commitAll(request, context, call), true);
+    this.#coordinate(request, (call) => this.#parts.coordinator.commitAll(request, context, call), 'commit');
   commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.commit(request, context, call), true);
+    this.#coordinate(request, (call) => this.#parts.coordinator.commit(request, context, call), 'commit');
 
   /**
    * Streams changes to this replica's copy of a row (row-watch.ts), and never completes. Fails with WATCH_LIMIT or
@@ -102,7 +102,7 @@ export class StoreNode {
    * STORE_QUORUM_UNAVAILABLE, STORE_DRAINING or a read error.
    */
   watch = (request: WatchRequest, _context: CallContext, demand: Demand = UNLIMITED_DEMAND): Observable<WatchEvent> =>
-    this.#rejection(request) ?? this.#whenKnown(() => this.#parts.watches.watch(request, demand));
+    this.#rejection(request, true) ?? this.#whenKnown(() => this.#parts.watches.watch(request, demand));
 
   /**
    * Rejects new client reads, writes and watches of each table for which `rejectionOf` returns an error. Peer and restore requests
@@ -114,7 +114,8 @@ export class StoreNode {
 
   /** Returns an error while clients of any table are rejected. The rows may then be incomplete, so they must not be backed up. */
   backupRejection(): TriptychError | null {
-    return (this.options.tables ?? TABLES).map(({ name }) => this.#tableRejection(name)).find((error) => error) ?? null;
+    const errors = (this.options.tables ?? TABLES).map(({ name }) => this.#rejectionError({ table: name, row: '' }, false));
+    return errors.find((error) => error) ?? null;
   }
 
   /** Responds to a request of a restore into the running cluster (answer-restore.ts). */
@@ -217,23 +218,27 @@ export class StoreNode {
     this.#parts.stop();
   }
 
-  #tableRejection(table: string): TriptychError | null {
-    return this.#rejectionOf?.(table) ?? this.#parts.regions.clientRejection(table);
+  #rejectionError(key: RowKey, isRead: boolean): TriptychError | null {
+    return this.#rejectionOf?.(key.table) ?? this.#parts.regions.clientRejection(key, isRead);
   }
 
-  #rejection(key: RowKey): Observable<never> | null {
-    const error = this.#tableRejection(key.table);
+  #rejection(key: RowKey, isRead: boolean): Observable<never> | null {
+    const error = this.#rejectionError(key, isRead);
     return error && throwError(() => error);
   }
 
-  #coordinate<T>(key: RowKey, begin: (call: ClientCall<T>) => void, isCommit = false): Observable<T> {
-    const rejection$ = this.#rejection(key);
+  #coordinate<T>(
+    key: RowKey,
+    begin: (call: ClientCall<T>) => void,
+    step: 'read' | 'prepare' | 'commit' = 'prepare',
+  ): Observable<T> {
+    const rejection$ = this.#rejection(key, step === 'read');
     if (rejection$ !== null) return rejection$;
     this.#parts.requestCount++;
     const { operations, witness } = this.#parts;
     return operations.run<T>(
       (call) => (witness.isHoldingRequests ? call.onCancel(witness.whenKnown(() => call.attempt(begin))) : begin(call)),
-      isCommit,
+      step === 'commit',
     );
   }
 

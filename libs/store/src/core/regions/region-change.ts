@@ -4,7 +4,14 @@
  */
 import { ID_PATTERN } from '@app/contracts';
 import { REGIONS_FEATURE } from '../membership/features.js';
-import { withEntry, type ChangeVerdict, type Membership, type RegionLink, type Regions } from '../membership/membership.js';
+import {
+  withEntry,
+  type ChangeVerdict,
+  type Contact,
+  type Membership,
+  type RegionLink,
+  type Regions,
+} from '../membership/membership.js';
 import { regionTagOf } from './region-tag.js';
 
 export interface RegionIdentity {
@@ -28,6 +35,12 @@ export const LINKS_MAX = 7;
 /** A region that was added to an existing store rejects clients until an epoch marks it as serving (G9). */
 export const isJoining = ({ clusterId, storeId }: Omit<RegionIdentity, 'name'>, membership: Membership | null): boolean =>
   storeId !== clusterId && membership?.regions?.isServing !== true;
+
+export const isSameContact = (a: Contact, b: Contact): boolean => a.node === b.node && a.host === b.host && a.port === b.port;
+
+/** Returns whether at most half of a link's contacts are among the region's current addresses. */
+export const isOutdated = ({ contacts }: RegionLink, current: readonly Contact[]): boolean =>
+  2 * contacts.filter((contact) => current.some((other) => isSameContact(contact, other))).length <= contacts.length;
 
 /** Returns the next epoch, or `now` itself if the change is already in effect. */
 export function changeRegions(

@@ -43,7 +43,7 @@ export interface TableSchema {
   readonly activatedByUse?: boolean;
   /**
    * The rows of which each region has its own version, such as its settings. They are never replicated to a linked region. A
-   * table with such rows is also served while a region is joining, because processes need them to start.
+   * table with such rows can also be read while a region is joining, because processes need them to start.
    */
   readonly regionalRows?: readonly string[];
 }

@@ -93,7 +93,7 @@ export class MemberChanges {
       this.#checkNewcomer(known, change, (problem) => {
         if (problem !== null) return settle(refused(problem));
         this.#propose(known, verdict.membership, timeoutMs, (answer) => {
-          if (!answer.ok && this.#isOvertakenByFeatures(known)) this.change(change, by, timeoutMs, settle);
+          if (!answer.ok && this.#isOvertakenByAmendment(known)) this.change(change, by, timeoutMs, settle);
           else settle(answer);
         });
       });
@@ -141,12 +141,12 @@ export class MemberChanges {
   }
 
   /**
-   * Returns whether the epoch that was decided instead only activated features. Such an epoch is not a competing change, so the
+   * Returns whether the epoch that was decided instead only changed features or links. Such an epoch is not a competing change, so the
    * caller retries the request.
    */
-  #isOvertakenByFeatures({ membership }: KnownEpoch): boolean {
+  #isOvertakenByAmendment({ membership }: KnownEpoch): boolean {
     const now = this.ports.keeper.known?.membership;
-    return now?.epoch === membership.epoch + 1 && now.next === null && now.features?.length !== membership.features?.length;
+    return now?.epoch === membership.epoch + 1 && now.next === null;
   }
 
   #checkChange(): void {

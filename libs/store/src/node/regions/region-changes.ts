@@ -1,9 +1,11 @@
 /** Carries out an administrator's request to link a region, unlink it or start serving, by deciding a local epoch. */
-import type { Clock } from '@app/time';
+import type { NodeId } from '@app/contracts';
+import { repeat, type Cancel, type Clock } from '@app/time';
 import { REGIONS_FEATURE } from '../../core/membership/features.js';
 import type { ChangeVerdict, Membership } from '../../core/membership/membership.js';
-import { changeRegions, type RegionChange } from '../../core/regions/region-change.js';
+import { changeRegions, isOutdated, type RegionChange } from '../../core/regions/region-change.js';
 import type { ClusterMembers } from '../membership/cluster-members.js';
+import type { ClusterView } from '../membership/cluster-view.js';
 import type { ChangeAnswer } from '../membership/member-changes.js';
 import type { LinkedRegion } from './linked-region.js';
 import type { RegionLinks } from './region-links.js';
@@ -12,12 +14,27 @@ export interface RegionChangesPorts {
   readonly clock: Clock;
   readonly members: Pick<ClusterMembers, 'membership' | 'amend' | 'findLacking'>;
   readonly links: RegionLinks;
+  readonly view: Pick<ClusterView, 'self'>;
+  readonly isDown: (node: NodeId) => boolean;
   /** Returns whether this region has copied all that `region` had acknowledged at some time (G7). */
   readonly hasWatermark: (region: LinkedRegion) => boolean;
 }
 
+const CHECK_CONTACTS_EVERY_MS = 10_000;
+
 export class RegionChanges {
-  constructor(private readonly ports: RegionChangesPorts) {}
+  #cancelChecks: Cancel | null = null;
+
+  constructor(private readonly ports: RegionChangesPorts) {
+    ports.links.onChange(() => {
+      if (ports.links.isLinked)
+        this.#cancelChecks ??= repeat(
+          ports.clock,
+          () => CHECK_CONTACTS_EVERY_MS,
+          () => this.#refreshContacts(),
+        );
+    });
+  }
 
   /**
    * Succeeds without a new epoch if the change is already in effect. The first change activates the feature `regions`, so it
@@ -39,6 +56,30 @@ export class RegionChanges {
       if (lacking.length === 0) return members.amend(next, timeoutMs, settle);
       settle({ ok: false, reason: `every node must be up and run a release with regions; waiting for ${lacking.join(', ')}` });
     });
+  }
+
+  stop(): void {
+    this.#cancelChecks?.();
+  }
+
+  /**
+   * Records the current addresses of a linked region once half of the recorded ones are outdated. Otherwise, after that region had
+   * replaced its nodes one by one, a restarted node could not find it. Only the first live member proposes the epoch.
+   */
+  #refreshContacts(): void {
+    const { members, links, view, clock, isDown } = this.ports;
+    const firstUp = members.membership?.members.find(({ node }) => node === view.self || !isDown(node));
+    if (firstUp?.node !== view.self) return;
+    const next = (now: Membership): ChangeVerdict => {
+      for (const link of now.regions?.links ?? []) {
+        const region = links.byClusterId(link.clusterId);
+        if (!region?.ring || region.isDown || !isOutdated(link, region.ring.contacts)) continue;
+        const current = { ...link, storeId: links.own.storeId, contacts: region.ring.contacts };
+        return changeRegions(now, links.own, { kind: 'link', link: current }, view.self, clock.wallMs());
+      }
+      return { ok: true, membership: now };
+    };
+    members.amend(next, CHECK_CONTACTS_EVERY_MS, () => {});
   }
 
   /** Returns why this region must not serve clients yet (G9), or null if it may. */

@@ -112,6 +112,29 @@ describe('links between regions', () => {
     expect(() => ask(eu, 'us', { kind: 'ping', epoch })).toThrow(`not ${epoch}`);
   });
 
+  it('finds the other region after a restart, even if that region has replaced all its nodes', () => {
+    const world = testRegions({ regions: REGIONS });
+    const [us, eu] = [world.region('us'), world.region('eu')];
+    for (const node of eu.nodes) {
+      eu.replaceNode(node);
+      world.advance(12_000);
+    }
+    us.restart('a1');
+    world.advance(2_000);
+    expect(linkAt(us).replicasOf(favorites('ann'))).toEqual(eu.replicasOf('ann'));
+  });
+
+  it('[G9] a joining region can read the catalog, write its own settings, and not be backed up', () => {
+    const eu = testRegions({ regions: REGIONS, linked: false }).region('eu');
+    const node = eu.node('a1');
+    const remove = (row: string) =>
+      eu.run(node.prepare({ table: 'catalog', row, item: 'x', operation: { kind: 'remove' } }, eu.context()));
+    expect(eu.run(node.list({ table: 'catalog', row: 'films', limit: 1 }, eu.context())).items).toEqual([]);
+    expect(remove('settings').delta).toBeNull();
+    expect(() => remove('films')).toThrow('region eu is joining');
+    expect(node.backupRejection()?.message).toContain('region eu is joining');
+  });
+
   it('a table crosses only if both regions use it', () => {
     const older = FILM_TABLES.filter(({ name }) => !name.startsWith('user-'));
     let isUpgraded = false;

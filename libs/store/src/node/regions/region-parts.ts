@@ -1,5 +1,5 @@
 /** Creates the components that connect a store node to other regions (docs/internals/regions.md), and wires them together. */
-import { TriptychError, type NodeId } from '@app/contracts';
+import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Contact } from '../../core/membership/membership.js';
 import type { RegionIdentity } from '../../core/regions/region-change.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -57,10 +57,11 @@ export class RegionParts {
     this.changes = new RegionChanges({ ...ports, links, hasWatermark: () => false });
   }
 
-  /** Returns an error if clients must not use the table yet (G9). */
-  clientRejection(table: string): TriptychError | null {
+  /** Returns an error if clients must not use the row yet (G9). Processes read the table of the regional rows in order to start. */
+  clientRejection(key: RowKey, isRead: boolean): TriptychError | null {
     const { links } = this;
-    if (!links.isJoining || this.ports.tables.get(table)?.regionalRows !== undefined) return null;
+    if (!links.isJoining || links.isRegional(key)) return null;
+    if (isRead && this.ports.tables.get(key.table)?.regionalRows !== undefined) return null;
     const message = `region ${links.own.name} is joining, and serves clients only after it has copied the other regions`;
     return new TriptychError('STORE_NOT_SYNCED', message, { node: this.ports.view.self });
   }
@@ -83,6 +84,7 @@ export class RegionParts {
   }
 
   stop(): void {
+    this.changes.stop();
     this.links.stop();
   }
 }
