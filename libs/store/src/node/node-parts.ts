@@ -397,6 +397,8 @@ export class NodeParts {
       storeAsStandIn: (...hint) => this.#handoff.storeAsStandIn(...hint),
       inReadOrder: (key, others) => snitch.order(key, others),
       hedgeDelayMs: (node) => this.#latencies.hedgeDelayMs(node),
+      isLinked: () => this.regions.links.isLinked,
+      ship: (key, deltas) => this.regions.shipping.ship(key, deltas),
       hedgeBudget: new TokenBucket(options.hedgeBudget ?? HEDGE_BUDGET),
     });
     this.regions = new RegionParts({
@@ -412,6 +414,7 @@ export class NodeParts {
       tree,
       members: this.members,
       coordinator: this.coordinator,
+      commitShipped: (write, context) => this.operations.run((call) => this.coordinator.commitShipped(write, context, call)),
       slotSync: this.slotSync,
       rebuild: this.rebuild,
       witness: this.witness,

@@ -13,10 +13,15 @@ export type RegionReply = RegionReplyBody & { readonly epoch: number };
 
 export type RegionRequestBody =
   /** A liveness probe. */
-  { readonly kind: 'ping' } | { readonly kind: 'ring' };
+  | { readonly kind: 'ping' }
+  /** Writes to commit at a quorum, encoded by shipment.ts. */
+  | { readonly kind: 'ship'; readonly shipment: Uint8Array }
+  | { readonly kind: 'ring' };
 
 export type RegionReplyBody =
   | { readonly kind: 'pong' }
+  /** `failed` holds the indexes of the writes that did not reach a quorum. */
+  | { readonly kind: 'shipped'; readonly failed: readonly number[] }
   /** `membership` is encoded by membership-record.ts. `tables` maps each table that is in use to its schema hash. */
   | {
       readonly kind: 'ring';

@@ -234,6 +234,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   });
   const stop = once(async (graceMs) => {
     await drain(graceMs);
+    await new Promise<void>((flushed) => node.regions.shipping.flush(flushed));
     backups.close();
     node.farewell();
     // The farewell messages are flushed at the end of this event loop turn.

@@ -10,9 +10,11 @@ import type { RowRebuild } from '../repair/row-rebuild.js';
 import type { RowTree } from '../repair/row-tree.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import type { Coordinator } from '../replication/coordinator.js';
+import type { OutboxStats } from './outbox.js';
 import { RegionAnswers } from './region-answers.js';
 import { RegionChanges } from './region-changes.js';
 import { RegionLinks, type RegionLinksPorts } from './region-links.js';
+import { Shipping, type ShippingPorts } from './shipping.js';
 
 export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
   readonly engine: StorageEngine;
@@ -24,6 +26,7 @@ export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
   readonly tree: RowTree;
   readonly rebuild: RowRebuild;
   readonly witness: Witness;
+  readonly commitShipped: ShippingPorts['commitShipped'];
 }
 
 export type RegionState = 'joining' | 'serving';
@@ -36,7 +39,7 @@ export interface RegionsStatus extends RegionIdentity {
   readonly links: readonly RegionLinkStatus[];
 }
 
-export interface RegionLinkStatus {
+export interface RegionLinkStatus extends OutboxStats {
   readonly name: string;
   readonly clusterId: string;
   readonly reachable: boolean;
@@ -50,10 +53,12 @@ export class RegionParts {
   readonly links: RegionLinks;
   readonly answers: RegionAnswers;
   readonly changes: RegionChanges;
+  readonly shipping: Shipping;
 
   constructor(private readonly ports: RegionPartsPorts) {
     const links = (this.links = new RegionLinks(ports));
     this.answers = new RegionAnswers(links, ports.view);
+    this.shipping = new Shipping({ ...ports, links, answers: this.answers });
     this.changes = new RegionChanges({ ...ports, links, hasWatermark: () => false });
   }
 
@@ -79,12 +84,14 @@ export class RegionParts {
         reachable: !region.isDown,
         problem: region.problem,
         state: region.ring && stateOf(region.ring),
+        ...this.shipping.stats(region),
       })),
     };
   }
 
   stop(): void {
     this.changes.stop();
+    this.shipping.stop();
     this.links.stop();
   }
 }

@@ -42,8 +42,10 @@ import { InFlightMap } from '@app/time';
 import { type HybridLogicalClock, readingAt } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, seenAfterPrepare, seenAfterRead, seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired, votesToRead } from '../../core/quorum/consistency-level.js';
+import type { ShippedWrite } from '../../core/regions/shipment.js';
 import { encodeDelta, isCell, type Delta, type LiveDelta } from '../../core/row/delta.js';
 import { deltasOf, encodeBatch } from '../../core/row/prepared-batch.js';
+import { isRowName } from '../../core/row/row-keys.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
@@ -78,6 +80,8 @@ import { checkStaleCopy } from './stale-copy-check.js';
 export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly checkWritable: (key: RowKey) => void;
   readonly isReadOnly: () => boolean;
+  readonly isLinked: () => boolean;
+  readonly ship: (key: RowKey, deltas: readonly Delta[]) => void;
   readonly view: Pick<ClusterView, 'zone' | 'zoneOf' | 'placementOf' | 'replicasOf' | 'sparesOf' | 'replicationFactor'>;
   readonly hlc: HybridLogicalClock;
   readonly minter: DotMinter;
@@ -165,7 +169,7 @@ export class Coordinator {
    * been removed elsewhere already. Skipping the add in those cases would lose an acknowledged write.
    *
    * A skipped add leaves the item's timestamp and position unchanged. The item can still be removed afterwards by an earlier
-   * remove, if that remove had an unknown outcome or was acknowledged at ONE.
+   * remove, if that remove had an unknown outcome or was acknowledged at ONE. A linked cluster never skips an add (G1).
    */
   prepare(request: PrepareRequest, context: CallContext, call: ClientCall<PrepareReply>): void {
     const terms = writeTermsOf(request, this.ports);
@@ -230,7 +234,7 @@ export class Coordinator {
     this.#readBatch(call, request, names, terms, context, (read) => {
       const { achieved } = this.#basisOf(terms, read);
       if (onlyIfNew && read.value.some((versions) => versions.some(isCell))) return call.answer({ achieved, deltas: [] });
-      const batch = this.#batches.prepare({ table, row, add: items, remove: [] }, terms, read, true);
+      const batch = this.#batches.prepare({ table, row, add: items, remove: [] }, { ...terms, isImport: true }, read, true);
       const deltas = deltasOf(batch).map((delta) => encodeDelta(delta));
       call.answer(onlyIfNew ? { achieved, deltas, areNew: true } : { achieved, deltas });
     });
@@ -289,6 +293,13 @@ export class Coordinator {
     );
   }
 
+  /** Commits a write that another region has shipped. */
+  commitShipped({ key, deltas }: ShippedWrite, context: CallContext, call: ClientCall<null>): void {
+    check(isRowName(key.row) && deltas.length > 0, 'a shipped write must have a row name and a delta');
+    this.ports.checkWritable(key);
+    this.#replicate(call, namesOf(key), deltas, 'QUORUM', null, context, () => null, 'region');
+  }
+
   #replicate<T>(
     call: ClientCall<T>,
     key: RowKey,
@@ -297,8 +308,10 @@ export class Coordinator {
     spares: readonly NodeId[] | null,
     context: CallContext,
     reply: (achieved: Achieved, isOnQuorum: boolean) => T,
+    origin: 'client' | 'region' = 'client',
   ): void {
     const placement = this.#placementOf(key);
+    if (origin === 'client') this.ports.ship(key, deltas);
     const { hlc, clock } = this.ports;
     for (const delta of deltas) hlc.observe(delta.hlc, clock.wallMs());
     const id = rowId(key);

@@ -42,6 +42,7 @@ export interface DeltaPreparationPorts {
   readonly minter: DotMinter;
   readonly hlc: HybridLogicalClock;
   readonly clock: Clock;
+  readonly isLinked: () => boolean;
 }
 
 export class DeltaPreparation {
@@ -79,7 +80,9 @@ export class DeltaPreparation {
     // An add leaves an existing item unchanged, except in tables where an add overwrites the value.
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     // If a removal that the session does not list may still delete the item, an add rewrites it unchanged (seen-batch.ts).
-    const kept = operation.kind === 'add' && pending.dots.length === 0 && hasUnlistedRemovals(terms.seen) ? found : null;
+    // In a linked cluster, such a removal may always be on its way from another region (G1).
+    const mayBeRemoved = hasUnlistedRemovals(terms.seen) || (this.ports.isLinked() && !terms.isImport);
+    const kept = operation.kind === 'add' && pending.dots.length === 0 && mayBeRemoved ? found : null;
     const isPending = pending.dots.length > 0 || kept !== null;
     const key = namesOf(request);
     const { versions, removed } = affectedBy(request, latest ?? rows.latestVersions(key, item), atQuorum?.dots ?? []);

@@ -26,6 +26,8 @@ import { VALUE_MAX_BYTES, type TableSchema } from '../../core/row/table-schema.j
 import { rowNameInvalid, tableWaiting } from '../rows/row-records.js';
 
 export interface Terms {
+  /** An import does not rewrite the items that it finds (G1). */
+  readonly isImport?: true;
   readonly schema: TableSchema;
   readonly level: ConsistencyLevel;
   readonly seen: SeenRow;
