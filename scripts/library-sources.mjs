@@ -4,6 +4,7 @@ export const LIBRARY_SOURCES = {
   'client/offline': 'libs/client/src/offline/index.ts',
   store: 'libs/published/src/store.ts',
   circuit: 'libs/published/src/circuit.ts',
+  cache: 'libs/cache/src/index.ts',
   services: 'libs/published/src/services.ts',
   gateway: 'apps/gateway/src/library.ts',
   'gateway/testing': 'apps/gateway/src/testing/library.ts',

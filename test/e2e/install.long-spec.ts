@@ -14,7 +14,7 @@ import { eventually } from '../support/local-cluster.js';
 const INSTALL_MS = 60_000;
 const START_MS = 90_000;
 const NAME = '@triptych-queue/triptych';
-const WITHOUT_NEST = ['client', 'client/offline', 'store', 'circuit', 'services', 'gateway', 'gateway/testing'].map(
+const WITHOUT_NEST = ['client', 'client/offline', 'store', 'circuit', 'cache', 'services', 'gateway', 'gateway/testing'].map(
   (name) => `${NAME}/${name}`,
 );
 

@@ -12,6 +12,7 @@ const SIMULATED = [
   /^libs\/contracts\/src\//,
   /^libs\/time\/src\/(?!system-)/,
   /^libs\/circuit\/src\/(?!opossum-circuit|nest\/)/,
+  /^libs\/cache\/src\/(?!adapters\/|nest\/)/,
   /^libs\/list-store\/src\//,
   /^libs\/store-client\/src\/(?!adapters\/)/,
   /^libs\/services\/src\/(?!transports\/adapters\/)/,

@@ -7,6 +7,7 @@ export type Capability =
   | 'loop'
   | 'chromium'
   | 'redis'
+  | 'memcached'
   | 'release'
   | 'prometheus'
   | 'haproxy'

@@ -1,4 +1,6 @@
 /** `@triptych-queue/triptych/nest`: the Nest modules. Loading this file must need only @nestjs/common and @nestjs/core. */
+export { CacheApp, type CacheAppOptions, type CacheOptions, ZonedCache } from '@app/cache';
+export { cacheToken, InjectCache, ZonedCacheModule } from '@app/cache/nest';
 export { CircuitRegistry, type Served } from '@app/circuit';
 export { AttemptSignal, CircuitModule, type CircuitModuleOptions, Protect, type ProtectOptions } from '@app/circuit/nest';
 export { type CallContext, TriptychError } from '@app/contracts';

@@ -1,3 +1,4 @@
+export * from './cache-nodes.js';
 export * from './call-context.js';
 export type * from './console-messages.js';
 export { certificateUri, type CertifiedName } from './certificate-uri.js';

@@ -1,0 +1,258 @@
+/** A named set of keys with one codec and one default TTL. EVCache calls this an application. */
+import { AsyncSubject, defaultIfEmpty, defer, forkJoin, map, Observable, type ObservableInput } from 'rxjs';
+import { withDeadline } from '@app/circuit';
+import { assert } from '@app/contracts';
+import type { CacheStatus, ReadCounts, ReadResult } from './cache-status.js';
+import { type Codec, jsonCodec } from './codecs.js';
+import { type Entry, entryOf, secondsOf, setCommand, storedKey, valueOf } from './entries.js';
+import { ask, type Fill, fill, ignore } from './leases.js';
+import { type Outcome, ReadThrough } from './read-through.js';
+import type { Reply } from './reply-parser.js';
+import { type Copy, NAME_PATTERN, type Topology } from './topology.js';
+
+export interface CacheAppOptions<T> {
+  /** The prefix of the keys, and a label in metrics. 1 to 64 characters from A-Z a-z 0-9 . _ ~ - */
+  readonly name: string;
+  /** The default lifetime of an entry, from one second to 30 days. memcached counts whole seconds, and may end it one early. */
+  readonly ttlMs: number;
+  /** For how long after `ttlMs` a value from `fetch` is still served while one caller refreshes it. Default: 0. */
+  readonly staleMs?: number;
+  /**
+   * For how long a node serves no reads after an outage, during which it may have missed sets and deletes. With a value of
+   * `ttlMs`, its outdated entries expire first. Default: 0.
+   */
+  readonly quarantineMs?: number;
+  /** Default: `jsonCodec`. */
+  readonly codec?: Codec<T>;
+}
+
+export interface FetchOptions<T> {
+  /** The source is cancelled after this many ms, and the fetch fails with DEADLINE_EXCEEDED. Default: 2,000. */
+  readonly timeoutMs?: number;
+  /** How long to wait for another process's call to the source before calling it too, in ms. Default: `timeoutMs`. */
+  readonly waitMs?: number;
+  /** Whether to store a value. Default: all values except undefined. */
+  readonly when?: (value: T) => boolean;
+}
+
+export interface Fetched<T> extends CacheStatus {
+  readonly value: T;
+}
+
+/** The zones that did and did not confirm a write. A zone in `failed` may keep its old value until that expires. */
+export interface Written {
+  readonly confirmed: readonly string[];
+  readonly failed: readonly string[];
+}
+
+const SOURCE_TIMEOUT_MS = 2_000;
+
+/**
+ * Every method returns a cold Observable that emits once. A failure of the cache is never an error: a read misses, and a write
+ * lists the zone as failed. Unsubscribing discards the result, but a write still takes effect. A key can be any string.
+ */
+export class CacheApp<T> {
+  readonly name: string;
+  /** Cumulative number of reads, by result. */
+  readonly reads: ReadCounts = { hit: 0, fallback: 0, stale: 0, collapsed: 0, miss: 0, rejected: 0, unavailable: 0 };
+  readonly #ttlMs: number;
+  readonly #staleSeconds: number;
+  readonly #quarantineMs: number;
+  readonly #codec: Codec<T>;
+  /** The fetches in progress, by stored key. */
+  readonly #flights = new Map<string, AsyncSubject<Outcome<T>>>();
+
+  /** @throws InvariantViolation if an option is invalid */
+  constructor(
+    private readonly topology: Topology,
+    { name, ttlMs, staleMs = 0, quarantineMs = 0, codec = jsonCodec }: CacheAppOptions<T>,
+  ) {
+    assert(NAME_PATTERN.test(name), `the name of the cache application ${JSON.stringify(name)} must match ${NAME_PATTERN}`);
+    assert(staleMs >= 0, `staleMs of the cache application ${name} must not be negative`);
+    this.name = name;
+    this.#ttlMs = ttlMs;
+    this.#staleSeconds = secondsOf(ttlMs + staleMs) - secondsOf(ttlMs);
+    this.#quarantineMs = quarantineMs;
+    this.#codec = codec;
+  }
+
+  /** Reads the own zone, and then one other zone. Emits undefined on a miss. */
+  get(key: string): Observable<T | undefined> {
+    return new Observable((subscriber) =>
+      this.#read(this.#keyOf(key), undefined, subscriber, (value) => {
+        subscriber.next(value);
+        subscriber.complete();
+      }),
+    );
+  }
+
+  /** Like `get`, but skips values that `accept` rejects, and reports how the read was served. */
+  lookUp(key: string, accept?: (value: T) => boolean): Observable<Fetched<T | undefined>> {
+    return new Observable((subscriber) =>
+      this.#read(this.#keyOf(key), accept, subscriber, (value, result) => {
+        subscriber.next({ app: this.name, result, value });
+        subscriber.complete();
+      }),
+    );
+  }
+
+  /** Reads many keys with one write to each node. The map contains the keys that were found. */
+  getBulk(keys: readonly string[]): Observable<Map<string, T>> {
+    return new Observable((subscriber) => {
+      const found = new Map<string, T>();
+      let remaining = keys.length + 1;
+      const countDown = (): void => {
+        if (--remaining > 0) return;
+        subscriber.next(found);
+        subscriber.complete();
+      };
+      for (const key of keys) {
+        this.#read(this.#keyOf(key), undefined, subscriber, (value) => {
+          if (value !== undefined) found.set(key, value);
+          countDown();
+        });
+      }
+      countDown();
+    });
+  }
+
+  /** Like `get`, and restarts the entry's lifetime in every zone. */
+  getAndTouch(key: string, ttlMs = this.#ttlMs): Observable<T | undefined> {
+    return defer(() => {
+      const stored = this.#keyOf(key);
+      const line = `mg ${stored} T${secondsOf(ttlMs)}`;
+      for (const { connection } of this.topology.copiesOf(stored)) connection.send(line, ignore);
+      return this.get(key);
+    });
+  }
+
+  /** Writes to all zones. A value of more than 1,000,000 bytes deletes the entry instead, and every zone is listed as failed. */
+  set(key: string, value: T, ttlMs = this.#ttlMs): Observable<Written> {
+    return defer(() => {
+      const stored = this.#keyOf(key);
+      const entry = entryOf(stored, value, this.#codec);
+      if (entry !== null) return this.#write(stored, setCommand(stored, entry, secondsOf(ttlMs)), entry.bytes);
+      return this.delete(key).pipe(map(({ confirmed, failed }) => ({ confirmed: [], failed: [...confirmed, ...failed] })));
+    });
+  }
+
+  /** Deletes in all zones. A `fetch` that is already calling the source does not store its result. */
+  delete(key: string): Observable<Written> {
+    return defer(() => {
+      const stored = this.#keyOf(key);
+      return this.#write(stored, `md ${stored}`);
+    });
+  }
+
+  /**
+   * Reads a key, and on a miss calls `source` and stores its first value in all zones. Concurrent misses in a zone share one call,
+   * even across processes, so the call continues when a caller unsubscribes. Fails only if the source fails.
+   */
+  fetch(key: string, source: () => ObservableInput<T>, options: FetchOptions<T> = {}): Observable<Fetched<T>> {
+    return defer(() => {
+      const stored = this.#keyOf(key);
+      const joined = this.#flights.get(stored);
+      return (joined ?? this.#startFlight(stored, source, options)).pipe(
+        map((outcome) => {
+          const result = joined !== undefined && outcome.result === 'miss' ? 'collapsed' : outcome.result;
+          this.reads[result]++;
+          return { ...outcome, app: this.name, result };
+        }),
+      );
+    });
+  }
+
+  /**
+   * Subscribes to `source$` for this caller alone, and stores its result in all zones unless the key is written meanwhile.
+   * @param select returns the value to store, or undefined to store nothing
+   */
+  refill<R>(key: string, source$: Observable<R>, select: (result: R) => T | undefined): Observable<R> {
+    return defer(() => {
+      const stored = this.#keyOf(key);
+      return fill(source$, this.#fillOf(stored, SOURCE_TIMEOUT_MS, select), this.topology.copiesOf(stored));
+    });
+  }
+
+  #keyOf(key: string): string {
+    return storedKey(this.topology.keyPrefix + this.name, key);
+  }
+
+  /** This is the hot path, so it uses callbacks instead of operators. */
+  #read(
+    key: string,
+    accept: ((value: T) => boolean) | undefined,
+    caller: { readonly closed: boolean },
+    done: (value: T | undefined, result: ReadResult) => void,
+  ): void {
+    let failure: ReadResult = 'unavailable';
+    const read = (copy: Copy | null, isFirst: boolean): void => {
+      if (copy === null) {
+        this.reads[failure]++;
+        return done(undefined, failure);
+      }
+      copy.connection.send(`mg ${key} v f`, (reply) => {
+        if (caller.closed) return;
+        const value = valueOf(key, reply, this.#codec);
+        if (reply !== null && failure === 'unavailable') {
+          copy.zone.count(value !== undefined);
+          failure = 'miss';
+        }
+        if (value !== undefined && accept?.(value) !== false) {
+          const result = this.topology.isOwn(copy.zone) ? 'hit' : 'fallback';
+          this.reads[result]++;
+          return done(value, result);
+        }
+        if (value !== undefined) failure = 'rejected';
+        read(isFirst ? this.topology.readableCopy(key, this.#quarantineMs, copy.zone) : null, false);
+      });
+    };
+    read(this.topology.readableCopy(key, this.#quarantineMs), true);
+  }
+
+  #write(key: string, line: string, value?: Uint8Array): Observable<Written> {
+    // Later callers must not join a call to the source that began before this write.
+    this.#flights.delete(key);
+    const zones = this.topology.zones.map(({ name }) => name);
+    const send = (copy: Copy): Observable<string[]> => ask(copy, line, value).pipe(map((reply) => (reply ? [copy.zone.name] : [])));
+    return forkJoin(this.topology.copiesOf(key).map(send)).pipe(
+      map((results) => results.flat()),
+      defaultIfEmpty<string[], string[]>([]),
+      map((confirmed) => ({ confirmed, failed: zones.filter((zone) => !confirmed.includes(zone)) })),
+    );
+  }
+
+  #startFlight(key: string, source: () => ObservableInput<T>, options: FetchOptions<T>): Observable<Outcome<T>> {
+    const { timeoutMs = SOURCE_TIMEOUT_MS, waitMs = timeoutMs, when } = options;
+    const { clock } = this.topology.ports;
+    assert(timeoutMs > 0 && timeoutMs <= 3_600_000, `the timeout of a source must be at most an hour, not ${timeoutMs} ms`);
+    const source$ = defer(() => defer(source).pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs)));
+    const terms = {
+      ...this.#fillOf(key, timeoutMs, (value: T) => (when?.(value) === false ? undefined : value)),
+      staleSeconds: this.#staleSeconds,
+      waitMs,
+      quarantineMs: this.#quarantineMs,
+      valueOf: (reply: Reply | null) => valueOf(key, reply, this.#codec),
+    };
+    const flight = new AsyncSubject<Outcome<T>>();
+    const land = (): void => void (this.#flights.get(key) === flight && this.#flights.delete(key));
+    // This subscription comes first, so that a caller that retries at once starts a new flight.
+    flight.subscribe({ next: land, error: land, complete: land });
+    this.#flights.set(key, flight);
+    new ReadThrough(this.topology, terms, source$).run().subscribe(flight);
+    return flight;
+  }
+
+  #fillOf<R>(key: string, timeoutMs: number, select: (result: R) => T | undefined): Fill<R> {
+    const entryOfResult = (result: R): Entry | null => {
+      const value = select(result);
+      try {
+        return value === undefined ? null : entryOf(key, value, this.#codec);
+      } catch {
+        // The caller still gets a value that the codec cannot encode.
+        return null;
+      }
+    };
+    const ttlSeconds = secondsOf(this.#ttlMs) + this.#staleSeconds;
+    return { key, ttlSeconds, leaseSeconds: Math.ceil(timeoutMs / 1_000) + 1, entryOf: entryOfResult };
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * A memcached node and its circuit. The circuit opens when the connection closes or stalls, and commands then fail immediately.
+ * The node reconnects in the background, and closes the circuit once a probe gets a timely reply, so no caller waits for a probe.
+ */
+import type { CircuitState } from '@app/circuit';
+import { addressOfCacheNode, type CacheNodeAddress } from '@app/contracts';
+import { backoffMs, type Cancel, type Random } from '@app/time';
+import { Connection, type ConnectionPorts } from './connection.js';
+
+export interface CacheNodeState {
+  readonly address: string;
+  readonly circuit: CircuitState;
+  /** Cumulative number of commands that were sent to the node and failed. */
+  readonly failures: number;
+  readonly lastFailure: string | null;
+}
+
+export interface NodePorts extends ConnectionPorts {
+  readonly random: Random;
+  readonly onCircuit: (state: CacheNodeState) => void;
+}
+
+const CONNECT_TIMEOUT_MS = 2_000;
+const RETRY_FIRST_MS = 100;
+const RETRY_LONGEST_MS = 2_000;
+
+export class CacheNode {
+  /** Replaced after each outage. */
+  connection: Connection;
+  circuit: CircuitState = 'closed';
+  /** When the last outage ended, on the monotonic clock. */
+  recoveredAtMs = -Infinity;
+  #attempts = 0;
+  #failures = 0;
+  #lastFailure: string | null = null;
+  #cancelTimer: Cancel = () => {};
+  #isStopped = false;
+
+  constructor(
+    private readonly address: CacheNodeAddress,
+    private readonly ports: NodePorts,
+  ) {
+    this.connection = this.#connect();
+  }
+
+  state(): CacheNodeState {
+    const address = addressOfCacheNode(this.address);
+    return { address, circuit: this.circuit, failures: this.#failures, lastFailure: this.#lastFailure };
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelTimer();
+    this.connection.close('the node was removed');
+  }
+
+  #connect(): Connection {
+    const connection = new Connection(this.address, this.ports, {
+      opened: () => {
+        this.#cancelTimer();
+        if (this.circuit === 'half-open') this.#probe(connection);
+      },
+      failed: (reason) => {
+        this.#failures++;
+        this.#lastFailure = reason;
+      },
+      closed: (reason) => this.#open(reason),
+    });
+    this.#cancelTimer = this.ports.clock.after(CONNECT_TIMEOUT_MS, () => connection.close('connecting timed out'));
+    return connection;
+  }
+
+  #open(reason: string): void {
+    const { clock, random, onCircuit } = this.ports;
+    const wasClosed = this.circuit === 'closed';
+    this.circuit = 'open';
+    this.#lastFailure = reason;
+    this.#cancelTimer();
+    if (this.#isStopped) return;
+    this.#cancelTimer = clock.after(backoffMs(++this.#attempts, RETRY_FIRST_MS, RETRY_LONGEST_MS, random.next()), () => {
+      this.circuit = 'half-open';
+      this.connection = this.#connect();
+    });
+    if (wasClosed) onCircuit(this.state());
+  }
+
+  #probe(connection: Connection): void {
+    connection.send('mg probe', (reply) => {
+      if (reply === null) return connection.close(this.#lastFailure!);
+      this.circuit = 'closed';
+      this.#attempts = 0;
+      this.recoveredAtMs = this.ports.clock.monotonicMs();
+      this.ports.onCircuit(this.state());
+    });
+  }
+}

@@ -1,0 +1,17 @@
+import { deserialize, serialize } from 'node:v8';
+
+/** Converts values to bytes and back. If `decode` throws, the read is a miss. */
+export interface Codec<T> {
+  encode(value: T): Uint8Array;
+  decode(bytes: Buffer): T;
+}
+
+export const jsonCodec: Codec<any> = {
+  encode: (value) => Buffer.from(JSON.stringify(value)),
+  decode: (bytes) => JSON.parse(bytes.toString()),
+};
+
+/** Unlike JSON, this codec preserves dates, maps, sets, bigints and byte arrays. Class instances become plain objects. */
+export const structuredCodec: Codec<any> = { encode: serialize, decode: deserialize };
+
+export const bytesCodec: Codec<Uint8Array> = { encode: (value) => value, decode: (bytes) => bytes };

@@ -1,0 +1,177 @@
+/**
+ * One pipelined connection to memcached. The commands of an event loop turn are sent in one write, and replies arrive in the same
+ * order. All commands have the same timeout, so one timer for the oldest command is enough.
+ *
+ * A command that times out keeps its place in the queue, and its reply is discarded. Each command carries a number (the opaque)
+ * that its reply must repeat. Any mismatch closes the connection, so that a value never reaches the wrong caller.
+ */
+import { afterReading, type Cancel, type Clock } from '@app/time';
+import type { ByteChannel, WireAddress, WireNetwork } from '@app/wire';
+import { ProtocolError, type Reply, ReplyParser } from './reply-parser.js';
+
+export type CacheNetwork = Pick<WireNetwork, 'connect' | 'defer'>;
+
+export interface ConnectionPorts {
+  readonly network: CacheNetwork;
+  readonly clock: Clock;
+  readonly timeoutMs: () => number;
+}
+
+export interface ConnectionEvents {
+  opened(): void;
+  /** Called for each command that has no usable reply, before its callback. */
+  failed(reason: string): void;
+  /** Called once, before the remaining commands fail. */
+  closed(reason: string): void;
+}
+
+/** Receives null if the command failed. A failed write may still take effect. */
+export type OnReply = (reply: Reply | null) => void;
+
+interface Command {
+  readonly opaque: number;
+  readonly done: OnReply;
+  /** Shared by the commands of one write. */
+  readonly batch: { dueMs: number };
+  next: Command | null;
+}
+
+const COMMANDS_MAX = 16_384;
+const UNSENT_MAX_BYTES = 16 * 2 ** 20;
+const OPAQUES = 100_000;
+/** A connection is closed once it has had only timeouts for this many times the timeout. */
+const STALL_TIMEOUTS = 4;
+
+export class Connection {
+  isClosed = false;
+  readonly #channel: ByteChannel;
+  /** The queue of commands without a reply. Those before `#awaited` have timed out. */
+  #first: Command | null = null;
+  #awaited: Command | null = null;
+  #last: Command | null = null;
+  #count = 0;
+  #opaque = 0;
+  /** The next write consists of `#parts`, and then `#text`. */
+  #batch: Command['batch'] | null = null;
+  #parts: Uint8Array[] = [];
+  #partsBytes = 0;
+  #text = '';
+  #cancelTimer: Cancel | null = null;
+  #stalledSinceMs = Infinity;
+
+  constructor(
+    address: WireAddress,
+    private readonly ports: ConnectionPorts,
+    private readonly events: ConnectionEvents,
+  ) {
+    const parser = new ReplyParser((reply) => this.#take(reply));
+    this.#channel = ports.network.connect(address, {
+      opened: () => events.opened(),
+      closed: (error) => this.close(error?.message ?? 'the server closed the connection'),
+      received: (bytes) => {
+        try {
+          if (!this.isClosed) parser.push(Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes));
+        } catch (error) {
+          if (!(error instanceof ProtocolError)) throw error;
+          this.close(error.message);
+        }
+      },
+    });
+  }
+
+  /**
+   * Sends a command. `done` is called exactly once, synchronously if the connection is closed or has too much queued.
+   * @param line the command in ASCII, without an opaque or a line ending
+   */
+  send(line: string, done: OnReply, value?: Uint8Array): void {
+    if (this.isClosed) return done(null);
+    const isFull = value !== undefined && this.#partsBytes + this.#channel.unsentBytes > UNSENT_MAX_BYTES;
+    if (isFull || this.#count >= COMMANDS_MAX) return this.#fail(done, 'too many commands are queued');
+    if (this.#batch === null) {
+      this.#batch = { dueMs: Infinity };
+      this.ports.network.defer(this.#flush);
+    }
+    const opaque = (this.#opaque = (this.#opaque + 1) % OPAQUES);
+    const command: Command = { opaque, done, batch: this.#batch, next: null };
+    if (this.#first === null) this.#first = command;
+    else this.#last!.next = command;
+    this.#last = command;
+    this.#awaited ??= command;
+    this.#count++;
+    this.#text += `${line} O${opaque}\r\n`;
+    if (value === undefined) return;
+    this.#parts.push(Buffer.from(this.#text, 'latin1'), value);
+    this.#partsBytes += value.length;
+    this.#text = '\r\n';
+  }
+
+  /** Fails the remaining commands. Idempotent. */
+  close(reason: string): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.#cancelTimer?.();
+    this.#channel.destroy();
+    this.events.closed(reason);
+    this.#failWhile(() => true, reason);
+  }
+
+  readonly #flush = (): void => {
+    if (this.isClosed) return;
+    const { clock, timeoutMs } = this.ports;
+    const nowMs = clock.monotonicMs();
+    const text = Buffer.from(this.#text, 'latin1');
+    this.#channel.send(this.#parts.length === 0 ? text : Buffer.concat([...this.#parts.splice(0), text]));
+    this.#batch!.dueMs = nowMs + timeoutMs();
+    this.#batch = null;
+    this.#text = '';
+    this.#partsBytes = 0;
+    this.#watch(nowMs);
+  };
+
+  #take(reply: Reply): void {
+    if (this.isClosed) return;
+    const command = this.#first;
+    if (command === null || (reply.opaque !== command.opaque && reply.status !== 'error'))
+      throw new ProtocolError('a reply does not match its command');
+    this.#first = command.next;
+    this.#count--;
+    if (command !== this.#awaited) return;
+    this.#awaited = command.next;
+    this.#stalledSinceMs = Infinity;
+    if (reply.status === 'error') this.#fail(command.done, 'the server reported an error, such as a lack of memory');
+    else command.done(reply);
+  }
+
+  /** A reply does not cancel the timer. When the timer fires, it is set again for the oldest remaining command. */
+  #watch(nowMs: number): void {
+    const dueMs = this.#awaited?.batch.dueMs ?? Infinity;
+    if (this.#cancelTimer !== null || dueMs === Infinity || this.isClosed) return;
+    // The timer's own time decides what has expired, because later replies may be waiting unread in the socket.
+    this.#cancelTimer = afterReading(this.ports.clock, nowMs, dueMs - nowMs, () => this.#expire(dueMs));
+  }
+
+  #expire(dueMs: number): void {
+    const { clock, timeoutMs } = this.ports;
+    const isDue = ({ batch }: Command): boolean => batch.dueMs <= dueMs;
+    this.#cancelTimer = null;
+    if (this.#awaited !== null && isDue(this.#awaited)) {
+      const reason = `no reply within ${timeoutMs()} ms`;
+      this.#stalledSinceMs = Math.min(this.#stalledSinceMs, dueMs);
+      if (dueMs - this.#stalledSinceMs >= STALL_TIMEOUTS * timeoutMs()) return this.close(reason);
+      this.#failWhile(isDue, reason);
+    }
+    this.#watch(clock.monotonicMs());
+  }
+
+  #failWhile(isAffected: (command: Command) => boolean, reason: string): void {
+    for (let command = this.#awaited; command !== null && isAffected(command); command = this.#awaited) {
+      this.#awaited = command.next;
+      this.#fail(command.done, reason);
+    }
+  }
+
+  #fail(done: OnReply, reason: string): void {
+    this.events.failed(reason);
+    done(null);
+  }
+}

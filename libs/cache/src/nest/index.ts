@@ -1,0 +1,1 @@
+export { cacheToken, InjectCache, ZonedCacheModule } from './zoned-cache.module.js';

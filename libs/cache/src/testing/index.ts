@@ -1,0 +1,1 @@
+export { type SimCaches, simCaches, type SimMemcached } from './sim-memcached.js';
