@@ -213,7 +213,8 @@ export class CacheApp<T> {
     // Later callers must not join a call to the source that began before this write.
     this.#flights.delete(key);
     const zones = this.topology.zones.map(({ name }) => name);
-    const send = (copy: Copy): Observable<string[]> => ask(copy, line, value).pipe(map((reply) => (reply ? [copy.zone.name] : [])));
+    const send = (copy: Copy): Observable<string[]> =>
+      ask(copy, line, value).pipe(map((reply) => (reply ? [copy.zone.name] : [])));
     return forkJoin(this.topology.copiesOf(key).map(send)).pipe(
       map((results) => results.flat()),
       defaultIfEmpty<string[], string[]>([]),

@@ -77,7 +77,7 @@ export class CacheNode {
     this.#lastFailure = reason;
     this.#cancelTimer();
     if (this.#isStopped) return;
-    this.#cancelTimer = clock.after(backoffMs(++this.#attempts, RETRY_FIRST_MS, RETRY_LONGEST_MS, random.next()), () => {
+    this.#cancelTimer = clock.after(backoffMs(++this.#attempts, RETRY_FIRST_MS, RETRY_LONGEST_MS, random.fraction()), () => {
       this.circuit = 'half-open';
       this.connection = this.#connect();
     });

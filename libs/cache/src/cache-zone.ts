@@ -53,6 +53,13 @@ export class CacheZone {
   state(): CacheZoneState {
     const [hits, misses, oldest] = [this.#hits, this.#misses, this.#samples[0]!];
     const recent = { hits: hits - oldest.hits, misses: misses - oldest.misses };
-    return { zone: this.name, isWriteOnly: this.isWriteOnly, hits, misses, recent, nodes: this.#nodes.map((node) => node.state()) };
+    return {
+      zone: this.name,
+      isWriteOnly: this.isWriteOnly,
+      hits,
+      misses,
+      recent,
+      nodes: this.#nodes.map((node) => node.state()),
+    };
   }
 }

@@ -5,7 +5,7 @@
  * A command that times out keeps its place in the queue, and its reply is discarded. Each command carries a number (the opaque)
  * that its reply must repeat. Any mismatch closes the connection, so that a value never reaches the wrong caller.
  */
-import { afterReading, type Cancel, type Clock } from '@app/time';
+import type { Cancel, Clock } from '@app/time';
 import type { ByteChannel, WireAddress, WireNetwork } from '@app/wire';
 import { ProtocolError, type Reply, ReplyParser } from './reply-parser.js';
 
@@ -146,8 +146,9 @@ export class Connection {
   #watch(nowMs: number): void {
     const dueMs = this.#awaited?.batch.dueMs ?? Infinity;
     if (this.#cancelTimer !== null || dueMs === Infinity || this.isClosed) return;
-    // The timer's own time decides what has expired, because later replies may be waiting unread in the socket.
-    this.#cancelTimer = afterReading(this.ports.clock, nowMs, dueMs - nowMs, () => this.#expire(dueMs));
+    // Timers run before sockets are read. In a busy process, a timely reply may be waiting, so the turn must end first.
+    const { clock, network } = this.ports;
+    this.#cancelTimer = clock.after(dueMs - nowMs, () => network.defer(() => this.#expire(dueMs)));
   }
 
   #expire(dueMs: number): void {

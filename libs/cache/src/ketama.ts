@@ -8,7 +8,11 @@ const DIGESTS_PER_NODE = 40;
 
 /** Reads four bytes of a digest in little-endian order. The digest is a string, which is much cheaper to create than a Buffer. */
 const pointAt = (digest: string, at: number): number =>
-  (digest.charCodeAt(at) | (digest.charCodeAt(at + 1) << 8) | (digest.charCodeAt(at + 2) << 16) | (digest.charCodeAt(at + 3) << 24)) >>> 0;
+  (digest.charCodeAt(at) |
+    (digest.charCodeAt(at + 1) << 8) |
+    (digest.charCodeAt(at + 2) << 16) |
+    (digest.charCodeAt(at + 3) << 24)) >>>
+  0;
 
 const md5 = (text: string): string => hash('md5', text, 'binary');
 

@@ -46,7 +46,12 @@ export function release(key: string, leases: readonly Lease[]): void {
  * Takes a lease on each of `copies`, calls the source, and stores its first value under those leases and the ones `held`. It
  * does not wait for the writes. If nothing is stored, the leases are released.
  */
-export function fill<T>(source$: Observable<T>, terms: Fill<T>, copies: readonly Copy[], held: readonly Lease[] = []): Observable<T> {
+export function fill<T>(
+  source$: Observable<T>,
+  terms: Fill<T>,
+  copies: readonly Copy[],
+  held: readonly Lease[] = [],
+): Observable<T> {
   const { key, ttlSeconds, leaseSeconds } = terms;
   return defer(() => {
     const leases = [...held];

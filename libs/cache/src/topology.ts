@@ -72,7 +72,8 @@ export class Topology {
 
     const sample = (): void => this.zones.forEach((zone) => zone.sample());
     if (zones.length === 0) this.#stopSampling?.();
-    this.#stopSampling = zones.length === 0 ? null : (this.#stopSampling ?? repeat(this.ports.clock, () => SAMPLE_EVERY_MS, sample));
+    this.#stopSampling =
+      zones.length === 0 ? null : (this.#stopSampling ?? repeat(this.ports.clock, () => SAMPLE_EVERY_MS, sample));
   }
 
   /** Returns every reachable copy of the key. */

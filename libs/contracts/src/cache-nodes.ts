@@ -36,7 +36,8 @@ export function readCacheNodes(text: string): readonly CacheNodeAddress[] | unde
 }
 
 export function writeCacheNodes(nodes: readonly CacheNodeAddress[]): string {
-  const textOf = (node: CacheNodeAddress): string => `${node.label === undefined ? '' : `${node.label}@`}${addressOfCacheNode(node)}`;
+  const textOf = (node: CacheNodeAddress): string =>
+    `${node.label === undefined ? '' : `${node.label}@`}${addressOfCacheNode(node)}`;
   const zones = [...Map.groupBy(nodes, ({ zone }) => zone)];
   return zones.map(([zone, members]) => `${zone}=${members.map(textOf).join(',')}`).join(' ') || 'none';
 }

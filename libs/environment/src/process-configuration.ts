@@ -1,7 +1,7 @@
 /**
  * The environment variables of store nodes, gateways and the round robin. testing/variable-descriptions.ts describes each one.
  */
-import { nodeId, type RingMember, zoneId } from '@app/contracts';
+import { CACHE_NODES_EXPECTED, nodeId, type RingMember, zoneId, readCacheNodes } from '@app/contracts';
 import { z } from 'zod';
 import { agentOf, agentVariables, needsClusterDirectory, withSecretFile } from './agent-variables.js';
 import { authOf, authVariables } from './auth-variables.js';
@@ -140,6 +140,8 @@ const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
       TRIPTYCH_CORS: origins.default([]),
       TRIPTYCH_SERVICES: serviceAddresses.default({}),
       TRIPTYCH_SERVICE_FAULTS: oneOf('off', 'on').default('off'),
+      TRIPTYCH_CACHE_NODES: variable(CACHE_NODES_EXPECTED, readCacheNodes).optional(),
+      TRIPTYCH_CACHE_TLS_DIR: file.optional(),
       TRIPTYCH_ENDPOINTS: file.optional(),
       TRIPTYCH_DRAIN_MS: wholeNumber(0, 600_000).default(0),
       TRIPTYCH_KEEP_ALIVE_MS: wholeNumber(1_000, 3_600_000).default(72_000),
@@ -171,6 +173,8 @@ const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
       corsOrigins: read.TRIPTYCH_CORS,
       hostedServices: read.TRIPTYCH_SERVICES,
       serviceFaults: read.TRIPTYCH_SERVICE_FAULTS === 'on',
+      cacheNodes: read.TRIPTYCH_CACHE_NODES,
+      cacheTlsDirectory: read.TRIPTYCH_CACHE_TLS_DIR,
       endpointsFile: read.TRIPTYCH_ENDPOINTS,
       drainNoticeMs: read.TRIPTYCH_DRAIN_MS,
       keepAliveMs: read.TRIPTYCH_KEEP_ALIVE_MS,

@@ -18,6 +18,7 @@ export const EXPOSED_HEADERS = [
   'Consistency-Achieved',
   'ETag',
   'Cache-Control',
+  'Cache-Status',
   'Allow',
   'WWW-Authenticate',
 ] as const;

@@ -4,9 +4,10 @@
  * `Settings` is a plain frozen object that is replaced on each change. A request that holds a reference to it sees one version
  * throughout, and reading a setting is an ordinary property access.
  */
-import { REBUILD_BYTES_PER_SECOND_MAX, USER_TABLES, type UserTable } from '@app/contracts';
+import { type CacheNodeAddress, REBUILD_BYTES_PER_SECOND_MAX, USER_TABLES, type UserTable } from '@app/contracts';
 import {
   byteRate,
+  cacheNodes,
   choice,
   count,
   duration,
@@ -15,6 +16,7 @@ import {
   percent,
   requestsPerSecond,
   type ValueKind,
+  zoneNames,
 } from './value-kinds.js';
 
 /** The tables that hold users' lists. */
@@ -39,6 +41,13 @@ export interface Settings {
   readonly experiments: Readonly<Record<string, number>>;
   /** Overrides of the declared policies, by service name. */
   readonly services: Readonly<Record<string, ServiceSettings>>;
+  /** The memcached nodes of all zones, and the zones that serve no reads. */
+  readonly cacheNodes: readonly CacheNodeAddress[];
+  readonly cacheWriteOnly: readonly string[];
+  readonly cacheTimeoutMs: number;
+  readonly cacheGeneration: number;
+  /** Whether lists in Cassandra are cached. */
+  readonly cachesLists: boolean;
   /** The state of a migration between two storage engines. */
   readonly migration: MigrationSettings;
 }
@@ -84,6 +93,9 @@ const readLevel = levels('ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL', 'EACH_QUORUM'
 /** Excludes ANY, which needs a table that allows sloppy quorums, and SESSION, which writes like QUORUM. */
 const writeLevel = levels('ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE', 'EACH_QUORUM');
 
+const isOn = choice('on', 'off');
+const CACHE_TIMEOUT_MS = 25;
+
 export const DEFINITIONS = {
   'read-level': define(readLevel, 'The consistency level for reads that do not specify one.'),
   'read-level.favorites': define(readLevel, 'Overrides read-level for favorites.'),
@@ -113,13 +125,17 @@ export const DEFINITIONS = {
     'TRIPTYCH_ADDRESS_LIMIT',
   ),
   'log-level': define(logLevel, 'The least severe level that gateways and store nodes log.', 'TRIPTYCH_LOG_LEVEL'),
+  'cache-nodes': define(cacheNodes, 'The memcached nodes of each zone.', 'TRIPTYCH_CACHE_NODES'),
+  'cache-write-only': define(zoneNames, 'The zones whose cache receives writes but serves no reads, such as while it warms up.'),
+  'cache-timeout': define(duration(1, 1_000), 'How long a gateway waits for a cache node.'),
+  'cache-generation': define(count(999_999_999), 'Part of every cache key. A new number abandons all cached entries.'),
+  'cache-lists': define(isOn, 'Whether lists in Cassandra are cached. Turn it on only after every gateway has been upgraded.'),
   'rebuild-rate': define(
     byteRate,
     'The maximum rate at which each store node fetches rows after a disk loss or a membership change, measured before compression. A node that is busy with client requests uses a quarter of this rate.',
   ),
 } as const;
 
-const isOn = choice('on', 'off');
 const share = percent(0, 100);
 
 /** Only `triptych migrate` changes these, because the order of the steps matters. They are listed only while they are set. */
@@ -167,7 +183,8 @@ export const DEFAULT_SETTINGS: Settings = settingsFrom(new Map(), {
 });
 
 /** A process's local values, from its environment or the defaults. They apply unless overridden at run time. */
-export type OwnSettings = Pick<Settings, 'requestTimeoutMs' | 'userLimit' | 'addressLimit'> & Partial<Pick<Settings, 'logLevel'>>;
+export type OwnSettings = Pick<Settings, 'requestTimeoutMs' | 'userLimit' | 'addressLimit'> &
+  Partial<Pick<Settings, 'logLevel' | 'cacheNodes'>>;
 
 /** @param texts the run-time overrides by name. Values that this release cannot parse are ignored. */
 export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSettings): Settings {
@@ -212,6 +229,11 @@ export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSetting
     writeLevels: byTable('write-level'),
     experiments: Object.freeze(experiments),
     services: Object.freeze(Object.fromEntries(services.map((service) => [service, serviceSettings(service)]))),
+    cacheNodes: valueOf('cache-nodes', cacheNodes) ?? own.cacheNodes ?? [],
+    cacheWriteOnly: valueOf('cache-write-only', zoneNames) ?? [],
+    cacheTimeoutMs: valueOf('cache-timeout', DEFINITIONS['cache-timeout'].kind) ?? CACHE_TIMEOUT_MS,
+    cacheGeneration: valueOf('cache-generation', DEFINITIONS['cache-generation'].kind) ?? 1,
+    cachesLists: valueOf('cache-lists', isOn) === 'on',
     migration: Object.freeze({
       serving: valueOf('migration.serving', MIGRATION_DEFINITIONS['migration.serving'].kind) ?? null,
       writesBoth: valueOf('migration.writes-both', isOn) === 'on',
@@ -248,6 +270,16 @@ export function ownTextOf(name: string, own: OwnSettings): string | null {
       return DEFINITIONS[name].kind.write(own.addressLimit);
     case 'log-level':
       return own.logLevel ?? 'info';
+    case 'cache-nodes':
+      return cacheNodes.write(own.cacheNodes ?? []);
+    case 'cache-write-only':
+      return zoneNames.write([]);
+    case 'cache-timeout':
+      return DEFINITIONS[name].kind.write(CACHE_TIMEOUT_MS);
+    case 'cache-generation':
+      return '1';
+    case 'cache-lists':
+      return 'off';
     case 'rebuild-rate':
       return byteRate.write(REBUILD_BYTES_PER_SECOND_MAX);
     case 'read-level':

@@ -1,5 +1,13 @@
 /** The type of a setting's value. Values are stored as text, so that both people and later releases can read them. */
-import { type ConsistencyLevel, LEVEL_ALIASES } from '@app/contracts';
+import {
+  CACHE_NODES_EXPECTED,
+  type CacheNodeAddress,
+  type ConsistencyLevel,
+  LEVEL_ALIASES,
+  ID_PATTERN,
+  readCacheNodes,
+  writeCacheNodes,
+} from '@app/contracts';
 
 export interface ValueKind<T> {
   /** Completes the sentence "expected ...". */
@@ -56,6 +64,21 @@ export const byteRate: ValueKind<number> = {
     return megabytes >= 0.1 && megabytes <= 10_000 ? Math.round(megabytes * 1e6) : undefined;
   },
   write: (value) => (value === Infinity ? 'none' : `${value / 1e6}MB/s`),
+};
+
+export const cacheNodes: ValueKind<readonly CacheNodeAddress[]> = {
+  expected: CACHE_NODES_EXPECTED,
+  read: readCacheNodes,
+  write: writeCacheNodes,
+};
+
+export const zoneNames: ValueKind<readonly string[]> = {
+  expected: 'zone names separated by commas, or none',
+  read(text) {
+    const zones = /^none$/i.test(text) ? [] : text.split(',').map((zone) => zone.trim());
+    return zones.every((zone) => ID_PATTERN.test(zone)) ? zones : undefined;
+  },
+  write: (zones) => zones.join(',') || 'none',
 };
 
 /** A whole number from 1 to `most`. */

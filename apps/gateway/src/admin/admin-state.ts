@@ -10,7 +10,7 @@ import type { RequestCounters } from './request-counters.js';
 
 export interface GatewayParts {
   readonly process: ProcessName;
-  readonly connection: Pick<ClusterConnection, 'state' | 'tlsState'>;
+  readonly connection: Pick<ClusterConnection, 'state' | 'tlsState'> & Partial<Pick<ClusterConnection, 'cache'>>;
   readonly settings: LiveSettings;
   readonly readiness: Readiness;
   readonly drain: Drain;
@@ -36,7 +36,7 @@ export function adminState({
       'Returns the state of the gateway. The response includes `release`, `problems` (conditions that need an ' +
       'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
       '`unprotectedConnections`), `settingsVersion`, `requests`, `latencies`, `admission` (the concurrency limit, ' +
-      'queues and rejections) and `store.circuits`. With Cassandra, it also includes `store.warning` and ' +
+      'queues and rejections), `cache` (null without cache nodes; otherwise the lookups and nodes of each zone) and `store.circuits`. With Cassandra, it also includes `store.warning` and ' +
       '`store.commitLogSync`.',
     handle: () => ({
       gateway: process.name,
@@ -51,6 +51,7 @@ export function adminState({
       requests: counters.counts(),
       latencies: counters.latencies(),
       admission: admission.state(),
+      cache: connection.cache?.hasNodes ? connection.cache.state() : null,
       store: connection.state(),
     }),
   };

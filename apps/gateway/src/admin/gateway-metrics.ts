@@ -1,4 +1,5 @@
 /** The metrics of a gateway. docs/operate/monitoring.md explains the important ones. */
+import type { ZonedCache } from '@app/cache';
 import {
   MetricsText,
   problemMetrics,
@@ -17,6 +18,7 @@ import type { ServiceLayer } from '../services/service-layer.js';
 import type { AchievedLevels } from './achieved-levels.js';
 import { type MigrationFigures, migrationMetrics } from './migration-metrics.js';
 import type { RequestCounters } from './request-counters.js';
+import { cacheMetrics } from './cache-metrics.js';
 import { serviceMetrics } from './service-metrics.js';
 
 export interface GatewayFigures {
@@ -27,6 +29,7 @@ export interface GatewayFigures {
   readonly levels: Pick<AchievedLevels, 'byLevel'>;
   readonly admission: Pick<Admission, 'state'>;
   readonly services: Pick<ServiceLayer, 'statistics'>;
+  readonly cache?: ZonedCache;
   readonly store: () => Pick<ListStoreState, 'nodes' | 'attempts' | 'circuits'>;
   readonly tls: () => TlsState | null;
   readonly problems?: () => readonly ProcessProblem[];
@@ -42,6 +45,7 @@ export function gatewayMetrics({
   levels,
   admission,
   services,
+  cache,
   store,
   tls,
   problems,
@@ -62,6 +66,7 @@ export function gatewayMetrics({
   const { nodes, attempts, circuits } = store();
   const ofServices = services.statistics();
   serviceMetrics(text, ofServices);
+  if (cache?.hasNodes) cacheMetrics(text, cache.state());
   text
     .gauge(
       'triptych_store_node_reachable',

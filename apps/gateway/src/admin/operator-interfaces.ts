@@ -103,6 +103,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       levels,
       admission,
       services,
+      cache: connection.cache,
       store: () => connection.state(),
       tls: () => connection.tlsState(),
       problems: () => monitor.status().problems,

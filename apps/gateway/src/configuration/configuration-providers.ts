@@ -43,7 +43,7 @@ export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
 export const TRIPTYCH_OPTIONS_FACTORY: Omit<FactoryProvider<TriptychModuleOptions>, 'provide'> = {
   inject: [CONFIGURATION, LOGGER, GATEWAY_OPTIONS],
   async useFactory(configuration: GatewayConfiguration, log: Logger, { environment = process.env }: GatewayModuleOptions) {
-    const { nodeId, zone, auth, limits, logLevel } = configuration;
+    const { nodeId, zone, auth, limits, logLevel, cacheNodes = [] } = configuration;
     const build = buildDirectory();
     const release = build === null ? null : releaseIn(build);
     const problems = new SummarizedLog(log, systemClock);
@@ -54,7 +54,7 @@ export const TRIPTYCH_OPTIONS_FACTORY: Omit<FactoryProvider<TriptychModuleOption
       log,
       tracing: await tracingOf({ role: 'gateway', node: nodeId, zone, release }, environment, { log, problems }),
       accessPolicy: auth === null ? allowEverything : ownLists,
-      defaultSettings: { userLimit: limits.perUser, addressLimit: limits.perAddress ?? Infinity, logLevel },
+      defaultSettings: { userLimit: limits.perUser, addressLimit: limits.perAddress ?? Infinity, logLevel, cacheNodes },
       // A gateway listens before it is ready, and reports its readiness at /health/ready.
       connectTimeoutMs: 0,
     };

@@ -93,6 +93,9 @@ export const IF_NONE_MATCH_HEADER: ParameterObject = {
 
 /** Headers of the routes that support conditional requests. */
 export const CACHE_HEADERS = {
+  'Cache-Status': text(
+    'RFC 9211. How the cache of the gateways served this request. Absent if the request did not use that cache.',
+  ),
   ETag: text('A weak validator of the body, the same on every gateway. A degraded response has none.'),
   'Cache-Control': text('How the response may be cached. `no-store` if it is degraded.'),
 };

@@ -8,6 +8,7 @@
  */
 import { Inject, Injectable } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { cacheStatusHeader } from '@app/cache';
 import type { CallContext, Priority } from '@app/contracts';
 import { type SealSecret, SessionToken } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
@@ -120,7 +121,9 @@ export class RequestContexts {
   }
 
   #setHeaders(reply: FastifyReply, { scope, principal }: RequestContext): void {
-    const { achieved } = scope;
+    const { achieved, cacheStatuses } = scope;
+    if (cacheStatuses !== undefined)
+      void reply.header('cache-status', [...cacheStatuses.values()].map(cacheStatusHeader).join(', '));
     // The header is empty instead of absent, because some clients copy it from every successful response without checking.
     if (scope.isPublic) void reply.header('session-token', '');
     else if (scope.isSessionNeeded || (!scope.isDirect && reply.statusCode < 400))

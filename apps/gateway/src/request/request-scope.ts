@@ -1,4 +1,5 @@
 /** Tracks the session and the writes of one request. request-contexts.ts reports them to the client. */
+import type { CacheStatus } from '@app/cache';
 import { type RowKey, TriptychError } from '@app/contracts';
 import { type Achieved, isUncertainBatch, type PendingWrite, type SessionToken, type WriteFailure } from '@app/list-store';
 import type { CallScope, ConsistencyOptions, ReplyMetadata } from '@app/services';
@@ -43,6 +44,8 @@ export class RequestScope implements CallScope {
   isRetryInvalid = false;
   /** Undefined unless the client sent a retry token for a write, or the outcome of a write is unknown. */
   retried: RetriedWrites | undefined;
+  /** How the cache served this request, by application. Undefined if the cache was not used. */
+  cacheStatuses: Map<string, CacheStatus> | undefined;
   /** The merged `seen` of each row. The last reply to arrive may be older than the others. */
   #seen: Map<string, Uint8Array> | undefined;
   #values: Map<object, unknown> | undefined;
@@ -87,6 +90,12 @@ export class RequestScope implements CallScope {
     if (seen === undefined) return;
     this.isSessionNeeded = true;
     this.#see(row, seen);
+  }
+
+  /** If an application served several calls, the first one that was not a hit in the own zone is reported. */
+  recordCacheStatus(status: CacheStatus): void {
+    const statuses = (this.cacheStatuses ??= new Map<string, CacheStatus>());
+    if ((statuses.get(status.app)?.result ?? 'hit') === 'hit') statuses.set(status.app, status);
   }
 
   owners(): Iterable<string> {

@@ -66,7 +66,7 @@ const layerProvider: Provider = {
   ],
   useFactory(
     { name, zone }: ProcessName,
-    { wire, sessionMemory }: StoreConnection,
+    { wire, sessionMemory, cache }: StoreConnection,
     settings: LiveSettings,
     clock: Clock,
     random: Random,
@@ -78,7 +78,7 @@ const layerProvider: Provider = {
   ): ServiceLayer {
     const process = { name, zone, wire, settings, clock, random, log, tracing, accessPolicy, circuitMachine };
     const services = { films, favorites, bookmarks, ratings, rows };
-    return new ServiceLayer({ ...process, services, sessionMemory });
+    return new ServiceLayer({ ...process, services, sessionMemory, cache });
   },
 };
 

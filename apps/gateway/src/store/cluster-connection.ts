@@ -6,6 +6,7 @@ import {
   type OnModuleInit,
   Optional,
 } from '@nestjs/common';
+import type { ZonedCache } from '@app/cache';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { catchError, EMPTY, filter, firstValueFrom, lastValueFrom, NEVER, Subscription, takeUntil, timer } from 'rxjs';
 import { nodeId, type Tracing, type TriptychError } from '@app/contracts';
@@ -21,6 +22,7 @@ import { systemClock, systemRandom } from '@app/time';
 import { LinkFaults, tcpNetwork, tlsNetwork, type TlsNetwork, type TlsState } from '@app/wire';
 import { LOCAL_NODE, LOG, type Log, ProcessName, TRACING } from '../tokens.js';
 import { FirstSettings } from './first-settings.js';
+import { cacheConfigurationOf, gatewayCache } from './gateway-cache.js';
 import type { StoreConnection } from './store-connection.js';
 import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from './triptych-options.js';
 
@@ -33,6 +35,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
   readonly engine: ConfiguredEngine;
   readonly store: ListStore;
   readonly migration: StoreConnection['migration'];
+  readonly cache: ZonedCache;
   readonly sessionMemory: SessionMemory;
   readonly wire: StoreConnection['wire'];
   readonly replacements: StoreConnection['replacements'];
@@ -59,6 +62,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     this.#tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });
     agent?.tlsChanges$.subscribe(() => this.reloadTls());
     this.connections = new ConnectionLog(log, systemClock);
+    this.cache = gatewayCache(options, log);
     const link = {
       network: this.#tls ?? tcpNetwork(),
       onConnection: this.connections.outgoing,
@@ -98,10 +102,13 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
 
   onModuleInit(): void {
     const { settings, store, engine, log } = this;
+    const configureCache = (): void => this.cache.configure(cacheConfigurationOf(settings.current, this.options.clusterId));
     const applied = (settingsVersion: number): void => {
       log.info({ settingsVersion }, 'settings applied');
       engine.migration?.settingsChanged();
+      configureCache();
     };
+    configureCache();
     this.#following.add(settings.versions$.subscribe(applied));
     this.#following.add(followSettings(settings, { store, clock: systemClock }).subscribe());
     engine.begin();
@@ -125,6 +132,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     await lastValueFrom((this.engine.migration?.leave() ?? EMPTY).pipe(catchError(() => EMPTY)), { defaultValue: null });
     this.#following.unsubscribe();
     this.engine.close();
+    this.cache.close();
     await this.tracing?.stop();
   }
 

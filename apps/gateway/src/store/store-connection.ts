@@ -1,3 +1,4 @@
+import type { ZonedCache } from '@app/cache';
 import type { TriptychError } from '@app/contracts';
 import type { ListStore, SessionMemory } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
@@ -8,6 +9,8 @@ export abstract class StoreConnection {
   abstract readonly store: ListStore;
   /** Present only while a migration is configured. */
   abstract readonly migration?: Pick<MigratingStore, 'sides' | 'blockStepsWhile'> | undefined;
+  /** The cache that the settings describe. A test may omit it. */
+  abstract readonly cache?: ZonedCache | undefined;
   /** Defines how sessions record what they have seen, which depends on the engine. */
   abstract readonly sessionMemory: SessionMemory;
   /** The identity and network of this process, for connections to other services. */

@@ -21,6 +21,8 @@ export interface TriptychModuleOptions {
   readonly migration?: GatewayConfiguration['migration'];
   /** The addresses of built-in services that another process hosts. */
   readonly hostedServices?: GatewayConfiguration['hostedServices'];
+  /** Enables TLS to the cache nodes. The directory has `ca.pem`, and optionally `cert.pem` and `key.pem`. */
+  readonly cacheTlsDirectory?: string | undefined;
   /**
    * How long startup waits for the cluster, in ms. The application then starts even if the cluster is down. During a migration,
    * startup fails if the settings cannot be read within this time, and 0 waits for them indefinitely. Default: 5,000.

@@ -1,4 +1,5 @@
 import { ConfigurableModuleBuilder, type FactoryProvider, Global, Logger, Module, type ValueProvider } from '@nestjs/common';
+import { connectCache, ZonedCache } from '@app/cache';
 import { HttpErrorsModule } from '@app/circuit/nest';
 import { zoneId } from '@app/contracts';
 import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
@@ -38,6 +39,12 @@ const ENVIRONMENT: readonly (FactoryProvider | ValueProvider)[] = [
   })),
 ];
 
+const CACHE: FactoryProvider<ZonedCache> = {
+  provide: ZonedCache,
+  inject: [StoreConnection, ProcessName],
+  useFactory: ({ cache }: StoreConnection, { zone }: ProcessName) => cache ?? connectCache({ zone, nodes: [] }),
+};
+
 /**
  * Connects a Nest application to a Triptych cluster, and provides the favorites, bookmarks, ratings, films and rows services to
  * all of the application's modules. It adds no routes, and works on any HTTP platform. `GatewayModule` includes it.
@@ -45,8 +52,8 @@ const ENVIRONMENT: readonly (FactoryProvider | ValueProvider)[] = [
 @Global()
 @Module({
   imports: [ServicesModule, HttpErrorsModule],
-  providers: [...ENVIRONMENT, { provide: StoreConnection, useClass: ClusterConnection }],
-  exports: [...ENVIRONMENT.map(({ provide }) => provide), StoreConnection],
+  providers: [...ENVIRONMENT, { provide: StoreConnection, useClass: ClusterConnection }, CACHE],
+  exports: [...ENVIRONMENT.map(({ provide }) => provide), StoreConnection, ZonedCache],
 })
 export class TriptychModule extends ConfigurableModuleClass {}
 

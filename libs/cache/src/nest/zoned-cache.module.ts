@@ -3,7 +3,9 @@ import { type CacheOptions, connectCache } from '../adapters/connect-cache.js';
 import type { CacheAppOptions } from '../cache-app.js';
 import { ZonedCache } from '../zoned-cache.js';
 
-const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<CacheOptions>({ moduleName: 'ZonedCache' })
+const { ConfigurableModuleClass, MODULE_OPTIONS_TOKEN } = new ConfigurableModuleBuilder<CacheOptions>({
+  moduleName: 'ZonedCache',
+})
   .setClassMethodName('forRoot')
   .setExtras({}, (module) => ({ ...module, global: true }))
   .build();
@@ -19,10 +21,7 @@ export const InjectCache = (name: string): PropertyDecorator & ParameterDecorato
 class ZonedCacheFeatureModule {}
 
 /** `forRoot` provides the `ZonedCache` to all modules. Omit it with `TriptychModule` or `GatewayModule`, which provide their own. */
-@Module({
-  providers: [{ provide: ZonedCache, inject: [MODULE_OPTIONS_TOKEN], useFactory: connectCache }],
-  exports: [ZonedCache],
-})
+@Module({ providers: [{ provide: ZonedCache, inject: [MODULE_OPTIONS_TOKEN], useFactory: connectCache }], exports: [ZonedCache] })
 export class ZonedCacheModule extends ConfigurableModuleClass implements OnApplicationShutdown {
   constructor(@Inject(ZonedCache) private readonly cache: ZonedCache) {
     super();

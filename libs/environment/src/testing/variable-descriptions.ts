@@ -121,6 +121,10 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
   },
   'Extensions and diagnostics': {
     TRIPTYCH_ENDPOINTS: 'A JavaScript or TypeScript file, or a directory, with custom endpoints.',
+    TRIPTYCH_CACHE_NODES:
+      'The memcached nodes of the [cache](../extend/cache.md), unless the setting `cache-nodes` overrides them.',
+    TRIPTYCH_CACHE_TLS_DIR:
+      'Enables TLS to the cache nodes. The directory has `ca.pem`, and `cert.pem` and `key.pem` if the nodes require a client certificate. It is read at startup.',
     TRIPTYCH_SERVICES: 'The services that run in other processes. All other services run inside the gateway.',
     TRIPTYCH_LOG_LEVEL: 'The minimum level to log. `debug` logs every request.',
     TRIPTYCH_WARM_UP:

@@ -31,6 +31,7 @@ export function indirect(context: ScopedContext): ScopedContext {
     pendingOf: (row, item) => scope.pendingOf(row, item),
     recordReply: (action, row, reply, item) => action === 'write' && scope.recordReply(action, row, reply, item),
     recordFailure: (row, error) => scope.recordFailure(row, error),
+    recordCacheStatus: (status) => scope.recordCacheStatus?.(status),
     valueFor: (key, create) => scope.valueFor(key, create),
   };
   return { ...unscoped(context, context.priority), scope: aside };

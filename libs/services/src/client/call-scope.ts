@@ -1,4 +1,5 @@
 /** The part of a service call that depends on the HTTP request being served: its consistency level, session and retry tokens. */
+import type { CacheStatus } from '@app/cache';
 import type { CallContext, RowKey } from '@app/contracts';
 import type { PendingWrite } from '@app/list-store';
 import type { ConsistencyOptions, ReplyMetadata } from '../service.js';
@@ -23,6 +24,8 @@ export interface CallScope {
   recordReply(action: 'read' | 'write', row: RowKey, reply: ReplyMetadata, item?: string): void;
   /** Records a failed write, so that the client receives a retry token if its outcome is unknown. */
   recordFailure(row: RowKey, error: unknown): void;
+  /** Records how the cache served a call, for the `Cache-Status` header. */
+  recordCacheStatus?(status: CacheStatus): void;
   /** Returns the value that this request keeps for `key`, such as a cache or a batch. `create` runs on first use. */
   valueFor<T>(key: object, create: () => T): T;
 }

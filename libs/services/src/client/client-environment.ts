@@ -1,3 +1,4 @@
+import type { ZonedCache } from '@app/cache';
 import type { CircuitMaker } from '@app/circuit';
 import type { RowKey, Tracing } from '@app/contracts';
 import type { PolicyOverrides } from '../declaration/service-policy.js';
@@ -15,11 +16,14 @@ export interface ClientEnvironment extends TransportEnvironment {
       readonly requestTimeoutMs: number;
       readonly pageTime: number;
       readonly services: Readonly<Record<string, PolicyOverrides>>;
+      readonly experiments?: Readonly<Record<string, number>>;
     };
   };
   /** @throws ACCESS_DENIED */
   readonly requireAccess: (action: 'read' | 'write', row: RowKey, context: ScopedContext) => void;
   readonly log: { error(fields: { readonly traceId: string; readonly err: unknown }, message: string): void };
+  /** Without it, the `cache` option of a method has no effect. */
+  readonly cache?: ZonedCache | undefined;
   /** Null if tracing is off. */
   readonly tracing: Tracing | null;
 }

@@ -1,6 +1,6 @@
 /**
  * One method of a protected client. A call passes through these steps, outermost first: request validation, access check,
- * fallback, sharing within the request, batching, span, `ServiceProtection`, reply validation and session.
+ * fallback, sharing within the request, cache, batching, span, `ServiceProtection`, reply validation and session.
  * docs/extend/circuits.md explains the order.
  */
 import { catchError, defer, map, type Observable, take, throwError, throwIfEmpty } from 'rxjs';
@@ -10,6 +10,7 @@ import type { MethodDeclaration } from '../declaration/method-declaration.js';
 import type { ConsistencyOptions } from '../service.js';
 import { isUnhandled } from '../transports/service-errors.js';
 import { BatchedMethod } from './batched-method.js';
+import { CachedMethod } from './cached-method.js';
 import { indirect, processContext, unscoped } from './call-contexts.js';
 import type { CallScope, ScopedContext } from './call-scope.js';
 import {
@@ -57,6 +58,9 @@ export class ClientMethod {
     private readonly method: MethodDeclaration,
     private readonly environment: ClientEnvironment,
     readonly fallbacks: FallbackState = { count: 0 },
+    private readonly cached: CachedMethod | undefined = method.cache &&
+      environment.cache &&
+      new CachedMethod(`${service.name}.${name}`, method, environment.cache, environment),
   ) {
     const { clock, log, tracing } = environment;
     this.#pattern = `${service.name}.${name}`;
@@ -66,6 +70,7 @@ export class ClientMethod {
     if (tracing !== null) steps = traced(service.name, name, tracing, steps);
     const batches = (this.#batches = method.batch && new BatchedMethod(method, environment, steps));
     if (batches) steps = (request, context) => batches.call(request, context);
+    if (cached) steps = cached.step(() => this.#defaultTimeoutMs(), steps);
     if (method.kind === 'read') steps = sharing(this.#pattern, clock, steps);
     if (method.kind === 'write') steps = invalidating(steps);
     if (method.fallback) steps = fallingBack(method, clock, fallbacks, steps);
@@ -77,7 +82,7 @@ export class ClientMethod {
     const diverted = this.divert?.(given?.traceId);
     if (diverted !== undefined) return diverted.call(request, given);
     const { method, environment } = this;
-    if (given?.scope?.isDirect === true && this.#rowOf !== undefined && method.fallback === undefined)
+    if (given?.scope?.isDirect === true && this.#rowOf !== undefined && method.fallback === undefined && !this.cached?.isActive)
       return this.#callDirectly(request, given, given.scope);
     return defer(() => {
       const context = given === undefined ? processContext(environment, this.#defaultTimeoutMs()) : indirect(given);
@@ -89,9 +94,9 @@ export class ClientMethod {
     });
   }
 
-  /** Copies this method for another implementation or protection. The copy has its own batches, but shares the fallback state. */
+  /** Copies this method for another implementation or protection. The copy has its own batches, but shares the fallback state and the cache. */
   copyFor(service: ProtectedService): ClientMethod {
-    return new ClientMethod(service, this.name, this.method, this.environment, this.fallbacks);
+    return new ClientMethod(service, this.name, this.method, this.environment, this.fallbacks, this.cached);
   }
 
   /** Returns undefined if the method is not batched. */

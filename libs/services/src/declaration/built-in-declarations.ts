@@ -40,7 +40,11 @@ export const favoritesDeclaration = defineService<FavoritesService>(
     move: write({ row: favoritesOf, item }),
     writeAll: write({ row: favoritesOf, substitute: writeAllSingly }),
     clear: write({ row: favoritesOf, substitute: clearSingly }),
-    count: read({ access: () => ALL_FILMS }),
+    count: read({
+      access: () => ALL_FILMS,
+      public: true,
+      cache: { ttlMs: 5_000, staleMs: 10_000, when: ({ coverage }) => coverage === 1 },
+    }),
     watch: stream({ access: favoritesOf }),
   },
   LOOKUPS,

@@ -24,6 +24,17 @@ export interface MethodOptions<Request, Reply, RequestInput = Request, ReplyInpu
   readonly access?: (request: NoInfer<Request>) => RowKey;
 }
 
+export interface ReplyCaching<Reply> {
+  /** How long a reply is fresh, from one second to 30 days. */
+  readonly ttlMs: number;
+  /** For how long after that it is still served while one call refreshes it. Default: 0. */
+  readonly staleMs?: number;
+  /** Whether to cache a reply. Default: all replies. Errors and fallbacks are never cached. */
+  readonly when?: (reply: Reply) => boolean;
+  /** Part of the key. Change it when the reply changes shape, because cached replies are not validated again. */
+  readonly version?: number;
+}
+
 export interface ReadOptions<Request, Reply, RequestInput = Request, ReplyInput = Reply> extends MethodOptions<
   Request,
   Reply,
@@ -45,10 +56,12 @@ export interface ReadOptions<Request, Reply, RequestInput = Request, ReplyInput 
    */
   readonly fallback?: 'last' | ((request: Request) => NoInfer<Reply>);
   /**
-   * Whether the reply is the same for every caller. Batches and `'last'` replies are then shared between requests and
+   * Whether the reply is the same for every caller. Batches, cached replies and `'last'` replies are then shared between requests and
    * principals, and calls do not use the request's session or consistency level. Default: false.
    */
   readonly public?: boolean;
+  /** Caches replies in memcached, if the cluster has cache nodes. Each principal has its own entries unless the read is `public`. */
+  readonly cache?: ReplyCaching<NoInfer<Reply>>;
 }
 
 export interface WriteOptions<Request, Reply, RequestInput = Request, ReplyInput = Reply> extends MethodOptions<

@@ -1,0 +1,236 @@
+import { map, NEVER, type Observable, of, Subject, throwError } from 'rxjs';
+import { pause } from '@app/circuit';
+import type { CacheAppOptions, Fetched } from './cache-app.js';
+import { cacheStatusHeader } from './cache-status.js';
+import { SIM_NODES, simCaches } from './testing/sim-memcached.js';
+
+function scene(options: Partial<CacheAppOptions<string>> = {}) {
+  const sim = simCaches();
+  const { clock } = sim;
+  const appIn = (zone: string) => sim.process(zone).app<string>({ name: 'films', ttlMs: 10_000, ...options });
+  const cache = sim.process('a');
+  const start = <T>(call$: Observable<T>): T[] => {
+    const results: T[] = [];
+    call$.subscribe({ next: (result) => results.push(result), error: (error: T) => results.push(error) });
+    return results;
+  };
+  /** Returns the result, after any writes that the call did not wait for have arrived. */
+  const run = <T>(call$: Observable<T>): T => {
+    const results = start(call$);
+    expect(clock.runUntil(() => results.length > 0, 5_000)).toBe(true);
+    clock.advance(5);
+    return results[0]!;
+  };
+  const source = vi.fn((value = 'new', delayMs = 50) => pause(clock, delayMs).pipe(map(() => value)));
+  const app = cache.app<string>({ name: 'films', ttlMs: 10_000, ...options });
+  const [a, b, c] = ['a', 'b', 'c'].map((host) => sim.server(host));
+  return { ...sim, a: a!, b: b!, c: c!, cache, app, appIn, start, run, source };
+}
+
+describe('zones', () => {
+  it('writes to every zone, and reads only the own zone', () => {
+    const { app, run, a, b, c } = scene();
+    expect(run(app.set('k', 'v'))).toEqual({ confirmed: ['a', 'b', 'c'], failed: [] });
+    expect(run(app.getBulk(['k', 'k']))).toEqual(new Map([['k', 'v']]));
+    expect([a, b, c].map(({ commands }) => commands.length)).toEqual([3, 1, 1]);
+    run(app.delete('k'));
+    expect([a, b, c].map(({ items }) => items.size)).toEqual([0, 0, 0]);
+  });
+
+  it('falls back to exactly one other zone', () => {
+    const { app, run, a, b } = scene();
+    run(app.set('k', 'v'));
+    a.items.clear();
+    expect(run(app.lookUp('k'))).toMatchObject({ value: 'v', result: 'fallback' });
+    b.items.clear();
+    expect(run(app.lookUp('k'))).toMatchObject({ value: undefined, result: 'miss' });
+  });
+
+  it('does not read a write-only zone, but reports the hit rate that it would have', () => {
+    const { app, cache, run, a, clock } = scene({ ttlMs: 100_000 });
+    run(app.set('old', 'v'));
+    a.items.clear();
+    cache.configure({ nodes: SIM_NODES, writeOnly: ['a'] });
+    run(app.set('new', 'v'));
+    expect(['old', 'new'].map((key) => run(app.lookUp(key)).result)).toEqual(['fallback', 'fallback']);
+    expect(cache.state().zones[0]).toMatchObject({ zone: 'a', isWriteOnly: true, recent: { hits: 1, misses: 1 } });
+    clock.advance(40_000);
+    expect(cache.state().zones[0]).toMatchObject({ hits: 1, recent: { hits: 0, misses: 0 } });
+  });
+
+  it('extends the lifetime in every zone with getAndTouch', () => {
+    const { app, appIn, run, clock } = scene();
+    run(app.set('k', 'v'));
+    expect(run(app.getAndTouch('k', 60_000))).toBe('v');
+    clock.advance(30_000);
+    expect(run(appIn('c').lookUp('k')).result).toBe('hit');
+  });
+
+  it('keeps namespaces apart, rejects invalid options, and leaves no timer after close', () => {
+    const { app, cache, run, clock } = scene();
+    run(app.set('k', 'v'));
+    cache.configure({ nodes: SIM_NODES, namespace: '2' });
+    expect(run(app.get('k'))).toBeUndefined();
+    for (const nodes of ['a=a', 'a=a:0', 'a:1', 'a=a:1 b=a:1', ''])
+      expect(() => cache.configure({ nodes })).toThrow('expected ZONE=');
+    expect(() => cache.app({ name: 'a b', ttlMs: 1_000 })).toThrow('must match');
+    expect(() => cache.app({ name: 'long', ttlMs: 31 * 86_400_000 })).toThrow('30 days');
+    cache.close();
+    clock.advance(1);
+    expect(clock.pending).toBe(0);
+  });
+});
+
+describe('a faulty node', () => {
+  type Server = ReturnType<typeof scene>['a'];
+  const FAULTS: Record<string, (server: Server) => unknown> = {
+    dead: (server) => server.kill(),
+    silent: (server) => (server.delayMs = Infinity),
+    slow: (server) => (server.delayMs = 40),
+    full: (server) => (server.isFull = true) && server.items.clear(),
+    babbling: (server) => (server.distort = () => 'HTTP/1.1 400 Bad Request\r\n'),
+    corrupting: (server) => (server.distort = (replies) => replies.replaceAll('"v"', '"x"')),
+  };
+
+  it.each(Object.keys(FAULTS))('that is %s costs no hits, and no errors even in every zone', (fault) => {
+    const { app, run, a, b, c } = scene();
+    run(app.set('k', 'v'));
+    FAULTS[fault]!(a);
+    for (let count = 0; count < 10; count++) {
+      expect(run(app.get('k'))).toBe('v');
+      expect(run(app.fetch('k', () => of('loaded'))).value).toBe('v');
+    }
+    [b, c].forEach(FAULTS[fault]!);
+    expect(run(app.get('k'))).toBeUndefined();
+    expect(run(app.fetch('k', () => of('loaded'))).value).toBe('loaded');
+  });
+
+  it('opens its circuit, so that reads stop waiting, and closes it after a timely probe', () => {
+    const { app, cache, run, start, clock, a } = scene();
+    run(app.set('k', 'v'));
+    a.delayMs = 40;
+    for (let count = 0; count < 6; count++) run(app.get('k'));
+    clock.advance(3_000);
+    const results = start(app.get('k'));
+    clock.advance(2);
+    expect(results).toEqual(['v']);
+    expect(run(app.set('k', 'v'))).toEqual({ confirmed: ['b', 'c'], failed: ['a'] });
+    a.delayMs = 1;
+    clock.advance(3_000);
+    expect(cache.state().zones[0]!.nodes).toMatchObject([{ circuit: 'closed', lastFailure: 'no reply within 25 ms' }]);
+  });
+
+  it('is disconnected if a reply belongs to another command', () => {
+    const { app, cache, run, a } = scene();
+    a.distort = (replies) => replies.replace(' O', ' O9');
+    expect(run(app.set('k', 'v')).failed).toEqual(['a']);
+    expect(cache.state().zones[0]!.nodes[0]!.circuit).toBe('open');
+  });
+
+  it('is not followed by a second read if the caller has left', () => {
+    const { app, clock, b } = scene();
+    app.get('k').subscribe().unsubscribe();
+    clock.advance(100);
+    expect(b.commands).toEqual([]);
+  });
+});
+
+describe('fetch', () => {
+  it('calls the source at most once per zone for a thousand concurrent misses in twelve processes', () => {
+    const { appIn, start, source, clock } = scene();
+    const apps = Array.from({ length: 12 }, (_, at) => appIn('abc'[at % 3]!));
+    const results = Array.from({ length: 1_000 }, (_, at) => start(apps[at % 12]!.fetch('k', source)));
+    clock.advance(100);
+    expect(results.flat().map(({ value }) => value)).toEqual(Array(1_000).fill('new'));
+    expect(source.mock.calls.length).toBeLessThanOrEqual(3);
+  });
+
+  it('serves a stale value while one call refreshes it', () => {
+    const { app, appIn, run, source, clock } = scene({ staleMs: 20_000 });
+    const headerOf = (fetched$: Observable<Fetched<string>>) => cacheStatusHeader(run(fetched$));
+    expect(headerOf(app.fetch('k', () => of('old')))).toBe('films; fwd=miss');
+    expect(headerOf(app.fetch('k', source))).toBe('films; hit; ttl=10');
+    clock.advance(12_000);
+    for (const each of [app, appIn('a')]) expect(headerOf(each.fetch('k', source))).toBe('films; hit; detail=stale; ttl=-2');
+    clock.advance(100);
+    expect(run(appIn('c').fetch('k', source))).toMatchObject({ value: 'new', result: 'hit' });
+    expect(source).toHaveBeenCalledOnce();
+  });
+
+  it('passes on an error of the source, and releases the lease for the next caller', () => {
+    const { app, appIn, run, start, source, clock } = scene();
+    const failing = new Subject<string>();
+    const first = start(app.fetch('k', () => failing));
+    clock.advance(5);
+    const second = start(appIn('a').fetch('k', source));
+    clock.advance(5);
+    failing.error('down');
+    clock.advance(100);
+    expect([first, second]).toMatchObject([['down'], [{ value: 'new' }]]);
+    expect(run(app.fetch('other', () => throwError(() => 'down')))).toBe('down');
+    expect(run(app.fetch('other', () => NEVER))).toMatchObject({ code: 'DEADLINE_EXCEEDED' });
+  });
+
+  it('calls the source itself after waitMs, and takes whichever result comes first', () => {
+    const { app, appIn, start, source, clock } = scene();
+    start(app.fetch('dead', () => NEVER));
+    start(app.fetch('slow', () => source('theirs', 100)));
+    clock.advance(5);
+    const results = ['dead', 'slow'].map((key) => start(appIn('a').fetch(key, () => source('ours', 100), { waitMs: 50 })));
+    clock.advance(160);
+    expect(results.flat().map(({ value }) => value)).toEqual(['ours', 'theirs']);
+  });
+});
+
+describe('races', () => {
+  it('fill against write: a value that was read before a delete is stored in no zone', () => {
+    const { app, appIn, run, start, source, clock, a, b, c } = scene();
+    start(app.fetch('k', () => source('old')));
+    clock.advance(10);
+    run(appIn('b').delete('k'));
+    clock.advance(100);
+    expect([a, b, c].map(({ items }) => items.size)).toEqual([0, 0, 0]);
+  });
+
+  it('join after write: a fetch after a delete does not share an earlier call', () => {
+    const { app, run, start, source, clock } = scene();
+    start(app.fetch('k', () => source('old')));
+    clock.advance(10);
+    run(app.delete('k'));
+    expect(run(app.fetch('k', source)).value).toBe('new');
+  });
+
+  it('stale fallback: a value from another zone is not copied back', () => {
+    const { app, run, source, a } = scene();
+    run(app.set('k', 'old'));
+    a.items.clear();
+    expect(run(app.fetch('k', source))).toMatchObject({ value: 'old', result: 'fallback' });
+    expect(a.items.size).toBe(0);
+  });
+
+  it('node returns: a node that missed a delete serves no reads until its entries have expired', () => {
+    const { app, run, clock, a } = scene({ quarantineMs: 10_000 });
+    run(app.set('k', 'old'));
+    a.disconnect();
+    run(app.delete('k'));
+    a.start();
+    clock.advance(3_000);
+    expect(run(app.get('k'))).toBeUndefined();
+    clock.advance(10_000);
+    run(app.set('k', 'new'));
+    expect(run(app.lookUp('k')).result).toBe('hit');
+  });
+
+  it('node restarts: a lease from before the restart does not fill a new lease with the same number', () => {
+    const { app, appIn, run, start, source, clock, a } = scene();
+    start(app.fetch('k', () => source('old', 1_000)));
+    clock.advance(10);
+    a.kill();
+    a.start();
+    run(appIn('b').delete('k'));
+    clock.advance(500);
+    start(appIn('a').fetch('k', () => source('new', 1_000)));
+    clock.advance(1_100);
+    expect(run(app.get('k'))).toBe('new');
+  });
+});

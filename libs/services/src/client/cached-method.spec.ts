@@ -1,0 +1,83 @@
+import { map, type Observable } from 'rxjs';
+import { z } from 'zod';
+import { simCaches } from '@app/cache/testing';
+import { ownCircuit, pause } from '@app/circuit';
+import type { CallContext } from '@app/contracts';
+import { read } from '../declaration/method-declaration.js';
+import { defineService } from '../declaration/service-declaration.js';
+import { contextFor, gatewayEnvironment } from '../testing/transport-environment.js';
+import { ServiceRegistry } from './service-registry.js';
+
+const schemas = { request: z.object({ film: z.string() }), reply: z.object({ caller: z.string(), at: z.date() }) };
+const offers = defineService('offers', {
+  personal: read({ ...schemas, cache: { ttlMs: 60_000 } }),
+  general: read({ ...schemas, public: true, cache: { ttlMs: 60_000 } }),
+});
+
+function scene() {
+  const sim = simCaches();
+  const { clock } = sim;
+  const cache = sim.process('a');
+  const settings = { current: { requestTimeoutMs: 2_000, pageTime: 1, services: {}, experiments: {} } };
+  const registry = new ServiceRegistry({
+    ...gatewayEnvironment(undefined, clock),
+    name: 'gateway-a',
+    makeCircuit: (name, policy) => ownCircuit(name, policy, clock),
+    requireAccess: () => {},
+    log: { error: () => {} },
+    tracing: null,
+    settings,
+    cache,
+  });
+  const source = vi.fn((_: unknown, { principal }: CallContext) =>
+    pause(clock, 50).pipe(map(() => ({ caller: principal.name, at: new Date(5) }))),
+  );
+  const client = registry.register(offers, { personal: source, general: source });
+  const as = (name: string, timeoutMs = 300): CallContext => ({
+    ...contextFor(timeoutMs, clock),
+    principal: { kind: 'device', name },
+  });
+  const all = (...calls: Observable<unknown>[]): unknown[] => {
+    const results: unknown[] = [];
+    calls.forEach((call$, at) =>
+      call$.subscribe({ next: (reply) => (results[at] = reply), error: (error) => (results[at] = error) }),
+    );
+    clock.advance(300);
+    return results;
+  };
+  return { ...sim, cache, registry, settings, source, client, as, all };
+}
+const heat = { film: 'heat-1995' };
+
+it('keeps the replies of each principal and each set of experiments apart', () => {
+  const { client, as, all, source, settings } = scene();
+  const both = () => all(client.personal(heat, as('ann')), client.personal(heat, as('bob')));
+  for (const replies of [both(), both()]) expect(replies).toEqual(['ann', 'bob'].map((caller) => ({ caller, at: new Date(5) })));
+  expect(source).toHaveBeenCalledTimes(2);
+  settings.current = { ...settings.current, experiments: { discounts: 0.5 } };
+  both();
+  expect(source).toHaveBeenCalledTimes(4);
+});
+
+it('runs a public call with neither the principal nor the deadline of its first caller', () => {
+  const { client, as, all, source } = scene();
+  const replies = all(client.general(heat, as('ann', 10)), client.general(heat, as('bob')));
+  expect(replies).toMatchObject([{ code: 'DEADLINE_EXCEEDED' }, { caller: 'gateway-a' }]);
+  expect(source).toHaveBeenCalledOnce();
+});
+
+it('meets the deadline if every cache node is silent, and calls the service each time without nodes', () => {
+  const { client, as, all, source, server, cache } = scene();
+  for (const host of 'abc') server(host).delayMs = Infinity;
+  expect(all(client.personal(heat, as('ann', 110)))).toMatchObject([{ caller: 'ann' }]);
+  cache.close();
+  all(client.general(heat, as('ann')), client.general(heat, as('ann')));
+  expect(source).toHaveBeenCalledTimes(3);
+});
+
+it('rejects the option on a read that uses the session', () => {
+  const lists = defineService('lists', {
+    page: read({ ...schemas, row: () => ({ table: 't', row: 'r' }), cache: { ttlMs: 1_000 } }),
+  });
+  expect(() => scene().registry.register(lists, { page: () => {} })).toThrow('lists.page cannot be cached');
+});

@@ -1,0 +1,62 @@
+/** Serves a read from the cache, if its declaration has the `cache` option and the process has cache nodes. */
+import { map, type Observable } from 'rxjs';
+import { type CacheApp, structuredCodec, type ZonedCache } from '@app/cache';
+import { withDeadline } from '@app/circuit';
+import { assert, type CallContext } from '@app/contracts';
+import type { MethodDeclaration } from '../declaration/method-declaration.js';
+import { unscoped } from './call-contexts.js';
+import type { ScopedContext } from './call-scope.js';
+import { callerOf, keyOf, type Step } from './call-steps.js';
+import type { ClientEnvironment } from './client-environment.js';
+
+export class CachedMethod {
+  readonly #app: CacheApp<unknown>;
+
+  /** @throws InvariantViolation if the options are invalid */
+  constructor(
+    name: string,
+    private readonly method: MethodDeclaration,
+    private readonly cache: ZonedCache,
+    private readonly environment: ClientEnvironment,
+  ) {
+    const { ttlMs, staleMs } = method.cache!;
+    assert(method.kind === 'read', `${name} cannot be cached, because it is not a read`);
+    assert(method.row === undefined, `${name} cannot be cached, because its row option ties it to the caller's session`);
+    this.#app = cache.app({ name, ttlMs, staleMs, codec: structuredCodec });
+  }
+
+  get isActive(): boolean {
+    return this.cache.hasNodes;
+  }
+
+  /** @param timeoutMs returns the time that a call to the service gets */
+  step(timeoutMs: () => number, next: Step): Step {
+    return (request, context) => (this.isActive ? this.#fetch(request, context, timeoutMs(), next) : next(request, context));
+  }
+
+  #fetch(request: unknown, context: ScopedContext, timeoutMs: number, next: Step): Observable<unknown> {
+    const { clock } = this.environment;
+    const load = (): Observable<unknown> => next(request, this.#sharedContext(context, clock.monotonicMs() + timeoutMs));
+    // If another process holds the lease and has died, half of the time remains for a call of our own.
+    const waitMs = Math.min(timeoutMs, (context.deadlineMs - clock.monotonicMs()) / 2);
+    return this.#app.fetch(this.#keyOf(request, context), load, { timeoutMs, waitMs, when: this.method.cache!.when }).pipe(
+      map(({ value, ...status }) => {
+        context.scope?.recordCacheStatus?.(status);
+        return value;
+      }),
+      withDeadline(clock, context.deadlineMs),
+    );
+  }
+
+  /** A user's experiments follow from the user and the experiments' shares, so a private key includes both. */
+  #keyOf(request: unknown, context: CallContext): string {
+    const { experiments } = this.environment.settings.current;
+    return keyOf([this.method.cache!.version, this.method.public ? null : [callerOf(context), experiments], request]);
+  }
+
+  /** Other callers share the call, so it has neither the first caller's deadline nor its session, nor, if public, its principal. */
+  #sharedContext(context: CallContext, deadlineMs: number): CallContext {
+    const principal = this.method.public ? ({ kind: 'service', name: this.environment.name } as const) : context.principal;
+    return { ...unscoped(context, 'read'), deadlineMs, principal };
+  }
+}
