@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Test } from '@nestjs/testing';
-import { firstValueFrom as run, map, timer } from 'rxjs';
+import { firstValueFrom as run, map, type Observable, timer } from 'rxjs';
 import { SimClock } from '@app/time';
 import { lacksMemcached, startMemcached } from '../../../test/support/memcached.js';
 import { bytesCodec, type CacheApp, type CacheOptions, connectCache, ZonedCache } from './index.js';
@@ -67,7 +67,7 @@ describe.skipIf(lacksMemcached())('with real memcached', { timeout: 30_000 }, ()
     const nodes = servers.map(({ address }, at) => `${'abc'[at]}=${address}`).join(' ');
     const caches = ['a', 'b', 'c', 'a', 'b', 'c'].map((zone) => cacheOf({ zone, nodes }));
     const apps = caches.map((cache) => cache.app<string>({ name: 'films', ttlMs: 60_000 }));
-    const source = vi.fn(() => timer(50).pipe(map(() => 'v')));
+    const source = vi.fn<() => Observable<string>>(() => timer(50).pipe(map(() => 'v')));
     const fetchAll = () =>
       Promise.all(Array.from({ length: 1_000 }, (_, at) => run(apps[at % 6]!.fetch('k', source, { timeoutMs }))));
     expect(new Set((await fetchAll()).map(({ value }) => value))).toEqual(new Set(['v']));

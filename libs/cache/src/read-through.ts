@@ -108,7 +108,7 @@ export class ReadThrough<T> {
     this.#load(held, 'miss').subscribe({ error: ignore });
   }
 
-  #load(held: readonly Lease[], result: ReadResult, isWanted = (_: Copy): boolean => true): Observable<Outcome<T>> {
+  #load(held: readonly Lease[], result: ReadResult, isWanted: (copy: Copy) => boolean = () => true): Observable<Outcome<T>> {
     const isHeld = ({ zone }: Copy): boolean => held.some(({ copy }) => copy.zone === zone);
     const others = this.topology.copiesOf(this.terms.key).filter((copy) => isWanted(copy) && !isHeld(copy));
     return fill(this.source$, this.terms, others, held).pipe(map((value) => ({ value, result })));

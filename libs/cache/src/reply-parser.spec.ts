@@ -51,7 +51,11 @@ const encode = (all: typeof replies extends fc.Arbitrary<infer T> ? T : never): 
 const cuts = fc.array(fc.nat());
 
 it('parses replies however they are split', () => {
-  fc.assert(fc.property(replies, cuts, (all, at) => void expect(parse(Buffer.from(encode(all), 'latin1'), at)).toEqual(all)));
+  fc.assert(
+    fc.property(replies, cuts, (all, at) => {
+      expect(parse(Buffer.from(encode(all), 'latin1'), at)).toEqual(all);
+    }),
+  );
 });
 
 it('rejects damaged input only with a ProtocolError, and with the same result however it is split', () => {

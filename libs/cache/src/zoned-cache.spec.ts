@@ -21,7 +21,9 @@ function scene(options: Partial<CacheAppOptions<string>> = {}) {
     clock.advance(5);
     return results[0]!;
   };
-  const source = vi.fn((value = 'new', delayMs = 50) => pause(clock, delayMs).pipe(map(() => value)));
+  const source = vi.fn<(value?: string, delayMs?: number) => Observable<string>>((value = 'new', delayMs = 50) =>
+    pause(clock, delayMs).pipe(map(() => value)),
+  );
   const app = cache.app<string>({ name: 'films', ttlMs: 10_000, ...options });
   const [a, b, c] = ['a', 'b', 'c'].map((host) => sim.server(host));
   return { ...sim, a: a!, b: b!, c: c!, cache, app, appIn, start, run, source };
@@ -87,7 +89,7 @@ describe('a faulty node', () => {
     dead: (server) => server.kill(),
     silent: (server) => (server.delayMs = Infinity),
     slow: (server) => (server.delayMs = 40),
-    full: (server) => (server.isFull = true) && server.items.clear(),
+    full: (server) => Object.assign(server, { isFull: true }).items.clear(),
     babbling: (server) => (server.distort = () => 'HTTP/1.1 400 Bad Request\r\n'),
     corrupting: (server) => (server.distort = (replies) => replies.replaceAll('"v"', '"x"')),
   };

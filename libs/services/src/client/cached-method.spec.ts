@@ -29,7 +29,7 @@ function scene() {
     settings,
     cache,
   });
-  const source = vi.fn((_: unknown, { principal }: CallContext) =>
+  const source = vi.fn<(request: unknown, context: CallContext) => Observable<object>>((_, { principal }) =>
     pause(clock, 50).pipe(map(() => ({ caller: principal.name, at: new Date(5) }))),
   );
   const client = registry.register(offers, { personal: source, general: source });
@@ -67,8 +67,8 @@ it('runs a public call with neither the principal nor the deadline of its first 
 });
 
 it('meets the deadline if every cache node is silent, and calls the service each time without nodes', () => {
-  const { client, as, all, source, server, cache } = scene();
-  for (const host of 'abc') server(host).delayMs = Infinity;
+  const { client, as, all, source, cache, ...sim } = scene();
+  for (const host of 'abc') sim.server(host).delayMs = Infinity;
   expect(all(client.personal(heat, as('ann', 110)))).toMatchObject([{ caller: 'ann' }]);
   cache.close();
   all(client.general(heat, as('ann')), client.general(heat, as('ann')));
