@@ -2,7 +2,7 @@
  * One read that calls the source on a miss. memcached chooses one caller per zone to call the source. The other callers poll for
  * the result, or get the stale value if there is one.
  */
-import { concatMap, defer, first, map, type Observable, of, race, repeat, share } from 'rxjs';
+import { concatMap, defer, EMPTY, expand, last, map, type Observable, of, race, share } from 'rxjs';
 import { pause } from '@app/circuit';
 import type { ReadResult } from './cache-status.js';
 import { ask, type Fill, fill, ignore, type Lease, leaseOf, release } from './leases.js';
@@ -82,10 +82,10 @@ export class ReadThrough<T> {
     const { clock } = this.topology.ports;
     let held = leases;
     const load$ = defer(() => this.#load(held, 'miss')).pipe(share());
-    const polled$ = pause(clock, POLL_MS).pipe(
-      concatMap(() => this.#lookUp(copy)),
-      repeat(),
-      first((reply) => reply === null || !isLeasedToAnother(reply)),
+    const poll$ = pause(clock, POLL_MS).pipe(concatMap(() => this.#lookUp(copy)));
+    const polled$ = poll$.pipe(
+      expand((reply) => (reply !== null && isLeasedToAnother(reply) ? poll$ : EMPTY)),
+      last(),
       concatMap((reply): Observable<Outcome<T>> => {
         const value = this.terms.valueOf(reply);
         if (value !== undefined) return of({ value, result: 'collapsed' });
