@@ -131,6 +131,7 @@ export class DeviceBatches {
       device.carryOn(list, outcome === 'acknowledged');
     };
     device.send(list.user, (gateway, ordinary) => {
+      for (const operation of operations) world.history.sentTo(operation, gateway.region);
       const context = losesCommit ? { ...world.context(LOST_COMMIT_TIMEOUT_MS), traceId: LOSES_COMMITS } : ordinary;
       return call(gateway, { ...request, ...device.token(list.user) }, context).subscribe({
         next: (reply) => {

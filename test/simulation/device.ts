@@ -187,7 +187,8 @@ export class Device {
     const operation = history.beginRead({ session: this.#session, user: list.user, level });
     const writer = this.lastWriter.get(list.user);
     const others = clients.filter((gateway) => gateway !== writer);
-    const { store } = random.fraction() < 0.8 ? random.pick(others) : random.pick(clients);
+    const { store, region } = random.fraction() < 0.8 ? random.pick(others) : random.pick(clients);
+    history.sentTo(operation, region);
     const request = { ...favorites(list.user), level, ...this.#token(list.user) };
     const byName = profile.isSet && random.fraction() < 0.5;
     if (byName) this.world.count('read by item names');
@@ -276,6 +277,7 @@ export class Device {
     const list = profile.lists.find(({ user }) => user === recorded.user)!;
     const gateway = random.pick(clients);
     this.lastWriter.set(recorded.user, gateway);
+    this.world.history.sentTo(recorded, gateway.region);
     const key = keyOf(recorded.user, recorded.film);
     const { level } = recorded;
     const request = { ...favorites(recorded.user), item: recorded.film, operation, level };

@@ -6,6 +6,7 @@ import type { Observable } from 'rxjs';
 import type { CallContext } from '@app/contracts';
 import { checkConvergence, checkHistory, type HistoryRecorder, type ReadOperation, type Violation } from '@app/history';
 import { addOf, favorites, type TestCluster } from '@app/store/testing';
+import type { SimClock } from '@app/time';
 import { collectCounts } from './coverage.js';
 import { shownOf } from './device.js';
 import { isPresent } from './fault.js';
@@ -36,8 +37,8 @@ export const REQUEST_TIMEOUT_MS = 2_000;
 /** The only film of an idle list. */
 export const IDLE_FILM = 'f0';
 /** Time for a cluster without faults or traffic to settle, including backoff, rebuilds and slow anti-entropy rounds. */
-const MAX_RECOVERY_MS = 180_000;
-const POLL_EVERY_MS = 1_000;
+export const MAX_RECOVERY_MS = 180_000;
+export const POLL_EVERY_MS = 1_000;
 /** Exceeds every deadline in a node, so all of a stopped node's work ends within this time. */
 const SHUTDOWN_MS = 70_000;
 
@@ -52,26 +53,34 @@ export class FinalChecks {
   }
 
   checkAll(): void {
-    const { cluster, history, limits, violations } = this.run;
+    const { cluster, history, violations } = this.run;
+    if (!this.checkRecovery()) return;
+    const seen = this.readBack('final');
+    violations.push(...checkHistory([...history.operations, ...seen]), ...checkConvergence(this.replicaStates()));
+    this.checkWrites();
+    this.stop();
+    violations.push(...leaksIn(cluster.clock, [cluster.network]));
+  }
+
+  /** Waits for the replicas to converge, and compares them. Returns false if the cluster has not recovered. */
+  checkRecovery(): boolean {
+    const { cluster, limits, violations } = this.run;
     const { clock } = cluster;
     // No reads yet: hints and anti-entropy must make replicas equal without read repair.
     const beganMs = clock.monotonicMs();
     this.#waitUntilQuiet();
     this.run.count('recovery, virtual seconds', Math.round((clock.monotonicMs() - beganMs) / 1_000));
-    if (!cluster.isSettled)
-      return this.#report('no-progress', `a membership change has not finished: ${JSON.stringify(cluster.membership)}`);
     const damaged = this.#memberNames.find((name) => !limits.isWhole(name));
-    if (damaged !== undefined)
-      return this.#report('no-progress', `${damaged} has not recovered within ${MAX_RECOVERY_MS} ms: ${this.#stateOf(damaged)}`);
-    violations.push(...checkConvergence(this.#replicaStates()));
-    this.#checkIdle();
-    const seen = this.readBack('final');
-    violations.push(...checkHistory([...history.operations, ...seen]), ...checkConvergence(this.#replicaStates()));
-    this.#checkWrites();
-    // A device with a short deadline may leave a hint even without faults.
-    this.#waitUntilQuiet();
-    this.#checkSize();
-    this.#stop();
+    if (!cluster.isSettled)
+      this.#report('no-progress', `a membership change has not finished: ${JSON.stringify(cluster.membership)}`);
+    else if (damaged !== undefined)
+      this.#report('no-progress', `${damaged} has not recovered within ${MAX_RECOVERY_MS} ms: ${this.#stateOf(damaged)}`);
+    else {
+      violations.push(...checkConvergence(this.replicaStates()));
+      this.#checkIdle();
+      return true;
+    }
+    return false;
   }
 
   /**
@@ -81,7 +90,7 @@ export class FinalChecks {
   readBack(when: string): ReadOperation[] {
     const { profile, clients } = this.run;
     return profile.lists.flatMap(({ user, reads }) =>
-      clients.flatMap(({ store, name }): ReadOperation[] => {
+      clients.flatMap(({ store, name, region }): ReadOperation[] => {
         const level = reads.every((one) => one === 'LINEARIZABLE') ? 'LINEARIZABLE' : 'ALL';
         const request = { ...favorites(user), limit: 100, level } as const;
         const read = this.#retryUntilDone(`read of ${user} through ${name}`, () => store.list(request, this.run.context()));
@@ -97,6 +106,7 @@ export class FinalChecks {
             endMs,
             outcome: 'acknowledged',
             kind: 'read',
+            regions: [region],
             ...shownOf(result.items, profile),
           },
         ];
@@ -108,10 +118,10 @@ export class FinalChecks {
   #waitUntilQuiet(): void {
     const { clock } = this.run.cluster;
     const untilMs = clock.monotonicMs() + MAX_RECOVERY_MS;
-    while (!this.#isQuiet() && clock.monotonicMs() < untilMs) clock.advance(POLL_EVERY_MS);
+    while (!this.isQuiet() && clock.monotonicMs() < untilMs) clock.advance(POLL_EVERY_MS);
   }
 
-  #isQuiet(): boolean {
+  isQuiet(): boolean {
     const { cluster, limits, users } = this.run;
     const isIdle = (name: string): boolean => limits.isWhole(name) && cluster.node(name).stats().hints.waitingCount === 0;
     if (!cluster.isSettled || !this.#memberNames.every(isIdle)) return false;
@@ -132,7 +142,7 @@ export class FinalChecks {
   }
 
   /** Returns the digest and films of each list on each of its replicas. */
-  #replicaStates(): Map<string, Map<string, { digest: string; films: string[] }>> {
+  replicaStates(): Map<string, Map<string, { digest: string; films: string[] }>> {
     const { cluster, users } = this.run;
     return new Map(
       users.map((user) => [
@@ -159,8 +169,8 @@ export class FinalChecks {
     }
   }
 
-  /** Each list must accept writes at ALL through every gateway. */
-  #checkWrites(): void {
+  /** Each list must accept writes at ALL through every gateway, and they must leave nothing behind. */
+  checkWrites(): void {
     const { profile, clients } = this.run;
     for (const { user } of profile.lists) {
       for (const { store, name } of clients) {
@@ -168,6 +178,9 @@ export class FinalChecks {
         this.#retryUntilDone(`write of ${user} through ${name}`, () => store.write(request, this.run.context()));
       }
     }
+    // A device with a short deadline may leave a hint even without faults.
+    this.#waitUntilQuiet();
+    this.#checkSize();
   }
 
   /** Retries for a while, because a restarted node has to ask its peers before it may vote. */
@@ -207,8 +220,7 @@ export class FinalChecks {
     }
   }
 
-  /** Stops everything, and checks that no timer or call remains. */
-  #stop(): void {
+  stop(): void {
     const { cluster, clients, coverage } = this.run;
     this.#endedMs = cluster.clock.monotonicMs();
     for (const { store } of clients) {
@@ -219,12 +231,18 @@ export class FinalChecks {
       this.run.collectStats(name);
       cluster.node(name).stop();
     }
-    cluster.advance(SHUTDOWN_MS);
-    if (cluster.clock.pending > 0) this.#report('leak', `${cluster.clock.pending} timers are left after the stop`);
-    if (cluster.network.openCalls > 0) this.#report('leak', `${cluster.network.openCalls} calls are still open after the stop`);
   }
 
   #report(rule: Violation['rule'], what: string): void {
     this.run.violations.push({ rule, what, operations: [] });
   }
+}
+
+/** Checks that no timer or call remains. Call it after stopping every process. */
+export function leaksIn(clock: SimClock, networks: readonly { readonly openCalls: number }[]): Violation[] {
+  clock.advance(SHUTDOWN_MS);
+  const left = { timers: clock.pending, calls: networks.reduce((sum, { openCalls }) => sum + openCalls, 0) };
+  return Object.entries(left)
+    .filter(([, count]) => count > 0)
+    .map(([kind, count]) => ({ rule: 'leak', what: `${count} ${kind} are left after the stop`, operations: [] }));
 }

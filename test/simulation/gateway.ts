@@ -9,6 +9,7 @@ import type { SeededRandom } from '@app/time';
 export interface Gateway {
   readonly name: string;
   readonly zone: string;
+  readonly region: string;
   readonly store: ReplicatedListStore;
 }
 
@@ -25,7 +26,7 @@ export const LATE_COMMIT_MS: readonly [number, number] = [50, 8_000];
  */
 export function gatewayIn(
   zone: string,
-  { clock, network, nodes }: TestCluster,
+  { clock, network, nodes, regionName: region }: TestCluster,
   random: SeededRandom,
   isOlder: (node: string) => boolean = () => false,
 ): Gateway {
@@ -51,5 +52,5 @@ export function gatewayIn(
     policy: defaultListStorePolicy,
   });
   store.start();
-  return { name, zone, store };
+  return { name, zone, region, store };
 }

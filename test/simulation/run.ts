@@ -6,6 +6,7 @@
  *     --many-adds  makes devices also add many films in one request
  *     --batches    makes devices also send batches and clears
  *     --erasures   adds users who erase their data, and ends every seed with a restore
+ *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to the docs
  */
@@ -15,10 +16,10 @@ import { isMainThread } from 'node:worker_threads';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { BATCHES, ERASURES, MANY_ADDS } from './simulation.js';
+import { BATCHES, ERASURES, MANY_ADDS, REGIONS } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -30,6 +31,7 @@ interface Options {
   readonly withManyAdds: boolean;
   readonly withBatches: boolean;
   readonly withErasures: boolean;
+  readonly withRegions: boolean;
   readonly withHistory: boolean;
   readonly isRecorded: boolean;
 }
@@ -47,6 +49,7 @@ function parseOptions(): Options {
         'many-adds': { type: 'boolean', default: false },
         batches: { type: 'boolean', default: false },
         erasures: { type: 'boolean', default: false },
+        regions: { type: 'boolean', default: false },
         history: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
       },
@@ -55,6 +58,8 @@ function parseOptions(): Options {
     if (![count, from, workerCount].every((value) => Number.isInteger(value) && value >= 1))
       throw new Error('--seeds, --from and --workers must be integers >= 1');
     if (values.backups && values['many-adds']) throw new Error('--backups and --many-adds cannot be combined');
+    if (values.regions && (values.backups || values['many-adds'] || values.batches || values.erasures))
+      throw new Error('--regions cannot be combined with another kind of run');
     return {
       count,
       from,
@@ -63,6 +68,7 @@ function parseOptions(): Options {
       withManyAdds: values['many-adds'],
       withBatches: values.batches,
       withErasures: values.erasures,
+      withRegions: values.regions,
       withHistory: values.history,
       isRecorded: values.record,
     };
@@ -80,6 +86,7 @@ async function main({
   withManyAdds,
   withBatches,
   withErasures,
+  withRegions,
   withHistory,
   isRecorded,
 }: Options): Promise<void> {
@@ -88,11 +95,13 @@ async function main({
     ...(withBackups && { hasBackups: true }),
     ...(withBatches && BATCHES),
     ...(withErasures && ERASURES),
+    ...(withRegions && REGIONS),
   };
   const flag =
     (withManyAdds ? ' --many-adds' : withBackups ? ' --backups' : '') +
     (withBatches ? ' --batches' : '') +
-    (withErasures ? ' --erasures' : '');
+    (withErasures ? ' --erasures' : '') +
+    (withRegions ? ' --regions' : '');
   const tally = new RunTally();
   const progress = new Progress(count);
   await runSeeds({

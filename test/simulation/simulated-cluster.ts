@@ -2,6 +2,7 @@
 import { FILM_TABLES } from '@app/contracts';
 import type { TableSchema } from '@app/store';
 import type { TestClusterOptions } from '@app/store/testing';
+import type { ReleaseChanges } from './release-changes.js';
 import { REPAIR, SCRUB, type SeedProfile } from './seed-profile.js';
 
 const ZONES = ['a', 'b', 'c', 'd', 'e'];
@@ -17,17 +18,13 @@ export function tablesIn({ isSloppy, isSet, isPeriodic }: SeedProfile): readonly
   return FILM_TABLES.map((table) => ({ ...table, ...kind }));
 }
 
-export function clusterOptions({
-  copies,
-  nodesPerZone,
-  witnesses,
-  inlineRowBytes,
-  pageBytes,
-  repair,
-  engine,
-  isPeriodic,
-}: SeedProfile): TestClusterOptions {
+export function clusterOptions(
+  { copies, nodesPerZone, witnesses, inlineRowBytes, pageBytes, repair, engine, isPeriodic }: SeedProfile,
+  releases: ReleaseChanges,
+): TestClusterOptions {
   return {
+    tablesOf: (node) => releases.tablesOf(node),
+    canStream: (node) => !releases.isOlder(node),
     zones: ZONES.slice(0, copies),
     replicationFactor: copies,
     nodesPerZone,

@@ -8,16 +8,9 @@ import { FAULTS } from './faults.js';
 import { ORDINARY } from './habits.js';
 import { PAST_SEEDS } from './past-seeds.js';
 import { RunTally } from './run-figures.js';
+import { SHORTEST_RUN } from './run-record.js';
 import { runSeeds, type SeedReport, type SeedRun } from './seed-pool.js';
-import {
-  BATCHES,
-  ERASURES,
-  MANY_ADDS,
-  MIN_FAULTS,
-  MIN_OPERATIONS,
-  MIN_VIRTUAL_MS,
-  type SimulationOptions,
-} from './simulation.js';
+import { BATCHES, ERASURES, MANY_ADDS, type SimulationOptions } from './simulation.js';
 
 /** Mechanisms that run in any few dozen seeds. A counter that was renamed fails the test too. */
 const MECHANISMS = [
@@ -101,9 +94,9 @@ function expectClean(runs: readonly SeedRun[], flag = ''): Record<string, number
   for (const run of runs) {
     const report = reports.get(run)!;
     expect(report.violations, `npm run sim -- --seeds 1 --from ${run.seed}${flag} --history`).toEqual([]);
-    expect(report.operations).toBeGreaterThanOrEqual(MIN_OPERATIONS);
-    expect(report.faults).toBeGreaterThanOrEqual(MIN_FAULTS);
-    expect(report.virtualMs).toBeGreaterThanOrEqual(MIN_VIRTUAL_MS);
+    expect(report.operations).toBeGreaterThanOrEqual(SHORTEST_RUN.operations);
+    expect(report.faults).toBeGreaterThanOrEqual(SHORTEST_RUN.faults);
+    expect(report.virtualMs).toBeGreaterThanOrEqual(SHORTEST_RUN.virtualMs);
     tally.add(report);
   }
   return tally.coverage;

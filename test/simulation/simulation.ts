@@ -4,42 +4,29 @@
  * gateway's store client down to the bytes on the simulated disk, and a seed always produces the same run, message for message.
  * The profile (seed-profile.ts), devices and faults are biased towards rare cases.
  */
-import { assert, type CallContext } from '@app/contracts';
-import { HistoryRecorder, type Violation } from '@app/history';
-import { testCluster, type TestCluster } from '@app/store/testing';
+import { testCluster } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
 import { restoreInto } from '../../libs/store/src/testing/test-backup.js';
 import { Backups, type RestorePoint } from './backups.js';
-import { collectCounts } from './coverage.js';
+import { ClusterScene } from './cluster-scene.js';
 import { Device, type DeviceWorld } from './device.js';
-import type { FaultScene, Trap } from './fault.js';
-import { FaultInjector } from './fault-injector.js';
-import { FaultLimits } from './fault-limits.js';
-import { healAll } from './faults.js';
-import { FinalChecks, IDLE_FILM, REQUEST_TIMEOUT_MS, type CheckedRun } from './final-checks.js';
-import { gatewayIn, type Gateway } from './gateway.js';
+import { IDLE_FILM, REQUEST_TIMEOUT_MS } from './final-checks.js';
+import type { Gateway } from './gateway.js';
 import { Leavers } from './leavers.js';
+import { simulateRegions } from './regions/region-simulation.js';
 import { ReleaseChanges } from './release-changes.js';
 import { historyUntil } from './restored-history.js';
+import { RunRecord, SHORTEST_RUN } from './run-record.js';
 import { profileOf, restoredProfile, type SeedProfile } from './seed-profile.js';
 import { clusterOptions, profileCounts, tablesIn } from './simulated-cluster.js';
 import { withRestored, type SimulationResult } from './simulation-result.js';
-import { checkLoadedSummary, checkNothingCorrected } from './summary-checks.js';
 
-/** Every seed runs at least this long. */
-export const MIN_OPERATIONS = 300;
-export const MIN_FAULTS = 5;
-export const MIN_VIRTUAL_MS = 60_000;
 /** Minimum length of the additional run on a restored cluster. */
 const RESTORED = { operations: 60, faults: 2, virtualMs: 10_000 };
-
-/** Zones with a gateway. */
-const ZONES = ['a', 'b', 'c'];
-const MAX_HARM_MS = 10 * 60_000;
 const LATE_ROUNDS = 5;
 
 export type SimulationOptions = Partial<
-  Pick<SeedProfile, 'addsMany' | 'writesBatches' | 'hasBackups' | 'habits' | 'erases' | 'olderRelease'>
+  Pick<SeedProfile, 'addsMany' | 'writesBatches' | 'hasBackups' | 'habits' | 'erases' | 'olderRelease'> & { hasRegions: boolean }
 >;
 
 /** Devices also add many films in one request. */
@@ -51,8 +38,12 @@ export const BATCHES: SimulationOptions = { writesBatches: true };
 /** Additional users erase their data, and the run ends with a restore. */
 export const ERASURES: SimulationOptions = { erases: true, hasBackups: true, olderRelease: 'none' };
 
+/** Two or three linked clusters (regions/region-simulation.ts). */
+export const REGIONS: SimulationOptions = { hasRegions: true };
+
 /** @param options overrides for the seed's profile */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
+  if (options.hasRegions === true) return simulateRegions(seed);
   const first = new Simulation(seed, options);
   const result = first.run();
   const point = first.restorePoint();
@@ -70,27 +61,8 @@ interface Restored extends RestorePoint {
   readonly former: Simulation;
 }
 
-class Simulation implements FaultScene, DeviceWorld, CheckedRun {
-  readonly random: SeededRandom;
-  readonly profile: SeedProfile;
-  readonly cluster: TestCluster;
-  readonly clients: readonly Gateway[];
-  /** Users whose lists are written once. Also part of `users`. */
-  readonly idleUsers: readonly string[];
-  readonly users: readonly string[];
-  readonly films: readonly string[];
-  readonly history: HistoryRecorder;
-  readonly coverage: Record<string, number> = {};
-  readonly violations: Violation[] = [];
-  readonly limits = new FaultLimits(this);
+class Simulation extends ClusterScene implements DeviceWorld {
   devices: readonly Device[] = [];
-  isHarming = true;
-  #hash = 0x811c9dc5;
-  #faultCount = 0;
-  #endedProcesses = 0;
-  readonly #faults = new FaultInjector(this);
-  readonly #checks = new FinalChecks(this);
-  readonly #releases: ReleaseChanges;
   readonly #backups: Backups;
   readonly #leavers = new Leavers(this);
 
@@ -100,82 +72,41 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     options: SimulationOptions,
     private readonly restored: Restored | null = null,
   ) {
-    this.random = new SeededRandom(Math.imul(seed, 2_654_435_761));
+    const random = new SeededRandom(Math.imul(seed, 2_654_435_761));
     const drawn = {
-      ...profileOf(this.random, new SeededRandom(Math.imul(seed, 1_103_515_245))),
+      ...profileOf(random, new SeededRandom(Math.imul(seed, 1_103_515_245))),
       addsMany: false,
       writesBatches: false,
       ...options,
     };
     const ownRandom = new SeededRandom(Math.imul(seed, restored === null ? 22_695_477 : 134_775_813));
-    this.profile = restored === null ? drawn : restoredProfile(drawn, ownRandom);
-    this.#backups = new Backups(this, ownRandom);
-    this.idleUsers = Array.from({ length: this.profile.idleLists }, (_, index) => `idle-${index}`);
-    this.users = [...this.profile.lists.map(({ user }) => user), ...this.idleUsers];
-    this.films = this.profile.films;
-    this.#releases = new ReleaseChanges(this.profile, tablesIn(this.profile));
-    this.cluster = testCluster({
-      ...clusterOptions(this.profile),
-      seed: restored === null ? seed : -seed,
-      tablesOf: (node) => this.#releases.tablesOf(node),
-      canStream: (node) => !this.#releases.isOlder(node),
-    });
+    const profile = restored === null ? drawn : restoredProfile(drawn, ownRandom);
+    const releases = new ReleaseChanges(profile, tablesIn(profile));
+    const cluster = testCluster({ ...clusterOptions(profile, releases), seed: restored === null ? seed : -seed });
+    const record = new RunRecord(() => cluster.clock.monotonicMs());
     if (restored !== null) {
-      this.cluster.sleep(restored.former.cluster.clock.monotonicMs());
-      const atMs = this.cluster.clock.wallMs();
-      restoreInto(this.cluster, restored.chains, this.#erases ? restored.former.#leavers.editOfBackup(atMs) : undefined);
+      const { former, chains, span } = restored;
+      cluster.sleep(former.cluster.clock.monotonicMs());
+      restoreInto(cluster, chains, erases(profile) ? former.#leavers.editOfBackup(cluster.clock.wallMs()) : undefined);
+      record.history.operations.push(...historyUntil(former.history.operations, span));
     }
-    this.cluster.onStart = (name) => checkLoadedSummary(this, name);
-    this.cluster.onEnd = (name) => {
-      this.#endedProcesses++;
-      this.collectStats(name);
-    };
-    this.history = new HistoryRecorder(() => this.cluster.clock.monotonicMs());
-    if (restored !== null) this.history.operations.push(...historyUntil(restored.former.history.operations, restored.span));
-    this.cluster.network.onDelivery = (message) => {
-      const { from, to, kind, isReply } = message;
-      if (isReply) this.count(`reply: ${kind}`);
-      this.trace(`${this.cluster.clock.monotonicMs()} ${from} ${to} ${kind}`);
-      return this.#faults.springTraps(message);
-    };
-    this.clients = ZONES.map((zone) => gatewayIn(zone, this.cluster, this.random, (node) => this.#releases.isOlder(node)));
-    for (const [what, times] of Object.entries(profileCounts(this.profile))) this.count(what, times);
+    super({ record, random, profile, cluster, releases });
+    this.#backups = new Backups(this, ownRandom);
+    for (const [what, times] of Object.entries(profileCounts(profile))) this.count(what, times);
   }
 
   run(): SimulationResult {
-    const { clock } = this.cluster;
-    try {
+    const { record, cluster } = this;
+    record.attempt(() => {
       if (this.restored === null) this.#begin();
       else this.#goOn(this.restored);
-      if (this.#erases) this.#leavers.begin();
-      this.#faults.begin();
-      this.#releases.begin(this);
+      if (erases(this.profile)) this.#leavers.begin();
+      this.beginFaults();
       if (this.profile.hasBackups) this.#backups.begin();
-      const least =
-        this.restored === null ? { operations: MIN_OPERATIONS, faults: MIN_FAULTS, virtualMs: MIN_VIRTUAL_MS } : RESTORED;
-      const before = this.history.operations.length;
-      const isEnough = (): boolean =>
-        this.history.operations.length - before >= least.operations && this.#faultCount >= least.faults;
-      clock.advance(least.virtualMs);
-      assert(
-        clock.runUntil(isEnough, MAX_HARM_MS),
-        `seed ${this.seed} has only ${this.history.operations.length} operations and ${this.#faultCount} faults`,
-      );
+      record.runFor(cluster.clock, this.restored === null ? SHORTEST_RUN : RESTORED);
       this.#recover();
-    } catch (error) {
-      this.violations.push({ rule: 'broken-invariant', what: (error as Error).stack ?? String(error), operations: [] });
-    }
-    return {
-      seed: this.seed,
-      profile: this.profile,
-      violations: this.violations,
-      operations: this.history.operations.length,
-      faults: this.#faultCount,
-      virtualMs: this.#checks.endedMs,
-      coverage: this.coverage,
-      traceHash: this.#hash.toString(16).padStart(8, '0'),
-      history: this.history.operations,
-    };
+    });
+    return record.result(this.seed, this.profile, this.checks.endedMs);
   }
 
   /** Returns null if the cluster has no backup, or had a violation. */
@@ -188,88 +119,8 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     return null;
   }
 
-  // ---- used by devices and faults
-
-  count(what: string, times = 1): void {
-    this.coverage[what] = (this.coverage[what] ?? 0) + times;
-  }
-
-  /** Adds an event to the trace hash (FNV-1a). */
-  trace(what: string): void {
-    for (let i = 0; i < what.length; i++) this.#hash = Math.imul(this.#hash ^ what.charCodeAt(i), 0x01000193) >>> 0;
-  }
-
-  after(delayMs: number, task: () => void): void {
-    this.cluster.clock.after(delayMs, task);
-  }
-
-  context(timeoutMs = REQUEST_TIMEOUT_MS): CallContext {
-    return {
-      deadlineMs: this.cluster.clock.monotonicMs() + timeoutMs,
-      traceId: 'sim',
-      priority: 'read',
-      principal: { kind: 'device', name: 'sim' },
-    };
-  }
-
-  recordFault(fault: string): void {
-    this.#faultCount++;
-    this.count(`fault: ${fault}`);
-    this.trace(fault);
-  }
-
-  trap(name: string, withinMs: number, trap: Trap): void {
-    this.#faults.setTrap(name, withinMs, trap);
-  }
-
-  mayLoseDataAt(name: string, loses?: 'a record' | 'more'): boolean {
-    return this.limits.mayLoseDataAt(name, loses);
-  }
-
-  mayLosePowerAt(...names: readonly string[]): boolean {
-    return this.limits.mayLosePowerAt(...names);
-  }
-
-  mayChangeMembers(): boolean {
-    return this.limits.mayChangeMembers();
-  }
-
-  report(rule: Violation['rule'], what: string): void {
-    this.violations.push({ rule, what, operations: [] });
-  }
-
-  // ---- used by the final checks
-
-  /** Collects the statistics of an ending process, including how it recovered at startup. */
-  collectStats(name: string): void {
-    const { method, isNew, cleanStop, replayedBatches, tornBytes } = this.cluster.recovery(name);
-    collectCounts(this.cluster.node(name).stats(), this.coverage);
-    checkNothingCorrected(this, name);
-    this.count('start: on an empty disk', Number(isNew));
-    this.count('start: after a clean stop', Number(cleanStop));
-    this.count('start: from the log', Number(replayedBatches > 0));
-    this.count('start: on the table of a crashed process', Number(method === 'log-tail'));
-    this.count('start: on a rebuilt table', Number(method === 'checkpoint'));
-    this.count('start: of a torn log', Number(tornBytes > 0));
-  }
-
-  get actorsAtMost(): number {
-    const { nodes, membership } = this.cluster;
-    // One actor for each process, a few for each disk fault, and one for each membership change in which a node gained rows.
-    return (
-      this.#endedProcesses +
-      nodes.length +
-      4 * this.limits.diskFaultCount +
-      membership.epoch +
-      (this.restored?.former.actorsAtMost ?? 0)
-    );
-  }
-
-  // ---- internal
-
-  /** Erasures need quorum guarantees, which a table with sloppy quorums does not provide. */
-  get #erases(): boolean {
-    return this.profile.erases === true && !this.profile.isSloppy;
+  override get actorsAtMost(): number {
+    return this.ownActorsAtMost + (this.restored?.former.actorsAtMost ?? 0);
   }
 
   #begin(): void {
@@ -284,8 +135,8 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
 
   /** Reads the lists, which must match the restore point, and moves the original cluster's devices to this one. */
   #goOn({ former, span }: Restored): void {
-    this.history.operations.push(...this.#checks.readBack('restored'));
-    if (this.#erases) this.#leavers.resume(former.#leavers, span);
+    this.history.operations.push(...this.checks.readBack('restored'));
+    if (erases(this.profile)) this.#leavers.resume(former.#leavers, span);
     this.devices = former.devices;
     const lastWriter = new Map<string, Gateway>();
     for (const device of this.devices) device.moveTo(this, lastWriter);
@@ -294,14 +145,13 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   /** Ends all faults and runs the final checks. */
   #recover(): void {
     const { clock } = this.cluster;
-    this.isHarming = false;
-    healAll(this);
-    this.#releases.upgradeAll(this);
+    this.record.isHarming = false;
+    this.endFaults();
     // Wait for the devices' last requests. A write that arrives during the comparison would look like a divergence.
     clock.advance(REQUEST_TIMEOUT_MS);
     if (this.restored !== null) this.#repeatUnfinished();
-    if (this.#erases) this.#leavers.finish();
-    this.#checks.checkAll();
+    if (erases(this.profile)) this.#leavers.finish();
+    this.checks.checkAll();
   }
 
   /**
@@ -313,3 +163,6 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
       this.cluster.clock.advance(REQUEST_TIMEOUT_MS);
   }
 }
+
+/** Erasures need quorum guarantees, which a table with sloppy quorums does not provide. */
+const erases = (profile: SeedProfile): boolean => profile.erases === true && !profile.isSloppy;
