@@ -170,8 +170,8 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'write-not-in-token',
     breaks: 'F19: a session reads its own writes',
     file: 'libs/store/src/core/causality/seen-row.ts',
-    find: 'return { context: seen.context.with(dot), isOnQuorum',
-    replace: 'return { context: seen.context, isOnQuorum',
+    find: 'context: seen.context.with(dot),',
+    replace: 'context: seen.context,',
     foundBy: 'libs/store/src/node/replication/levels.spec.ts',
   },
   {

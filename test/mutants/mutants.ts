@@ -15,6 +15,7 @@ import { STORAGE_MUTANTS } from './storage-mutants.js';
 import { STREAM_MUTANTS } from './stream-mutants.js';
 import { SUMMARY_MUTANTS } from './summary-mutants.js';
 import { SYNC_MUTANTS } from './sync-mutants.js';
+import { TOKEN_MUTANTS } from './token-mutants.js';
 import { WATCH_MUTANTS } from './watch-mutants.js';
 
 export const MUTANTS: readonly Mutant[] = [
@@ -32,6 +33,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SCRUB_MUTANTS,
   ...SUMMARY_MUTANTS,
   ...WATCH_MUTANTS,
+  ...TOKEN_MUTANTS,
   ...BACKUP_MUTANTS,
   ...ERASURE_MUTANTS,
   ...BATCH_MUTANTS,

@@ -36,8 +36,8 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     name: 'old-news-from-a-replica-behind',
     breaks: 'E5: a replica that lacks what a subscriber has seen sends it nothing',
     file: WATCH,
-    find: 'if (!context.covers(watch.seen)) return this.#catchUp(watch, watch.seen);',
-    replace: '',
+    find: 'if (!context.covers(watch.seen))',
+    replace: 'if (false)',
     foundBy: WATCH_SPEC,
   },
   {

@@ -66,7 +66,10 @@ export interface Achieved {
   readonly versions: number;
   /** Whether `level` is the request's fallback, because the requested level could not be achieved. */
   readonly fallback: boolean;
-  /** Whether the session had seen data that no replica still holds. If so, its guarantee is broken and `seen` is reset. */
+  /**
+   * Whether the session had seen data that no replica still holds, or that another region did not deliver in time. If so, its
+   * guarantee is broken and `seen` is reset.
+   */
   readonly tokenAhead: boolean;
   /** Whether a node that is not a replica of the row stood in for one. If so, the level's guarantees do not hold. */
   readonly sloppy: boolean;
@@ -226,6 +229,11 @@ export const ITEMS_AT_ONCE_MAX = 200;
 export interface GetRequest extends RowRequest {
   /** 1 to ITEMS_AT_ONCE_MAX distinct items. */
   readonly items: readonly string[];
+  /**
+   * Set if `seen` is the state from which a retried write was prepared. `tokenAhead` is then true only if every region has
+   * responded and none has that state (G5).
+   */
+  readonly isBasis?: boolean;
 }
 
 export interface GetReply extends RowReply {
@@ -246,6 +254,9 @@ export interface WatchRequest extends RowKey {
 }
 
 export const WATCH_BEAT_MS = 500;
+
+/** How long a coordinator waits for a row from the region of a session token, in ms, before it responds with `tokenAhead`. */
+export const FETCH_TIMEOUT_MS = 500;
 
 export type WatchEvent =
   /** The whole row, split into one or more parts. Apply the parts together after the last one, where `more` is false. */
@@ -304,6 +315,8 @@ export interface RingReply {
   readonly epoch: number;
   readonly replicationFactor: number;
   readonly members: readonly RingMember[];
+  /** Set if the cluster is linked to another region. */
+  readonly isLinked?: true;
 }
 
 export interface RingMember {

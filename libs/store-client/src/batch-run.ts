@@ -36,6 +36,7 @@ import {
   seenAfterWrites,
   type SeenRow,
 } from '@app/store';
+import type { LevelTerms } from './replica-calls.js';
 
 type Call<Request, Reply> = (request: Request, context: CallContext) => Observable<Reply>;
 
@@ -54,8 +55,7 @@ export interface BatchCalls {
   ) => Observable<CommitAllReply>;
   /** Tries `ask` at the level, and then at the fallback. */
   readonly atLevels: <T extends { readonly achieved: Achieved }>(
-    level: ConsistencyLevel | undefined,
-    fallback: ConsistencyLevel | undefined,
+    terms: LevelTerms,
     context: CallContext,
     ask: (level: ConsistencyLevel | undefined, context: CallContext) => Observable<T>,
   ) => Observable<T>;
@@ -89,9 +89,9 @@ export class BatchRun {
     return defer(() => {
       const { table, row, level, fallback } = this.request;
       const { fellBackTo } = this;
-      return this.calls.atLevels(fellBackTo ?? level, fellBackTo ? undefined : fallback, this.context, (at, until) =>
-        ask({ table, row, level: at, seen: encodeSeen(this.seen) }, until),
-      );
+      const seen = encodeSeen(this.seen);
+      const terms = fellBackTo ? { level: fellBackTo, seen } : { level, fallback, seen };
+      return this.calls.atLevels(terms, this.context, (at, until) => ask({ table, row, level: at, seen }, until));
     }).pipe(
       tap(({ achieved }) => {
         this.#achieved = achieved;

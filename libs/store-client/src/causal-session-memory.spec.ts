@@ -125,6 +125,25 @@ describe('the session token of the replicated store', () => {
     expect(decodeSeen(token.seenOf(row('ann'))!).pending).toEqual(pending);
   });
 
+  it('[G3] shortens rows that name their region before it drops any', () => {
+    let token = EMPTY;
+    for (let user = 0; user < 20; user++) token = token.after(row(`user-${user}`), seen(4, { region: 7 }));
+    expect(decodeSeen(token.seenOf(row('user-0'))!)).toMatchObject({
+      context: CausalContext.EMPTY,
+      forgotten: 'on-quorum',
+      region: 7,
+    });
+    expect(token.seenOf(row('stranger'))).toBeUndefined();
+    for (let user = 20; user < 40; user++) token = token.after(row(`user-${user}`), seen(4, { region: 7 }));
+    expect(decodeSeen(token.seenOf(row('user-0'))!)).toEqual({ ...NOTHING_SEEN, forgotten: 'on-quorum' });
+  });
+
+  it('[G4] gives up recent adds before pending writes, oldest first', () => {
+    const long = (n: number) => ({ item: String(n).repeat(128), dot: dot(n) });
+    const token = EMPTY.after(row('ann'), seen(3, { region: 7, recent: [1, 2, 3, 4].map(long), pending: [5, 6].map(long) }));
+    expect(decodeSeen(token.seenOf(row('ann'))!)).toMatchObject({ recent: [2, 3, 4].map(long), pending: [5, 6].map(long) });
+  });
+
   it('is exactly these characters, because devices keep tokens across releases', () => {
     const pending = [{ item: 'film', dot: dot(500) }];
     const token = EMPTY.after(row('bob'), seen(1)).after(

@@ -7,9 +7,12 @@
  * - A session reads at a quorum once its token is half full.
  * - Rows whose state is known to be on a quorum are evicted first.
  * - No other row is evicted until every context has been replaced by a marker.
+ *
+ * A row that names its region is shortened before any row is evicted. An evicted row's region is unknown, so the next request
+ * for any row that the token lacks must query all regions (G3).
  */
 import type { SeenRows, SessionMemory } from '@app/list-store';
-import { CausalContext, decodeSeen, encodeSeen, mergeSeen, namesOf, NOTHING_SEEN, type SeenRow } from '@app/store';
+import { CausalContext, decodeSeen, encodeSeen, isEncodedSeen, mergeSeen, namesOf, NOTHING_SEEN, type SeenRow } from '@app/store';
 
 type Forgotten = SeenRow['forgotten'];
 
@@ -33,26 +36,28 @@ export const causalSessionMemory: SessionMemory = {
 };
 
 /**
- * Whether this engine wrote the entry, judging by the first byte from `encodeSeen`. After a migration, a token can still hold
- * entries from another engine.
- */
-const isOwn = ({ seen: [first] }: SeenRows['rows'][number]): boolean => first === 1;
-
-/**
- * Frees space in the token. Entries from another engine are evicted first. After that, the oldest entry of the first available
- * kind is evicted:
- * 1. rows whose state is on a quorum;
- * 2. contexts;
- * 3. other rows;
- * 4. pending writes.
+ * Frees space in the token. Entries from another engine, left by a migration, are evicted first. After that, the oldest entry
+ * of the first available kind is evicted:
+ * 1. contexts that are on a quorum of a named region;
+ * 2. rows whose state is on a quorum;
+ * 3. contexts;
+ * 4. other rows;
+ * 5. recent adds;
+ * 6. pending writes.
  *
  * The pending writes of an item are evicted together, because a later write that overrides one of them must also override the
  * writes that this one supersedes (F14).
  */
 function forgetSome({ rows, forgotten }: SeenRows): SeenRows {
-  const own = rows.filter(isOwn);
+  const own = rows.filter(({ seen }) => isEncodedSeen(seen));
   if (own.length < rows.length) return { rows: own, forgotten };
   const all = rows.map((row) => ({ ...row, known: decodeSeen(row.seen) }));
+  const shorten = ({ id, known }: (typeof all)[number]): SeenRows => ({
+    rows: rows.map((row) => (row.id === id ? { id, seen: encodeSeen(shortened(known)) } : row)),
+    forgotten,
+  });
+  const regional = all.findLast(({ known }) => known.region !== undefined && known.isOnQuorum && !known.context.isEmpty);
+  if (regional !== undefined) return shorten(regional);
   const settled = all.slice(1).filter(({ known }) => known.pending.length === 0);
   const withContext = all.findLast(({ known }) => !known.context.isEmpty);
   const dropped =
@@ -61,13 +66,16 @@ function forgetSome({ rows, forgotten }: SeenRows): SeenRows {
     const lost = most(FORGOTTEN[forgotten]!, lostWith(dropped.known));
     return { rows: rows.filter(({ id }) => id !== dropped.id), forgotten: FORGOTTEN.indexOf(lost) };
   }
-  const shortened = withContext ?? all.findLast(({ known }) => known.pending.length > 0)!;
-  const { known } = shortened;
-  const less: SeenRow =
-    withContext === undefined
-      ? { ...known, pending: known.pending.filter(({ item }) => item !== known.pending[0]!.item) }
-      : { ...known, context: CausalContext.EMPTY, isOnQuorum: true, forgotten: lostWith(known) };
-  return { rows: rows.map((row) => (row.id === shortened.id ? { id: row.id, seen: encodeSeen(less) } : row)), forgotten };
+  const withRecent = all.findLast(({ known: { recent = [] } }) => recent.length > 0);
+  return shorten(withContext ?? withRecent ?? all.findLast(({ known }) => known.pending.length > 0)!);
+}
+
+/** Discards the row's context, or else its oldest recent add, or else the pending writes of one item. */
+function shortened(known: SeenRow): SeenRow {
+  const { context, recent = [], pending } = known;
+  if (!context.isEmpty) return { ...known, context: CausalContext.EMPTY, isOnQuorum: true, forgotten: lostWith(known) };
+  if (recent.length > 0) return { ...known, recent: recent.slice(1) };
+  return { ...known, pending: pending.filter(({ item }) => item !== pending[0]!.item) };
 }
 
 /** Returns the `forgotten` marker for a row whose context is discarded. */

@@ -10,13 +10,27 @@ import {
   type RingMember,
   type RingReply,
   type RowKey,
+  type GetRequest,
   type ZoneId,
 } from '@app/contracts';
-import { namesOf, replicaSets, type ReplicaSets, replicasRequired, ringOf, type TokenRing } from '@app/store';
+import {
+  decodeSeen,
+  isForeign,
+  namesOf,
+  regionTagOf,
+  replicaSets,
+  type ReplicaSets,
+  replicasRequired,
+  ringOf,
+  type TokenRing,
+} from '@app/store';
+
+export type SessionTerms = Pick<GetRequest, 'seen' | 'isBasis'>;
 
 export class PlacedRing {
   readonly #tokens: TokenRing;
   readonly #regions: ReadonlyMap<ZoneId, string>;
+  readonly #regionTag: number;
   #sets: ReplicaSets | null = null;
 
   /** @throws if rows cannot be placed on the ring */
@@ -24,6 +38,7 @@ export class PlacedRing {
     const { members, replicationFactor } = reply;
     assert(members.length > 0, 'a ring must have at least one member');
     this.#tokens = ringOf(members, replicationFactor);
+    this.#regionTag = regionTagOf(reply.clusterId);
     this.#regions = new Map(members.map(({ zone, region }) => [zone, region]));
   }
 
@@ -55,6 +70,17 @@ export class PlacedRing {
   /** The ring, divided into parts that each have the same replicas. */
   get sets(): ReplicaSets {
     return (this.#sets ??= replicaSets(this.#tokens));
+  }
+
+  /** Returns whether a coordinator may have to fetch the row from another region before it can respond. */
+  mayFetch({ seen, isBasis }: SessionTerms): boolean {
+    if (this.reply.isLinked !== true) return false;
+    if (isBasis === true) return true;
+    try {
+      return seen !== undefined && isForeign(decodeSeen(seen), this.#regionTag, true);
+    } catch {
+      return false; // the coordinator rejects the request
+    }
   }
 
   replicasNeeded(level: ConsistencyLevel): number {

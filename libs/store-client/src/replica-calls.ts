@@ -5,6 +5,9 @@
  * A request with a fallback is tried at its own level for `fallbackAfterMs`, and then at the fallback level until the deadline. A
  * write uses the same delta at both levels. The client handles the fallback, because a coordinator that finds no quorum may
  * itself be partitioned.
+ *
+ * A session from another region may need a fetch from there, which is equally slow on every coordinator. Its hedges and its
+ * fallback therefore wait longer.
  */
 import { type CircuitRegistry, isUnavailable, TimeoutQueue } from '@app/circuit';
 import {
@@ -13,6 +16,7 @@ import {
   type CommitAllReply,
   type CommitAllRequest,
   type ConsistencyLevel,
+  FETCH_TIMEOUT_MS,
   type NodeId,
   PATTERNS,
   type RingMember,
@@ -34,7 +38,7 @@ import {
 import { coordinatorOrder, nearestFirst } from './coordinator-order.js';
 import type { ListStorePolicy } from './list-store-policy.js';
 import { NodeStandings, type StoreDependency } from './node-standing.js';
-import type { PlacedRing } from './placed-ring.js';
+import type { PlacedRing, SessionTerms } from './placed-ring.js';
 import { RingView, type RingViewOptions } from './ring-view.js';
 
 export interface ReplicatedListStoreOptions extends Omit<RingViewOptions, 'policy'> {
@@ -57,6 +61,11 @@ export interface AttemptStats {
   readonly uncertainWrites: number;
   /** Retried writes that had to start over because the store had lost the state from which their delta was prepared. */
   readonly begunAnew: number;
+}
+
+export interface LevelTerms extends SessionTerms {
+  readonly level?: ConsistencyLevel | undefined;
+  readonly fallback?: ConsistencyLevel | undefined;
 }
 
 /** A kind of call, and how its attempts are made. */
@@ -161,11 +170,11 @@ export class ReplicaCalls {
 
   /** Tries `ask` at the level, and then at the fallback. */
   atLevels<T extends { readonly achieved: Achieved }>(
-    level: ConsistencyLevel | undefined,
-    fallback: ConsistencyLevel | undefined,
+    terms: LevelTerms,
     context: CallContext,
     ask: (level: ConsistencyLevel | undefined, context: CallContext) => Observable<T>,
   ): Observable<T> {
+    const { level, fallback } = terms;
     if (fallback === undefined) return ask(level, context);
     return defer(() => {
       const { clock, policy } = this.options;

@@ -42,6 +42,8 @@ export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context:
         concatMap((isLost) => {
           if (isLost) calls.count('begunAnew');
           else run.fellBackTo = batch.readAtFallback;
+          // The session may come from another region, and the commits below give it writes of this one.
+          if (!isLost) run.seen = { ...run.seen, region: undefined };
           return isLost ? begin() : of(batch);
         }),
       );
@@ -86,6 +88,6 @@ function isBasisLost(
   item: string,
 ): Observable<boolean> {
   return calls
-    .get({ table, row, items: [item], level: 'ONE', seen: encodeSeen(basis) }, context)
+    .get({ table, row, items: [item], level: 'ONE', seen: encodeSeen(basis), isBasis: true }, context)
     .pipe(map(({ achieved }) => achieved.tokenAhead));
 }

@@ -10,7 +10,8 @@
  * A request never prepares a second delta. A second delta would be a separate operation, which could arrive after a remove and
  * bring the item back (a 33-step counterexample in the model). There is one exception. After a restore from a backup, the delta
  * of a remove may refer to versions that no longer exist, and so miss the current versions. A retried write therefore starts over
- * if no replica has its basis, which is the state from which the delta was prepared.
+ * if no replica in any region has its basis, which is the state from which the delta was prepared. While a region does not
+ * respond, the basis does not count as lost (G5).
  */
 import { deferThen } from '@app/circuit';
 import {
@@ -59,7 +60,7 @@ export function writeItem(
   const isResumed = pending !== undefined && sameOperation(pending.operation, operation);
   let known: KnownWrite | null = isResumed ? { pending, seen, effect: 'sent-write' } : null;
   let isChecked = !isResumed || pending.basis === undefined;
-  return calls.atLevels<WriteReply>(asked, fallback, context, (level, until) => {
+  return calls.atLevels<WriteReply>({ level: asked, fallback, seen, isBasis: !isChecked }, context, (level, until) => {
     const terms: RowRequest = { table, row, level, seen };
     const begin = (): Observable<WriteReply> => {
       const payload: PrepareRequest = {
@@ -110,7 +111,7 @@ export function writeItem(
  */
 function isBasisLost(calls: ReplicaCalls, { pending, seen }: KnownWrite, context: CallContext): Observable<boolean> {
   const { table, row, item, basis } = pending;
-  const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: basis };
+  const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: basis, isBasis: true };
   const answer = ({ achieved }: GetReply): boolean => achieved.tokenAhead;
   const failure = (failed: AttemptsFailed): TriptychError => uncertainFailure(failed, pending, seen);
   return calls.run(calls.phases.get, payload, context, { effect: 'none', answer, failure });

@@ -1,6 +1,15 @@
 export { CausalContext } from './core/causality/causal-context.js';
 export { actorIdFrom, type Dot } from './core/causality/dot.js';
-export { decodeSeen, encodeSeen, NOTHING_SEEN, type PendingDot, mergeSeen, type SeenRow } from './core/causality/seen-row.js';
+export {
+  decodeSeen,
+  encodeSeen,
+  isEncodedSeen,
+  isForeign,
+  NOTHING_SEEN,
+  type PendingDot,
+  mergeSeen,
+  type SeenRow,
+} from './core/causality/seen-row.js';
 export {
   listedWrites,
   seenAfterAllAcknowledged,
@@ -60,3 +69,4 @@ export { StoreNode } from './node/store-node.js';
 export type { EngineStats, Recovery, StorageEngine } from './ports/storage-engine.js';
 export type { PeerReply, PeerRequest, PeerTransport } from './ports/transport.js';
 export * from '../../compat/src/renamed/store.js';
+export { regionTagOf } from './core/regions/region-tag.js';

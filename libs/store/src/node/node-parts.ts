@@ -341,6 +341,7 @@ export class NodeParts {
             isDown,
             hasVote: (row) => this.slotSync.hasVote(row),
           }),
+        regionTag: () => this.regions.sessions.tag,
         readAtQuorum: (key, seen) =>
           list(
             { table: key.table, row: key.row, limit: 1, level: 'QUORUM', seen },
@@ -395,6 +396,7 @@ export class NodeParts {
       detector: this.detector,
       storeHints: (node, key, deltas) => this.#handoff.storeHints(node, key, deltas),
       storeAsStandIn: (...hint) => this.#handoff.storeAsStandIn(...hint),
+      sessions: () => this.regions.sessions,
       inReadOrder: (key, others) => snitch.order(key, others),
       hedgeDelayMs: (node) => this.#latencies.hedgeDelayMs(node),
       isLinked: () => this.regions.links.isLinked,
@@ -415,6 +417,7 @@ export class NodeParts {
       members: this.members,
       coordinator: this.coordinator,
       commitShipped: (write, context) => this.operations.run((call) => this.coordinator.commitShipped(write, context, call)),
+      list: (request, context) => this.operations.run((call) => this.coordinator.list(request, context, call)),
       slotSync: this.slotSync,
       rebuild: this.rebuild,
       witness: this.witness,

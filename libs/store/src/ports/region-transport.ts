@@ -12,6 +12,14 @@ export type RegionRequest = RegionRequestBody & { readonly epoch?: number };
 export type RegionReply = RegionReplyBody & { readonly epoch: number };
 
 export type RegionRequestBody =
+  /** Asks for what a quorum has of a row beyond `knowledge`. `seen` is a session that the read must cover. */
+  | {
+      readonly kind: 'fetch';
+      readonly table: string;
+      readonly row: string;
+      readonly knowledge: Uint8Array;
+      readonly seen?: Uint8Array;
+    }
   /** A liveness probe. */
   | { readonly kind: 'ping' }
   /** Writes to commit at a quorum, encoded by shipment.ts. */
@@ -19,6 +27,8 @@ export type RegionRequestBody =
   | { readonly kind: 'ring' };
 
 export type RegionReplyBody =
+  /** Both fields are encoded by row-difference.ts. `difference` is null if the sender lacks nothing. */
+  | { readonly kind: 'fetched'; readonly knowledge: Uint8Array; readonly difference: Uint8Array | null }
   | { readonly kind: 'pong' }
   /** `failed` holds the indexes of the writes that did not reach a quorum. */
   | { readonly kind: 'shipped'; readonly failed: readonly number[] }

@@ -11,7 +11,7 @@
 import { isCell, type Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
 import { sameDot, type ActorId } from './dot.js';
-import { seenAfterPrepare, type PendingDot, type SeenRow } from './seen-row.js';
+import { seenAfterPrepare, withRecentAdds, type PendingDot, type SeenRow } from './seen-row.js';
 
 /** Leaves room in the session token for the marker and a context of about eight actors. */
 const PENDING_MAX_BYTES = 600;
@@ -34,8 +34,14 @@ const isMarker = ({ item }: PendingDot): boolean => item === ANY_ITEM;
 /** Whether a removal of unknown outcome that the session does not list may still delete any item of the row. */
 export const hasUnlistedRemovals = ({ pending }: SeenRow): boolean => pending.some(isMarker);
 
-/** Returns the session's writes of unknown outcome that belong to an item. */
-export const listedWrites = ({ pending }: SeenRow): PendingDot[] => pending.filter((each) => !isMarker(each));
+/**
+ * Returns the session's writes to single items that the row may lack: those of unknown outcome, and recent adds that have not
+ * arrived from another region (G4).
+ */
+export const listedWrites = ({ context, pending, recent = [] }: SeenRow): PendingDot[] => [
+  ...pending.filter((each) => !isMarker(each)),
+  ...recent.filter(({ dot }) => !context.has(dot)),
+];
 
 /** Records that the outcome of `deltas` is unknown. */
 export function seenAfterLostBatch(seen: SeenRow, deltas: readonly Delta[], basis: SeenRow): SeenRow {
@@ -62,11 +68,11 @@ export function seenAfterWrites(seen: SeenRow, deltas: readonly Delta[], isOnQuo
   const written = CausalContext.of(deltas.map(({ dot }) => dot));
   const superseded = CausalContext.of(deltas.flatMap(({ supersedes }) => supersedes));
   return {
+    ...withRecentAdds(seen, deltas),
     context: seen.context.union(written),
     isOnQuorum: seen.isOnQuorum && isOnQuorum,
     hlc: latestOf(seen, deltas),
     pending: seen.pending.filter(({ dot }) => !written.has(dot) && !superseded.has(dot)),
-    forgotten: seen.forgotten,
   };
 }
 

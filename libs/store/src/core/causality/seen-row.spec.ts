@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { codeOf } from '../../testing/code-of.js';
 import type { Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
 import { actorIdFrom, type Dot } from './dot.js';
@@ -51,6 +52,41 @@ describe('what a session has seen of a row', () => {
     );
     expect(() => decodeSeen(Uint8Array.of(9, 0, 0, 0, 0))).toThrow('format 9');
     expect(() => decodeSeen(Uint8Array.of(1, 6, 0, 0, 0))).toThrow('flags');
+  });
+
+  it('[G3, G4] has format 2 only if it names a region or records adds', () => {
+    const recent = [{ item: 'x', dot: dot(1) }];
+    expect(encodeSeen({ ...NOTHING_SEEN, region: undefined, recent: undefined })).toEqual(encodeSeen(NOTHING_SEEN));
+    for (const more of [{ region: 0 }, { region: 2 ** 32 - 1, recent }, { recent: [] }]) {
+      const bytes = encodeSeen({ ...NOTHING_SEEN, ...more });
+      expect([bytes[0], decodeSeen(bytes)]).toEqual([2, { ...NOTHING_SEEN, ...more }]);
+    }
+  });
+
+  it('rejects arbitrary bytes of format 2 as corrupt, unless they are a valid encoding', () => {
+    const outcomes = new Set<string>();
+    const tail = fc.array(fc.nat(4), { maxLength: 8 });
+    fc.assert(
+      fc.property(tail, (bytes) => void outcomes.add(codeOf(() => decodeSeen(Uint8Array.of(2, 1, 0, 0, 0, ...bytes))))),
+      { seed: 1, numRuns: 2_000 },
+    );
+    expect(outcomes).toEqual(new Set(['none', 'STORE_RECORD_CORRUPT']));
+  });
+
+  it('[G4] records the last four acknowledged adds once each, if it records adds at all', () => {
+    const add = (n: number): Delta => ({
+      ...delta(`x${n}`, dot(n)),
+      version: { facet: 'cell', position: 'a', value: new Uint8Array() },
+    });
+    const writes = [add(1), add(2), delta('x2', dot(9)), add(3), add(4), add(5), add(4)];
+    const after = (seen: SeenRow) => writes.reduce((sum, write) => seenAfterWrite(sum, write, true, 5), seen).recent;
+    expect(after({ ...NOTHING_SEEN, recent: [] })?.map(({ item }) => item)).toEqual(['x2', 'x3', 'x4', 'x5']);
+    expect(after(NOTHING_SEEN)).toBeUndefined();
+  });
+
+  it('[G3] combined from two regions names neither', () => {
+    const regionOf = (region: number) => mergeSeen({ ...NOTHING_SEEN, region: 1 }, { ...NOTHING_SEEN, region }).region;
+    expect([regionOf(1), regionOf(2)]).toEqual([1, undefined]);
   });
 
   it('after a read is what the answer was based on, and on a quorum if a quorum voted or nothing is new', () => {

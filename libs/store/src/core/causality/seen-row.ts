@@ -4,13 +4,17 @@
  * (row model, F19).
  *
  * `context` never determines what a write supersedes, because the write would then remove items that other clients have added in
- * the meantime (C5). The only dots that the session contributes to its next write to an item are those in `pending` (F14).
+ * the meantime (C5). The only dots that the session contributes to its next write to an item are those in `pending` (F14) and
+ * `recent` (G4).
+ *
  * Layout: format, flags (1: `isOnQuorum`; 2 and 4: `forgotten`), hlc, context, number of pending dots, each dot with its item.
+ * Format 2 continues with a byte of flags (1: `region` follows; 2: `recent` follows). Only linked clusters set these fields, so
+ * a cluster with one region writes format 1, which every release can read.
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
-import { decodeDot, encodeDot, type Delta } from '../row/delta.js';
+import { decodeDot, encodeDot, isCell, type Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
 import { sameDot, type Dot } from './dot.js';
 
@@ -31,6 +35,16 @@ export interface SeenRow {
    * next read queries a quorum. With 'anywhere', only one replica may have it, so the next read queries all replicas.
    */
   readonly forgotten: 'nothing' | 'on-quorum' | 'anywhere';
+  /**
+   * The tag of the region whose replicas `context`, `isOnQuorum` and `forgotten` refer to (G3). If it is absent, they may refer to
+   * any region.
+   */
+  readonly region?: number | undefined;
+  /**
+   * The session's last acknowledged adds, oldest first (G4). Another region may not have received them, and a write there must
+   * still supersede them. If the field is absent, adds are not recorded.
+   */
+  readonly recent?: readonly PendingDot[] | undefined;
 }
 
 export interface PendingDot {
@@ -47,6 +61,15 @@ export const NOTHING_SEEN: SeenRow = {
 };
 
 /**
+ * Returns whether the session may have seen something that only another region has (G3).
+ * @param ownTag the tag of the region that serves the request
+ */
+export function isForeign({ context, forgotten, region }: SeenRow, ownTag: number, isLinked: boolean): boolean {
+  if (context.isEmpty && forgotten === 'nothing') return false;
+  return region === undefined ? isLinked : region !== ownTag;
+}
+
+/**
  * Updates the session after a read. `row` covers everything that the session had seen, unless all replicas have lost some of that
  * data.
  */
@@ -56,6 +79,7 @@ export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: bool
   // because that write may supersede it.
   const pending = isOnQuorum ? unseen : seen.pending.filter(({ item }) => unseen.some((other) => other.item === item));
   return {
+    ...seen,
     context: row.context,
     isOnQuorum: isOnQuorum || (seen.isOnQuorum && row.context.equals(seen.context)),
     hlc,
@@ -64,11 +88,35 @@ export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: bool
   };
 }
 
-export function seenAfterWrite(seen: SeenRow, { item, dot, supersedes }: Delta, isOnQuorum: boolean, hlc: number): SeenRow {
+export function seenAfterWrite(seen: SeenRow, delta: Delta, isOnQuorum: boolean, hlc: number): SeenRow {
+  const { item, dot, supersedes } = delta;
   const isSettled = (other: PendingDot): boolean =>
     other.item === item && (sameDot(dot, other.dot) || supersedes.some((named) => sameDot(named, other.dot)));
   const pending = seen.pending.filter((other) => !isSettled(other));
-  return { context: seen.context.with(dot), isOnQuorum: seen.isOnQuorum && isOnQuorum, hlc, pending, forgotten: seen.forgotten };
+  return {
+    ...withRecentAdds(seen, [delta]),
+    context: seen.context.with(dot),
+    isOnQuorum: seen.isOnQuorum && isOnQuorum,
+    hlc,
+    pending,
+  };
+}
+
+const RECENT_ADDS_MAX = 4;
+
+/** Records the adds among the acknowledged `deltas`, if the session records adds. */
+export function withRecentAdds(seen: SeenRow, deltas: readonly Delta[]): SeenRow {
+  if (seen.recent === undefined) return seen;
+  const adds = deltas
+    .filter(isCell)
+    .slice(-RECENT_ADDS_MAX)
+    .map(({ item, dot }) => ({ item, dot }));
+  return { ...seen, recent: lastAdds(seen.recent, adds) };
+}
+
+function lastAdds(earlier: readonly PendingDot[], later: readonly PendingDot[]): PendingDot[] {
+  const added = later.filter(({ dot }) => !earlier.some((known) => sameDot(known.dot, dot)));
+  return [...earlier, ...added].slice(-RECENT_ADDS_MAX);
 }
 
 export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc, supersedes, version }: Delta): SeenRow {
@@ -76,7 +124,7 @@ export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc, supersedes, ve
   const dots = [...replaced, dot];
   const pending = seen.pending.filter((other) => !dots.some((named) => sameDot(named, other.dot)));
   for (const named of dots) pending.push({ item, dot: named });
-  return { context: seen.context, isOnQuorum: seen.isOnQuorum, hlc: Math.max(seen.hlc, hlc), pending, forgotten: seen.forgotten };
+  return { ...seen, hlc: Math.max(seen.hlc, hlc), pending };
 }
 
 export function mergeSeen(one: SeenRow, other: SeenRow): SeenRow {
@@ -87,40 +135,63 @@ export function mergeSeen(one: SeenRow, other: SeenRow): SeenRow {
     // A write remains pending only if it is pending in both.
     pending: one.pending.filter(({ dot }) => other.pending.some((also) => sameDot(also.dot, dot))),
     forgotten: one.forgotten === 'nothing' ? 'nothing' : other.forgotten,
+    region: one.region === other.region ? one.region : undefined,
+    recent: one.recent && other.recent ? lastAdds(one.recent, other.recent) : (one.recent ?? other.recent),
   };
 }
 
 const FORMAT = 1;
+const REGIONS_FORMAT = 2;
 const ON_QUORUM = 1;
+const HAS_REGION = 1;
+const HAS_RECENT = 2;
 const FORGOTTEN = ['nothing', 'on-quorum', 'anywhere'] as const;
 
 /** Typical encoded size of an actor in a context: its id, and one interval of a few thousand writes. */
 const ACTOR_BYTES = 14;
 
-export function encodeSeen({ context, isOnQuorum, hlc, pending, forgotten }: SeenRow): Uint8Array {
+/** Returns whether `encodeSeen` wrote the bytes, judging by the first byte. */
+export const isEncodedSeen = ([format]: Uint8Array): boolean => format === FORMAT || format === REGIONS_FORMAT;
+
+export function encodeSeen({ context, isOnQuorum, hlc, pending, forgotten, region, recent }: SeenRow): Uint8Array {
+  const fields = (region === undefined ? 0 : HAS_REGION) | (recent === undefined ? 0 : HAS_RECENT);
   // Preallocate to avoid growing the buffer: every reply contains a context, and contexts gain an actor with each restart.
   const writer = new ByteWriter(64 + ACTOR_BYTES * context.actorCount);
-  writer.u8(FORMAT);
+  writer.u8(fields === 0 ? FORMAT : REGIONS_FORMAT);
   writer.u8((isOnQuorum ? ON_QUORUM : 0) | (FORGOTTEN.indexOf(forgotten) << 1));
   writer.varint(hlc);
   context.encode(writer);
-  writer.list(pending, ({ item, dot }) => {
-    writer.string(item);
-    encodeDot(dot, writer);
-  });
+  writeDots(pending, writer);
+  if (fields !== 0) writer.u8(fields);
+  if (region !== undefined) writer.u32(region);
+  if (recent !== undefined) writeDots(recent, writer);
   return writer.finish();
 }
 
 /** @throws TriptychError STORE_RECORD_CORRUPT if the bytes are not a valid encoding */
 export function decodeSeen(bytes: Uint8Array): SeenRow {
   return ByteReader.decode(bytes, (reader) => {
-    reader.format('session', FORMAT);
+    const hasRegions = bytes[0] === REGIONS_FORMAT;
+    reader.format('session', hasRegions ? REGIONS_FORMAT : FORMAT);
     const flags = reader.u8();
     const forgotten = FORGOTTEN[flags >> 1];
     if (forgotten === undefined) throw reader.corrupt('unknown flags in the session state');
     const hlc = reader.varint();
     const context = CausalContext.decode(reader);
-    const pending = reader.list(() => ({ item: reader.string(), dot: decodeDot(reader) }));
-    return { context, isOnQuorum: (flags & ON_QUORUM) === ON_QUORUM, hlc, pending, forgotten };
+    const seen = { context, isOnQuorum: (flags & ON_QUORUM) === ON_QUORUM, hlc, pending: readDots(reader), forgotten };
+    if (!hasRegions) return seen;
+    const fields = reader.u8();
+    if (fields === 0 || fields > (HAS_REGION | HAS_RECENT)) throw reader.corrupt('unknown flags in the session state');
+    const region = fields & HAS_REGION ? reader.u32() : undefined;
+    return { ...seen, region, recent: fields & HAS_RECENT ? readDots(reader) : undefined };
   });
 }
+
+function writeDots(dots: readonly PendingDot[], writer: ByteWriter): void {
+  writer.list(dots, ({ item, dot }) => {
+    writer.string(item);
+    encodeDot(dot, writer);
+  });
+}
+
+const readDots = (reader: ByteReader): PendingDot[] => reader.list(() => ({ item: reader.string(), dot: decodeDot(reader) }));

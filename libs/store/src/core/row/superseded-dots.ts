@@ -10,6 +10,7 @@
  * supersedes a dot that may belong to a cell (F13).
  */
 import { sameDot, type Dot } from '../causality/dot.js';
+import type { SeenRow } from '../causality/seen-row.js';
 import { hasSeen, type RowKnowledge } from './causal-map.js';
 import { isCell, isPlace, type Delta, type LiveDelta } from './delta.js';
 
@@ -25,6 +26,16 @@ export interface PendingWrites {
 }
 
 export const NOTHING_PENDING: PendingWrites = { dots: [], delta: null };
+
+/**
+ * Adds the session's recent adds of the item that `row` has not seen (G4). They were acknowledged in another region, and may
+ * arrive at any time, like a write of unknown outcome.
+ */
+export function withAbsentAdds(pending: PendingWrites, { recent }: SeenRow, item: string, row: RowKnowledge): PendingWrites {
+  if (recent === undefined) return pending;
+  const dots = recent.filter((add) => add.item === item).map(({ dot }) => dot);
+  return { ...pending, dots: withAll([...pending.dots], unseen(dots, row)) };
+}
 
 export interface ItemKnowledge {
   /** The item's latest versions at the coordinator, including those that are not durable yet. */

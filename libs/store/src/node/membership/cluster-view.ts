@@ -181,6 +181,7 @@ export class ClusterView {
       epoch: this.epoch,
       replicationFactor: this.replicationFactor,
       members: rowHolders(members).map((member) => this.located(member)),
+      ...((this.#membership?.regions?.links.length ?? 0) > 0 && { isLinked: true }),
     };
   }
 

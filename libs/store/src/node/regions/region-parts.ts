@@ -11,10 +11,12 @@ import type { RowTree } from '../repair/row-tree.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { OutboxStats } from './outbox.js';
+import { Shipping, type ShippingPorts } from './shipping.js';
+import { ForeignSessions } from './foreign-sessions.js';
 import { RegionAnswers } from './region-answers.js';
 import { RegionChanges } from './region-changes.js';
 import { RegionLinks, type RegionLinksPorts } from './region-links.js';
-import { Shipping, type ShippingPorts } from './shipping.js';
+import { RowFetch, type RowFetchPorts } from './row-fetch.js';
 
 export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
   readonly engine: StorageEngine;
@@ -22,6 +24,7 @@ export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
   readonly isDown: (node: NodeId) => boolean;
   readonly members: ClusterMembers;
   readonly coordinator: Coordinator;
+  readonly list: RowFetchPorts['list'];
   readonly slotSync: SlotSync;
   readonly tree: RowTree;
   readonly rebuild: RowRebuild;
@@ -54,11 +57,15 @@ export class RegionParts {
   readonly answers: RegionAnswers;
   readonly changes: RegionChanges;
   readonly shipping: Shipping;
+  readonly fetch: RowFetch;
+  readonly sessions: ForeignSessions;
 
   constructor(private readonly ports: RegionPartsPorts) {
     const links = (this.links = new RegionLinks(ports));
     this.answers = new RegionAnswers(links, ports.view);
     this.shipping = new Shipping({ ...ports, links, answers: this.answers });
+    this.fetch = new RowFetch({ ...ports, answers: this.answers });
+    this.sessions = new ForeignSessions({ ...ports, links, fetch: this.fetch });
     this.changes = new RegionChanges({ ...ports, links, hasWatermark: () => false });
   }
 

@@ -50,6 +50,7 @@ import { namesOf } from '../../core/row/row-names.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
+import type { ForeignSessions } from '../regions/foreign-sessions.js';
 import type { DotMinter } from '../rows/dot-minter.js';
 import { BatchPreparation, type BatchRead } from './batch-preparation.js';
 import type { ClientCall } from './client-call.js';
@@ -88,7 +89,7 @@ export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly tables: ReadonlyMap<string, TableSchema>;
   readonly requestTable: (table: string) => boolean;
   readonly inReadOrder: (key: RowKey, others: readonly NodeId[]) => readonly NodeId[];
-
+  readonly sessions: () => ForeignSessions;
   readonly storeAsStandIn: HintedHandoff['storeAsStandIn'];
   readonly detector: QuorumReadPorts['detector'] & Pick<FailureDetector, 'isDown'>;
 }
@@ -154,7 +155,7 @@ export class Coordinator {
    * STORE_NOT_REPLICA or STORE_ROW_DAMAGED.
    */
   get(request: GetRequest, context: CallContext, call: ClientCall<GetReply>): void {
-    const terms = readTermsOf(request, this.ports);
+    const terms = { ...readTermsOf(request, this.ports), isBasis: request.isBasis === true };
     checkItems(request.items);
     const readValue = (): (Item | null)[] => request.items.map((item) => this.ports.rows.item(request, item));
     this.#read(call, request, terms, this.#readLevel(request, terms), context, readValue, (answer) =>
@@ -189,15 +190,17 @@ export class Coordinator {
       call.answer(request.writtenBeforeMs === undefined ? reply : { ...reply, isLimited: true });
     };
     // Adding a new item depends on no existing state, unless it is placed relative to another item, so the add is prepared
-    // without a read. There are two exceptions. A write that must be ordered after all earlier writes needs the read. The read
-    // also runs if too few replicas appear to be up, so that the write is rejected now, before it has had any effect.
+    // without a read. There are three exceptions. A write that must be ordered after all earlier writes needs the read, and so
+    // does a session from another region (G3). The read also runs if too few replicas appear to be up, so that the write is
+    // rejected now, before it has had any effect.
+    const sessions = this.ports.sessions();
     const latest =
       operation.kind === 'add' && !isRelative(operation.placement)
         ? this.ports.rows.latestVersions(namesOf(request), request.item)
         : undefined;
-    const isNew = latest?.some(isCell) === false;
+    const isNew = latest?.some(isCell) === false && !sessions.isForeign(seen);
     if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {
-      return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen }, latest);
+      return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen: sessions.adopted(terms) }, latest);
     }
     const readValue = (): Omit<FoundItem, 'row'> => {
       const { rows } = this.ports;
@@ -257,7 +260,9 @@ export class Coordinator {
 
   /** Sends a prepared delta to all replicas. Cancelling the call only stops the wait; the write continues. */
   commit(request: CommitRequest, context: CallContext, call: ClientCall<CommitReply>): void {
-    const { schema, level, seen } = writeTermsOf(request, this.ports);
+    const terms = writeTermsOf(request, this.ports);
+    const { schema, level } = terms;
+    const seen = this.ports.sessions().beforeCommit(terms);
     const delta = decodeRequestDelta(request.delta);
     this.ports.checkWritable(request);
     // At ANY, one durable copy anywhere is enough, so a node that is not a replica stores the write as hints.
@@ -370,7 +375,28 @@ export class Coordinator {
   #read<T>(
     call: ClientCall<unknown>,
     key: RowKey,
-    { seen }: Terms,
+    terms: Terms,
+    level: ConsistencyLevel,
+    context: CallContext,
+    readValue: () => T,
+    use: (answer: QuorumAnswer<T>) => void,
+  ): void {
+    const sessions = this.ports.sessions();
+    if (!sessions.mayFetch(key, terms)) return this.#readInRegion(call, key, terms.seen, level, context, readValue, use);
+    sessions.read(
+      call,
+      key,
+      terms,
+      context,
+      (seen, then) => this.#readInRegion(call, key, seen, level, context, readValue, then),
+      use,
+    );
+  }
+
+  #readInRegion<T>(
+    call: ClientCall<unknown>,
+    key: RowKey,
+    seen: SeenRow,
     level: ConsistencyLevel,
     context: CallContext,
     readValue: () => T,
@@ -494,10 +520,11 @@ export class Coordinator {
   }
 
   #basisOf(
-    { level, seen }: Terms,
+    terms: Terms,
     { row, replicas, votes, versions, repaired, hedged, isSessionAhead }: QuorumAnswer<unknown>,
   ): ReplyBasis {
-    const after = seenAfterRead(seen, row, this.#isQuorum(votes), this.ports.hlc.last);
+    const { level } = terms;
+    const after = seenAfterRead(this.ports.sessions().adopted(terms), row, this.#isQuorum(votes), this.ports.hlc.last);
     return { achieved: this.#achieved(level, replicas, { versions, repaired, hedged, tokenAhead: isSessionAhead }), seen: after };
   }
 

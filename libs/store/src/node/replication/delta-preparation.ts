@@ -16,6 +16,7 @@ import {
   supersededByCell,
   supersededByPlace,
   supersededByRemove,
+  withAbsentAdds,
   type PendingWrites,
 } from '../../core/row/superseded-dots.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
@@ -69,7 +70,7 @@ export class DeltaPreparation {
   prepare(
     request: PrepareRequest,
     terms: Terms,
-    pending: PendingWrites,
+    uncertain: PendingWrites,
     atQuorum: FoundItem | null,
     latest?: readonly LiveDelta[],
     hasRoom = false,
@@ -77,6 +78,11 @@ export class DeltaPreparation {
     const { rows, minter, hlc, clock } = this.ports;
     const { schema } = terms;
     const { operation, item } = request;
+    // A recent add has no date in the token, so a removal that is limited by date leaves it alone.
+    const pending =
+      request.writtenBeforeMs === undefined
+        ? withAbsentAdds(uncertain, terms.seen, item, atQuorum?.row ?? rows.latestHeader(request))
+        : uncertain;
     // An add leaves an existing item unchanged, except in tables where an add overwrites the value.
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     // If a removal that the session does not list may still delete the item, an add rewrites it unchanged (seen-batch.ts).

@@ -31,6 +31,8 @@ export interface Terms {
   readonly schema: TableSchema;
   readonly level: ConsistencyLevel;
   readonly seen: SeenRow;
+  /** See `GetRequest.isBasis`. */
+  readonly isBasis?: boolean;
 }
 
 export interface TermsPorts {

@@ -11,6 +11,9 @@
  * replica first reads the row at a quorum. If the quorum also lacks the write, no quorum ever acknowledged it, and the listener
  * is sent the whole row. A replica that cannot serve the row (watch-refusal.ts) ends the stream, and the client fails over.
  *
+ * An event names its region, as a session token does. If a listener resumes in another region, the quorum read fetches what is
+ * missing there (foreign-sessions.ts). If that fails, the listener is sent the whole row.
+ *
  * Large updates are spread over several event loop turns, so that requests are served in between.
  *
  * Rejected alternatives:
@@ -41,6 +44,8 @@ export interface RowWatchPorts {
   readonly rows: Pick<RowStore, 'header' | 'page' | 'changesSince'>;
   readonly clock: Clock;
   readonly refusal: (key: RowKey) => TriptychError | null;
+  /** Returns the tag with which events name this region, if any. */
+  readonly regionTag: () => number | undefined;
   readonly readAtQuorum: (key: RowKey, seen: Uint8Array) => Observable<unknown>;
 }
 
@@ -71,6 +76,8 @@ interface Watch {
   readonly subscriber: Subscriber<WatchEvent>;
   readonly demand: Demand;
   seen: CausalContext | null;
+  /** The region in which the listener saw the state that it resumes from. */
+  readonly resumedRegion: number | undefined;
   sessionSeen: SeenRow | null;
   wasSentSinceBeat: boolean;
   catchingUp: Subscription | null;
@@ -102,13 +109,14 @@ export class RowWatches {
   watch({ table, row, seen, atLeast }: WatchRequest, demand: Demand): Observable<WatchEvent> {
     return new Observable((subscriber) => {
       const key = { table, row };
-      const context = seen === undefined ? null : decodeRequestSeen(seen).context;
+      const resumed = seen === undefined ? null : decodeRequestSeen(seen);
       const sessionSeen = atLeast === undefined ? null : decodeRequestSeen(atLeast);
       const watch: Watch = {
         key,
         subscriber,
         demand,
-        seen: context,
+        seen: resumed?.context ?? null,
+        resumedRegion: resumed?.region,
         sessionSeen,
         wasSentSinceBeat: false,
         catchingUp: null,
@@ -204,10 +212,11 @@ export class RowWatches {
       watch.sessionSeen = null;
       const isBehindSession =
         sessionSeen !== null && (sessionSeen.forgotten !== 'nothing' || !context.covers(sessionSeen.context));
-      if (isBehindSession) return this.#catchUp(watch, sessionSeen.context);
+      if (isBehindSession) return this.#catchUp(watch, sessionSeen);
       if (watch.seen === null) return this.#sendWholeRow(watch, context);
       if (watch.wasSentSinceBeat && watch.seen === context) return 0;
-      if (!context.covers(watch.seen)) return this.#catchUp(watch, watch.seen);
+      if (!context.covers(watch.seen))
+        return this.#catchUp(watch, { ...NOTHING_SEEN, context: watch.seen, region: watch.resumedRegion });
       const event = this.#eventBetween(watch.key, watch.seen, context);
       if (event === null) return this.#sendWholeRow(watch, context);
       this.#send(watch, context, event);
@@ -228,7 +237,8 @@ export class RowWatches {
   #eventBetween(key: RowKey, from: CausalContext, to: CausalContext): WatchEvent | null {
     if (this.#lastEvent?.from === from && this.#lastEvent.to === to) return this.#lastEvent.event;
     const changes = this.ports.rows.changesSince(key, from);
-    const event = changes === null ? null : ({ kind: 'changes', changes, seen: encodedContext(to) } as const);
+    const event =
+      changes === null ? null : ({ kind: 'changes', changes, seen: encodedContext(to, this.ports.regionTag()) } as const);
     this.#lastEvent = { from, to, event };
     return event;
   }
@@ -247,7 +257,7 @@ export class RowWatches {
     if (row.isRead) {
       const items = row.parts[whole.sentParts++]!;
       const more = whole.sentParts < row.parts.length;
-      const event: WatchEvent = { kind: 'full', items, more, seen: encodedContext(row.context) };
+      const event: WatchEvent = { kind: 'full', items, more, seen: encodedContext(row.context, this.ports.regionTag()) };
       count += items.length;
       if (more) watch.subscriber.next(event);
       else {
@@ -261,7 +271,14 @@ export class RowWatches {
     return count;
   }
 
-  #catchUp(watch: Watch, seen: CausalContext): number {
+  #catchUp(watch: Watch, { context: seen, forgotten, region }: SeenRow): number {
+    // A stream never waits for all replicas.
+    const wanted: SeenRow = {
+      ...NOTHING_SEEN,
+      context: seen,
+      region,
+      forgotten: forgotten === 'nothing' ? forgotten : 'on-quorum',
+    };
     const resume = (): void => {
       watch.catchingUp = null;
       this.#schedule(watch);
@@ -269,7 +286,7 @@ export class RowWatches {
     const catchingUp = new Subscription();
     watch.catchingUp = catchingUp;
     catchingUp.add(
-      this.ports.readAtQuorum(watch.key, encodedContext(seen)).subscribe({
+      this.ports.readAtQuorum(watch.key, encodeSeen(wanted)).subscribe({
         error: (thrown: unknown) => {
           const error = asStoreError(thrown);
           // STORE_SESSION_AHEAD means that a quorum lacks what the listener has seen, so resend the whole row.
@@ -298,10 +315,12 @@ export class RowWatches {
   }
 }
 
-const encodedContexts = new WeakMap<CausalContext, Uint8Array>();
+const encodedContexts = new WeakMap<CausalContext, { readonly region: number | undefined; readonly bytes: Uint8Array }>();
 
-function encodedContext(context: CausalContext): Uint8Array {
-  let bytes = encodedContexts.get(context);
-  if (bytes === undefined) encodedContexts.set(context, (bytes = encodeSeen({ ...NOTHING_SEEN, context, isOnQuorum: false })));
+function encodedContext(context: CausalContext, region: number | undefined): Uint8Array {
+  const known = encodedContexts.get(context);
+  if (known !== undefined && known.region === region) return known.bytes;
+  const bytes = encodeSeen({ ...NOTHING_SEEN, context, isOnQuorum: false, region });
+  encodedContexts.set(context, { region, bytes });
   return bytes;
 }

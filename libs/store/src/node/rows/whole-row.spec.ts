@@ -51,7 +51,7 @@ class Watched {
       monotonicMs: () => this.clock.monotonicMs(),
       after: (delayMs, task) => this.clock.after(Math.max(TURN_MS, delayMs), task),
     };
-    this.watches = new RowWatches({ rows, clock, refusal: () => null, readAtQuorum: () => NEVER });
+    this.watches = new RowWatches({ rows, clock, refusal: () => null, regionTag: () => undefined, readAtQuorum: () => NEVER });
     this.write(Array.from({ length: FILMS }, (_, film) => this.writer.add(`film-${String(film).padStart(4, '0')}`)));
     this.clock.advance(100);
   }

@@ -1,0 +1,126 @@
+/**
+ * Serves sessions whose token comes from another region (G3). "A quorum has it" is true of only one region, so a token names that
+ * region. A request with a foreign token begins with a local quorum read. If the result does not cover the token, the row is
+ * fetched from the token's region and read again. The token then belongs to this region.
+ *
+ * If the fetch fails, the request is served from local data with `tokenAhead`. Failing instead would make the session unusable for
+ * as long as its old region is down, which is exactly when devices come here. More local replicas are not asked, because they are
+ * no likelier to have the data, and one of them may be down.
+ *
+ * A token that names no region may come from any of them, including this one. It was issued before the first link, has evicted the
+ * row, or has retried a write in a second region. All other regions are asked, and then the local rules apply (F19).
+ */
+import { catchError, defaultIfEmpty, forkJoin, map, of } from 'rxjs';
+import { FETCH_TIMEOUT_MS, type CallContext, type RowKey } from '@app/contracts';
+import type { Clock } from '@app/time';
+import { isForeign, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
+import type { ClientCall } from '../replication/client-call.js';
+import type { QuorumAnswer } from '../replication/quorum-read.js';
+import type { Terms } from '../replication/request-terms.js';
+import type { RowStore } from '../rows/row-store.js';
+import type { RegionLinks } from './region-links.js';
+import type { RowFetch } from './row-fetch.js';
+
+export interface ForeignSessionsPorts {
+  readonly links: RegionLinks;
+  readonly fetch: RowFetch;
+  readonly rows: RowStore;
+  readonly clock: Clock;
+}
+
+type Use<T> = (answer: QuorumAnswer<T>) => void;
+
+/** Raises a read of any level to at least a quorum, and demands nothing else. */
+const ANY_QUORUM: SeenRow = { ...NOTHING_SEEN, forgotten: 'on-quorum' };
+/** The time that a fetch leaves for the rest of the request, or half of what remains if that is less. */
+const RESERVE_MS = 150;
+
+export class ForeignSessions {
+  constructor(private readonly ports: ForeignSessionsPorts) {}
+
+  /** This region's tag, or undefined while tokens name no region. */
+  get tag(): number | undefined {
+    const { links } = this.ports;
+    return links.isLinked ? links.own.tag : undefined;
+  }
+
+  isForeign(seen: SeenRow): boolean {
+    const { own, isLinked } = this.ports.links;
+    return isForeign(seen, own.tag, isLinked);
+  }
+
+  /** Returns whether a read for these terms must use `read`, because it may need another region. */
+  mayFetch(key: RowKey, { seen, isBasis }: Terms): boolean {
+    const { links, rows } = this.ports;
+    return isBasis ? links.isLinked && !rows.header(key).context.covers(seen.context) : this.isForeign(seen);
+  }
+
+  /** Makes the session belong to this region. Call it only if the session is not foreign, or after `read`. */
+  adopted({ seen, schema }: Terms): SeenRow {
+    const region = this.tag;
+    if (seen.region === region) return seen;
+    // In other tables, an add overwrites the value, and concurrent values are decided by their dates (G4).
+    const recordsAdds = region !== undefined && schema.siblings === 'earliest';
+    return { ...seen, region, recent: seen.recent ?? (recordsAdds ? [] : undefined) };
+  }
+
+  /** Returns the session to which a COMMIT adds its write. A foreign session will then span two regions, so it names neither. */
+  beforeCommit(terms: Terms): SeenRow {
+    return this.isForeign(terms.seen) ? { ...terms.seen, region: undefined } : this.adopted(terms);
+  }
+
+  /** @param readLocally reads the row in this region for the given session, and fails `call` if it cannot */
+  read<T>(
+    call: ClientCall<unknown>,
+    key: RowKey,
+    { seen, isBasis }: Terms,
+    context: CallContext,
+    readLocally: (seen: SeenRow, use: Use<T>) => void,
+    use: Use<T>,
+  ): void {
+    const isCovered = ({ row }: QuorumAnswer<T>): boolean => row.context.covers(seen.context);
+    const isComplete = (answer: QuorumAnswer<T>): boolean => seen.forgotten === 'nothing' && isCovered(answer);
+    // A restore or lost disks can remove a basis from its own region after it has reached another.
+    const home = isBasis ? undefined : seen.region;
+    readLocally(ANY_QUORUM, (first) => {
+      if (isComplete(first)) return use(first);
+      this.#fetch(call, key, seen, home, context, (isFetched) => {
+        if (isFetched && home === undefined) return readLocally({ ...seen, forgotten: atLeastQuorum(seen) }, use);
+        readLocally(ANY_QUORUM, (answer) => {
+          const isSessionAhead = isFetched ? !isCovered(answer) : !isComplete(answer);
+          // A region that has not responded may have the basis (G5).
+          use({ ...answer, isSessionAhead: isSessionAhead && !isBasis });
+        });
+      });
+    });
+  }
+
+  /** Fetches the row from the region with the tag `home`, or from all regions. Reports whether each of them delivered it. */
+  #fetch(
+    call: ClientCall<unknown>,
+    key: RowKey,
+    seen: SeenRow,
+    home: number | undefined,
+    context: CallContext,
+    settle: (isFetched: boolean) => void,
+  ): void {
+    const { links, fetch, clock } = this.ports;
+    const regions = links.all.filter(({ tag }) => home === undefined || tag === home);
+    const nowMs = clock.monotonicMs();
+    const leftMs = context.deadlineMs - nowMs;
+    const until = { ...context, deadlineMs: nowMs + Math.min(FETCH_TIMEOUT_MS, Math.max(leftMs - RESERVE_MS, leftMs / 2)) };
+    const fetches = regions.map((region) =>
+      fetch.fetch(region, key, until, seen).pipe(
+        map(() => true),
+        catchError(() => of(false)),
+      ),
+    );
+    const fetching = forkJoin(fetches)
+      .pipe(defaultIfEmpty([false]))
+      .subscribe((results) => call.attempt(() => settle(results.every(Boolean))));
+    // If no region could be asked, the next step has already begun and registered its own cancellation.
+    if (!fetching.closed) call.onCancel(() => fetching.unsubscribe());
+  }
+}
+
+const atLeastQuorum = ({ forgotten }: SeenRow): SeenRow['forgotten'] => (forgotten === 'nothing' ? 'on-quorum' : forgotten);
