@@ -11,6 +11,7 @@ import { REPAIR_MUTANTS } from './repair-mutants.js';
 import { RECOVERY_MUTANTS } from './recovery-mutants.js';
 import { ROW_MUTANTS } from './row-mutants.js';
 import { SCRUB_MUTANTS } from './scrub-mutants.js';
+import { SHIPPING_MUTANTS } from './shipping-mutants.js';
 import { STORAGE_MUTANTS } from './storage-mutants.js';
 import { STREAM_MUTANTS } from './stream-mutants.js';
 import { SUMMARY_MUTANTS } from './summary-mutants.js';
@@ -33,6 +34,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SCRUB_MUTANTS,
   ...SUMMARY_MUTANTS,
   ...WATCH_MUTANTS,
+  ...SHIPPING_MUTANTS,
   ...TOKEN_MUTANTS,
   ...BACKUP_MUTANTS,
   ...ERASURE_MUTANTS,

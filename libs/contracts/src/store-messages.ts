@@ -195,7 +195,7 @@ export interface ListRequest extends RowRequest {
   readonly anchor?: { readonly position: string; readonly item: string };
   /** Guarantees that a ListStore's reply has `total`, even if that takes further reads. */
   readonly withTotal?: true;
-  /** With level ALL, also read all replicas of every linked region, and fail if any of them is unreachable. */
+  /** Also read every linked region, as EACH_QUORUM does. At level ALL, all replicas of every region must respond. */
   readonly everyRegion?: true;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Finishes erasures. A clear removes only what a quorum has, so an unacknowledged add in a partitioned zone can appear later. An erase
  * can also be interrupted, or miss the store that is not serving during a migration. An erasure therefore stays open until a sweep
- * has found nothing on all replicas of all of the user's rows.
+ * has found nothing on all replicas of all of the user's rows, in every region.
  *
  * The user id may be in use again by then, so a sweep removes only the versions that are dated before the erasure. A write with
  * an explicit date closes the user's erasures first (guarded-store.ts).
@@ -28,7 +28,7 @@ import type { Clock } from '@app/time';
 import { closeErasure, isOpen, openErasures, recordErasure } from './erasure-records.js';
 import type { OpenErasure } from './erasure-rows.js';
 import { rowsOfUser } from './list-registry.js';
-import type { NextContext } from './read-row.js';
+import type { NextContext, RowReader } from './read-row.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
 /** Exceeds both the request timeout and the time that a backup waits for its nodes' marks. */
@@ -37,6 +37,11 @@ const CALL_TIMEOUT_MS = 5_000;
 const CALLS_AT_ONCE = 8;
 
 const sum = reduce((total: number, count: number) => total + count, 0);
+
+/** Another region may hold an add, or even a declared list, that has not crossed yet. */
+const inEveryRegion = (reader: RowReader): RowReader => ({
+  list: (request, context) => reader.list({ ...request, everyRegion: true }, context),
+});
 
 /**
  * Removes the user's items from before the erasure in one engine, and then records the erasure there. Emits the number of items.
@@ -56,12 +61,13 @@ export function sweepEngine(
       concatMap((is) => (is ? engine.write({ ...key, item, ...removal }, context()) : EMPTY)),
       map(() => 1),
     );
+  const reach = (reader: RowReader): RowReader => (level === 'ALL' ? inEveryRegion(reader) : reader);
   const sweepRow = (key: RowKey): Observable<number> =>
-    readList(engine, key, context, level).pipe(
+    readList(reach(engine), key, context, level).pipe(
       concatMap((items) => items.filter(({ writtenAtMs }) => writtenAtMs < erasure.erasedAtMs)),
       mergeMap(({ item }) => remove(key, item), CALLS_AT_ONCE),
     );
-  return rowsOfUser(store, erasure.user, context).pipe(
+  return rowsOfUser(reach(store), erasure.user, context).pipe(
     concatMap((keys) => keys),
     concatMap(sweepRow),
     sum,

@@ -225,7 +225,7 @@ export class ReplicaCalls {
   ): Observable<R> {
     const { pattern, dependency } = phase;
     // A call that waits for other regions is slow on every coordinator, so it is hedged as late as `addAll`.
-    const { policy, firstLooks } = payload.level === 'EACH_QUORUM' ? this.phases.commitMany : phase;
+    const { policy, firstLooks } = payload.level === 'EACH_QUORUM' || 'everyRegion' in payload ? this.phases.commitMany : phase;
     const { transport } = this.options;
     const run: AttemptRun<T, R> = {
       first: first !== undefined && this.ring.ring?.find(first) !== undefined ? first : undefined,

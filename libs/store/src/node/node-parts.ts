@@ -399,6 +399,7 @@ export class NodeParts {
       sessions: () => this.regions.sessions,
       inReadOrder: (key, others) => snitch.order(key, others),
       hedgeDelayMs: (node) => this.#latencies.hedgeDelayMs(node),
+      everyRegion: () => this.regions.everyRegion,
       isLinked: () => this.regions.links.isLinked,
       ship: (key, deltas) => this.regions.shipping.ship(key, deltas),
       hedgeBudget: new TokenBucket(options.hedgeBudget ?? HEDGE_BUDGET),

@@ -19,6 +19,10 @@ export type RegionRequestBody =
       readonly row: string;
       readonly knowledge: Uint8Array;
       readonly seen?: Uint8Array;
+      /** Defaults to QUORUM. */
+      readonly level?: 'QUORUM' | 'ALL';
+      /** What the receiver lacks of the row. It is applied before the read, which spreads it to a quorum (G6). */
+      readonly difference?: Uint8Array;
     }
   /** A liveness probe. */
   | { readonly kind: 'ping' }
@@ -27,8 +31,16 @@ export type RegionRequestBody =
   | { readonly kind: 'ring' };
 
 export type RegionReplyBody =
-  /** Both fields are encoded by row-difference.ts. `difference` is null if the sender lacks nothing. */
-  | { readonly kind: 'fetched'; readonly knowledge: Uint8Array; readonly difference: Uint8Array | null }
+  /**
+   * `knowledge` and `difference` are encoded by row-difference.ts. `difference` is null if the sender lacks nothing. `seen` comes
+   * from the read, and can be behind `knowledge`, which is the state of one replica.
+   */
+  | {
+      readonly kind: 'fetched';
+      readonly knowledge: Uint8Array;
+      readonly difference: Uint8Array | null;
+      readonly seen: Uint8Array;
+    }
   | { readonly kind: 'pong' }
   /** `failed` holds the indexes of the writes that did not reach a quorum. */
   | { readonly kind: 'shipped'; readonly failed: readonly number[] }

@@ -110,7 +110,7 @@ export class ForeignSessions {
     const leftMs = context.deadlineMs - nowMs;
     const until = { ...context, deadlineMs: nowMs + Math.min(FETCH_TIMEOUT_MS, Math.max(leftMs - RESERVE_MS, leftMs / 2)) };
     const fetches = regions.map((region) =>
-      fetch.fetch(region, key, until, seen).pipe(
+      fetch.fetch(region, key, until, { seen }).pipe(
         map(() => true),
         catchError(() => of(false)),
       ),

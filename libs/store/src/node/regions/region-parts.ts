@@ -12,6 +12,7 @@ import type { SlotSync } from '../repair/slot-sync.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import type { OutboxStats } from './outbox.js';
 import { Shipping, type ShippingPorts } from './shipping.js';
+import { EveryRegion } from './every-region.js';
 import { ForeignSessions } from './foreign-sessions.js';
 import { RegionAnswers } from './region-answers.js';
 import { RegionChanges } from './region-changes.js';
@@ -59,12 +60,14 @@ export class RegionParts {
   readonly shipping: Shipping;
   readonly fetch: RowFetch;
   readonly sessions: ForeignSessions;
+  readonly everyRegion: EveryRegion;
 
   constructor(private readonly ports: RegionPartsPorts) {
     const links = (this.links = new RegionLinks(ports));
     this.answers = new RegionAnswers(links, ports.view);
     this.shipping = new Shipping({ ...ports, links, answers: this.answers });
     this.fetch = new RowFetch({ ...ports, answers: this.answers });
+    this.everyRegion = new EveryRegion({ ...ports, links, fetch: this.fetch });
     this.sessions = new ForeignSessions({ ...ports, links, fetch: this.fetch });
     this.changes = new RegionChanges({ ...ports, links, hasWatermark: () => false });
   }

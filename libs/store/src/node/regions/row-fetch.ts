@@ -2,12 +2,19 @@
  * Fetches one row from another region while a request waits (G3, G5, G6). A replica there reads the row at a quorum, and returns
  * what this replica lacks. One replica's own copy would not be enough, because that replica may have missed an acknowledged write.
  */
-import { concatMap, EMPTY, expand, last, map, Observable, takeUntil } from 'rxjs';
+import { concatMap, EMPTY, expand, last, map, Observable, of, takeUntil } from 'rxjs';
 import { TriptychError, type CallContext, type ListReply, type ListRequest, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
-import { encodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
+import type { CausalContext } from '../../core/causality/causal-context.js';
+import { decodeSeen, encodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
 import type { RowKnowledge } from '../../core/row/causal-map.js';
-import { decodeDifference, decodeKnowledge, encodeDifference, encodeKnowledge } from '../../core/row/row-difference.js';
+import {
+  decodeDifference,
+  decodeKnowledge,
+  encodeDifference,
+  encodeKnowledge,
+  type RowDifference,
+} from '../../core/row/row-difference.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { RegionReplyBody, RegionRequestBody } from '../../ports/region-transport.js';
 import type { RowStore } from '../rows/row-store.js';
@@ -25,8 +32,21 @@ export interface RowFetchPorts {
 type Fetch = Extract<RegionRequestBody, { kind: 'fetch' }>;
 type Fetched = Extract<RegionReplyBody, { kind: 'fetched' }>;
 
-interface FetchedPart {
+export interface FetchTerms {
+  /** A session's state. The region queries more than a quorum if it needs to, as it would for the session itself. */
+  readonly seen?: SeenRow;
+  readonly level?: 'QUORUM' | 'ALL';
+  /** Data for the region to put on a quorum first. */
+  readonly difference?: RowDifference | null;
+}
+
+export interface RemoteRow {
+  /** The knowledge of the replica that responded. */
   readonly knowledge: RowKnowledge;
+  readonly onQuorum: CausalContext;
+}
+
+interface FetchedPart extends RemoteRow {
   readonly isPartial: boolean;
 }
 
@@ -42,23 +62,23 @@ export class RowFetch {
   }
 
   /**
-   * Makes this replica's copy of the row include everything that a quorum of `region` has, and emits the knowledge of the replica
-   * that responded. Fails if the region is down or the deadline passes. Unsubscribing keeps what has already arrived.
-   * @param seen a session's state. The region queries more than a quorum if it needs to, as it would for the session itself.
+   * Makes this replica's copy of the row include everything that a quorum of `region` has. Fails if the region is down or the
+   * deadline passes. Unsubscribing keeps what has already arrived.
    */
-  fetch(region: LinkedRegion, { table, row }: RowKey, context: CallContext, seen?: SeenRow): Observable<RowKnowledge> {
+  fetch(region: LinkedRegion, { table, row }: RowKey, context: CallContext, terms: FetchTerms = {}): Observable<RemoteRow> {
+    const { seen, level, difference } = terms;
+    const pushed = difference && { difference: encodeDifference(difference) };
     const session = seen && {
       seen: encodeSeen({ ...NOTHING_SEEN, context: seen.context, forgotten: seen.forgotten, region: region.tag }),
     };
     const key = namesOf({ table, row });
     const part$ = this.#askAnyReplica(region, context, () => {
       const knowledge = encodeKnowledge(this.ports.rows.header(key));
-      return { kind: 'fetch', table, row, knowledge, ...session };
-    }).pipe(concatMap((reply) => this.#apply(key, reply)));
+      return { kind: 'fetch', table, row, knowledge, ...session, ...pushed, ...(level && { level }) };
+    }).pipe(concatMap((reply) => this.#take(key, reply)));
     return part$.pipe(
       expand(({ isPartial }) => (isPartial ? part$ : EMPTY)),
       last(),
-      map(({ knowledge }) => knowledge),
       takeUntil(this.#failAtDeadline(region, context)),
     );
   }
@@ -95,18 +115,25 @@ export class RowFetch {
     });
   }
 
-  #apply(key: RowKey, reply: Fetched): Observable<FetchedPart> {
-    return new Observable((subscriber) => {
-      const knowledge = decodeKnowledge(reply.knowledge);
-      const difference = reply.difference && decodeDifference(reply.difference);
-      const settle = (error?: Error): void => {
+  #take(key: RowKey, reply: Fetched): Observable<FetchedPart> {
+    const difference = reply.difference && decodeDifference(reply.difference);
+    const part = {
+      knowledge: decodeKnowledge(reply.knowledge),
+      onQuorum: decodeSeen(reply.seen).context,
+      isPartial: difference?.kind === 'deltas' && difference.isPartial,
+    };
+    return difference === null ? of(part) : this.#apply(key, difference).pipe(map(() => part));
+  }
+
+  /** Emits once the difference is durable on this replica. */
+  #apply(key: RowKey, difference: RowDifference): Observable<void> {
+    return new Observable((subscriber) =>
+      this.ports.rows.applyDifference(key, difference, (error) => {
         if (error !== undefined) return subscriber.error(error);
-        subscriber.next({ knowledge, isPartial: difference?.kind === 'deltas' && difference.isPartial });
+        subscriber.next();
         subscriber.complete();
-      };
-      if (difference === null) settle();
-      else this.ports.rows.applyDifference(key, difference, settle);
-    });
+      }),
+    );
   }
 
   #failAtDeadline({ name }: LinkedRegion, { deadlineMs }: CallContext): Observable<never> {
@@ -120,15 +147,19 @@ export class RowFetch {
 
   #answer(request: Fetch, context: CallContext): Observable<Fetched> {
     const { rows, answers, list } = this.ports;
-    const { table, row, seen } = request;
+    const { table, row, seen, level, difference: pushed } = request;
     const rejection = answers.rowRejection(request);
     if (rejection !== null) throw rejection;
-    return list({ table, row, limit: 1, level: 'QUORUM', ...(seen && { seen }) }, context).pipe(
-      map(() => {
+    const read$ = list({ table, row, limit: 1, level: level === 'ALL' ? 'ALL' : 'QUORUM', ...(seen && { seen }) }, context);
+    // The first read also establishes that this node is a replica of the row, with a vote.
+    const apply = (bytes: Uint8Array) => this.#apply(namesOf(request), decodeDifference(bytes)).pipe(concatMap(() => read$));
+    return read$.pipe(
+      concatMap((reply) => (pushed === undefined ? of(reply) : apply(pushed))),
+      map((reply) => {
         const key = namesOf(request);
         const difference = rows.difference(key, decodeKnowledge(request.knowledge));
         const knowledge = encodeKnowledge(rows.header(key));
-        return { kind: 'fetched', knowledge, difference: difference && encodeDifference(difference) };
+        return { kind: 'fetched', knowledge, seen: reply.seen, difference: difference && encodeDifference(difference) };
       }),
     );
   }

@@ -50,6 +50,7 @@ import { namesOf } from '../../core/row/row-names.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
+import type { EveryRegion } from '../regions/every-region.js';
 import type { ForeignSessions } from '../regions/foreign-sessions.js';
 import type { DotMinter } from '../rows/dot-minter.js';
 import { BatchPreparation, type BatchRead } from './batch-preparation.js';
@@ -82,6 +83,7 @@ export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly checkWritable: (key: RowKey) => void;
   readonly isReadOnly: () => boolean;
   readonly isLinked: () => boolean;
+  readonly everyRegion: () => EveryRegion;
   readonly ship: (key: RowKey, deltas: readonly Delta[]) => void;
   readonly view: Pick<ClusterView, 'zone' | 'zoneOf' | 'placementOf' | 'replicasOf' | 'sparesOf' | 'replicationFactor'>;
   readonly hlc: HybridLogicalClock;
@@ -191,14 +193,14 @@ export class Coordinator {
     };
     // Adding a new item depends on no existing state, unless it is placed relative to another item, so the add is prepared
     // without a read. There are three exceptions. A write that must be ordered after all earlier writes needs the read, and so
-    // does a session from another region (G3). The read also runs if too few replicas appear to be up, so that the write is
+    // does a session from another region (G3) or EACH_QUORUM (G6). The read also runs if too few replicas appear to be up, so that the write is
     // rejected now, before it has had any effect.
     const sessions = this.ports.sessions();
     const latest =
       operation.kind === 'add' && !isRelative(operation.placement)
         ? this.ports.rows.latestVersions(namesOf(request), request.item)
         : undefined;
-    const isNew = latest?.some(isCell) === false && !sessions.isForeign(seen);
+    const isNew = latest?.some(isCell) === false && !sessions.isForeign(seen) && !terms.everyRegion;
     if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {
       return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen: sessions.adopted(terms) }, latest);
     }
@@ -330,7 +332,9 @@ export class Coordinator {
         call.fail(settled.error);
       } else {
         const { replicas, isSloppy: sloppy } = settled;
-        call.answer(reply(this.#achieved(level, replicas, { sloppy }), this.#isQuorum(required) && !sloppy));
+        const result = reply(this.#achieved(level, replicas, { sloppy }), this.#isQuorum(required) && !sloppy);
+        if (level !== 'EACH_QUORUM') return call.answer(result);
+        this.ports.everyRegion().commit(call, key, deltas, context, () => call.answer(result));
       }
     });
     if (writes.push(write) === 1) this.#writes.set(id, writes);
@@ -381,6 +385,12 @@ export class Coordinator {
     readValue: () => T,
     use: (answer: QuorumAnswer<T>) => void,
   ): void {
+    if (terms.everyRegion) {
+      this.#placementOf(key);
+      const readHere = (then: typeof use) =>
+        this.#read(call, key, { ...terms, everyRegion: false }, level, context, readValue, then);
+      return this.ports.everyRegion().read(call, key, level === 'ALL' ? 'ALL' : 'QUORUM', context, readHere, use);
+    }
     const sessions = this.ports.sessions();
     if (!sessions.mayFetch(key, terms)) return this.#readInRegion(call, key, terms.seen, level, context, readValue, use);
     sessions.read(

@@ -26,6 +26,8 @@ import { VALUE_MAX_BYTES, type TableSchema } from '../../core/row/table-schema.j
 import { rowNameInvalid, tableWaiting } from '../rows/row-records.js';
 
 export interface Terms {
+  /** Whether the read involves every linked region (G6). */
+  readonly everyRegion: boolean;
   /** An import does not rewrite the items that it finds (G1). */
   readonly isImport?: true;
   readonly schema: TableSchema;
@@ -68,7 +70,7 @@ function termsOf(request: RowRequest, { tables, requestTable, hlc, clock }: Term
   const level = request.level === undefined ? (schema.level ?? 'QUORUM') : parseLevel(String(request.level));
   const seen = request.seen === undefined ? NOTHING_SEEN : decodeRequestSeen(request.seen);
   if (seen.hlc > hlc.last) hlc.observe(seen.hlc, clock.wallMs());
-  return { schema, level, seen };
+  return { schema, level, seen, everyRegion: level === 'EACH_QUORUM' || (request as ListRequest).everyRegion === true };
 }
 
 export function refuseLevel(isRefused: boolean, message: string): void {

@@ -1,0 +1,99 @@
+/** Bugs in shipping between regions and in EACH_QUORUM. */
+import { COORDINATOR, PREPARATION, type Mutant } from './mutant.js';
+
+const SHIPPING = 'libs/store/src/node/regions/shipping.ts';
+const SHIPPING_SPEC = 'libs/store/src/node/regions/shipping.spec.ts';
+const EVERY_REGION = 'libs/store/src/node/regions/every-region.ts';
+const EVERY_REGION_SPEC = 'libs/store/src/node/regions/every-region.spec.ts';
+
+export const SHIPPING_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'linked-add-writes-nothing',
+    breaks: 'G1: in a linked cluster, an add always writes',
+    file: PREPARATION,
+    find: '(this.ports.isLinked() && !terms.isImport)',
+    replace: 'false',
+    foundBy: SHIPPING_SPEC,
+  },
+  {
+    name: 'receiver-ships-onward',
+    breaks: 'a write crosses once for each region',
+    file: COORDINATOR,
+    find: "if (origin === 'client') this.ports.ship(key, deltas);",
+    replace: 'this.ports.ship(key, deltas);',
+    foundBy: SHIPPING_SPEC,
+  },
+  {
+    name: 'repeated-commit-ships-again',
+    breaks: 'a write crosses once for each region',
+    file: SHIPPING,
+    find: 'if (deltas.every(({ dot }) => context.has(dot))) return;',
+    replace: '',
+    foundBy: SHIPPING_SPEC,
+  },
+  {
+    name: 'receiver-acknowledges-one-copy',
+    breaks: 'a shipped write is acknowledged when a quorum has it',
+    file: COORDINATOR,
+    find: "deltas, 'QUORUM', null, context, () => null, 'region');",
+    replace: "deltas, 'ONE', null, context, () => null, 'region');",
+    foundBy: SHIPPING_SPEC,
+  },
+  {
+    name: 'receiver-enforces-item-limit',
+    breaks: 'replication never rejects a write because the list is full',
+    file: COORDINATOR,
+    find: 'check(isRowName(key.row) && deltas.length > 0,',
+    replace:
+      'check(isRowName(key.row) && deltas.length > 0 && this.#preparation.roomFor(key, this.ports.tables.get(key.table)!, []) > 0,',
+    foundBy: SHIPPING_SPEC,
+  },
+  {
+    name: 'receiver-stores-any-row',
+    breaks: 'the settings, and tables that are not in use, are not stored for another region',
+    file: SHIPPING,
+    find: 'if (answers.rowRejection(write.key) !== null) return settled(index);',
+    replace: '',
+    foundBy: SHIPPING_SPEC,
+  },
+  {
+    name: 'each-quorum-fetches-nothing',
+    breaks: 'G6: EACH_QUORUM first fetches the row from every region',
+    file: EVERY_REGION,
+    find: 'const regions = this.#regionsOf(key);',
+    replace: 'const regions: LinkedRegion[] = [];',
+    foundBy: EVERY_REGION_SPEC,
+  },
+  {
+    name: 'each-quorum-sends-only-its-delta',
+    breaks: 'G6: EACH_QUORUM puts what it has read on a quorum of every region',
+    file: EVERY_REGION,
+    find: 'theirs.onQuorum.covers(target) ? EMPTY : send(theirs)',
+    replace: 'EMPTY',
+    foundBy: EVERY_REGION_SPEC,
+  },
+  {
+    name: 'each-quorum-write-does-not-wait',
+    breaks: 'G6: a write at EACH_QUORUM waits for every region',
+    file: COORDINATOR,
+    find: "if (level !== 'EACH_QUORUM') return call.answer(result);",
+    replace: 'return call.answer(result);',
+    foundBy: EVERY_REGION_SPEC,
+  },
+  {
+    name: 'each-quorum-write-on-one-replica',
+    breaks: 'G6: the other region acknowledges only what a quorum has',
+    file: 'libs/store/src/node/regions/row-fetch.ts',
+    find: '.pipe(concatMap(() => read$))',
+    replace: '.pipe(map(() => ({ seen: encodeSeen({ ...NOTHING_SEEN, context: rows.header(request).context }) })))',
+    foundBy: EVERY_REGION_SPEC,
+  },
+  {
+    name: 'sweep-stays-in-its-region',
+    breaks: 'an erasure stays open until every region has been swept',
+    file: 'libs/privacy/src/sweep.ts',
+    find: "(level === 'ALL' ? inEveryRegion(reader) : reader)",
+    replace: 'reader',
+    foundBy: 'libs/privacy/src/across-regions.spec.ts',
+  },
+];
