@@ -23,6 +23,7 @@ import { largeCatalog } from './large-catalog.js';
 import { largeNode } from './large-node/large-node.js';
 import { noisyUser } from './noisy-user.js';
 import { withAllFigures, withSingleFigures } from './performance-page.js';
+import { regions } from './regions.js';
 import { release } from './release.js';
 import {
   findingText,
@@ -58,6 +59,7 @@ const ALONE: typeof SHARED = {
   release,
   'noisy-user': noisyUser,
   backup: backupCost,
+  regions,
   'large-node': largeNode,
   cassandra: cassandraPeer,
 };
