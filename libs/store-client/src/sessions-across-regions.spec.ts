@@ -1,7 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import type { Observable } from 'rxjs';
 import { type ConsistencyLevel, FETCH_TIMEOUT_MS, type Operation, PATTERNS } from '@app/contracts';
-import { type RowEvent, type RowReply, UncertainBatch, UncertainWrite, type WriteAllRequest, type WriteRequest } from '@app/list-store';
+import {
+  type RowEvent,
+  type RowReply,
+  UncertainBatch,
+  UncertainWrite,
+  type WriteAllRequest,
+  type WriteRequest,
+} from '@app/list-store';
 import { CausalContext, decodeSeen, encodeSeen, NOTHING_SEEN, regionTagOf } from '@app/store';
 import { addOf, favorites, testCluster, type TestCluster, testRegions, type TestRegionsOptions } from '@app/store/testing';
 import { causalSessionMemory } from './causal-session-memory.js';

@@ -45,9 +45,9 @@ export class RegionScene extends ClusterScene {
     const originMs = cluster.clock.wallMs() - atMs;
     return cluster.membership.members.flatMap(({ node }) => {
       if (!cluster.isUp(node)) return [];
-      const { links, watermarks } = cluster.node(node).regions;
+      const { links, pulls } = cluster.node(node).regions;
       return links.all.flatMap(({ name: from, clusterId }) => {
-        const wallMs = watermarks.of(clusterId);
+        const wallMs = pulls.watermarks.of(clusterId);
         return wallMs === null ? [] : [{ region: this.name, from, atMs, watermarkMs: wallMs - originMs }];
       });
     });

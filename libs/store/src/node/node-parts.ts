@@ -37,6 +37,7 @@ import { HINT_SETTINGS, HintedHandoff, type HintSettings, type HintStats } from 
 import { LatencyTracker, type PeerLatency } from './replication/latency-tracker.js';
 import { PeerAnswers } from './replication/peer-answers.js';
 import { PeerCalls } from './replication/peer-calls.js';
+import { RoundTimes } from './regions/round-times.js';
 import { RegionParts, type RegionsStatus } from './regions/region-parts.js';
 import { Replica } from './replication/replica.js';
 import { RowRebuild } from './repair/row-rebuild.js';
@@ -197,7 +198,9 @@ export class NodeParts {
     if (view.membership !== null) options.onMembers?.();
     useTables();
     const siblingRuleOf = (table: string): TableSchema['siblings'] => tables.get(table)?.siblings ?? 'latest';
+    const roundTimes = new RoundTimes(engine, [...tables.keys()]);
     const onDamage = (key: RowKey, isNew: boolean): void => {
+      roundTimes.drop();
       if (!isNew) return this.rebuild.marked(key);
       this.coordinator.rowDamaged(key);
       this.rebuild.damaged(key);
@@ -268,6 +271,7 @@ export class NodeParts {
         // If no table is periodic now, assume that any table may have been periodic in the previous run.
         wasPeriodic: (table) => !hasPeriodic || tables.get(table)?.durability === 'periodic',
         renewActor: () => minter.renewActor(),
+        onUnsynced: () => roundTimes.drop(),
         isDirectoryKnown: () => this.witness.isKnown,
         isTreeReady: () => tree.isReady,
         // The tree excludes damaged rows, so its hashes are usable only when no row is damaged.
@@ -364,6 +368,7 @@ export class NodeParts {
           this.members.rewriteRecords();
           this.slotSync.rewriteRecord();
           this.witness.rewriteRecords();
+          if (view.membership?.regions !== undefined) roundTimes.rewriteRecord();
           dropLastBackupIfDamaged(engine);
         },
       },
@@ -379,7 +384,7 @@ export class NodeParts {
       (...hint) => this.#handoff.storeAsStandIn(...hint),
       this.hasTable,
     );
-    this.answers = new PeerAnswers(replica, this.members, this.#hlc, clock);
+    this.answers = new PeerAnswers(replica, this.members, this.#hlc, clock, () => this.regions.pulls.reports());
     this.coordinator = new Coordinator({
       ...shared,
       self: view.self,
@@ -422,6 +427,8 @@ export class NodeParts {
       slotSync: this.slotSync,
       rebuild: this.rebuild,
       witness: this.witness,
+      hlc: this.#hlc,
+      roundTimes,
     });
     // A directory that was restored from a backup has rows, but no active features.
     for (const table of waitingTables) if (rowsIn(engine, table).next().done !== true) requestTable(table);

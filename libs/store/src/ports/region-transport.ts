@@ -1,6 +1,6 @@
 /** The messages between the nodes of linked regions, and the port that carries them. */
 import type { Observable } from 'rxjs';
-import type { CallContext, NodeId } from '@app/contracts';
+import type { CallContext, NodeId, RowKey } from '@app/contracts';
 import type { Contact } from '../core/membership/membership.js';
 
 /**
@@ -12,6 +12,7 @@ export type RegionRequest = RegionRequestBody & { readonly epoch?: number };
 export type RegionReply = RegionReplyBody & { readonly epoch: number };
 
 export type RegionRequestBody =
+  | PullRequestBody
   /** Asks for what a quorum has of a row beyond `knowledge`. `seen` is a session that the read must cover. */
   | {
       readonly kind: 'fetch';
@@ -31,6 +32,7 @@ export type RegionRequestBody =
   | { readonly kind: 'ring' };
 
 export type RegionReplyBody =
+  | PullReplyBody
   /**
    * `knowledge` and `difference` are encoded by row-difference.ts. `difference` is null if the sender lacks nothing. `seen` comes
    * from the read, and can be behind `knowledge`, which is the state of one replica.
@@ -52,6 +54,23 @@ export type RegionReplyBody =
       readonly contacts: readonly Contact[];
       readonly tables: Readonly<Record<string, string>>;
     };
+
+/** The steps of a pull round (region-comparison.ts). */
+export type PullRequestBody =
+  /** `slots` is a packed mask, or the name of a mask that was sent earlier. `hashes` is encoded by range-diff.ts. */
+  | { readonly kind: 'compare'; readonly slots: Uint8Array | string; readonly hashes: Uint8Array }
+  | { readonly kind: 'list'; readonly leaves: Uint8Array; readonly after: RowKey | null }
+  | { readonly kind: 'pull'; readonly rows: readonly (readonly [table: string, row: string, knowledge: Uint8Array])[] };
+
+/** `isIntact` is false if the source has damaged rows in the requested slots. */
+export type PullReplyBody = { readonly isIntact: boolean } &
+  /** `differing` is null if the source does not know the mask's name. */
+  (
+    | { readonly kind: 'compared'; readonly differing: Uint8Array | null }
+    | { readonly kind: 'listed'; readonly rows: Uint8Array; readonly more: boolean }
+    /** One entry for each of the first requested rows, which is null if the sender lacks nothing. */
+    | { readonly kind: 'differences'; readonly differences: readonly (Uint8Array | null)[] }
+  );
 
 /** A region is identified by its cluster id. */
 export interface RegionTransport {

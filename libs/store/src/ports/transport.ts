@@ -24,6 +24,7 @@ export type PeerMessage =
   | StreamRequestBody
   | WitnessRequestBody
   | PingRequestBody
+  | RoundsRequestBody
   | MemberRequestBody;
 export type PeerRequestBody =
   | RowRequestBody
@@ -33,6 +34,7 @@ export type PeerRequestBody =
   | StreamRequestBody
   | WitnessRequestBody
   | PingRequestBody
+  | RoundsRequestBody
   | MemberRequestBody;
 export type RowRequestBody =
   /** Applies one operation. The receiver replies once it is durable. */
@@ -88,6 +90,18 @@ export type WitnessRequestBody = {
 /** A liveness probe. The reply proves that messages get through in both directions. */
 export type PingRequestBody = { readonly kind: 'ping'; readonly from: NodeId };
 
+/** Asks for the state of the receiver's pull rounds (watermarks.ts). It is sent only in a cluster with linked regions. */
+export type RoundsRequestBody = { readonly kind: 'rounds' };
+
+export interface RoundReport {
+  /** The linked region. */
+  readonly clusterId: string;
+  /** When the node's last complete round began, in Unix milliseconds, or null. */
+  readonly roundAtMs: number | null;
+  /** How much of the first round is done, from 0 to 1. */
+  readonly progress: number;
+}
+
 /** Membership messages, which are accepted in any epoch. `follows` identifies the epoch whose successor is being decided. */
 export type MemberRequestBody =
   | { readonly kind: 'gossip'; readonly digest: EpochDigest }
@@ -105,6 +119,7 @@ export type PeerReplyBody =
   /** All hints are durable except those whose indexes in the request are listed in `refused`. */
   | { readonly kind: 'taken'; readonly refused: readonly number[] }
   | { readonly kind: 'pong' }
+  | { readonly kind: 'rounds'; readonly reports: readonly RoundReport[] }
   /** `vote` is false if the row may lack acknowledged writes. The reply then does not count towards a quorum. */
   | { readonly kind: 'digest'; readonly vote: boolean; readonly digest: Uint8Array }
   /** `isKept` is false if the row is damaged, comes from a lost or old disk, or is still being transferred to this node. */

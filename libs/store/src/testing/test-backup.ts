@@ -23,7 +23,6 @@ import type { OrderedTable } from '../ports/ordered-table.js';
 import { MemoryTables } from './memory-table.js';
 import { SimDisk } from './sim-disk.js';
 import type { TestCluster } from './test-cluster.js';
-import { CLUSTER_ID, DIGEST_KEY } from './test-machines.js';
 
 /** An in-memory backup folder. Tests can damage it through `files`. */
 export class MemoryArchive implements Archive {
@@ -200,7 +199,7 @@ export function restoreInto(into: TestCluster, chains: readonly MemoryChain[], e
   const { clock } = into;
   for (const name of into.nodes) into.shutDown(name);
   clock.advance(1_000);
-  const copy = new WorkingCopy(scratchTable(into), new RowHasher(DIGEST_KEY), FILM_TABLES);
+  const copy = new WorkingCopy(scratchTable(into), new RowHasher(into.digestKey), FILM_TABLES);
   for (const chain of chains) for (const _ of copy.merge(replayed(chain, into)));
   const edits = edit?.({
     rowsOf: (table, prefix) => rowsIn(copy.reader, table, prefix),
@@ -210,7 +209,7 @@ export function restoreInto(into: TestCluster, chains: readonly MemoryChain[], e
   const directories = into.nodes.map((nodeId) => {
     into.disk(nodeId).wipe();
     const disk = into.disk(nodeId).mount();
-    return { clusterId: CLUSTER_ID, nodeId, disk, tables: new MemoryTables(disk) };
+    return { clusterId: into.clusterId, nodeId, disk, tables: new MemoryTables(disk) };
   });
   const replicasOf = ({ table, row }: RowKey) => into.ring.replicas(tokenOf(table, row));
   const wallMs = clock.wallMs();

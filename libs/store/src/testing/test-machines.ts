@@ -153,6 +153,10 @@ export class TestMachines {
 
   // ---- processes and links
 
+  get digestKey(): Uint8Array {
+    return this.#site === undefined ? DIGEST_KEY : digestKeyOf(this.#site.storeId);
+  }
+
   get nodes(): string[] {
     return [...this.#machines.keys()];
   }
@@ -192,7 +196,7 @@ export class TestMachines {
       clock,
       random: this.random,
       compressor: this.#canStream(name) ? zstdCompressor : undefined,
-      digestKey: this.#site === undefined ? DIGEST_KEY : digestKeyOf(this.#site.storeId),
+      digestKey: this.digestKey,
       region: { name: this.regionName, storeId: this.#site?.storeId ?? clusterId },
       regionTransport: this.#wan.regionTransportOf(this.#wanName(name)),
       recovery: engine.recovery,

@@ -80,6 +80,11 @@ export class ClusterView {
     return this.#membership?.epoch ?? 0;
   }
 
+  /** The old and the new ring during a membership change, otherwise one ring. */
+  get rings(): readonly TokenRing[] {
+    return this.#rings;
+  }
+
   get membership(): Membership | null {
     return this.#membership;
   }

@@ -25,6 +25,8 @@ export class RegionLinks {
   readonly own: RegionIdentity & { readonly tag: number };
   /** The tag of the store's first cluster, which issued all tokens that name no region. */
   readonly firstTag: number;
+  /** The rows of which each region has its own version. */
+  readonly regionalRows: readonly RowKey[];
   #all: readonly LinkedRegion[] = [];
   #tables: Readonly<Record<string, string>> = {};
   #isStopped = false;
@@ -33,6 +35,9 @@ export class RegionLinks {
   constructor(private readonly ports: RegionLinksPorts) {
     this.own = { ...ports.own, tag: regionTagOf(ports.own.clusterId) };
     this.firstTag = regionTagOf(ports.own.storeId);
+    this.regionalRows = [...ports.tables.values()].flatMap(({ name: table, regionalRows = [] }) =>
+      regionalRows.map((row) => ({ table, row })),
+    );
     this.epochChanged();
   }
 

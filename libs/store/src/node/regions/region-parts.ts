@@ -1,5 +1,6 @@
 /** Creates the components that connect a store node to other regions (docs/internals/regions.md), and wires them together. */
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
+import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import type { Contact } from '../../core/membership/membership.js';
 import type { RegionIdentity } from '../../core/regions/region-change.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -14,9 +15,12 @@ import type { OutboxStats } from './outbox.js';
 import { Shipping, type ShippingPorts } from './shipping.js';
 import { EveryRegion } from './every-region.js';
 import { ForeignSessions } from './foreign-sessions.js';
+import { PullSource } from './pull-source.js';
 import { RegionAnswers } from './region-answers.js';
 import { RegionChanges } from './region-changes.js';
 import { RegionLinks, type RegionLinksPorts } from './region-links.js';
+import { RegionPulls, type PullStats } from './region-pulls.js';
+import type { RoundTimes } from './round-times.js';
 import { RowFetch, type RowFetchPorts } from './row-fetch.js';
 
 export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
@@ -30,6 +34,8 @@ export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
   readonly tree: RowTree;
   readonly rebuild: RowRebuild;
   readonly witness: Witness;
+  readonly hlc: HybridLogicalClock;
+  readonly roundTimes: RoundTimes;
   readonly commitShipped: ShippingPorts['commitShipped'];
 }
 
@@ -43,7 +49,7 @@ export interface RegionsStatus extends RegionIdentity {
   readonly links: readonly RegionLinkStatus[];
 }
 
-export interface RegionLinkStatus extends OutboxStats {
+export interface RegionLinkStatus extends OutboxStats, PullStats {
   readonly name: string;
   readonly clusterId: string;
   readonly reachable: boolean;
@@ -58,6 +64,7 @@ export class RegionParts {
   readonly answers: RegionAnswers;
   readonly changes: RegionChanges;
   readonly shipping: Shipping;
+  readonly pulls: RegionPulls;
   readonly fetch: RowFetch;
   readonly sessions: ForeignSessions;
   readonly everyRegion: EveryRegion;
@@ -69,7 +76,9 @@ export class RegionParts {
     this.fetch = new RowFetch({ ...ports, answers: this.answers });
     this.everyRegion = new EveryRegion({ ...ports, links, fetch: this.fetch });
     this.sessions = new ForeignSessions({ ...ports, links, fetch: this.fetch });
-    this.changes = new RegionChanges({ ...ports, links, hasWatermark: () => false });
+    new PullSource({ ...ports, links, answers: this.answers }).serve();
+    const { watermarks } = (this.pulls = new RegionPulls({ ...ports, links }));
+    this.changes = new RegionChanges({ ...ports, links, hasWatermark: ({ clusterId }) => watermarks.of(clusterId) !== null });
   }
 
   /** Returns an error if clients must not use the row yet (G9). Processes read the table of the regional rows in order to start. */
@@ -95,6 +104,7 @@ export class RegionParts {
         problem: region.problem,
         state: region.ring && stateOf(region.ring),
         ...this.shipping.stats(region),
+        ...this.pulls.stats(region),
       })),
     };
   }
@@ -102,6 +112,7 @@ export class RegionParts {
   stop(): void {
     this.changes.stop();
     this.shipping.stop();
+    this.pulls.stop();
     this.links.stop();
   }
 }

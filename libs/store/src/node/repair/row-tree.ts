@@ -128,6 +128,12 @@ export class RowTree {
     return header.isDamaged ? null : this.hasher.digest(header);
   }
 
+  /** Returns what the row contributes to its leaf. */
+  hashOf(key: RowKey): Uint8Array {
+    const header = this.rows.header(key, false);
+    return hasHash(header) ? this.#hash(key, header) : EMPTY_HASH;
+  }
+
   #toggle(leaf: number, key: RowKey, header: RowHeader): void {
     if (hasHash(header)) this.#tree.toggle(leaf, this.#hash(key, header));
   }

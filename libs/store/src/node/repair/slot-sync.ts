@@ -62,6 +62,8 @@ export interface SlotSyncPorts extends SlotPullPorts, SlotSourcePorts {
   readonly view: Pick<ClusterView, 'self' | 'sourcesOf' | 'ownSlots' | 'replicationFactor'>;
   readonly isDown: (node: NodeId) => boolean;
   readonly wasPeriodic: (table: string) => boolean;
+  /** Called whenever slots lose their vote. */
+  readonly onUnsynced?: () => void;
   readonly renewActor: () => void;
   /** Whether the Merkle tree is complete, so that slots can be compared by hash. */
   readonly isTreeReady: () => boolean;
@@ -204,6 +206,7 @@ export class SlotSync {
     this.#copied.clear();
     if (isWorse(reason, this.#reason)) this.#reason = reason;
     this.ports.renewActor();
+    this.ports.onUnsynced?.();
     const isNewOwner = reason === 'joining' || reason === 'regained';
     const waitMs = isNewOwner ? 0 : LONGEST_WRITE_MS;
     this.#notBeforeMs = Math.max(this.#notBeforeMs, this.ports.clock.monotonicMs() + waitMs);

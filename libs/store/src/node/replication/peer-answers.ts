@@ -7,7 +7,7 @@ import { Observable } from 'rxjs';
 import type { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
-import type { MemberRequestBody, PeerReply, PeerReplyBody, PeerRequest } from '../../ports/transport.js';
+import type { MemberRequestBody, PeerReply, PeerReplyBody, PeerRequest, RoundReport } from '../../ports/transport.js';
 import { MEMBER_REQUESTS, type ClusterMembers } from '../membership/cluster-members.js';
 import { isFenced } from './peer-calls.js';
 import type { Answer, Replica } from './replica.js';
@@ -18,6 +18,7 @@ export class PeerAnswers {
     private readonly members: Pick<ClusterMembers, 'epochMismatch' | 'answer'>,
     private readonly hlc: HybridLogicalClock,
     private readonly clock: Clock,
+    private readonly roundReports: () => readonly RoundReport[],
   ) {}
 
   /** Unsubscribing discards the reply, but a write still takes effect. */
@@ -34,6 +35,7 @@ export class PeerAnswers {
       };
       const refused = refusal();
       if (refused !== null) return subscriber.error(refused);
+      if (request.kind === 'rounds') return answer({ kind: 'rounds', reports: this.roundReports() });
       if (isInEpoch || !isAboutMembers(request)) return this.replica.handle(request, answer);
       this.hlc.observe(request.hlc, this.clock.wallMs());
       this.members.answer(request, answer);

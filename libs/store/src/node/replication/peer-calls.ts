@@ -37,6 +37,7 @@ export interface PeerCallsPorts {
 type Kind = PeerRequestBody['kind'];
 
 const FENCED: ReadonlySet<Kind> = new Set<Kind>([
+  'rounds',
   'apply',
   'keep',
   'hints',
@@ -75,6 +76,7 @@ export class PeerCalls {
     promise: 0,
     accept: 0,
     progress: 0,
+    rounds: 0,
   };
 
   constructor(private readonly ports: PeerCallsPorts) {}

@@ -1,0 +1,251 @@
+/**
+ * One comparison with one replica in another region. It finds the differing leaves (range-diff.ts), lists their rows, and pulls
+ * the rows that differ, many to a message. It never pushes across regions, because the other region runs its own rounds. Each
+ * pulled difference is passed on to the row's local replicas, so that it normally crosses once.
+ */
+import { concatMap, defer, EMPTY, expand, forkJoin, from, last, map, mergeMap, Observable, of, reduce, tap } from 'rxjs';
+import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
+import type { Clock } from '@app/time';
+import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
+import { decodeLeafRows, encodeLeaves, type LeafRow } from '../../core/merkle/leaf-rows.js';
+import {
+  encodeQuestion,
+  firstRanges,
+  LEAF_DEPTH,
+  packBits,
+  RANGES_PER_QUESTION,
+  readAnswer,
+  splitRanges,
+  type Ranges,
+} from '../../core/regions/range-diff.js';
+import { decodeDifference, encodeKnowledge } from '../../core/row/row-difference.js';
+import { sameBytes } from '../../core/row/row-header.js';
+import type { PullReplyBody, PullRequestBody } from '../../ports/region-transport.js';
+import { backgroundCall, type RowPeerPorts } from '../ask-peer.js';
+import type { ClusterView } from '../membership/cluster-view.js';
+import type { Pace } from '../repair/pace.js';
+import type { RowTree } from '../repair/row-tree.js';
+import type { LinkedRegion } from './linked-region.js';
+import { crossingHashes, LEAVES_PER_LISTING, maskName, ROWS_PER_PULL } from './pull-source.js';
+import type { RegionLinks } from './region-links.js';
+
+export interface ComparisonPorts extends RowPeerPorts {
+  readonly view: Pick<ClusterView, 'placementOf'>;
+  readonly tree: RowTree;
+  readonly links: RegionLinks;
+  readonly hlc: HybridLogicalClock;
+  readonly tables: ReadonlyMap<string, unknown>;
+  /** See NodeParts. */
+  readonly requestTable: (table: string) => boolean;
+  readonly isDown: (node: NodeId) => boolean;
+}
+
+export interface Comparison {
+  readonly region: LinkedRegion;
+  readonly source: NodeId;
+  /** The source rejects requests unless it is in this epoch. */
+  readonly epoch: number;
+  /** A mask over the ring, with 1 for each slot to compare. */
+  readonly slots: Uint8Array;
+  readonly pace: Pace;
+  readonly counts: { rowsPulled: number; pulledBytes: number };
+  /** Receives the share of the differing leaves that has been pulled, from 0 to 1. */
+  readonly onProgress: (share: number) => void;
+}
+
+type Reply<Kind> = Extract<PullReplyBody, { kind: Kind }>;
+
+/** Writes in flight have arrived after this time, and so do not cost a listing. */
+const ARRIVAL_PAUSE_MS = 1_000;
+const LISTINGS_AT_ONCE = 4;
+const ANSWER_TIMEOUT_MS = 10_000;
+const PUSH_TIMEOUT_MS = 2_000;
+/** What a pulled row counts against the rate in addition to its bytes, because writing small rows is limited by CPU. */
+const ROW_COST_BYTES = 1_024;
+
+export class RegionComparison {
+  #problem: string | null = null;
+
+  constructor(
+    private readonly ports: ComparisonPorts,
+    private readonly terms: Comparison,
+  ) {}
+
+  /**
+   * Emits null once this node durably has everything that the source had in the slots. Emits a reason if some rows had to be
+   * omitted, and fails if a call or a write fails. Unsubscribing stops the comparison; rows already received are still stored.
+   */
+  run(): Observable<string | null> {
+    return this.#differingLeaves(firstRanges(this.terms.slots)).pipe(
+      concatMap((leaves) => this.#pullLeaves(leaves)),
+      map(() => this.#problem),
+    );
+  }
+
+  #differingLeaves(ranges: Ranges): Observable<readonly number[]> {
+    const { depth } = ranges;
+    return this.#differing(ranges).pipe(
+      concatMap((indexes) => {
+        if (indexes.length === 0) return of(indexes);
+        if (depth < LEAF_DEPTH) return this.#differingLeaves(splitRanges({ depth, indexes }, this.terms.slots));
+        return pause(this.ports.clock, ARRIVAL_PAUSE_MS).pipe(concatMap(() => this.#differing({ depth, indexes })));
+      }),
+    );
+  }
+
+  #differing({ depth, indexes }: Ranges): Observable<number[]> {
+    const { slots } = this.terms;
+    const bits = packBits(slots);
+    const compare = (asked: number[], mask: string | Uint8Array): Observable<number[]> =>
+      this.#ask('compared', () => ({
+        kind: 'compare',
+        slots: mask,
+        hashes: encodeQuestion(crossingHashes(this.ports, slots), { depth, indexes: asked }),
+      })).pipe(
+        concatMap(({ differing }) =>
+          differing === null && mask !== bits ? compare(asked, bits) : of(readAnswer(asked, differing ?? NO_BYTES)),
+        ),
+      );
+    return from(chunks(indexes, RANGES_PER_QUESTION)).pipe(
+      concatMap((asked) => compare(asked, maskName(bits))),
+      reduce((all, some) => all.concat(some), [] as number[]),
+    );
+  }
+
+  #pullLeaves(leaves: readonly number[]): Observable<unknown> {
+    const listings = chunks(leaves, LEAVES_PER_LISTING);
+    let doneCount = 0;
+    return from(listings).pipe(
+      mergeMap(
+        (some) =>
+          repeatWhile<RowKey | null>(
+            null,
+            (after) => this.#pullPage(some, after),
+            (after) => after !== null,
+          ),
+        LISTINGS_AT_ONCE,
+      ),
+      tap(() => this.terms.onProgress(++doneCount / listings.length)),
+      last(null, null),
+    );
+  }
+
+  /** Emits the row after which the listing continues, or null at its end. */
+  #pullPage(leaves: readonly number[], after: RowKey | null): Observable<RowKey | null> {
+    return this.#ask('listed', () => ({ kind: 'list', leaves: encodeLeaves(leaves), after })).pipe(
+      concatMap(({ rows, more }) => {
+        this.#received(rows.length);
+        const listed = decodeLeafRows(rows);
+        const wanted = listed.filter((row) => this.#isWanted(row)).map(({ key }) => key);
+        return repeatWhile<readonly RowKey[]>(
+          wanted,
+          (keys) => this.#pullSome(keys),
+          (keys) => keys.length > 0,
+        ).pipe(map(() => (more ? (listed.at(-1)?.key ?? null) : null)));
+      }),
+    );
+  }
+
+  #isWanted({ key, digest }: LeafRow): boolean {
+    const { tables, requestTable, tree, links } = this.ports;
+    if (digest === null || links.isRegional(key) || !tables.has(key.table)) return false;
+    if (!requestTable(key.table) || !this.terms.region.crosses(key.table)) {
+      this.#problem = `table ${key.table} is not yet in use in both regions, or its definitions differ`;
+      return false;
+    }
+    // A damaged local row is rebuilt from local replicas first.
+    return !sameBytes(digest, tree.digest(key) ?? digest);
+  }
+
+  /** Pulls the first rows with one message, and emits the rows that remain. */
+  #pullSome(keys: readonly RowKey[]): Observable<readonly RowKey[]> {
+    if (keys.length === 0) return of(keys);
+    const asked = keys.slice(0, ROWS_PER_PULL);
+    return this.#ask('differences', () => ({
+      kind: 'pull',
+      rows: asked.map((key) => [key.table, key.row, encodeKnowledge(this.ports.rows.header(key))]),
+    })).pipe(
+      concatMap(({ differences }) => {
+        if (differences.length === 0 || differences.length > asked.length) throw this.#malformed();
+        return forkJoin(differences.map((bytes, place) => (bytes === null ? of([]) : this.#take(asked[place]!, bytes))));
+      }),
+      map((unfinished) => [...unfinished.flat(), ...keys.slice(unfinished.length)]),
+    );
+  }
+
+  /** Stores a difference. Emits the row's key if more of the row remains to be pulled. */
+  #take(key: RowKey, bytes: Uint8Array): Observable<RowKey[]> {
+    const { rows, view, hlc, clock, isDown } = this.ports;
+    const difference = decodeDifference(bytes);
+    const isPartial = difference.kind === 'deltas' && difference.isPartial;
+    for (const delta of difference.kind === 'deltas' ? difference.deltas : difference.snapshot.versions)
+      hlc.observe(delta.hlc, clock.wallMs());
+    this.#received(bytes.length, ROW_COST_BYTES);
+    const stored$ = new Observable<null>((subscriber) =>
+      rows.applyDifference(key, difference, (error) => {
+        if (error !== undefined) return subscriber.error(error);
+        if (!isPartial) this.terms.counts.rowsPulled++;
+        subscriber.next(null);
+        subscriber.complete();
+      }),
+    );
+    const peers = (view.placementOf(key)?.others ?? []).filter((peer) => !isDown(peer));
+    return forkJoin([stored$, ...peers.map((peer) => this.#pushTo(peer, key, bytes))]).pipe(map(() => (isPartial ? [key] : [])));
+  }
+
+  /** Never fails, because a peer that misses the difference finds it in its own round. */
+  #pushTo(peer: NodeId, key: RowKey, difference: Uint8Array): Observable<null> {
+    const { ask, clock } = this.ports;
+    return new Observable((subscriber) =>
+      ask(peer, key, { kind: 'push', difference }, backgroundCall(clock, 'region-pull', PUSH_TIMEOUT_MS), () => {
+        subscriber.next(null);
+        subscriber.complete();
+      }),
+    );
+  }
+
+  /** Waits for the rate, and then builds the request in a new turn, because the tree must not be read in an engine callback. */
+  #ask<Kind extends PullReplyBody['kind']>(expected: Kind, request: () => PullRequestBody): Observable<Reply<Kind>> {
+    const { clock } = this.ports;
+    const { region, source, epoch, pace } = this.terms;
+    const reply$ = new Observable<Reply<Kind>>((subscriber) =>
+      region.ask(source, { ...request(), epoch }, ANSWER_TIMEOUT_MS, (reply, error) => {
+        if (reply?.kind !== expected) return subscriber.error(error ?? this.#malformed());
+        if (!(reply as PullReplyBody).isIntact) this.#problem = `${source} has damaged rows`;
+        subscriber.next(reply as PullReplyBody as Reply<Kind>);
+        subscriber.complete();
+      }),
+    );
+    return defer(() => pause(clock, pace.delayMs(clock.monotonicMs()))).pipe(concatMap(() => reply$));
+  }
+
+  #received(byteCount: number, extraBytes = 0): void {
+    this.terms.counts.pulledBytes += byteCount;
+    this.terms.pace.sent(byteCount + extraBytes, this.ports.clock.monotonicMs());
+  }
+
+  #malformed(): TriptychError {
+    return new TriptychError('STORE_RECORD_CORRUPT', `${this.terms.source} sent a malformed response`);
+  }
+}
+
+/** Emits once after the delay, and always in a new event loop turn. */
+export const pause = (clock: Clock, delayMs: number): Observable<void> =>
+  new Observable((subscriber) =>
+    clock.after(delayMs, () => {
+      subscriber.next();
+      subscriber.complete();
+    }),
+  );
+
+/** Runs `step` on its own result for as long as that result passes the test, and emits once at the end. */
+const repeatWhile = <T>(first: T, step: (state: T) => Observable<T>, test: (state: T) => boolean): Observable<unknown> =>
+  step(first).pipe(
+    expand((state) => (test(state) ? step(state) : EMPTY)),
+    last(),
+  );
+
+const chunks = <T>(all: readonly T[], size: number): T[][] =>
+  Array.from({ length: Math.ceil(all.length / size) }, (_, index) => all.slice(index * size, (index + 1) * size));
+
+const NO_BYTES = new Uint8Array(0);
