@@ -23,6 +23,7 @@ import { upgrade } from './commands/upgrade.js';
 import { importCommand } from './commands/import.js';
 import { migrate } from './commands/migrate.js';
 import { exportCommand } from './commands/export.js';
+import { region } from './commands/region.js';
 import { rotate } from './commands/rotate.js';
 import { restore } from './commands/restore.js';
 import { users } from './commands/users.js';
@@ -37,6 +38,8 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
   'Production deployment': [init, join, serve, gateway, store, certificates],
 
   'Health of any cluster': [status, okToStop, consoleCommand],
+
+  Regions: [region],
 
   'Access for operators': [invite, contextCommand, operators, audit, rotate],
 

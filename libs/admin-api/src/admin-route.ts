@@ -6,14 +6,15 @@ import type { z } from 'zod';
  * - `write`: everything else that an operator can do.
  * - `process`: for gateways and store nodes.
  * - `store`: for store nodes.
+ * - `region`: for the store nodes of linked regions.
  * - `public`: the handler authenticates the caller itself.
  */
-export type Access = 'read' | 'write' | 'process' | 'store' | 'public';
+export type Access = 'read' | 'write' | 'process' | 'store' | 'region' | 'public';
 
 export interface Caller {
   /** The name of an operator or a process. */
   readonly name: string;
-  readonly role: 'admin' | 'read-only' | 'store' | 'gateway' | 'anonymous';
+  readonly role: 'admin' | 'read-only' | 'store' | 'gateway' | 'region' | 'anonymous';
   /** The fingerprint of the key that the caller presented over TLS. Absent for the admin token and for forwarded calls. */
   readonly key?: string;
   /** Set if a store node forwarded the call on behalf of this caller. */
@@ -49,12 +50,13 @@ export const adminRoute = <Body>(route: AdminRoute<Body>): AdminRoute => route a
 
 export const accessOf = ({ access, method }: AdminHandler): Access => access ?? (method === 'GET' ? 'read' : 'write');
 
-/** A store node has every right, because it holds all of the cluster's keys. */
+/** A store node has every right in its cluster, because it holds all of the cluster's keys. */
 const GRANTS: Readonly<Record<Caller['role'], readonly Access[]>> = {
   store: ['public', 'read', 'write', 'process', 'store'],
   gateway: ['public', 'read', 'process'],
   admin: ['public', 'read', 'write'],
   'read-only': ['public', 'read'],
+  region: ['public', 'region'],
   anonymous: ['public'],
 };
 

@@ -117,7 +117,8 @@ function requireAccess(caller: Caller, access: Access): void {
   if (isAllowed(caller, access)) return;
   if (caller.role === 'anonymous')
     throw new TriptychError('AUTHENTICATION_REQUIRED', 'the cluster does not know this credential');
-  const needed = access === 'write' ? 'needs the role admin' : 'is only for the processes of the cluster';
+  const owners = access === 'region' ? 'the store nodes of linked regions' : 'the processes of the cluster';
+  const needed = access === 'write' ? 'needs the role admin' : `is only for ${owners}`;
   throw new TriptychError('ACCESS_DENIED', `${caller.name} has the role ${caller.role}, and this call ${needed}`);
 }
 

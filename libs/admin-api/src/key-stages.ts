@@ -54,6 +54,8 @@ export interface ProcessKeys {
   readonly hasManagedSecrets: boolean;
   /** Whether the process uses TLS with certificates that the cluster issues. */
   readonly hasManagedCertificates: boolean;
+  /** The regions whose token secrets the process also accepts. Absent if there are none. */
+  readonly regions?: readonly { readonly name: string; readonly isLinked: boolean }[];
   readonly tls: TlsState | null;
 }
 

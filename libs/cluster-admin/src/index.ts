@@ -50,6 +50,9 @@ export {
   rotateAuthority,
   rotateTokenSecret,
 } from './rotation/rotate-keys.js';
+export { linkRegions, serveRegion } from './regions/link-regions.js';
+export { type LinkView, readRegions, regionLines, type RegionsView, requireRegions } from './regions/read-regions.js';
+export { setDrained, unlinkGoneRegion, unlinkRegion } from './regions/unlink-region.js';
 export { replaceAdminToken } from './rotation/admin-token.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';

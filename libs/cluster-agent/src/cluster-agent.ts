@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { NEVER, type Observable, Subscription } from 'rxjs';
+import { merge, NEVER, type Observable, Subscription } from 'rxjs';
 import { type CertifiedKey, newAuthority, newCredential } from '@app/certificates';
 import { type CertifiedName, nodeId, type RingMember, TriptychError } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
@@ -15,6 +15,7 @@ import type { AgentLog, AgentOptions } from './agent-options.js';
 import type { ClusterState } from './cluster-state.js';
 import { issue, type IssuedCertificate, ManagedCertificates } from './managed-certificates.js';
 import { isRemoved, processesIn, storesIn } from './principals.js';
+import { RegionTrust } from './regions/region-trust.js';
 import { change, type AuditEntry, type NamedProcess, type StateChanges } from './state-keys.js';
 import { StateSync } from './state-sync.js';
 
@@ -30,6 +31,8 @@ export class ClusterAgent {
   readonly credential: CertifiedKey;
   /** Emits after the managed certificate files have changed. */
   readonly tlsChanges$: Observable<void>;
+  /** Only a store node uses it. */
+  readonly regions: RegionTrust;
   readonly #client: AdminClient;
   readonly #sync: StateSync;
   readonly #certificates: ManagedCertificates | null;
@@ -67,7 +70,8 @@ export class ClusterAgent {
     this.#certificates = managesCertificates
       ? new ManagedCertificates(path.join(directory, 'tls'), { clusterId, role, name }, this.state, clock)
       : null;
-    this.tlsChanges$ = this.#certificates?.changes$ ?? NEVER;
+    this.regions = new RegionTrust(this, this.#client);
+    this.tlsChanges$ = merge(this.#certificates?.changes$ ?? NEVER, this.regions.changes$);
   }
 
   /** The fingerprint of this process's key. */
@@ -185,6 +189,7 @@ export class ClusterAgent {
     let hasLoggedRemoval = false;
     const tick = async (): Promise<void> => {
       if (state.saveFailure !== null) state.save();
+      if (role === 'store' && !this.isRemoved) this.regions.tick();
       if (!this.isRemoved) await this.#sync.pullFromNext();
       else if (!hasLoggedRemoval) {
         hasLoggedRemoval = true;
@@ -193,6 +198,7 @@ export class ClusterAgent {
       if (this.#certificates?.isDue || this.#lastFailure !== '') await this.#updateCertificates();
     };
     this.#running.add(state.changes$.subscribe(() => void this.#updateCertificates()));
+    if (role === 'store') this.#running.add(state.changes$.subscribe(() => this.regions.applyState()));
     this.#running.add(
       repeat(
         clock,

@@ -30,7 +30,7 @@ export const AUDIT_ENTRIES_MAX = 1_000;
 /** How long expired invitations and deleted processes are remembered. */
 const REMEMBERED_MS = 30 * 24 * 60 * 60 * 1000;
 
-type Prefix = 'process' | 'operator' | 'removed' | 'invitation' | 'audit';
+type Prefix = 'process' | 'operator' | 'removed' | 'invitation' | 'audit' | 'region';
 
 export class ClusterState {
   #entries: Map<string, StateEntry>;

@@ -33,7 +33,7 @@ const trustedIn = (state: ClusterState): string =>
   (state.get('authorities') ?? []).map(({ certificate }) => certificate).join('');
 
 export function writeTlsDirectory(directory: string, { certificate, key, trusted }: IssuedCertificate): void {
-  update(directory, { 'ca.crt': trusted, 'tls.key': key, 'tls.crt': certificate });
+  updateFiles(directory, { 'ca.crt': trusted, 'tls.key': key, 'tls.crt': certificate });
 }
 
 export class ManagedCertificates {
@@ -63,18 +63,14 @@ export class ManagedCertificates {
     const pem = this.state.get('authorities')?.[0]?.certificate;
     if (pem === undefined) return false;
     if (this.#signer?.pem !== pem) this.#signer = { pem, hasSigned: this.#own.checkIssued(new X509Certificate(pem)) };
-    const nowMs = this.clock.wallMs();
-    const [fromMs, untilMs] = [this.#own.validFromDate.getTime(), this.#own.validToDate.getTime()];
-    // A certificate never outlives its CA, so its whole lifetime can be shorter than RENEWAL_MS. A short-lived certificate is
-    // renewed after a third of its lifetime.
-    return !this.#signer.hasSigned || nowMs < fromMs || untilMs - nowMs < Math.min(RENEWAL_MS, (2 * (untilMs - fromMs)) / 3);
+    return !this.#signer.hasSigned || isNearExpiry(this.#own, this.clock.wallMs());
   }
 
   /** Writes the trusted CAs, the revoked identities and, if given, a new certificate. */
   write(renewed: CertifiedKey | null = null): void {
     const trusted = trustedIn(this.state);
     const revoked = revokedNames(this.state, this.name.clusterId).map((name) => `${certificateUri(name)}\n`);
-    const hasChanged = update(this.directory, {
+    const hasChanged = updateFiles(this.directory, {
       ...(trusted !== '' && { 'ca.crt': trusted }),
       'revoked.txt': revoked.join(''),
       ...(renewed !== null && { 'tls.key': renewed.key, 'tls.crt': renewed.certificate }),
@@ -84,8 +80,16 @@ export class ManagedCertificates {
   }
 }
 
+/** Whether a certificate is due for renewal, or is not valid yet. */
+export function isNearExpiry(certificate: X509Certificate, nowMs: number): boolean {
+  const [fromMs, untilMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+  // A certificate never outlives its CA, so its whole lifetime can be shorter than RENEWAL_MS. A short-lived certificate is
+  // renewed after a third of its lifetime.
+  return nowMs < fromMs || untilMs - nowMs < Math.min(RENEWAL_MS, (2 * (untilMs - fromMs)) / 3);
+}
+
 /** Returns null if the files are missing or do not match, as after a crash during a renewal. */
-function certificateIn(directory: string): X509Certificate | null {
+export function certificateIn(directory: string): X509Certificate | null {
   try {
     const certificate = new X509Certificate(readFileSync(path.join(directory, 'tls.crt')));
     return certificate.checkPrivateKey(createPrivateKey(readFileSync(path.join(directory, 'tls.key')))) ? certificate : null;
@@ -95,7 +99,7 @@ function certificateIn(directory: string): X509Certificate | null {
 }
 
 /** Replaces the files whose contents differ. Returns whether there were any. */
-function update(directory: string, contents: Readonly<Record<string, string>>): boolean {
+export function updateFiles(directory: string, contents: Readonly<Record<string, string>>): boolean {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const changed = Object.entries(contents)
     .map(([name, content]) => ({ file: path.join(directory, name), content }))

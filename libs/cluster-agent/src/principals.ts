@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Caller } from '@app/admin-api';
 import type { CertifiedName } from '@app/contracts';
 import type { ClusterState } from './cluster-state.js';
+import { linkedRegionsIn, regionCallerName, regionNames } from './regions/region-keys.js';
 import { change, type NamedProcess, type OperatorEntry, type ProcessAddress, type StateChanges } from './state-keys.js';
 
 export type StartedProcess = NamedProcess & { readonly address: ProcessAddress };
@@ -28,9 +29,14 @@ export const revocationOf = (name: string, { role, key, id }: OperatorEntry): St
   ...change(`removed/${id}`, { name, role }),
 });
 
-/** Returns the process or operator that has this key, or an anonymous caller. */
+const regionStoresIn = (state: ClusterState): Required<Pick<Caller, 'name' | 'role' | 'key'>>[] =>
+  linkedRegionsIn(state).flatMap(({ clusterId, keys }) =>
+    keys.stores.map(({ name, key }) => ({ name: regionCallerName(clusterId, name), role: 'region' as const, key })),
+  );
+
+/** Returns the process, operator or store node of a linked region that has this key, or an anonymous caller. */
 export function callerWith(state: ClusterState, key: string): Caller {
-  const known = [...processesIn(state), ...operatorsIn(state)].find((principal) => principal.key === key);
+  const known = [...processesIn(state), ...operatorsIn(state), ...regionStoresIn(state)].find((principal) => principal.key === key);
   return { name: known?.name ?? 'anonymous', role: known?.role ?? 'anonymous', key };
 }
 
@@ -57,5 +63,8 @@ export function revokedNames(state: ClusterState, clusterId: string): CertifiedN
     const names = current.has(name) ? [] : own.map((one) => ({ clusterId, role: one, name }));
     return [...names, ...commandNames(clusterId, name, key)];
   });
-  return [...removed, ...escaped];
+  const foreign = linkedRegionsIn(state).flatMap((region) =>
+    region.keys.removed.map((name) => regionNames(clusterId, regionCallerName(region.clusterId, name)).at(-1)!),
+  );
+  return [...removed, ...escaped, ...foreign];
 }

@@ -21,6 +21,7 @@ import { auditNoteRoute, auditRoute, clusterRoutes, FORWARDED_FOR } from './rout
 import { enrollRoute } from './routes/enroll-route.js';
 import { invitationRoutes } from './routes/invitation-routes.js';
 import { operatorRoutes } from './routes/operator-routes.js';
+import { regionTrustRoutes } from './routes/region-routes.js';
 import { rotationRoutes } from './routes/rotation-routes.js';
 import { entriesRoute, syncRoutes } from './routes/sync-routes.js';
 import { openTunnel } from './tunnel.js';
@@ -38,6 +39,7 @@ export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
     ...invitationRoutes(agent),
     ...operatorRoutes(agent),
     ...rotationRoutes(agent),
+    ...regionTrustRoutes(agent),
     auditRoute(agent),
     auditNoteRoute(),
     enrollRoute(agent),

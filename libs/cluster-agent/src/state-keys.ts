@@ -82,6 +82,18 @@ export interface AuditEntry {
   readonly outcome: 'done' | 'unknown';
 }
 
+/** The keys of another region. */
+export interface RegionKeys {
+  /** Its store nodes, with the fingerprints of the keys that they present on admin ports. */
+  readonly stores: readonly (Pick<NamedProcess, 'name' | 'key'> & Pick<ProcessAddress, 'host' | 'adminPort'>)[];
+  /** The names of the store nodes that it has removed. */
+  readonly removed: readonly string[];
+  /** The certificates of its CAs, in PEM format. The first one signs. Empty unless the region manages its certificates. */
+  readonly authorities: readonly string[];
+  /** Its token secrets, in hexadecimal. */
+  readonly secrets: readonly string[];
+}
+
 export interface StateValues {
   readonly [process: `process/${string}`]: ProcessEntry;
   readonly [operator: `operator/${string}`]: OperatorEntry;
@@ -90,6 +102,9 @@ export interface StateValues {
   readonly [id: `invitation/${string}`]: Invitation;
   /** The ids sort by time. */
   readonly [id: `audit/${string}`]: AuditEntry;
+  /** Other regions, by cluster id. Only operators write these entries, so that a poll of a region's keys cannot undo an unlink. */
+  readonly [clusterId: `region/${string}`]: { readonly name: string; readonly isLinked: boolean };
+  readonly [clusterId: `region-keys/${string}`]: RegionKeys;
   /** The CAs of managed certificates. The first one signs, and all are trusted. Gateways receive empty keys. */
   readonly authorities: readonly CertifiedKey[];
   /** Keys of 64 hexadecimal digits. The first one signs tokens, and all verify. If absent, TRIPTYCH_SECRET_FILE applies. */
@@ -113,4 +128,4 @@ export const change = <Key extends StateKey>(key: Key, value: StateValues[Key] |
   ({ [key]: value }) as StateChanges;
 
 /** The keys that gateways receive. */
-export const FOR_GATEWAYS = /^(?:process\/|removed\/|(?:authorities|token-secrets|bootstrap|variables|restore)$)/;
+export const FOR_GATEWAYS = /^(?:process\/|removed\/|region\/|region-keys\/|(?:authorities|token-secrets|bootstrap|variables|restore)$)/;

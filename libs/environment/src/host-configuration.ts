@@ -39,7 +39,7 @@ export interface NewCluster extends NewHost {
   readonly clusterId: string | undefined;
   /** The path or URL of the identity provider's keys, or null if access control is off. */
   readonly authKeys: string | null;
-  /** The TRIPTYCH_AUTH_ variables that were given. */
+  /** The variables for all hosts that were given: the region, the store id and those for access control. */
   readonly variables: Readonly<Record<string, string>>;
 }
 
@@ -49,6 +49,8 @@ const FLAGS = {
   advertise: 'TRIPTYCH_ADVERTISE',
   port: 'TRIPTYCH_PORT',
   cluster: 'TRIPTYCH_CLUSTER_ID',
+  region: 'TRIPTYCH_REGION',
+  storeId: 'TRIPTYCH_STORE_ID',
   authKeys: 'TRIPTYCH_AUTH_KEYS',
   authIssuer: 'TRIPTYCH_AUTH_ISSUER',
   authAudience: 'TRIPTYCH_AUTH_AUDIENCE',
@@ -79,12 +81,13 @@ export const joinConfiguration = (flags: HostFlags, environment: Environment): N
  */
 export function initConfiguration(flags: HostFlags & { readonly auth: boolean }, environment: Environment): NewCluster {
   const [given, names] = withFlags(flags, environment);
-  const variables = Object.fromEntries(Object.keys(authVariables).flatMap((key) => (given[key] ? [[key, given[key]]] : [])));
-  const [first] = Object.keys(variables);
+  const shared = { ...authVariables, TRIPTYCH_REGION: name.optional(), TRIPTYCH_STORE_ID: name.optional() };
+  const variables = Object.fromEntries(Object.keys(shared).flatMap((key) => (given[key] ? [[key, given[key]]] : [])));
+  const first = Object.keys(authVariables).find((key) => given[key]);
   if (!flags.auth && first !== undefined)
     throw new ConfigurationError(`--no-auth cannot be combined with ${names[first] ?? first}`);
   const schema = z
-    .object({ ...newHostVariables, TRIPTYCH_CLUSTER_ID: name.optional(), ...authVariables })
+    .object({ ...newHostVariables, TRIPTYCH_CLUSTER_ID: name.optional(), ...shared })
     .transform((read, context): NewCluster => ({
       ...newHostOf(read),
       clusterId: read.TRIPTYCH_CLUSTER_ID,

@@ -2,22 +2,25 @@
  * Chooses the initial members of a cluster. The list must be identical on every host, so it is chosen only once, by the host on
  * which `triptych init` ran. Store nodes that are not in the list add themselves afterwards.
  */
-import type { StartedProcess } from '@app/cluster-agent';
+import type { ClusterState, StartedProcess } from '@app/cluster-agent';
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { counted } from '@app/terminal';
 
 /** The number of zones that a cluster starts with, and its replication factor. */
 export const ZONES = 3;
-export const REGION = 'local';
+const REGION = 'local';
+
+/** Returns the name that `triptych init` gave the region. */
+export const regionIn = (state: ClusterState): string => state.get('variables')?.TRIPTYCH_REGION ?? REGION;
 
 type Store = Pick<StartedProcess, 'name' | 'zone' | 'join'> & { readonly address: Pick<RingMember, 'host' | 'port'> };
 
 export const isFirstHost = ({ join }: Pick<Store, 'join'>): boolean => join === undefined;
 
-export const memberOf = ({ name, zone, address: { host, port } }: Store): RingMember => ({
+export const memberOf = ({ name, zone, address: { host, port } }: Store, region: string): RingMember => ({
   node: nodeId(name),
   zone: zoneId(zone),
-  region: REGION,
+  region,
   host,
   port,
   weight: 1,
@@ -27,9 +30,9 @@ export const memberOf = ({ name, zone, address: { host, port } }: Store): RingMe
  * Returns one member for each of three zones, or null if there are fewer zones.
  * @param stores the store nodes that have started
  */
-export function initialMembers(stores: readonly Store[]): RingMember[] | null {
+export function initialMembers(stores: readonly Store[], region: string = REGION): RingMember[] | null {
   const ordered = [...stores.filter(isFirstHost), ...stores.filter((store) => !isFirstHost(store))];
-  const members = [...Map.groupBy(ordered, ({ zone }) => zone).values()].slice(0, ZONES).map(([first]) => memberOf(first!));
+  const members = [...Map.groupBy(ordered, ({ zone }) => zone).values()].slice(0, ZONES).map(([first]) => memberOf(first!, region));
   return members.length === ZONES ? members : null;
 }
 

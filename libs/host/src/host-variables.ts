@@ -5,7 +5,7 @@ import { networkInterfaces } from 'node:os';
 import { type AgentIdentity, type ClusterState, storesIn } from '@app/cluster-agent';
 import { type Environment, type HostAddress, isLoopback, textOfAddresses } from '@app/environment';
 import { replaceFile } from '@app/files';
-import { memberOf, REGION, ZONES } from './bootstrap.js';
+import { memberOf, regionIn, ZONES } from './bootstrap.js';
 import { type HostFiles, portsOf } from './host-directory.js';
 import type { DerivedVariable } from './settings-file.js';
 
@@ -28,6 +28,7 @@ const DRAIN_MS = 5_000;
 export function hostVariables(host: Host, { clusterId, name, role }: AgentIdentity, state: ClusterState): Environment {
   const { files, address, settings } = host;
   const { zone } = state.get(`process/${name}`)!;
+  const shared = state.get('variables') ?? {};
   const [ports, storePorts] = [portsOf(address.port, role), portsOf(address.port, 'store')];
   // The state may still have this host's former address.
   const wire = { host: address.host, port: storePorts.port };
@@ -35,13 +36,13 @@ export function hostVariables(host: Host, { clusterId, name, role }: AgentIdenti
   const derived: Record<DerivedVariable, string | undefined> = {
     TRIPTYCH_NODE_ID: name,
     TRIPTYCH_ZONE: zone,
-    TRIPTYCH_REGION: REGION,
+    TRIPTYCH_STORE_ID: shared.TRIPTYCH_STORE_ID,
     TRIPTYCH_CLUSTER_ID: clusterId,
     TRIPTYCH_CLUSTER_DIR: files.agent(role),
     TRIPTYCH_DATA_DIR: files.rows,
     TRIPTYCH_ADMIN_TOKEN_FILE: files.adminToken,
     TRIPTYCH_SECRET_FILE: files.secret,
-    TRIPTYCH_MEMBERS: JSON.stringify(state.get('bootstrap') ?? [memberOf({ name, zone, address: wire })]),
+    TRIPTYCH_MEMBERS: JSON.stringify(state.get('bootstrap') ?? [memberOf({ name, zone, address: wire }, regionIn(state))]),
     TRIPTYCH_SEEDS: textOfAddresses(host.store === null && others.length > 0 ? others : [wire, ...others]),
     TRIPTYCH_REPLICATION_FACTOR: String(ZONES),
     TRIPTYCH_SURVIVE: 'zone',
@@ -57,7 +58,8 @@ export function hostVariables(host: Host, { clusterId, name, role }: AgentIdenti
   return {
     TRIPTYCH_HOST: listenHostFor(address.host),
     TRIPTYCH_DRAIN_MS: String(DRAIN_MS),
-    ...(role === 'gateway' && withKeyFile(state.get('variables') ?? {}, files.authKeys)),
+    TRIPTYCH_REGION: regionIn(state),
+    ...(role === 'gateway' && withKeyFile(shared, files.authKeys)),
     ...settings,
     ...derived,
     TRIPTYCH_ADVERTISE: address.host,

@@ -8,7 +8,7 @@ import { replaceFile } from '@app/files';
 const DERIVED = [
   'TRIPTYCH_NODE_ID',
   'TRIPTYCH_ZONE',
-  'TRIPTYCH_REGION',
+  'TRIPTYCH_STORE_ID',
   'TRIPTYCH_CLUSTER_ID',
   'TRIPTYCH_CLUSTER_DIR',
   'TRIPTYCH_DATA_DIR',

@@ -34,6 +34,8 @@ export interface Settings {
   readonly addressLimit: number;
   /** The least severe level that is logged. */
   readonly logLevel: Parameters<typeof logLevel.write>[0];
+  /** Whether devices are being moved away from this region. */
+  readonly isDrained: boolean;
   /** Default consistency levels, by table. */
   readonly readLevels: Readonly<Record<ListTable, Levels>>;
   readonly writeLevels: Readonly<Record<ListTable, Levels>>;
@@ -96,6 +98,8 @@ const writeLevel = levels('ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE', 'EACH_Q
 const isOn = choice('on', 'off');
 const CACHE_TIMEOUT_MS = 25;
 
+const isOn = choice('on', 'off');
+
 export const DEFINITIONS = {
   'read-level': define(readLevel, 'The consistency level for reads that do not specify one.'),
   'read-level.favorites': define(readLevel, 'Overrides read-level for favorites.'),
@@ -133,6 +137,10 @@ export const DEFINITIONS = {
   'rebuild-rate': define(
     byteRate,
     'The maximum rate at which each store node fetches rows after a disk loss or a membership change, measured before compression. A node that is busy with client requests uses a quarter of this rate.',
+  ),
+  drained: define(
+    isOn,
+    'Whether the gateways send devices away from this region: /health/region fails, and event streams and connections are closed. Requests are still served.',
   ),
 } as const;
 
@@ -225,6 +233,7 @@ export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSetting
     userLimit: valueOf('user-limit', DEFINITIONS['user-limit'].kind) ?? own.userLimit,
     addressLimit: valueOf('address-limit', DEFINITIONS['address-limit'].kind) ?? own.addressLimit,
     logLevel: valueOf('log-level', logLevel) ?? own.logLevel ?? 'info',
+    isDrained: valueOf('drained', isOn) === 'on',
     readLevels: byTable('read-level'),
     writeLevels: byTable('write-level'),
     experiments: Object.freeze(experiments),
@@ -282,6 +291,8 @@ export function ownTextOf(name: string, own: OwnSettings): string | null {
       return 'off';
     case 'rebuild-rate':
       return byteRate.write(REBUILD_BYTES_PER_SECOND_MAX);
+    case 'drained':
+      return 'off';
     case 'read-level':
     case 'write-level':
       return DEFINITIONS[name].kind.write({});

@@ -13,6 +13,8 @@ import {
   problemsOf,
   productionLines,
   readMembers,
+  readRegions,
+  regionLines,
   stopVerdict,
   surveyCluster,
   survivalVerdict,
@@ -77,15 +79,17 @@ async function checkCluster<T extends { readonly verdict: Verdict }>(
 
 /** Sends all requests at once, so that a zone that drops packets costs only one timeout. */
 async function readStatus(cluster: ClusterConnection) {
-  const [survey, members] = await Promise.all([surveyCluster(cluster), readMembers(cluster).catch(() => null)]);
+  const [survey, members, regions] = await Promise.all([surveyCluster(cluster), readMembers(cluster).catch(() => null), readRegions(cluster)]);
   const verdict = survivalVerdict(survey);
   const problems = problemsOf(survey);
   const lastBackupMs = lastBackupOf(survey);
   const backups = cluster.dataDirectory === null ? {} : readReport(cluster.dataDirectory);
+  const regionSummary = regions === null ? [] : regionLines(regions, Date.now());
   const result = {
     ...survey.record,
     ...(problems.length > 0 && { problems }),
     ...(Object.keys(backups).length > 0 && { backups }),
+    ...(regionSummary.length > 0 && { regions }),
     health: healthOf(survey),
     lastBackupMs,
     verdict,
@@ -93,6 +97,7 @@ async function readStatus(cluster: ClusterConnection) {
   const lines = [
     ...(cluster.dataDirectory === null ? productionLines(survey) : localLines(survey)),
     ...detailLines(survey, members),
+    ...regionSummary,
     ...(lastBackupMs === undefined ? [] : [lastBackupLine(lastBackupMs, Date.now())]),
     ...reportLines(backups, Date.now()),
     ...problemLines(problems).filter((line) => !verdict.findings.some(({ detail }) => detail === line)),

@@ -24,6 +24,7 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     zone: 'zone-a',
     draining: false,
     cache: null,
+    drained: false,
     settingsVersion: null,
     obstacle: 'STORE_QUORUM_UNAVAILABLE',
     requests: { inFlight: 0, answered: { '2xx': 1, '4xx': 2 }, abandoned: 0 },

@@ -35,8 +35,9 @@ export function adminState({
     description:
       'Returns the state of the gateway. The response includes `release`, `problems` (conditions that need an ' +
       'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
-      '`unprotectedConnections`), `settingsVersion`, `requests`, `latencies`, `admission` (the concurrency limit, ' +
-      'queues and rejections), `cache` (null without cache nodes; otherwise the lookups and nodes of each zone) and `store.circuits`. With Cassandra, it also includes `store.warning` and ' +
+      '`unprotectedConnections`), `settingsVersion`, `drained`, `requests`, `latencies`, `admission` (the concurrency limit, ' +
+      'queues and rejections), `cache` (null without cache nodes; otherwise the lookups and nodes of each zone) and ' +
+      '`store.circuits`. With Cassandra, it also includes `store.warning` and ' +
       '`store.commitLogSync`.',
     handle: () => ({
       gateway: process.name,
@@ -44,6 +45,7 @@ export function adminState({
       zone: process.zone,
       tls: connection.tlsState(),
       draining: drain.begun,
+      drained: settings.current.isDrained,
       /** Null until the settings have been read. */
       settingsVersion: settings.version,
       obstacle: readiness.obstacle()?.code ?? null,

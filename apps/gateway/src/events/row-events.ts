@@ -9,7 +9,7 @@ import type { AccessPolicy, RowKey } from '@app/contracts';
 import { acceptsEvents, EVENT_STREAM_HEADERS } from '@app/http';
 import type { SealSecret } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
-import type { Clock, Random } from '@app/time';
+import type { Cancel, Clock, Random } from '@app/time';
 import { AccessControl } from '../access/access-control.js';
 import { requireAccess } from '../access/policy.js';
 import { SECRETS } from '../configuration/gateway-options.js';
@@ -29,6 +29,8 @@ import { endWithUnavailable } from './unavailable-event.js';
 const LONG_LIST = 500;
 /** How long a stream stays open after a degraded event. The client then reconnects and receives the missing data. */
 const DEGRADED_MS = 10_000;
+/** How long a new stream stays open in a drained region. A device that cannot leave yet must not reconnect in a tight loop. */
+const DRAINED_MS = 10_000;
 /**
  * A stream is closed after a random time in this range. The client must then reconnect and have its token verified again, in case
  * the signing key was revoked. The time is random so that clients that connected together after a restart do not all reconnect
@@ -83,6 +85,8 @@ export interface RowFeed<E extends { readonly seen: Uint8Array }> {
 @Injectable()
 export class RowEvents {
   readonly #turns: Turns;
+  /** A function for each open stream that ends the stream. */
+  readonly #open = new Set<() => void>();
 
   constructor(
     @Inject(CLOCK) private readonly clock: Clock,
@@ -96,6 +100,9 @@ export class RowEvents {
     private readonly drain: Drain,
   ) {
     this.#turns = new Turns(clock);
+    settings.versions$.subscribe(() => {
+      if (settings.current.isDrained) for (const end of this.#open) end();
+    });
   }
 
   /**
@@ -107,7 +114,7 @@ export class RowEvents {
     context: RequestContext,
     reply: FastifyReply,
   ): Observable<null> {
-    const { clock, random, drain } = this;
+    const { clock, random } = this;
     const { request } = reply;
     requireAccess(this.accessPolicy, 'read', feed.row, context);
     const takeOver = (): OutgoingHttpHeaders => {
@@ -127,11 +134,23 @@ export class RowEvents {
     const feed$ = acceptsEvents(request.headers) ? steps$.pipe(endWithUnavailable(request.id, this.log)) : steps$;
     const [least, most] = CHECKED_AFTER_MS;
     const checkedInMs = this.access.authenticator === undefined ? Infinity : least + random.fraction() * (most - least);
-    const endsInMs = Math.min(request.caller.expiresAtMs - clock.wallMs(), checkedInMs);
+    const drainedInMs = this.settings.current.isDrained ? DRAINED_MS : Infinity;
+    const endsInMs = Math.min(request.caller.expiresAtMs - clock.wallMs(), checkedInMs, drainedInMs);
+    const drain = { onBegin: (end: () => void) => this.#endOnDrain(end) };
     return defer(() => new EventStream(reply.raw, { clock, random, drain, feed: () => feed$, endsInMs }).start(takeOver)).pipe(
       ignoreElements(),
       defaultIfEmpty(null),
     );
+  }
+
+  /** Calls `end` when the gateway shuts down or its region is drained. */
+  #endOnDrain(end: () => void): Cancel {
+    const cancel = this.drain.onBegin(end);
+    if (!this.drain.begun) this.#open.add(end);
+    return () => {
+      cancel();
+      this.#open.delete(end);
+    };
   }
 
   /** Returns the state of the row that the client last received, or undefined if it is unknown or belongs to another caller. */

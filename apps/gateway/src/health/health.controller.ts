@@ -1,5 +1,7 @@
 import { Controller, Get } from '@nestjs/common';
 import { z } from 'zod';
+import { TriptychError } from '@app/contracts';
+import { LiveSettings } from '@app/settings';
 import { Operation } from '../request/operation.js';
 import { ProcessName } from '../tokens.js';
 import { Readiness } from './readiness.js';
@@ -9,12 +11,13 @@ const Health = z
   .meta({ id: 'Health' });
 type Health = z.output<typeof Health>;
 
-/** Health checks for process managers and load balancers. */
+/** Health checks for process managers, load balancers and DNS. */
 @Controller('health')
 export class HealthController {
   constructor(
     private readonly process: ProcessName,
     private readonly readiness: Readiness,
+    private readonly settings: LiveSettings,
   ) {}
 
   @Get('live')
@@ -35,5 +38,17 @@ export class HealthController {
     const reason = this.readiness.notReadyReason();
     if (reason !== null) throw reason;
     return { ...this.getLiveness(), status: 'ready' };
+  }
+
+  /** Replication lag never fails this check, because the loss of one region also ages the watermarks of the regions that survive. */
+  @Get('region')
+  @Operation({
+    summary: 'Succeeds if devices may be sent to this region: the gateway is ready, and the region is neither joining nor drained',
+    output: Health,
+    refusals: [503],
+  })
+  getRegionHealth(): Health {
+    if (this.settings.current.isDrained) throw new TriptychError('STORE_DRAINING', 'this region is drained');
+    return this.getReadiness();
   }
 }

@@ -82,6 +82,7 @@ const SUCCESSES: Readonly<Record<string, readonly Request[]>> = {
   removeRating: [['DELETE', `${USER}/ratings/${FILM}`]],
   getLiveness: [['GET', '/health/live']],
   getReadiness: [['GET', '/health/ready']],
+  getRegionHealth: [['GET', '/health/region']],
 };
 /** The operation whose response never ends. */
 const STREAM = 'watchFavorites';

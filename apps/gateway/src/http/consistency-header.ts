@@ -57,3 +57,6 @@ export function servedBy({ zone, name }: { readonly zone: string; readonly name:
   const gateway = `zone=${zone}; gateway=${name}`;
   return achieved?.node === undefined ? gateway : `${gateway}; node=${achieved.node}`;
 }
+
+/** Appended to `Served-By` in a drained region, so that the device client prefers other gateways. */
+export const DRAINED = '; drained=yes';

@@ -9,6 +9,7 @@ import type { Logger } from 'pino';
 import type { Tracing } from '@app/contracts';
 import type { GatewayConfiguration } from '@app/environment';
 import { acceptJsonOnly, Cors, keepRequestOrder, ProtocolErrors, type TraceIdOf, traceIds } from '@app/http';
+import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { AccessControl } from '../access/access-control.js';
 import { lock } from '../access/authenticate.js';
@@ -22,7 +23,7 @@ import { CLOCK, ProcessName, RANDOM, TRACING } from '../tokens.js';
 import { Admission } from './admission.js';
 import { allowCaching } from './caching.js';
 import { compressLongAnswers } from './compression.js';
-import { servedBy } from './consistency-header.js';
+import { DRAINED, servedBy } from './consistency-header.js';
 import { guardDestructive } from './destructive-routes.js';
 import { Drain } from './drain.js';
 import { refuseEarly } from './early-refusal.js';
@@ -68,6 +69,7 @@ export class HttpLayer implements OnModuleInit {
     private readonly filter: ProblemFilter,
     private readonly drain: Drain,
     private readonly readiness: Readiness,
+    private readonly settings: LiveSettings,
     readonly listener: Listener,
   ) {
     this.traceIdOf = traceIds(random);
@@ -122,6 +124,8 @@ export class HttpLayer implements OnModuleInit {
     void reply.header('trace-id', request.id).header('served-by', this.#servedBy).header('cache-control', 'no-store');
     void reply.headers(this.#cors.headersFor(request.headers));
     if (this.drain.begun) void reply.header('connection', 'close');
+    // A device resolves the name again only when it opens a new connection.
+    if (this.settings.current.isDrained) void reply.headers({ connection: 'close', 'served-by': this.#servedBy + DRAINED });
     const fault = faultOf(request.raw);
     if (fault !== null) return done(fault);
     const restore = this.readiness.pendingRestore();

@@ -19,7 +19,7 @@ export function routedPath(url: string): string {
 }
 
 const PUBLIC =
-  /^\/(?:health\/(?:live|ready)|docs(?:\/(?:json|index\.html|LICENSE|swagger-ui-init\.js|docs\/swagger-ui-init\.js|\*)?)?)$/;
+  /^\/(?:health\/(?:live|ready|region)|docs(?:\/(?:json|index\.html|LICENSE|swagger-ui-init\.js|docs\/swagger-ui-init\.js|\*)?)?)$/;
 
 /**
  * Returns whether a route is a built-in health check or part of the API documentation. These routes contain no user data, and

@@ -27,7 +27,7 @@ export class RejectionLog implements ErrorLog {
   rejected({ code, message }: TriptychError, status: number, { id: traceId, method, routeOptions }: FastifyRequest): void {
     const route = routeOptions.url;
     // Readiness changes are logged separately.
-    if (NOT_LOGGED.has(code) || route === '/health/ready') return;
+    if (NOT_LOGGED.has(code) || route === '/health/ready' || route === '/health/region') return;
     // The message for an unknown route quotes the URL, whose query string may contain a token.
     const reason = (route === undefined ? message.replace(/\?.*/s, '') : message).slice(0, REASON_MAX_CHARACTERS);
     const fields = { code, status, method, route, reason, traceId };

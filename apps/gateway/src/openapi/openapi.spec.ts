@@ -39,6 +39,7 @@ describe('the OpenAPI description', () => {
       '/v1/genres': ['get'],
       '/health/live': ['get'],
       '/health/ready': ['get'],
+      '/health/region': ['get'],
       ...Object.fromEntries(ENDPOINTS.map(({ method, path }) => [`/${path.replace(/:(\w+)/g, '{$1}')}`, [method.toLowerCase()]])),
     });
   });

@@ -2,7 +2,7 @@ import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit } from '@ne
 import type { Logger } from 'pino';
 import { Subscription } from 'rxjs';
 import { type ProcessKeys, reloaded } from '@app/admin-api';
-import { CLUSTER_AGENT, type ClusterAgent, currentSecrets, keySourcesOf } from '@app/cluster-agent';
+import { acceptedSecrets, CLUSTER_AGENT, type ClusterAgent, currentSecrets, keySourcesOf } from '@app/cluster-agent';
 import type { GatewayConfiguration } from '@app/environment';
 import type { SealSecret } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
@@ -33,7 +33,7 @@ export class LiveConfiguration implements OnModuleInit, OnModuleDestroy {
   }
 
   onModuleInit(): void {
-    const reload = (): void => this.#reloadSecrets();
+    const reload = (): void => void this.#reloadSecrets();
     // Child loggers inherit the level from this logger.
     const applyLevel = (): void => void (this.log.level = this.settings.current.logLevel);
     this.#running.add(this.agent?.state.changes$.subscribe(reload));
@@ -49,16 +49,19 @@ export class LiveConfiguration implements OnModuleInit, OnModuleDestroy {
 
   /** Rereads the secrets and the certificates, and describes them. */
   reloadKeys(): ProcessKeys {
-    this.#reloadSecrets();
+    const own = this.#reloadSecrets();
     this.connection.reloadTls();
-    return { tokenKeyIds: idsOf(this.secrets), ...keySourcesOf(this.agent), tls: this.connection.tlsState() };
+    return { tokenKeyIds: idsOf(own), ...keySourcesOf(this.agent), tls: this.connection.tlsState() };
   }
 
-  #reloadSecrets(): void {
-    const secrets = this.#readSecrets();
-    if (idsOf(secrets).join() === idsOf(this.secrets).join()) return;
+  /** Returns this region's secrets. */
+  #reloadSecrets(): readonly SealSecret[] {
+    const own = this.#readSecrets();
+    const secrets = acceptedSecrets(this.agent, own);
+    if (idsOf(secrets).join() === idsOf(this.secrets).join()) return own;
     this.secrets.splice(0, Infinity, ...secrets);
     this.log.info({ keyIds: idsOf(secrets) }, 'token secrets changed');
+    return own;
   }
 }
 

@@ -17,7 +17,7 @@ import { openFor, ownersOf } from '../access/owners.js';
 import { AchievedLevels } from '../admin/achieved-levels.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import { priorityOf } from '../http/admission.js';
-import { consistencyAchieved, levelsOf, servedBy } from '../http/consistency-header.js';
+import { consistencyAchieved, DRAINED, levelsOf, servedBy } from '../http/consistency-header.js';
 import { echoRetryToken, openRetryTokens, sealRetryTokens } from '../http/retry-token-header.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, ProcessName } from '../tokens.js';
@@ -131,7 +131,7 @@ export class RequestContexts {
     if (achieved !== null) {
       this.levels.count(achieved);
       void reply
-        .header('served-by', servedBy(this.process, achieved))
+        .header('served-by', servedBy(this.process, achieved) + (this.settings.current.isDrained ? DRAINED : ''))
         .header('consistency-achieved', consistencyAchieved(achieved));
     }
     if (scope.retried === undefined || scope.isRetryInvalid) return;

@@ -5,7 +5,7 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { type Logger, pino } from 'pino';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
-import { of } from 'rxjs';
+import { NEVER, of } from 'rxjs';
 import { type AccessPolicy, type Tracing, type TriptychError, zoneId } from '@app/contracts';
 import type { SealSecret, SessionMemory } from '@app/list-store';
 import { countingSessionMemory, MemoryListStore } from '@app/list-store/testing';
@@ -108,7 +108,7 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
     [ACCESS_POLICY, options.accessPolicy ?? allowEverything],
     [CIRCUIT_MACHINE, options.circuitMachine ?? 'own'],
     [AccessControl, { authenticator, obstacle: () => null }],
-    [LiveSettings, settings],
+    [LiveSettings, 'versions$' in settings ? settings : Object.assign(settings, { versions$: NEVER })],
     [Admission, admission],
     [Drain, drain],
     [CLUSTER_AGENT.gateway, options.agent ?? null],

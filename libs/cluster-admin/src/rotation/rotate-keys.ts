@@ -9,6 +9,7 @@ import { OTHER_ROTATION, type ProcessKeys } from '@app/admin-api';
 import { CommandError, counted, type Output } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { ClusterConnection } from '../cluster-connection.js';
+import { announceKeys, CALL_TIMEOUT_MS } from '../regions/region-steps.js';
 import { KeyWatch, type KeysByProcess, type WatchTime } from './key-watch.js';
 import { type ApplyStage, keysInClusterState, localAuthorities, localTokenSecrets } from './stored-keys.js';
 
@@ -27,7 +28,7 @@ const authoritiesOf: IdsOf = ({ tls }) => tls?.authorities;
  * @throws CommandError if a reachable process does not apply a stage, or another rotation interferes
  */
 export async function rotateTokenSecret(cluster: Cluster, output: Printer, time: WatchTime = REAL_TIME): Promise<void> {
-  const { watch, before, advance } = await tokenSecretStages(cluster, time);
+  const { watch, before, advance } = await tokenSecretStages(cluster, output, time);
   const added = await advance('add', before);
   output.print(`All gateways accept the new token secret ${added.at(-1)}.`);
   for (const id of before.filter((old) => !added.includes(old)))
@@ -45,14 +46,20 @@ export async function rotateTokenSecret(cluster: Cluster, output: Printer, time:
  * @throws CommandError as `rotateTokenSecret` does
  */
 export async function retireTokenSecrets(cluster: Cluster, output: Printer, time: WatchTime = REAL_TIME): Promise<void> {
-  const { watch, before, advance } = await tokenSecretStages(cluster, time);
+  const { watch, before, advance, regions } = await tokenSecretStages(cluster, output, time);
+  const unlinked = regions.flatMap(({ name, isLinked }) => (isLinked ? [] : name));
+  if (unlinked.length > 0) {
+    await cluster.call({ method: 'DELETE', path: 'regions/secrets', timeoutMs: CALL_TIMEOUT_MS });
+    output.print(`Retired the token secrets of regions that are no longer linked: ${unlinked.join(', ')}.`);
+  }
   if (before.length === 1) return output.print('There are no old token secrets to retire.');
   await advance('retire', before);
-  output.print(`Retired ${counted(before.length - 1, 'old token secret')}. Only ${before[0]} is accepted now.`);
+  const others = regions.length > unlinked.length ? ', and the secrets of the linked regions' : '';
+  output.print(`Retired ${counted(before.length - 1, 'old token secret')}. Only ${before[0]} is accepted now${others}.`);
   reportUnreachable(watch, output);
 }
 
-async function tokenSecretStages(cluster: Cluster, time: WatchTime) {
+async function tokenSecretStages(cluster: Cluster, output: Printer, time: WatchTime) {
   const watch = new KeyWatch(cluster, time);
   const { keys, ids } = await agreement(watch, tokenKeyIdsOf, 'token secrets', 'compare their TRIPTYCH_SECRET_FILE');
   const { dataDirectory } = cluster;
@@ -60,7 +67,8 @@ async function tokenSecretStages(cluster: Cluster, time: WatchTime) {
     dataDirectory === null || [...keys.values()].some(({ hasManagedSecrets }) => hasManagedSecrets)
       ? keysInClusterState(cluster, 'token-secrets')
       : localTokenSecrets(dataDirectory);
-  return { watch, before: ids, advance: stageByStage(apply, watch, tokenKeyIdsOf) };
+  const advance = stageByStage(announced(apply, cluster, keys, output), watch, tokenKeyIdsOf);
+  return { watch, before: ids, advance, regions: regionsIn(keys) };
 }
 
 /** @throws CommandError if a process runs a release that does not reload its key files */
@@ -96,12 +104,12 @@ export async function rotateAuthority(cluster: Cluster, output: Printer, time: W
 export async function replaceAuthority(cluster: Cluster, output: Printer, time: WatchTime = REAL_TIME): Promise<void> {
   const { dataDirectory } = cluster;
   const watch = new KeyWatch(cluster, time);
-  const { ids } = await agreement(watch, authoritiesOf, 'certificate authorities', 'compare their TRIPTYCH_TLS_DIR');
+  const { keys: before, ids } = await agreement(watch, authoritiesOf, 'certificate authorities', 'compare their TRIPTYCH_TLS_DIR');
   const apply =
     dataDirectory === null
       ? keysInClusterState(cluster, 'authorities')
       : localAuthorities(dataDirectory, (await cluster.status()).clusterId);
-  const advance = stageByStage(apply, watch, authoritiesOf);
+  const advance = stageByStage(announced(apply, cluster, before, output), watch, authoritiesOf);
   const added = await advance('add', ids);
   output.print('All processes trust a new certificate authority.');
   const promoted = await advance('promote', added);
@@ -136,6 +144,20 @@ async function agreement(
     return others === '' ? null : `the ${what} of ${first[0]} differ from those of ${others} (${remedy})`;
   });
   return { keys, ids: idsOf(firstIn(keys)![1])! };
+}
+
+const regionsIn = (keys: KeysByProcess): NonNullable<ProcessKeys['regions']> =>
+  [...keys.values()].find(({ regions }) => regions !== undefined)?.regions ?? [];
+
+/** Also applies each stage in the linked regions. A region that fails once is skipped, like a process that is unreachable. */
+function announced(apply: ApplyStage, cluster: Cluster, keys: KeysByProcess, output: Printer): ApplyStage {
+  const waiting = new Set(regionsIn(keys).flatMap(({ name, isLinked }) => (isLinked ? name : [])));
+  return async (stage) => {
+    const ids = await apply(stage);
+    for (const { name, reason } of waiting.size === 0 ? [] : await announceKeys(cluster))
+      if (waiting.delete(name)) output.print(`Could not reach the region ${name} (${reason}). It receives the new keys when it returns.`);
+    return ids;
+  };
 }
 
 /** Returns a function that applies one stage, waits until all reachable processes have the resulting keys, and returns their ids. */

@@ -91,9 +91,13 @@ export function lastBackupOf({ stores }: Survey): number | null | undefined {
 
 export function lastBackupLine(atMs: number | null, nowMs: number): string {
   if (atMs === null) return `last backup: none. See ${commandTo('backup', '--help')}`;
-  const seconds = Math.max(0, Math.floor((nowMs - atMs) / 1_000));
+  return `last backup: ${ageText(nowMs - atMs)} ago, at ${new Date(atMs).toISOString()}`;
+}
+
+export function ageText(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1_000));
   const [unit, length] = AGE_UNITS.find(([, each]) => seconds >= 2 * each) ?? ['s', 1];
-  return `last backup: ${Math.floor(seconds / length)} ${unit} ago, at ${new Date(atMs).toISOString()}`;
+  return `${Math.floor(seconds / length)} ${unit}`;
 }
 
 /** The units of an age, with their lengths in seconds. */

@@ -45,7 +45,7 @@ function stageRoute<Key>(agent: ClusterAgent, path: string, description: string,
   return route as AdminRoute;
 }
 
-function tokenSecretsOf(agent: ClusterAgent): readonly string[] {
+export function tokenSecretsOf(agent: ClusterAgent): readonly string[] {
   try {
     return agent.tokenSecrets();
   } catch (error) {

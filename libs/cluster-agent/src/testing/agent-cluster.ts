@@ -30,7 +30,7 @@ export async function freePort(): Promise<number> {
 }
 
 /** @param routes further routes for every process */
-export function agentCluster(routes: (agent: ClusterAgent) => AdminRoute[] = () => []) {
+export function agentCluster(routes: (agent: ClusterAgent) => AdminRoute[] = () => [], clusterId = 'films') {
   const root = mkdtempSync(path.join(tmpdir(), 'agents-'));
   const simulated = new SimClock();
   let skewMs = 0;
@@ -97,7 +97,7 @@ export function agentCluster(routes: (agent: ClusterAgent) => AdminRoute[] = () 
   }
 
   async function init(host = 'a', over: Partial<AgentOptions> = {}): Promise<TestProcess> {
-    createCluster('films', { zone: 'a', directories: directoriesOf(host) }, {});
+    createCluster(clusterId, { zone: 'a', directories: directoriesOf(host) }, {});
     return start(directoriesOf(host).store, over);
   }
 

@@ -1,0 +1,53 @@
+import { Command } from '@commander-js/extra-typings';
+import {
+  type ClusterConnection,
+  linkRegions,
+  openCluster,
+  regionLines,
+  requireRegions,
+  serveRegion,
+  unlinkGoneRegion,
+  unlinkRegion,
+} from '@app/cluster-admin';
+import { confirm } from '../confirm.js';
+import type { Context } from '../context.js';
+import { connect, jsonOption, report, withClusterOptions } from '../options.js';
+
+const OTHER = 'the name of a context, or the path of a data directory, which must contain a slash';
+
+export function region(context: Context): Command {
+  const { environment, output } = context;
+  const group = new Command('region')
+    .summary('link, drain and unlink regions, and show their watermarks')
+    .description('Each region is a cluster. Linked regions replicate all lists to each other, and each serves reads and writes.');
+  const subcommand = (name: string, description: string) => withClusterOptions(group.command(name).description(description));
+  const open = (other: string): Promise<ClusterConnection> =>
+    openCluster(other.includes('/') ? { data: other } : { context: other }, environment);
+
+  subcommand('status', 'show the links of this region, and their watermarks')
+    .addOption(jsonOption())
+    .action(async ({ json, ...choice }) => {
+      const view = await requireRegions(await connect(choice, context));
+      const lines = regionLines(view, Date.now());
+      const identity = `cluster ${view.clusterId}, store id ${view.storeId}`;
+      report(context, json, view, [identity, ...(lines.length > 0 ? lines : [`region ${view.name} is serving, and has no links`])]);
+    });
+  subcommand('link', 'link this region and all the others to each other, and wait until a new region has copied the rows')
+    .argument('<other...>', OTHER)
+    .action(async (others, choice) => linkRegions(await Promise.all([connect(choice, context), ...others.map(open)]), output));
+  subcommand('unlink', 'wait for the last writes of a drained region, and remove its link to this region')
+    .argument('<other>', `${OTHER}; with --gone, the name of the region`)
+    .option('--gone', 'the other region is permanently lost: remove the link without waiting for its writes')
+    .option('--yes', 'with --gone: do not ask for confirmation')
+    .action(async (other, { gone, yes, ...choice }) => {
+      const cluster = await connect(choice, context);
+      if (!gone) return unlinkRegion(cluster, await open(other), output);
+      await unlinkGoneRegion(cluster, other, output, async (risk) => {
+        if (!yes) await confirm({ question: `${risk}.`, risk, declined: `${other} is still linked` });
+      });
+    });
+  subcommand('serve', 'let a restored region serve clients, if no other region is left to link it to').action(async (choice) =>
+    serveRegion(await connect(choice, context), output),
+  );
+  return group;
+}

@@ -1,0 +1,102 @@
+/** Links regions to each other while they serve. Every step is idempotent, so an interrupted command can be run again. */
+import type { ClusterDescription } from '@app/cluster-agent';
+import { CommandError, commandTo, type Output } from '@app/terminal';
+import { type RegionsView, requireRegions } from './read-regions.js';
+import { announceKeys, CALL_TIMEOUT_MS, changeRegion, type RegionConnection, retried, waitForRegion } from './region-steps.js';
+
+interface Region {
+  readonly cluster: RegionConnection;
+  readonly view: RegionsView;
+  readonly description: ClusterDescription;
+}
+
+/**
+ * Links every pair of the regions. Then waits until each joining region has a watermark for all others (G9), and lets it serve.
+ * @throws CommandError with the reason. If the regions do not fit together, nothing has been changed.
+ */
+export async function linkRegions(clusters: readonly RegionConnection[], output: Output, signal?: AbortSignal): Promise<void> {
+  const regions = await Promise.all(clusters.map(describe));
+  const problem = linkProblem(regions);
+  if (problem !== null) throw new CommandError(problem);
+  const pairs = regions.flatMap((own) => regions.flatMap((other) => (other === own ? [] : [{ own, other }])));
+  for (const { own, other } of pairs) await trust(own, other);
+  // The keys come first, so that a blocked port is found before the link ends the option to roll back.
+  for (const region of regions) await shareKeys(region);
+  // A serving region is the likelier one to reject the link, because it may have members that have not been upgraded.
+  for (const { own, other } of pairs.toSorted((a, b) => Number(isJoining(a.own)) - Number(isJoining(b.own)))) {
+    const { name, clusterId, storeId, contacts } = other.view;
+    await changeRegion(own.cluster, own.view, 'link', { name, clusterId, storeId, contacts });
+  }
+  output.print(`Linked the regions ${regions.map(({ view }) => view.name).join(', ')}.`);
+  for (const { cluster } of regions.filter(isJoining)) await serveRegion(cluster, output, signal, regions.length - 1);
+}
+
+/**
+ * Waits until a joining region has a watermark for each of its links, and then lets it serve clients.
+ * @param linkCount how many links the region must have
+ */
+export async function serveRegion(cluster: RegionConnection, output: Output, signal?: AbortSignal, linkCount = 0): Promise<void> {
+  const { name, state } = await requireRegions(cluster);
+  if (state === 'joining') {
+    const view = await waitForRegion(cluster, `copying rows to ${name}`, { output, signal }, ({ links }, progress) => {
+      const [slowest] = links.filter(({ watermarkMs }) => watermarkMs === null).toSorted((a, b) => a.progress - b.progress);
+      if (slowest === undefined) return links.length >= linkCount;
+      const detail = slowest.problem ?? (slowest.reachable ? undefined : `${slowest.name} is unreachable`);
+      progress.update({ done: slowest.progress, total: 1, detail });
+      return false;
+    });
+    await changeRegion(cluster, view, 'serve', {});
+  }
+  output.print(`The region ${name} is serving.`);
+}
+
+const isJoining = ({ view }: Region): boolean => view.state === 'joining';
+
+async function describe(cluster: RegionConnection): Promise<Region> {
+  const view = await requireRegions(cluster);
+  const description = await cluster.call<ClusterDescription>({ method: 'GET', path: 'cluster', timeoutMs: CALL_TIMEOUT_MS });
+  return { cluster, view, description };
+}
+
+function linkProblem(regions: readonly Region[]): string | null {
+  const views = regions.map(({ view }) => view);
+  const first = views.find(({ state }) => state === 'serving') ?? views[0]!;
+  for (const [at, { view, cluster, description }] of regions.entries()) {
+    const { name, clusterId, storeId, links } = view;
+    const earlier = views.slice(0, at);
+    if (earlier.some((other) => other.clusterId === clusterId))
+      return `the cluster ${clusterId} is named twice: each region is a cluster with its own id`;
+    if (earlier.some((other) => other.name === name))
+      return `two of the clusters have the region name ${name}: change TRIPTYCH_REGION in one of them`;
+    if (storeId !== first.storeId)
+      return `${name} has the store id ${storeId}, but ${first.name} has ${first.storeId}: create the new region with --store-id ${first.storeId}`;
+    if (cluster.dataDirectory === null && description.tls !== 'required')
+      return `TLS is required between regions, but ${name} has TRIPTYCH_TLS=${description.tls}`;
+    // Writes are never shipped onward, so every region needs a link to every other.
+    const missing = links.find((link) => !views.some((other) => other.clusterId === link.clusterId));
+    if (missing !== undefined)
+      return (
+        `${name} is also linked to ${missing.name} (cluster ${missing.clusterId}): name that region too or, if it is lost, ` +
+        `first run ${commandTo('region', 'unlink', missing.name, '--gone')}`
+      );
+  }
+  return null;
+}
+
+async function trust(own: Region, { view: { name, clusterId }, description }: Region): Promise<void> {
+  const stores = description.processes.flatMap(({ name: node, role, key, address }) =>
+    role === 'store' && address !== null ? [{ name: node, key, host: address.host, adminPort: address.adminPort }] : [],
+  );
+  await own.cluster.call({ method: 'POST', path: 'regions/trust', body: { name, clusterId, stores }, timeoutMs: CALL_TIMEOUT_MS });
+}
+
+function shareKeys({ cluster, view }: Region): Promise<void> {
+  const attempt = async (): Promise<void> => {
+    const [failure] = await announceKeys(cluster);
+    if (failure === undefined) return;
+    throw new CommandError(
+      `${view.name} cannot exchange keys with ${failure.name}: ${failure.reason}. The store nodes of all regions must reach each other's wire and admin ports`,
+    );
+  };
+  return retried(attempt, () => true);
+}

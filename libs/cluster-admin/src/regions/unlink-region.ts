@@ -1,0 +1,88 @@
+/** Takes a region out of service: drains it, and removes its links. */
+import { CommandError, commandTo, type Output } from '@app/terminal';
+import type { AdminConnection } from '../cluster-connection.js';
+import { pollProcesses, runningProcesses } from '../poll-processes.js';
+import { changeSettings, type Report } from '../settings/cluster-settings.js';
+import { type RegionsView, requireRegions, watermarkText } from './read-regions.js';
+import { CALL_TIMEOUT_MS, changeRegion, type RegionConnection, waitForRegion } from './region-steps.js';
+
+/**
+ * Changes the runtime setting `drained` of a region, and waits for its gateways.
+ * @throws CommandError if no gateway responds, or the region has no quorum
+ */
+export const setDrained = (cluster: AdminConnection, isDrained: boolean, reason?: string): Promise<Report> =>
+  changeSettings(cluster, { set: { drained: isDrained ? 'on' : null }, reason });
+
+/**
+ * Waits until `cluster` has every write that the drained region `leaving` has acknowledged so far, and removes the link on both
+ * sides.
+ * @throws CommandError if the regions are not linked, or `leaving` is not drained
+ */
+export async function unlinkRegion(cluster: RegionConnection, leaving: RegionConnection, output: Output): Promise<void> {
+  const [own, other] = await Promise.all([requireRegions(cluster), requireRegions(leaving)]);
+  if (own.clusterId === other.clusterId)
+    throw new CommandError(`${own.name} cannot be unlinked from itself: run the command in a region that stays`);
+  const linkIn = ({ links }: RegionsView, { clusterId }: RegionsView) => links.find((link) => link.clusterId === clusterId);
+  const [link, reverse] = [linkIn(own, other), linkIn(other, own)];
+  if (link !== undefined && reverse !== undefined && other.state === 'serving') {
+    await requireDrained(leaving, other.name);
+    const startedMs = Date.now();
+    await waitForRegion(cluster, `waiting for the last writes of ${other.name}`, { output }, (view, progress) => {
+      const current = linkIn(view, other);
+      progress.update({ detail: current?.problem ?? undefined });
+      return current === undefined || (current.watermarkMs ?? 0) >= startedMs;
+    });
+    output.print(`${own.name} has everything that ${other.name} acknowledged before ${new Date(startedMs).toISOString()}.`);
+  }
+  await removeLink(cluster, own, link?.name ?? other.name);
+  await removeLink(leaving, other, reverse?.name ?? own.name);
+  output.print(
+    link === undefined && reverse === undefined
+      ? `${own.name} and ${other.name} are not linked.`
+      : `Unlinked ${other.name} from ${own.name}.`,
+  );
+}
+
+/**
+ * Removes the link to a region that is permanently lost. It needs only a majority of this region's members.
+ * @param confirm receives the watermark, and throws to cancel
+ * @throws CommandError if there is no such link
+ */
+export async function unlinkGoneRegion(
+  cluster: RegionConnection,
+  name: string,
+  output: Output,
+  confirm: (risk: string) => Promise<void>,
+): Promise<void> {
+  const own = await requireRegions(cluster);
+  const link = own.links.find((each) => each.name === name);
+  if (link === undefined) {
+    // A link command that failed may have left keys behind.
+    await distrust(cluster, name);
+    const linked = own.links.map((each) => each.name).join(', ') || 'none';
+    throw new CommandError(`${own.name} is not linked to ${JSON.stringify(name)}; its links are: ${linked}`);
+  }
+  output.print(watermarkText(own.name, link, Date.now()));
+  await confirm(`${name} ${link.reachable ? 'is still reachable, and its' : 'is unreachable, and its'} later writes may be lost`);
+  await removeLink(cluster, own, name);
+  output.print(`Unlinked ${name} from ${own.name}.`);
+  output.print(
+    `If ${name} is ever linked again with its data, the writes that had not crossed will appear here. They can include the ` +
+      'lists of users who have been erased since, so repeat those erasures afterwards.',
+  );
+}
+
+async function requireDrained(cluster: RegionConnection, name: string): Promise<void> {
+  const gateways = await runningProcesses(cluster, 'gateway');
+  const states = await pollProcesses<{ readonly drained?: boolean }>(cluster, gateways, 'state');
+  if (states.some((state) => state !== null && state.drained !== true))
+    throw new CommandError(`${name} is not drained, so devices may still write there: first run ${commandTo('region', 'drain')}`);
+}
+
+async function removeLink(cluster: RegionConnection, view: RegionsView, name: string): Promise<void> {
+  await changeRegion(cluster, view, 'unlink', { name });
+  await distrust(cluster, name);
+}
+
+const distrust = (cluster: RegionConnection, name: string): Promise<unknown> =>
+  cluster.call({ method: 'DELETE', path: `regions/trust/${encodeURIComponent(name)}`, timeoutMs: CALL_TIMEOUT_MS });
