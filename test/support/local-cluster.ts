@@ -6,6 +6,7 @@ import supertest from 'supertest';
 import { entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';
 import type { ClusterOptions } from '../../libs/local-cluster/src/cluster-options.js';
 import { startCluster, type ClusterHandle } from '../../libs/local-cluster/src/local-cluster.js';
+import { type RegionOptions, startRegions } from '../../libs/local-cluster/src/regions/local-regions.js';
 
 export { concurrently } from '../../apps/drill/src/concurrently.js';
 
@@ -21,10 +22,21 @@ export interface LocalCluster extends ClusterHandle {
 }
 
 export async function localCluster(options: Partial<ClusterOptions> = {}): Promise<LocalCluster> {
+  const cluster = await startCluster(withDefaults(options));
+  return withExtras(cluster, [cluster]);
+}
+
+/** Starts linked regions, by default two that are 100 ms apart. `end` of any region ends all of them. */
+export async function localRegions(options: Partial<RegionOptions> = {}): Promise<LocalCluster[]> {
+  const regions = await startRegions({ regions: 2, regionDelayMs: 100, ...options, ...withDefaults(options) });
+  return regions.map((region) => withExtras(region, regions));
+}
+
+function withDefaults(options: Partial<ClusterOptions>): ClusterOptions {
   const programs = path.resolve('dist/apps');
   if (!existsSync(path.join(programs, 'cli/main.js'))) throw new Error('the programs are not built: npm run build');
   const dataDirectory = options.dataDirectory ?? mkdtempSync(path.join(tmpdir(), 'triptych-e2e-'));
-  const cluster = await startCluster({
+  return {
     zones: 3,
     nodesPerZone: 2,
     port: 0,
@@ -32,7 +44,10 @@ export async function localCluster(options: Partial<ClusterOptions> = {}): Promi
     environment: { ...process.env, TRIPTYCH_LOG_LEVEL: 'info', TRIPTYCH_FAULTS: 'on' },
     ...options,
     dataDirectory,
-  });
+  };
+}
+
+function withExtras(cluster: ClusterHandle, regions: readonly ClusterHandle[]): LocalCluster {
   const urlOf = (matches: (process: (typeof cluster.processes)[number]) => boolean): string => {
     const found = cluster.processes.find(matches);
     if (found === undefined) throw new Error('no such process');
@@ -59,8 +74,8 @@ export async function localCluster(options: Partial<ClusterOptions> = {}): Promi
       return films;
     },
     async end({ keepData = false } = {}): Promise<void> {
-      await cluster.stop();
-      if (!keepData) rmSync(dataDirectory, { recursive: true, force: true });
+      await Promise.all(regions.map((region) => region.stop()));
+      if (!keepData) rmSync(regions[0]!.dataDirectory, { recursive: true, force: true });
     },
   };
   return new Proxy(cluster as LocalCluster, {

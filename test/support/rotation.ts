@@ -49,6 +49,7 @@ const COVERED = {
   'test/deploy/container.long-spec.ts': [...PACKAGE, 'deploy/Containerfile', 'libs/environment/'],
   'test/e2e/bench-large-node.long-spec.ts': ['bench/'],
   'test/e2e/bench-release.long-spec.ts': ['bench/'],
+  'test/e2e/drill-regions.long-spec.ts': [...CLUSTER, ...libs('client', 'history'), 'apps/drill/'],
 };
 
 export type RotatingTest = keyof typeof COVERED;

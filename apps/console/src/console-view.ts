@@ -4,6 +4,7 @@ import type { ConsoleState } from '@app/contracts';
 import type { ConsoleActions } from './console-actions.js';
 import { summaryOf, type ConsoleModel } from './console-model.js';
 import { listView } from './list-view.js';
+import { regionsView } from './regions-view.js';
 import { replicaTable } from './replica-table.js';
 import { ringView } from './ring-view.js';
 import { circuitTable, nodeTable, timeline } from './state-tables.js';
@@ -22,6 +23,7 @@ const shortId = (clusterId: string): string => clusterId.replace(/^([0-9a-f]{8})
 export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.Element {
   const { connection, state, user, samples, notice } = model;
   const list = state?.list ?? null;
+  const own = state?.regions?.find(({ isOwn }) => isOwn);
   const nowMs = Math.max(0, ...Object.values(samples).map((own) => own.at(-1)?.atMs ?? 0));
   return h('main', { class: connection }, [
     h('header', { class: 'top' }, [
@@ -31,7 +33,7 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
         : h(
             'p',
             { class: 'quiet' },
-            `cluster ${shortId(state.cluster.clusterId)}, ${state.cluster.epoch === null ? 'membership unknown' : `epoch ${state.cluster.epoch}`}${state.cluster.phase === 'joint' ? ', membership changing' : ''}, ${state.cluster.replicationFactor} replicas`,
+            `${own === undefined ? '' : `${own.name}, `}cluster ${shortId(state.cluster.clusterId)}, ${state.cluster.epoch === null ? 'membership unknown' : `epoch ${state.cluster.epoch}`}${state.cluster.phase === 'joint' ? ', membership changing' : ''}, ${state.cluster.replicationFactor} replicas`,
           ),
       h('p', { class: 'connection', role: 'status' }, CONNECTIONS[connection]),
     ]),
@@ -47,6 +49,7 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
     state === null
       ? null
       : [
+          regionsView(state, actions),
           h('div', { key: 'overview', class: 'overview' }, [
             h('section', { class: 'panel ring-panel', 'aria-labelledby': 'ring-title' }, [
               h('h2', { id: 'ring-title' }, 'Ring'),
@@ -59,7 +62,7 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
               ]),
             ]),
             h('section', { class: 'zones', 'aria-labelledby': 'zones-title' }, [
-              h('h2', { id: 'zones-title' }, 'Zones'),
+              h('h2', { id: 'zones-title' }, own === undefined ? 'Zones' : `Zones of ${own.name}`),
               h(
                 'div',
                 { class: 'cards' },

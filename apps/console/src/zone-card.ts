@@ -8,7 +8,8 @@ import { MARKS, zoneStatus } from './zone-status.js';
 
 const WIDTH = 240;
 const HEIGHT = 44;
-const HARMS: readonly [ZoneAction, string, string][] = [
+export type Harm = readonly [action: ZoneAction, name: string, title: string];
+const HARMS: readonly Harm[] = [
   ['kill', 'Kill', 'Send SIGKILL to all its processes'],
   ['pause', 'Pause', 'Send SIGSTOP to all its processes'],
   ['slow', 'Slow', 'Delay its outgoing traffic by 40 ms'],
@@ -64,14 +65,15 @@ export function zoneCard(state: ConsoleState, { zone, index, samples, nowMs }: Z
         figure('p50', milliseconds(sample?.p50Ms ?? null)),
         figure('p99', milliseconds(sample?.p99Ms ?? null)),
       ]),
-      state.cluster.readOnly ? null : buttons(zone, state.cluster.faults, actions),
+      state.cluster.readOnly ? null : faultButtons(zone, state.cluster.faults ? HARMS : [], actions),
     ],
   );
 }
 
-function buttons(zone: string, hasFaults: boolean, actions: ConsoleActions): JSX.Element {
+/** @param zone a zone or a region */
+export function faultButtons(zone: string, harms: readonly Harm[], actions: ConsoleActions): JSX.Element {
   return h('div', { class: 'buttons', role: 'group', 'aria-label': `Actions on ${zone}` }, [
-    ...(hasFaults ? HARMS : []).map(([action, name, title]) =>
+    ...harms.map(([action, name, title]) =>
       h(
         'button',
         {

@@ -1,5 +1,5 @@
 /** A zone's status. Process states take precedence over network faults: a dead zone is never shown as slow or cut off. */
-import type { ConsoleProcess, ConsoleState } from '@app/contracts';
+import type { ConsoleProcess, ConsoleState, ConsoleZone } from '@app/contracts';
 
 export type ZoneStatus = 'up' | 'partly up' | 'starting' | 'paused' | 'dead' | 'unreachable' | 'slow' | 'cut off';
 
@@ -16,14 +16,18 @@ export const MARKS: Readonly<Record<ZoneStatus, string>> = {
 };
 
 export function zoneStatus({ processes, zones }: Pick<ConsoleState, 'processes' | 'zones'>, zone: string): ZoneStatus {
-  const own = processes.filter((process) => process.zone === zone);
-  const all = (state: ConsoleProcess['state']): boolean => own.length > 0 && own.every((process) => process.state === state);
+  const states = processes.flatMap((process) => (process.zone === zone ? process.state : []));
+  return statusOf(states, zones.find((one) => one.zone === zone)?.harm ?? null);
+}
+
+/** Returns the status of a zone or a region from the states of its processes. */
+export function statusOf(states: readonly ConsoleProcess['state'][], harm: ConsoleZone['harm']): ZoneStatus {
+  const all = (state: ConsoleProcess['state']): boolean => states.length > 0 && states.every((one) => one === state);
   if (all('exited')) return 'dead';
   if (all('unreachable')) return 'unreachable';
   if (all('paused')) return 'paused';
-  if (own.some(({ state }) => state === 'starting' || state === 'waiting')) return 'starting';
+  if (states.some((state) => state === 'starting' || state === 'waiting')) return 'starting';
   if (!all('running')) return 'partly up';
-  const harm = zones.find((one) => one.zone === zone)?.harm ?? null;
   return harm === 'cut' ? 'cut off' : (harm ?? 'up');
 }
 

@@ -20,7 +20,7 @@ export type DrillOptions = Readonly<
   typeof DEFAULT_OPTIONS & { drills: readonly DrillName[]; target?: readonly string[]; maxErrorRate?: number | 'off' } & Partial<
       Record<'all' | 'peak' | 'brief', boolean> &
         Record<'script' | 'slo' | 'routes' | 'data' | 'context' | 'ca' | 'clean' | 'push' | 'junit' | 'summary', string> &
-        Record<'rate' | 'duration' | 'patience', number>
+        Record<'regions' | 'rate' | 'duration' | 'patience', number>
     >
 >;
 

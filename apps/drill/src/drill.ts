@@ -17,6 +17,7 @@ import type { LoadPlan } from './load/load-plan.js';
 import { machineClock as clock } from './load/machine-clock.js';
 import { allUsers } from './load/population.js';
 import type { Load } from './plan-load.js';
+import { RegionWatch } from './region-watch.js';
 import { carryOutScript } from './script/carry-out-script.js';
 import type { DrillScript } from './script/drill-script.js';
 import { sleepUntil } from './sleep-until.js';
@@ -58,6 +59,7 @@ export async function runDrill(
   const generator = startGenerator(build, access);
   let injector: FaultInjector | null = null;
   let injecting: Promise<void> | null = null;
+  let regionWatch: RegionWatch | undefined;
   const over = new AbortController();
   try {
     const { lists, films } = await phase('filling lists', generator.prepare(plan));
@@ -67,6 +69,7 @@ export async function runDrill(
     const view = liveView(script, zones, output);
     injector = new FaultInjector(cluster, processes, undoList, view.onEvent, signal, tested.isZoneBack);
     const { spans } = injector;
+    regionWatch = tested.regions && new RegionWatch(tested.regions, plan, spans, generator);
     const limit = new ErrorRateLimit(tested, options, plan.patience.giveUpMs);
     generator.onLive((figures) => {
       view.onFigures(figures);
@@ -82,6 +85,7 @@ export async function runDrill(
     const [run] = await unlessAborted(Promise.all([running, injecting]), signal).finally(view.end);
     const notUndone = [...injector.notRecovered, ...(await undoList.undoAll())];
     const volumes = cluster && volumesBefore && difference(volumesBefore, await volumesOf(cluster, processes));
+    if (regionWatch) await phase('waiting for the watermarks to pass the last write', regionWatch.untilCaughtUp());
     const readBack = await phase('reading every list through every zone', generator.readLists('QUORUM'));
     const converging = converged(copiesBefore, () => generator.readLists('ONE'), copiesNow, signal);
     const settled = await phase('waiting for the replicas to converge', converging);
@@ -93,6 +97,7 @@ export async function runDrill(
       run,
       history: await generator.history(),
       spans,
+      ...(regionWatch && { watermarks: regionWatch.samples }),
       ...(limit.signal.aborted && { stopReason: String(limit.signal.reason), ...shortened(script, plan, run) }),
       ...(notCompared !== null && { notCompared }),
       absences: injector.absences,
@@ -108,6 +113,7 @@ export async function runDrill(
     // If the generator has crashed, nothing monitors the error rate, so the script must not continue.
     over.abort();
     injector?.close();
+    regionWatch?.stop();
     // A supervisor call that is still in flight could reapply a fault after it has been undone.
     await injecting?.catch(() => {});
     generator.end();

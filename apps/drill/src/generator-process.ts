@@ -40,6 +40,7 @@ export function startGenerator(build: string, access: Access): GeneratorProcess 
     run: async (startMs = machineClock.monotonicMs()) => joinRuns(await all('run', () => startMs)),
     stop: async () => void (await all('stop')),
     readLists: async (level) => (await all('readLists', () => level)).flat(),
+    sweep: async (gateway) => void (await all('sweep', () => gateway)),
     history: async () => (await all('history')).flat(),
     onLive: (listener) => (onLive = listener),
     end,

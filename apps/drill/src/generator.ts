@@ -23,6 +23,7 @@ import { Watchers } from './load/watchers.js';
 const PRIORITY = -10;
 const LIVE_EVERY_MS = 1_000;
 const AT_ONCE = 32;
+const SWEEP_AT_ONCE = 2;
 const READ_WITHIN_MS = 10_000;
 const READ_PAUSE_MS = 150;
 const ACCESS = { token: process.env['TRIPTYCH_TOKEN'], ca: process.env['DRILL_CA'] };
@@ -47,6 +48,7 @@ class Generator implements GeneratorCalls {
       clock,
       recorder: this.#recorder,
       gateways: plan.gateways.length,
+      regions: plan.regions,
       patience: plan.patience,
       tracePrefix: plan.tracePrefix,
       onClaim: (answer) => void this.#claims.push(answer),
@@ -136,6 +138,14 @@ class Generator implements GeneratorCalls {
     return lists;
   }
 
+  sweep(gateway: number): Promise<void> {
+    return concurrently(
+      ownUsers(this.#plan),
+      SWEEP_AT_ONCE,
+      async (user) => void (await this.#readList(user, gateway, 'QUORUM')),
+    );
+  }
+
   history(): Promise<readonly Operation[]> {
     return Promise.resolve(this.#recorder.operations);
   }
@@ -148,6 +158,8 @@ class Generator implements GeneratorCalls {
     while (clock.monotonicMs() < untilMs) {
       const record =
         level === 'QUORUM' ? this.#recorder.beginRead({ session: `afterwards-${gateway}`, user, level: asked }) : null;
+      const region = this.#plan.regions?.[gateway];
+      if (record !== null && region !== undefined) this.#recorder.sentTo(record, region);
       const films = await new Promise<string[] | null>((resolve) => {
         const request = {
           method: 'GET',

@@ -18,6 +18,8 @@ const MIN_RATE_PER_S = 20;
 const WATCHERS_PER_ZONE = 8;
 /** The rate is fixed, because measuring the peak would affect real users. The patience is the device client's for writes. */
 export const PRODUCTION_DEFAULTS = { rate: 100, patience: 1_000 };
+/** A request with a token from another region may wait half a second for that region. */
+const REGION_PATIENCE_MS = 1_000;
 const ATTEMPTS_LEAST = 5;
 const RECOVERY_S = 30;
 
@@ -32,9 +34,13 @@ export async function planLoad(
   { seed, users, skew, listSize, mix, arrivals, peak, generators, ...given }: DrillOptions,
   ports: DrillPorts,
 ): Promise<Load> {
-  const { gateways, access, isCassandra, isBalanced } = tested;
+  const { gateways, zones, regions, access, isCassandra, isBalanced } = tested;
   const { build, output, signal } = ports;
-  const { rate, patience } = { ...(isProduction(tested) && PRODUCTION_DEFAULTS), ...given };
+  const { rate, patience } = {
+    ...(regions && { patience: REGION_PATIENCE_MS }),
+    ...(isProduction(tested) && PRODUCTION_DEFAULTS),
+    ...given,
+  };
   await requireAccess(tested);
   const paths = await pathsOf(tested);
   const serves = (suffix: string): boolean => paths?.some((one) => one.endsWith(suffix)) ?? true;
@@ -58,6 +64,7 @@ export async function planLoad(
     generators,
     process: arrivals,
     ratePerS: rate ?? 1,
+    ...(regions && { regions: zones.map((zone) => zone.split('/')[0]!), hasLinearizable: false }),
     ...(isCassandra && { hasLinearizable: false }),
     ...(isProduction(tested) && { films: await catalogOf(tested), setUpPerS: setUpRateOf(given) }),
   };

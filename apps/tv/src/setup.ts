@@ -2,7 +2,9 @@
 import type { Page } from './browser.js';
 
 export interface Setup {
-  readonly gateways: readonly { readonly url: string; readonly zone: string }[];
+  readonly gateways: readonly { readonly url: string; readonly zone: string; readonly region: string }[];
+  /** The region that this TV prefers. */
+  readonly region: string;
   /** Whether the gateways require a token. */
   readonly hasAuth: boolean;
   readonly user: string;
@@ -15,9 +17,9 @@ export interface Setup {
 const TOKEN_KEY = 'triptych-console-token';
 
 export function readSetup(page: Page): Setup {
-  const { gateways, hasAuth } = JSON.parse(page.document.getElementById('setup')!.textContent) as Pick<
+  const { gateways, region, hasAuth } = JSON.parse(page.document.getElementById('setup')!.textContent) as Pick<
     Setup,
-    'gateways' | 'hasAuth'
+    'gateways' | 'region' | 'hasAuth'
   >;
   // Users append `?user=bob` to the printed URL, which puts the query after the token in the fragment.
   const [fragment, added = ''] = page.location.hash.slice(1).split('?');
@@ -25,7 +27,14 @@ export function readSetup(page: Page): Setup {
   // Pasting the URL with the token into an open tab changes only the fragment, which does not reload the page.
   page.addEventListener('hashchange', () => page.location.reload());
   const token = takeToken(page, new URLSearchParams(fragment).get('token'), String(options));
-  return { gateways, hasAuth, user: options.get('user') || 'ann', device: options.get('device') || 'Living room TV', token };
+  return {
+    gateways,
+    region,
+    hasAuth,
+    user: options.get('user') || 'ann',
+    device: options.get('device') || 'Living room TV',
+    token,
+  };
 }
 
 /** Moves the token from the URL to session storage, so that it survives a reload but stays out of history and bookmarks. */

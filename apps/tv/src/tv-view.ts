@@ -1,4 +1,5 @@
 /** Renders the screen from the model. Elements carry data attributes instead of handlers; main.ts dispatches the events. */
+import type { ConsoleRegionLink } from '@app/contracts';
 import { cardView, drawing, posterFor } from './poster-view.js';
 import { h, type JSX } from './preact.js';
 import { MY_LIST, type Row } from './rows.js';
@@ -15,6 +16,7 @@ export interface Surroundings {
   readonly listFrom: string | null;
   readonly isOffline: boolean;
   readonly canSwitch: boolean;
+  readonly links: readonly ConsoleRegionLink[];
   /** Indexes of the visible rows, and the current scroll position of each row. */
   readonly seenRows: readonly [number, number];
   readonly seenColumns: Readonly<Record<string, number>>;
@@ -193,17 +195,17 @@ const placeholders = (text: string): JSX.Element[] =>
     ),
   );
 
-function zonesView(model: TvModel, { lights, lastAnswer, listFrom, isOffline, canSwitch }: Surroundings): JSX.Element {
-  const words = { well: '', silent: 'no response', dead: 'down', starting: 'starting' } as const;
+function zonesView(model: TvModel, { lights, lastAnswer, listFrom, isOffline, canSwitch, links }: Surroundings): JSX.Element {
+  const words = { well: '', silent: 'no response', dead: 'down', starting: 'starting', cut: 'cut off' } as const;
   const nameOf = (zone: string): JSX.Element =>
     h('span', { class: `name zone-${lights.findIndex((light) => light.zone === zone) % 6}` }, zone);
   return h('section', { key: 'zones', class: 'zones', 'aria-label': 'Zones' }, [
     h(
       'div',
       { class: 'lights' },
-      lights.map(({ zone, state }, index) => {
+      lights.map(({ zone, isRegion, state }, index) => {
         const name = [h('i', { 'aria-hidden': 'true' }), zone, words[state] === '' ? null : h('em', {}, words[state])];
-        const classes = `light zone-${index % 6} ${state}${model.area === 'zones' && model.zone === index ? ' on' : ''}`;
+        const classes = `light zone-${index % 6} ${state}${isRegion ? ' region' : ''}${model.area === 'zones' && model.zone === index ? ' on' : ''}`;
         if (!canSwitch) return h('span', { key: zone, class: classes }, name);
         const label = state === 'well' || state === 'silent' ? `Take ${zone} down` : `Bring ${zone} back`;
         return h(
@@ -216,7 +218,7 @@ function zonesView(model: TvModel, { lights, lastAnswer, listFrom, isOffline, ca
             'aria-label': `${zone} ${words[state]}: ${label}`,
             'data-zone': index,
           },
-          [h('kbd', {}, String(index + 1)), ...name],
+          [index < 9 ? h('kbd', {}, String(index + 1)) : null, ...name],
         );
       }),
     ),
@@ -232,6 +234,15 @@ function zonesView(model: TvModel, { lights, lastAnswer, listFrom, isOffline, ca
             lastAnswer !== null && listFrom !== null ? ' · ' : null,
             listFrom === null ? null : ['my list from ', nameOf(listFrom)],
           ],
+    ),
+    ...links.map(({ name, watermark }) =>
+      h(
+        'p',
+        { class: 'watermark' },
+        watermark === null
+          ? ['catching up with ', nameOf(name)]
+          : ['everything from ', nameOf(name), ` up to ${watermark.ageS} s ago is here`],
+      ),
     ),
   ]);
 }

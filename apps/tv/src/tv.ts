@@ -23,7 +23,7 @@ import {
 import { tvView } from './tv-view.js';
 import { filmsIn, MY_LIST, NO_HOME, withHome, withNewCatalog } from './rows.js';
 import { load, save, storage } from './memory.js';
-import { answerOf, type LastAnswer, stateOf } from './zone-lights.js';
+import { answerOf, type LastAnswer, lightsOf, stateOf, urlsByRegion } from './zone-lights.js';
 import { userToken } from './user-token.js';
 import { switchZone, watchZones, type ZoneStates } from './zone-switches.js';
 import { filmFromId, type TvFilm } from './tv-film.js';
@@ -54,7 +54,8 @@ export class Tv {
   private lastAnswer: LastAnswer | null = null;
   /** The gateway that is streaming the list. */
   private source: Pick<Activity, 'gateway' | 'zone'> | null = null;
-  private zones: ZoneStates = { canSwitch: false, of: {} };
+  private zones: ZoneStates = { canSwitch: false, of: {}, links: [] };
+  private readonly lights: ReturnType<typeof lightsOf>;
   private isDrawDue = false;
   private reloadsDue = 0;
   /** Number of times that the catalog has been reloaded. Responses to earlier requests are ignored. */
@@ -66,10 +67,11 @@ export class Tv {
   private readonly asked = new Set<string>();
 
   constructor(private readonly setup: Setup) {
-    const { user, device, hasAuth } = setup;
-    const gateways = setup.gateways.map(({ url }) => url);
+    const { user, device, region, hasAuth } = setup;
+    const gateways = urlsByRegion(setup.gateways);
+    this.lights = lightsOf(setup);
     this.client = createOfflineClient({
-      ...{ gateways, user, device, storage },
+      ...{ gateways, region, user, device, storage },
       ...(hasAuth && { token: () => userToken(setup.token, user) }),
       onConflict: (conflict) => this.conflicted(conflict),
       onError: (error) => this.failed(error),
@@ -83,7 +85,8 @@ export class Tv {
 
   start(): void {
     this.draw();
-    this.client.onStatus((_, activity) => {
+    this.client.onStatus((_, reported) => {
+      const activity = reported && this.located(reported);
       const answer = activity && answerOf(activity, (film) => filmOf(this.model, film).title);
       if (answer) this.lastAnswer = answer;
       if (activity && activity.type === 'following') this.source = activity;
@@ -104,7 +107,7 @@ export class Tv {
     if (token !== null) {
       watchZones(token, (zones) => {
         this.zones = zones;
-        this.show({ ...this.model, zoneCount: zones.canSwitch ? this.setup.gateways.length : 0 });
+        this.show({ ...this.model, zoneCount: zones.canSwitch ? this.lights.length : 0 });
       });
     }
   }
@@ -278,11 +281,17 @@ export class Tv {
     this.say(advice === 'sign-in' ? 'Open this page with the URL that the cluster printed at startup.' : message);
   }
 
+  /** Names a gateway of another region by its region, because every region has the same zone names. */
+  private located(activity: Activity): Activity {
+    const light = this.lights.find(({ urls }) => urls.some((url) => url === activity.gateway));
+    return light && light.isRegion ? { ...activity, zone: light.zone } : activity;
+  }
+
   private switchZone(index: number): void {
-    const { token, gateways } = this.setup;
-    const gateway = gateways[index];
-    if (token === null || !this.zones.canSwitch || gateway === undefined) return;
-    const { zone } = gateway;
+    const { token } = this.setup;
+    const light = this.lights[index];
+    if (token === null || !this.zones.canSwitch || light === undefined) return;
+    const { zone } = light;
     const isOn = this.zones.of[zone] === 'well';
     this.say(isOn ? `Taking ${zone} down …` : `Bringing ${zone} back …`);
     switchZone(token, zone, isOn).then(
@@ -364,9 +373,9 @@ export class Tv {
     const { rows, columns } = this.screen.seen;
     const isOffline = status.state === 'offline' && status.following !== 'live';
     const source = status.following === 'live' ? this.source : null;
-    const lights = this.setup.gateways.map(({ url, zone }) => {
-      const isSource = source !== null && source.zone === zone;
-      return { zone, url, state: this.zones.of[zone] || (isOffline ? 'silent' : isSource ? 'well' : stateOf(url, status)) };
+    const lights = this.lights.map((light) => {
+      const isWell = (url: string): boolean => (source !== null && source.gateway === url) || stateOf(url, status) === 'well';
+      return { ...light, state: this.zones.of[light.zone] || (!isOffline && light.urls.some(isWell) ? 'well' : 'silent') };
     });
     const drawn = tvView(this.model, {
       lights,
@@ -374,6 +383,7 @@ export class Tv {
       listFrom: source && source.zone,
       isOffline,
       canSwitch: this.zones.canSwitch,
+      links: this.zones.links,
       seenRows: rows,
       seenColumns: columns,
     });

@@ -1,6 +1,6 @@
 import type { Activity, ClientStatus } from '@app/client';
 import { expect, it } from 'vitest';
-import { answerOf, stateOf } from './zone-lights.js';
+import { answerOf, lightsOf, stateOf } from './zone-lights.js';
 
 const answer = (request: string, more: Partial<Activity> = {}) =>
   answerOf({ type: 'answered', request, zone: 'zone-a', tookMs: 5, ...more } as Activity, (film) => film.toUpperCase());
@@ -18,6 +18,14 @@ it('tells which zone took a change, and leaves reads out', () => {
     answer('GET /v1/users/ann/home?rows=3'),
     answer('PUT /v1/users/ann/favorites/heat', { type: 'failed' }),
   ]).toEqual([null, null, null]);
+});
+
+it('has a light for each zone of its own region, and for each region only if there are several', () => {
+  const gateways = ['us/a', 'us/b', 'eu/a'].map((url) => ({ url, region: url.slice(0, 2), zone: url.slice(3) }));
+  const lights = (count: number, region: string) =>
+    lightsOf({ gateways: gateways.slice(0, count), region }).map(({ zone, urls }) => `${zone}: ${urls.join()}`);
+  expect(lights(2, 'us')).toEqual(['a: us/a', 'b: us/b']);
+  expect(lights(3, 'eu')).toEqual(['a: eu/a', 'us: us/a,us/b', 'eu: eu/a']);
 });
 
 it('shows a gateway as silent while the client avoids it', () => {

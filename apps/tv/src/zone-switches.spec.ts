@@ -23,5 +23,17 @@ it('tells which zones are there, gone or on their way', () => {
       process('d', 'running'),
     ],
   } as unknown as ConsoleState;
-  expect(statesOf(state)).toEqual({ canSwitch: true, of: { a: 'well', b: 'dead', c: 'starting', d: 'dead' } });
+  expect(statesOf(state)).toEqual({ canSwitch: true, of: { a: 'well', b: 'dead', c: 'starting', d: 'dead' }, links: [] });
+});
+
+it('tells the state of each region, and the watermarks of its own', () => {
+  const links = [{ name: 'b', isReachable: false, watermark: { atMs: 1, ageS: 9 }, shippingDelayMs: null }];
+  const regions = [
+    { name: 'a', states: ['running', 'exited'], isOwn: true, links },
+    { name: 'b', states: ['exited'] },
+    { name: 'c', states: ['running'], isCut: true },
+    { name: 'd', states: ['running', 'starting'] },
+  ];
+  const state = { cluster: { faults: false }, zones: [], processes: [], regions } as unknown as ConsoleState;
+  expect(statesOf(state)).toEqual({ canSwitch: false, of: { a: 'well', b: 'dead', c: 'cut', d: 'starting' }, links });
 });

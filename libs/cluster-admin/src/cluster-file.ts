@@ -76,6 +76,10 @@ export interface BuildsRecord {
 export interface ClusterRecord {
   readonly format: number;
   readonly clusterId: string;
+  /** The id that all regions of a store share. Absent if it equals the cluster id. */
+  readonly storeId?: string;
+  /** The regions that the same supervisor runs, including this one. Absent if there is only one. */
+  readonly regions?: readonly { readonly name: string; readonly dataDirectory: string }[];
   readonly zones: number;
   readonly nodesPerZone: number;
   readonly replicationFactor: number;

@@ -9,7 +9,7 @@ import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluste
 import type { Circuits, GatewayState, ClusterSnapshot, StoreState } from './process-states.js';
 
 /** The timeout is needed because a paused process accepts connections but never responds. */
-const RESPONSE_TIMEOUT_MS = 800;
+export const RESPONSE_TIMEOUT_MS = 800;
 
 export class ClusterPoller {
   #ring: TokenRing | null = null;

@@ -2,7 +2,15 @@
  * Streams the cluster's state to browsers: first the full state, then the parts that change. One poll serves all browsers. A slow
  * browser is sent nothing until it catches up, which keeps its backlog bounded. It then receives the full state again.
  */
-import type { ConsoleEvent, ConsoleList, ConsoleNode, ConsoleProcess, ConsoleState, ZoneSample } from '@app/contracts';
+import type {
+  ConsoleEvent,
+  ConsoleList,
+  ConsoleNode,
+  ConsoleProcess,
+  ConsoleRegion,
+  ConsoleState,
+  ZoneSample,
+} from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import type { ProcessRecord } from '@app/cluster-admin';
 import type { ClusterPoller } from './cluster-poller.js';
@@ -40,6 +48,8 @@ export interface ConsoleFeedPorts {
    * report which processes are running, so it shows a process that misses a poll as unreachable.
    */
   readonly refreshProcesses?: () => Promise<void>;
+  /** Called during each poll. Must not fail. */
+  readonly readRegions?: () => Promise<readonly ConsoleRegion[]>;
 }
 
 export const POLL_EVERY_MS = 1_000;
@@ -178,8 +188,10 @@ export class ConsoleFeed {
     if (this.#isPolling) return;
     this.#isPolling = true;
     try {
-      const [snapshot] = await Promise.all([this.ports.poller.poll(), this.ports.refreshProcesses?.()]);
+      const { poller, readRegions, refreshProcesses } = this.ports;
+      const [snapshot, regions] = await Promise.all([poller.poll(), readRegions?.(), refreshProcesses?.()]);
       if (this.#viewers.size > 0) this.#update(snapshot);
+      if (regions !== undefined) this.#publish({ regions });
     } finally {
       this.#isPolling = false;
       this.#cancelPoll();

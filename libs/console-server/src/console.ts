@@ -4,6 +4,7 @@ import { systemClock, systemRandom } from '@app/time';
 import { ClusterPoller } from './cluster-poller.js';
 import { ConsoleFeed } from './console-feed.js';
 import { closeConsole, consoleServer, consoleTokenOf, pagesIn, type TokenIssuer } from './console-server.js';
+import { type ConsoleRegions, readLinkedRegions } from './console-regions.js';
 import { TV_PATH, tvPages } from './tv-page.js';
 import { ZoneActions } from './zone-actions.js';
 import { ZoneFaults } from './zone-faults.js';
@@ -11,6 +12,8 @@ import { ZoneFaults } from './zone-faults.js';
 export interface ConsoleOptions {
   readonly connection: AdminConnection;
   readonly control: ProcessControl;
+  /** The regions that the same supervisor runs, if there are several. All their consoles share this object. */
+  readonly regions?: ConsoleRegions | undefined;
   readonly issuer: TokenIssuer;
   /** The secret from which the console's token is derived. */
   readonly adminToken: string;
@@ -27,7 +30,7 @@ export interface ConsoleOptions {
 export interface Console {
   /** Includes the console's token in its fragment. */
   readonly url: string;
-  /** Includes the console's token if the TV page needs it to inject faults or to obtain access tokens. */
+  /** Includes the console's token if the TV page needs it to inject faults, obtain access tokens or show regions. */
   readonly tvUrl: string | null;
   /** Call this when a process changes its state, and with null when one is removed. */
   processChanged(process: (ProcessRecord & { readonly exitReason: string }) | null): void;
@@ -38,28 +41,46 @@ export interface Console {
 
 /** Resolves when the server listens. */
 export async function openConsole(options: ConsoleOptions): Promise<Console> {
-  const { connection, control, issuer, hasFaults, address, tvDirectory, warn } = options;
+  const { connection, control, regions, issuer, hasFaults, address, tvDirectory, warn } = options;
   const { clusterId, replicationFactor } = await connection.status();
   const processes = (): readonly ProcessRecord[] => control.processes;
   const token = consoleTokenOf(options.adminToken);
   const faults = new ZoneFaults(connection, control);
-  const actions = new ZoneActions(control, faults, hasFaults);
+  const zoneActions = new ZoneActions(control, faults, hasFaults);
+  const actions: Pick<ZoneActions, 'act'> = {
+    act: (action, target) =>
+      regions?.has(target) ? regions.carryOut(action, target, hasFaults) : zoneActions.act(action, target),
+  };
   const poller = new ClusterPoller(connection, control, systemClock);
   const faultOf = (zone: string) => faults.of(zone);
-  const feed = new ConsoleFeed({ clock: systemClock, poller, clusterId, replicationFactor, hasFaults, processes, faultOf });
-  const pages = [...pagesIn(options.directory), ...(tvDirectory ? tvPages(tvDirectory, processes(), issuer.hasAuth) : [])];
+  const readRegions = () => regions?.read(connection) ?? readLinkedRegions(connection);
+  const feed = new ConsoleFeed({
+    clock: systemClock,
+    poller,
+    clusterId,
+    replicationFactor,
+    hasFaults,
+    processes,
+    faultOf,
+    readRegions,
+  });
+  const tv = tvDirectory ? tvPages(tvDirectory, processes(), issuer.hasAuth, regions?.processes) : [];
+  const pages = [...pagesIn(options.directory), ...tv];
   const server = consoleServer({ token, pages, feed, controls: { actions, processes, issuer }, random: systemRandom, warn });
   await server.listen(address);
   const origin = `http://${address.host}:${address.port}`;
   return {
     url: `${origin}/#token=${token}`,
-    tvUrl: tvDirectory && `${origin}${TV_PATH}${hasFaults || issuer.hasAuth ? `#token=${token}` : ''}`,
+    tvUrl: tvDirectory && `${origin}${TV_PATH}${hasFaults || issuer.hasAuth || regions ? `#token=${token}` : ''}`,
     processChanged(process) {
       if (process === null) return feed.processesChanged();
       const { name, zone, state, exitReason } = process;
       feed.addEvent('process', zone, state === 'exited' ? `${name} ${exitReason}` : `${name} is ${state}`);
       feed.processesChanged();
-      if (state === 'running') faults.reapply().catch((error: Error) => feed.addEvent('action', zone, error.message));
+      if (state !== 'running') return;
+      Promise.all([faults.reapply(), regions?.reapplyCuts()]).catch((error: Error) =>
+        feed.addEvent('action', zone, error.message),
+      );
     },
     announce: (line) => feed.addEvent('action', null, line),
     close: () => closeConsole(server, feed),

@@ -8,6 +8,7 @@ import { CommandError } from '@app/terminal';
 import { systemClock, systemRandom } from '@app/time';
 import { ClusterPoller } from './cluster-poller.js';
 import { ConsoleFeed } from './console-feed.js';
+import { readLinkedRegions } from './console-regions.js';
 import { closeConsole, consoleServer, pagesIn } from './console-server.js';
 
 export interface ReadOnlyConsoleOptions {
@@ -48,6 +49,7 @@ export async function openReadOnlyConsole(
     processes: () => cluster.processes,
     faultOf: () => null,
     refreshProcesses,
+    readRegions: () => readLinkedRegions(connection, RESPONSE_TIMEOUT_MS),
   });
   const token = randomBytes(32).toString('base64url');
   const server = consoleServer({ token, pages: pagesIn(directory), feed, controls: null, random: systemRandom, warn });

@@ -14,18 +14,24 @@ export const TV_PATH = '/tv';
 
 /**
  * Reads index.html from `directory`. If `hasAuth` is set, the page obtains access tokens from the console.
+ * @param everywhere the processes of all regions. The page prefers the region of `processes`.
  * @throws CommandError if the file does not exist
  */
-export function tvPages(directory: string, processes: readonly ProcessRecord[], hasAuth = false): AdminPage[] {
+export function tvPages(
+  directory: string,
+  processes: readonly ProcessRecord[],
+  hasAuth = false,
+  everywhere = processes,
+): AdminPage[] {
   const file = path.join(directory, 'index.html');
   if (!existsSync(file))
     throw new CommandError(`the TV page is not built (${file} does not exist): run npm run build, or start with --console off`);
-  const gateways = processes
+  const gateways = everywhere
     .filter(({ role }) => role === 'gateway')
-    .map(({ host, port, zone }) => ({ url: `http://${host}:${port}`, zone }));
+    .map(({ host, port, zone, region }) => ({ url: `http://${host}:${port}`, zone, region }));
   const html = readFileSync(file, 'utf8').replace(
     /(<script id="setup"[^>]*>)/,
-    (tag) => tag + JSON.stringify({ gateways, hasAuth }),
+    (tag) => tag + JSON.stringify({ gateways, region: processes[0]?.region, hasAuth }),
   );
   const headers = {
     'content-type': 'text/html; charset=utf-8',

@@ -1,5 +1,5 @@
 /**
- * The console's actions on a zone. `kill` and `pause` signal the zone's processes, and `slow` and `cut` install link rules
+ * The console's actions on a zone or a region. `kill` and `pause` signal the zone's processes, and `slow` and `cut` install link rules
  * (zone-faults.ts). These four actions require `--faults`. `heal` undoes all of them, and is always allowed.
  */
 import { TriptychError, type ActionAnswer, type ZoneAction } from '@app/contracts';
@@ -15,7 +15,7 @@ export class ZoneActions {
 
   /** @throws ACCESS_DENIED if faults are off; ROUTE_UNKNOWN for an unknown zone; CommandError if the action fails */
   async act(action: ZoneAction, zone: string): Promise<ActionAnswer> {
-    if (!this.cluster.processes.some((process) => process.zone === zone))
+    if (!this.cluster.processes.some((process) => process.zone === zone || process.region === zone))
       throw new TriptychError('ROUTE_UNKNOWN', `there is no zone ${JSON.stringify(zone)}`, { zone });
     if (action === 'heal') return this.#heal(zone);
     if (!this.hasFaults)

@@ -9,7 +9,7 @@ import { CommandError } from '@app/terminal';
 export type ZoneFault = 'slow' | 'cut';
 
 /** A rule for the messages from one process to `peers`, caused by a fault of `zone`. */
-interface LinkRule {
+export interface LinkRule {
   readonly zone: string;
   readonly fault: ZoneFault;
   readonly peers: readonly string[];
@@ -32,6 +32,7 @@ export class ZoneFaults {
   constructor(
     private readonly connection: Pick<AdminConnection, 'admin'>,
     private readonly cluster: Pick<ProcessControl, 'processes'>,
+    private readonly rulesOf: typeof rulesFor = rulesFor,
   ) {}
 
   /** Returns the zone's fault. After `heal`, the fault is reported for as long as any process still has one of its rules. */
@@ -95,7 +96,7 @@ export class ZoneFaults {
     await allOf(
       peers
         .filter(({ state }) => state === 'running')
-        .map((process) => this.#applyTo(process, rulesFor(process, peers, this.#faults))),
+        .map((process) => this.#applyTo(process, this.rulesOf(process, peers, this.#faults))),
     );
   }
 

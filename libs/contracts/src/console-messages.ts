@@ -9,6 +9,8 @@ export interface ConsoleState {
   readonly cluster: ConsoleCluster;
   readonly processes: readonly ConsoleProcess[];
   readonly zones: readonly ConsoleZone[];
+  /** Absent or empty if the cluster has no other regions. All other parts describe only the console's own region. */
+  readonly regions?: readonly ConsoleRegion[];
   readonly nodes: readonly ConsoleNode[];
   /** Ordered by gateway and dependency. */
   readonly circuits: readonly ConsoleCircuit[];
@@ -35,6 +37,29 @@ export interface ConsoleProcess {
   readonly zone: string | null;
   /** Only a read-only console reports `unreachable`. */
   readonly state: 'waiting' | 'starting' | 'running' | 'paused' | 'stopping' | 'exited' | 'unreachable';
+}
+
+export interface ConsoleRegion {
+  readonly name: string;
+  readonly isOwn: boolean;
+  /** The distinct states of its processes. A region of another supervisor is either `running` or `unreachable`. */
+  readonly states: readonly ConsoleProcess['state'][];
+  /** Whether the region still rejects clients, because it has not caught up. */
+  readonly isJoining: boolean;
+  readonly isCut: boolean;
+  /** The region's own pages. Null unless this console's supervisor runs the region, and can therefore act on it. */
+  readonly pages: { readonly console: string | null; readonly tv: string | null } | null;
+  /** What the region reports about each linked region. Empty if it was not asked or did not respond. */
+  readonly links: readonly ConsoleRegionLink[];
+}
+
+export interface ConsoleRegionLink {
+  readonly name: string;
+  readonly isReachable: boolean;
+  /** The region has everything that `name` acknowledged before `atMs`, in Unix ms. Null until a pull round has completed. */
+  readonly watermark: { readonly atMs: number; readonly ageS: number } | null;
+  /** How long a write takes until `name` acknowledges it. Null if none was shipped recently. */
+  readonly shippingDelayMs: number | null;
 }
 
 export interface ConsoleZone {
@@ -146,7 +171,7 @@ export interface ConsoleEvent {
   readonly text: string;
 }
 
-/** The action in `POST /console/zones/{zone}/{action}`. `heal` undoes all the others. */
+/** The action in `POST /console/zones/{zone}/{action}`. `heal` undoes all the others. `{zone}` can also name a region. */
 export type ZoneAction = 'kill' | 'pause' | 'slow' | 'cut' | 'heal';
 
 export interface ActionAnswer {

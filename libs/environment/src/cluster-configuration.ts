@@ -27,6 +27,8 @@ export const clusterSchema = z
   .object({
     TRIPTYCH_ZONES: wholeNumber(1, 9).default(3),
     TRIPTYCH_NODES_PER_ZONE: wholeNumber(1, 9).default(2),
+    TRIPTYCH_REGIONS: wholeNumber(1, 3).optional(),
+    TRIPTYCH_REGION_ROUND_TRIP_MS: wholeNumber(0, 2_000).default(100),
     TRIPTYCH_PORT: wholeNumber(0, 65_000).default(3000),
     TRIPTYCH_DATA: file.prefault('.triptych'),
     TRIPTYCH_APPLICATION: file.optional(),
@@ -51,6 +53,8 @@ export const clusterSchema = z
     if (read.TRIPTYCH_RESTORE_AT !== undefined && read.TRIPTYCH_RESTORE === undefined)
       reject('TRIPTYCH_RESTORE_AT', '--restore DIR as well');
     const isCassandraUsed = read.TRIPTYCH_ENGINE === 'cassandra' || read.TRIPTYCH_MIGRATE_TO === 'cassandra';
+    if ((read.TRIPTYCH_REGIONS ?? 1) > 1 && isCassandraUsed)
+      reject('TRIPTYCH_REGIONS', '1 with Cassandra, because a local cluster has only one Cassandra data centre');
     if (read.TRIPTYCH_CONTACT_POINTS !== undefined && !isCassandraUsed)
       reject('TRIPTYCH_CONTACT_POINTS', '--engine cassandra as well');
     if (read.TRIPTYCH_MIGRATE_TO === read.TRIPTYCH_ENGINE) reject('TRIPTYCH_MIGRATE_TO', 'an engine other than --engine');
@@ -64,6 +68,10 @@ export const clusterSchema = z
   .transform((read) => ({
     zones: read.TRIPTYCH_ZONES,
     nodesPerZone: read.TRIPTYCH_NODES_PER_ZONE,
+    /** Default: the number of regions that the data directory contains, or 1. */
+    regions: read.TRIPTYCH_REGIONS,
+    /** The round trip between two regions. */
+    regionDelayMs: read.TRIPTYCH_REGION_ROUND_TRIP_MS,
     /** The first port of the block, or 0 to pick a free block. */
     port: read.TRIPTYCH_PORT,
     dataDirectory: read.TRIPTYCH_DATA,
@@ -114,6 +122,16 @@ export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
     variable: 'TRIPTYCH_NODES_PER_ZONE',
     value: 'n',
     help: 'store nodes in each zone, 1 to 9 (default: as in the last run, or 2)',
+  },
+  regions: {
+    variable: 'TRIPTYCH_REGIONS',
+    value: 'n',
+    help: 'number of linked regions, 1 to 3, each with these zones and nodes (default: as in the last run, or 1)',
+  },
+  'region-delay': {
+    variable: 'TRIPTYCH_REGION_ROUND_TRIP_MS',
+    value: 'ms',
+    help: 'round trip between two regions, 0 to 2000 (default: 100)',
   },
   port: { variable: 'TRIPTYCH_PORT', value: 'n', help: 'first port of a block of ports; 0 picks a free block (default: 3000)' },
   data: { variable: 'TRIPTYCH_DATA', value: 'dir', help: 'data directory (default: TRIPTYCH_DATA, or .triptych)' },

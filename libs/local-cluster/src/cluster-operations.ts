@@ -48,7 +48,7 @@ type Kind = keyof typeof BUSY;
 
 export function clusterOperations(
   parts: ClusterParts,
-  { cassandra, startTimeoutMs, returnTimeoutMs = 300_000 }: ClusterOptions & { readonly startTimeoutMs: number },
+  { cassandra, group, startTimeoutMs, returnTimeoutMs = 300_000 }: ClusterOptions & { readonly startTimeoutMs: number },
 ): Omit<SupervisorApi, 'tokenFor'> & StoreProcesses {
   const { connection: cluster, supervisor, layout, builds, tls, lifecycle, save } = parts;
   const running = new Set<Kind>();
@@ -95,7 +95,13 @@ export function clusterOperations(
         await changeMembers({ ...ports, nodes: localNodes(ports, stores) }, command);
       }),
     changeTls: ({ mode }, output, signal) =>
-      exclusively('tls', () => changeTls(restartContext(output, signal), { supervisor, tls, save }, mode)),
+      exclusively('tls', async () => {
+        if (group)
+          throw new CommandError(
+            'all regions must change TLS together: stop the cluster, and start it with --tls or TRIPTYCH_TLS=off',
+          );
+        await changeTls(restartContext(output, signal), { supervisor, tls, save }, mode);
+      }),
     upgrade: (command, output, signal) =>
       exclusively('upgrade', async () => {
         if (builds === null)

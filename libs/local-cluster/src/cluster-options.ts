@@ -5,6 +5,7 @@ import type { Output } from '@app/terminal';
 import type { ClusterAuth } from './access/cluster-auth.js';
 import type { CassandraOptions } from './cassandra/local-cassandra.js';
 import type { ClusterLayout } from './plan/cluster-plan.js';
+import type { RegionGroup } from './regions/region-group.js';
 import type { Entries } from './supervisor/entries.js';
 
 /**
@@ -21,6 +22,12 @@ export interface ClusterOptions extends ClusterLayout {
   readonly dataDirectory: string;
   /** Deletes the existing cluster first. */
   readonly fresh?: boolean;
+  /** The region of a new cluster. Default: `local`. */
+  readonly region?: string;
+  /** Creates a new cluster as a further region of this store. The region serves only after it has been linked. */
+  readonly storeId?: string;
+  /** The regions that run together with this one, if there are any. */
+  readonly group?: RegionGroup;
   /** The failure that a new cluster must survive. Default: the worst that the layout can survive. */
   readonly survive?: Survival | undefined;
   /** Default: as in the last run, or off. */

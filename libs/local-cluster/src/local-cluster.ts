@@ -8,7 +8,7 @@ import { openAuth } from './access/cluster-auth.js';
 import { ClusterTls } from './access/cluster-tls.js';
 import { serveAdmin } from './admin-socket.js';
 import { clusterOperations } from './cluster-operations.js';
-import type { ClusterOptions } from './cluster-options.js';
+import type { ClusterOptions, DataLoader } from './cluster-options.js';
 import { clusterRecorder, recordOf } from './data/cluster-recorder.js';
 import { recordFirstEngines, recordServingEngine } from './data/current-engine.js';
 import { watchBackups } from './monitoring/backup-events.js';
@@ -37,14 +37,21 @@ export async function startCluster(options: ClusterOptions): Promise<ClusterHand
 }
 
 /** Does the first half of `startCluster`, so that the caller can stop the cluster during `launch`. No process is started yet. */
-export function openCluster(options: ClusterOptions): Promise<ClusterHandle> {
+export async function openCluster(options: ClusterOptions): Promise<ClusterHandle> {
+  const cluster = await planLocalCluster(options);
+  await cluster.listen();
+  return cluster;
+}
+
+/** Does the first half of `openCluster`. The TV page needs the ports of every region before any region can `listen`. */
+export function planLocalCluster(options: ClusterOptions): Promise<ClusterHandle> {
   const output = options.output ?? plainOutput(() => {});
   const lifecycle = new Lifecycle(options.dataDirectory, output.print);
   return lifecycle.orStop(() => assemble({ ...options, output }, lifecycle));
 }
 
 async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 'output'>>, lifecycle: Lifecycle) {
-  const { output, cassandra, migration, build, startTimeoutMs = 120_000, stopTimeoutMs = 15_000 } = options;
+  const { output, cassandra, migration, group, build, startTimeoutMs = 120_000, stopTimeoutMs = 15_000 } = options;
   const { print } = output;
   const { signal } = lifecycle;
   const directory = await openClusterDirectory(options, print);
@@ -89,48 +96,67 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
     variables: () => variablesOf(gateway, layout.plan),
     status: async () => status(),
   };
-  const operations = { ...clusterOperations({ ...parts, connection }, { ...options, startTimeoutMs }), tokenFor: auth.tokenFor };
+  const own = clusterOperations({ ...parts, connection }, { ...options, startTimeoutMs });
+  const region = {
+    name: layout.plan.region,
+    clusterId,
+    tls,
+    dataDirectory,
+    connection,
+    act: own.act,
+    get processes() {
+      return supervisor.processes;
+    },
+    get consoleUrl() {
+      return webConsole?.url ?? null;
+    },
+    get tvUrl() {
+      return webConsole?.tvUrl ?? null;
+    },
+  };
+  group?.regions.push(region);
+  const act: typeof own.act = group === undefined ? own.act : (name, target) => group.act(name, target, region);
+  const operations = { ...own, act, tokenFor: auth.tokenFor };
   const action = (name: Action) => (target: string) => operations.act(name, target);
 
-  if (options.console !== undefined) {
+  recordFirstEngines(directory, options);
+  const serveConsole = async (pages: string): Promise<void> => {
     const opened = await openConsole({
       connection,
-      control: {
-        act: operations.act,
-        get processes() {
-          return supervisor.processes;
-        },
-      },
+      control: region,
+      regions: group?.console,
       issuer: auth,
       adminToken: adminToken(directory.adminTokenFile),
       hasFaults: auth.environment.TRIPTYCH_FAULTS === 'on',
       address: { host: HOST, port: layout.plan.consolePort },
-      directory: options.console,
+      directory: pages,
       tvDirectory: auth.hasIdentityProvider ? null : (options.tv ?? null),
       warn: print,
     });
     webConsole = opened;
     lifecycle.onStop(() => opened.close());
     lifecycle.onStop(watchBackups(dataDirectory, opened.announce));
-  }
-  lifecycle.onStop(await serveAdmin(adminSocket, connection, operations));
-  self = {
-    pid: process.pid,
-    adminSocket,
-    startedAt: new Date().toISOString(),
-    ...(webConsole?.tvUrl && { tv: webConsole.tvUrl }),
-    ...(webConsole && { console: webConsole.url }),
-    ...(auth.hasAuth && { auth: true }),
-    ...(builds && { release: builds.ownRelease }),
   };
-  recordFirstEngines(directory, options);
-  recorder.write();
-  // Cleanup steps run in reverse order. This one is registered last, so that the servers stay up until all processes have
-  // stopped.
-  lifecycle.onStop(() => supervisor.close());
+  const listen = async (): Promise<void> => {
+    if (options.console !== undefined) await serveConsole(options.console);
+    lifecycle.onStop(await serveAdmin(adminSocket, connection, operations));
+    self = {
+      pid: process.pid,
+      adminSocket,
+      startedAt: new Date().toISOString(),
+      ...(webConsole?.tvUrl && { tv: webConsole.tvUrl }),
+      ...(webConsole && { console: webConsole.url }),
+      ...(auth.hasAuth && { auth: true }),
+      ...(builds && { release: builds.ownRelease }),
+    };
+    recorder.write();
+    // Cleanup steps run in reverse order. This one is registered last, so that the servers stay up until all processes have
+    // stopped.
+    lifecycle.onStop(() => supervisor.close());
+  };
 
-  const launch = async (): Promise<void> => {
-    const preload = previous === null && !cassandra && !migration ? options.preload : undefined;
+  const firstLoad = previous === null && !cassandra && !migration ? options.preload : undefined;
+  const launch = async (preload: DataLoader | undefined): Promise<void> => {
     const beforeGateways = async (): Promise<void> => preload?.({ ...auth, connection }, signal);
     const { children } = supervisor;
     await startProcesses({ children, connection, timeoutMs: startTimeoutMs, beforeGateways, output, signal });
@@ -158,22 +184,32 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
     ...auth,
     ...operations,
     clusterId,
+    storeId: directory.storeId ?? clusterId,
     dataDirectory,
     connection,
     status,
+    /** All regions that run together, including this one. */
+    regions: group?.regions ?? [region],
     kill: action('kill'),
     start: action('start'),
     pause: action('pause'),
     resume: action('resume'),
-    consoleUrl: webConsole?.url ?? null,
-    tvUrl: webConsole?.tvUrl ?? null,
+    get consoleUrl() {
+      return region.consoleUrl;
+    },
+    get tvUrl() {
+      return region.tvUrl;
+    },
     get plan() {
       return layout.plan;
     },
     get processes() {
       return supervisor.processes;
     },
-    launch: () => lifecycle.orStop(launch),
+    /** Opens the console and the supervisor's socket. */
+    listen: () => lifecycle.orStop(listen),
+    /** @param beforeGateways runs once the store nodes are listening, instead of `options.preload` */
+    launch: (beforeGateways = firstLoad) => lifecycle.orStop(() => launch(beforeGateways)),
     restartGateways,
     /** Gracefully stops a zone, a role or a process. Without a target, stops the whole cluster. */
     stop: (target?: string) => (target === undefined ? lifecycle.stop().then(() => []) : operations.act('stop', target)),

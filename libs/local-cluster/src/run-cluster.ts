@@ -9,7 +9,8 @@ import { prepareCassandra } from './cassandra/local-cassandra.js';
 import type { ClusterOptions } from './cluster-options.js';
 import { layoutFor } from './data/data-directory.js';
 import { restoreCluster } from './data/restore-cluster.js';
-import { type ClusterHandle, openCluster } from './local-cluster.js';
+import type { ClusterHandle } from './local-cluster.js';
+import { type LocalRegions, openRegions, regionCountFor } from './regions/local-regions.js';
 import { announcementOf } from './startup/announcement.js';
 import { catalogLoading, withoutSamples } from './startup/catalog-loading.js';
 import { entriesIn } from './supervisor/entries.js';
@@ -42,9 +43,10 @@ export async function runCluster(
   }
   const options = await optionsOf(configuration, ports);
   const nodes = options.cassandra ? '--engine cassandra' : `--nodes-per-zone ${options.nodesPerZone}`;
-  print(`Starting a cluster with --zones ${options.zones} ${nodes} ...`);
-  const opening = openCluster(options);
-  const whenOpen = (action: (cluster: ClusterHandle) => Promise<unknown>): Promise<unknown> => opening.then(action, () => {});
+  const regions = regionCountFor(configuration);
+  print(`Starting a cluster with ${regions > 1 ? `--regions ${regions} ` : ''}--zones ${options.zones} ${nodes} ...`);
+  const opening = openRegions({ ...options, regions, regionDelayMs: configuration.regionDelayMs });
+  const whenOpen = (action: (cluster: LocalRegions) => Promise<unknown>): Promise<unknown> => opening.then(action, () => {});
   const stopping = new AbortController();
   const stopped = new Promise((resolve) => {
     const stop = (): void => {
@@ -58,7 +60,7 @@ export async function runCluster(
     const cluster = await opening;
     if (stopping.signal.aborted) return void (await stopped);
     await cluster.launch();
-    await whenReady(cluster, stopping.signal).catch((error: unknown) => {
+    await whenReady(cluster.regions[0]!, stopping.signal).catch((error: unknown) => {
       if (!stopping.signal.aborted) throw error;
     });
   } catch (error) {

@@ -32,7 +32,7 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
     )
     .enablePositionalOptions()
     .argument('[drills...]', `one drill (default: zone-kill), or several with --all: ${DRILL_NAMES.join(', ')}`)
-    .option('--all', 'run every drill, or the named ones, and print a summary; implies --brief')
+    .option('--all', 'run every drill of one region, or the named ones, and print a summary; implies --brief')
     .option('--script <file>', 'inject the faults of this JSON timeline instead of a named drill')
     .option('--slo <file>', 'use the goals in this JSON file instead of the default goals')
     .option('--peak', "only measure the cluster's peak throughput")
@@ -51,7 +51,7 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
     )
     .option(
       '--patience <ms>',
-      `time after which a device tries another gateway (default: ${PRODUCTION_DEFAULTS.patience} in production, otherwise 150)`,
+      `time after which a device tries another gateway (default: ${PRODUCTION_DEFAULTS.patience} in production and across regions, otherwise 150)`,
       integer('--patience', 10, 60_000),
     )
     .addOption(
@@ -59,7 +59,12 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
         .argParser(readUserPrefix)
         .conflicts(['all', 'script', 'peak']),
     )
-    .option('--zones <n>', 'zones of the temporary cluster', integer('--zones', 1, 9), zones)
+    .option(
+      '--regions <n>',
+      'regions of the temporary cluster (default: 2 for a region drill, otherwise 1)',
+      integer('--regions', 1, 3),
+    )
+    .option('--zones <n>', 'zones in each region of the temporary cluster', integer('--zones', 1, 9), zones)
     .option('--nodes-per-zone <n>', 'store nodes in each of those zones', integer('--nodes-per-zone', 1, 9), nodesPerZone)
     .option('--engine <name>', 'engine of the temporary cluster: triptych or cassandra', oneOf('--engine', ENGINES), engine)
     .option(
@@ -180,7 +185,7 @@ function requireUsersForGenerators({ generators, users }: Readonly<Record<'gener
 }
 
 /** `drill capacity` shares all other options of `drill`. */
-const NOT_FOR_CAPACITY = new Set(['all', 'peak', 'clean', 'rate', 'brief', 'push', 'script', 'duration']);
+const NOT_FOR_CAPACITY = new Set(['regions', 'all', 'peak', 'clean', 'rate', 'brief', 'push', 'script', 'duration']);
 const ENGINES = ['triptych', 'cassandra'] as const;
 const ARRIVALS = ['poisson', 'uniform'] as const;
 

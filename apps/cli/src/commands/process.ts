@@ -11,7 +11,7 @@ export const processCommand = (context: Context) =>
       'Controls the processes of a running local cluster. `kill` sends SIGKILL, `stop` shuts down gracefully, and `pause` freezes a process until `resume`. A process stays down until you `start` it.',
     )
     .addArgument(new Argument('<action>', 'what to do').choices(ACTIONS))
-    .argument('<target>', 'a zone (zone-b), a role (gateway) or a process (a1)')
+    .argument('<target>', 'a zone (zone-b), a role (gateway), a process (a1), a region (region-2) or a part of one (region-2/a1)')
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (action, target, { data, json }) => {

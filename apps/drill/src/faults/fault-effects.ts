@@ -1,6 +1,6 @@
 /** What a fault affects, and how it is described to the user. */
 import type { ProcessRecord } from '@app/cluster-admin';
-import type { Fault } from '../script/drill-script.js';
+import { type Fault, targetsRegion } from '../script/drill-script.js';
 import { processesNamed } from '../target/cluster-processes.js';
 
 /** Returns the processes that a fault affects, as far as they are known. */
@@ -15,11 +15,11 @@ const HARMLESS: ReadonlySet<Fault['kind']> = new Set(['load', 'disk-full', 'cloc
 
 /**
  * Returns the zones whose clients may fail: those whose gateway is dead, paused, slow or cut off. A lost store node does not affect
- * a zone's clients, and a failing service must be covered by fallbacks.
+ * a zone's clients, and a failing service must be covered by fallbacks. A region that is cut off must continue to serve.
  */
 export function harmedBy(fault: Fault, affected: readonly ProcessRecord[]): string[] {
   if (fault.kind === 'exec' || fault.kind === 'external') return fault.zone === undefined ? [] : [fault.zone];
-  if (HARMLESS.has(fault.kind)) return [];
+  if (HARMLESS.has(fault.kind) || (fault.kind === 'cut' && targetsRegion(fault))) return [];
   return [...new Set(affected.filter(({ role }) => role === 'gateway').flatMap(({ zone }) => zone ?? []))];
 }
 

@@ -11,6 +11,7 @@ import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
 import { sleepUntil } from '../sleep-until.js';
 import { isNode, nodeNameOf, processesNamed, tryAdmin, urlOf } from '../target/cluster-processes.js';
+import { homeOf, peerNameOf } from '../target/regions.js';
 import { affectedBy, describeFault, harmedBy } from './fault-effects.js';
 import { beginOperatorFault } from './operator-faults.js';
 import { callsHitBy, serviceFaultBody } from './service-fault.js';
@@ -198,8 +199,8 @@ export class FaultInjector {
         const way = fault.kind === 'cut' ? fault.way : 'both';
         const from = way === 'in' ? [] : processes;
         const to = way === 'out' ? [] : others;
-        return this.#apply([...from, ...to], ({ name }) => ({
-          peer: inside.includes(name) ? others.map((other) => other.name) : inside,
+        return this.#apply([...from, ...to], (sender) => ({
+          peer: [...new Set((inside.includes(sender.name) ? others : processes).map((peer) => peerNameOf(peer, sender)))],
           fault: link,
         }));
       }
@@ -219,7 +220,7 @@ export class FaultInjector {
           return null;
         });
         if (id === null) return null;
-        const undo: Undo = { kind: 'lift', directory, admin, process, id };
+        const undo: Undo = { kind: 'lift', directory: homeOf(process)?.directory ?? directory, admin, process, id };
         this.undoList.add(undo);
         const one = { process, id, undo };
         this.#injected.add(one);
@@ -289,8 +290,10 @@ export class FaultInjector {
 
   /** Waits until each gateway is ready, and each store node and its peers see each other as up. Ignores isolated processes. */
   async #untilBack(processes: readonly ProcessRecord[]): Promise<void> {
-    const members = this.processes.filter(({ role }) => role === 'store' || role === 'gateway');
     for (const process of processes) {
+      const members = this.processes.filter(
+        ({ role, region }) => region === process.region && (role === 'store' || role === 'gateway'),
+      );
       if (process.role === 'gateway') {
         await this.#until(async () => this.#separated().has(process.name) || this.#isReady(process), `${process.name} is ready`);
         continue;
@@ -299,8 +302,11 @@ export class FaultInjector {
         const state = await tryAdmin<AdminState>(this.cluster, other, 'state');
         if (state === null) return false;
         if (other.role === 'gateway')
-          return state.store?.nodes?.find(({ node }) => node === nodeNameOf(process))?.connection !== 'down';
-        if (other.name !== process.name) return state.peers?.[process.name]?.state === 'up';
+          return (
+            state.store?.nodes?.find(({ node }) => node === nodeNameOf({ ...process, name: peerNameOf(process, other) }))
+              ?.connection !== 'down'
+          );
+        if (other.name !== process.name) return state.peers?.[peerNameOf(process, other)]?.state === 'up';
         return Object.entries(state.peers ?? {}).every(([name, peer]) => peer.state === 'up' || separated.has(name));
       };
       await this.#until(async () => {

@@ -1,5 +1,5 @@
 /** The input of the verdict, as plain data. Times are in ms on the machine's monotonic clock. */
-import type { Absence, Operation } from '@app/history';
+import type { Absence, Operation, WatermarkSample } from '@app/history';
 import type { FaultSpan } from '../faults/fault-injector.js';
 import type { ListsByGateway, RunRecord } from '../load/generator-calls.js';
 import type { LoadPlan } from '../load/load-plan.js';
@@ -20,6 +20,8 @@ export interface Evidence {
   readonly stopReason?: string;
   /** Why the copies of the store nodes could not be read. */
   readonly notCompared?: string;
+  /** The watermarks that the regions reported, in order of time. Present if the drill spans regions. */
+  readonly watermarks?: readonly WatermarkSample[];
   readonly absences: readonly Absence[];
   /** Every list, read at QUORUM through every gateway after recovery; null where a read failed. */
   readonly readBack: readonly ListsByGateway[];

@@ -15,6 +15,7 @@ const GROUPS = {
   generator: 'unmeasuredShare busyShare',
   undo: 'failures',
   overload: 'goodputPerS goodputTimesPeak',
+  regions: 'watermarkAgeMs writesBeforeWatermark caughtUpAfterMs',
   volumes: 'storeRequests attempts failovers hedges hintsStored hintsReplayed hintsDropped rowsRepaired fallbacks',
   watchers: 'events reconnects',
 };

@@ -65,6 +65,7 @@ export const DEFAULT_GOALS: readonly Goal[] = [
   goal(CUT, 'cutOff.unanswered', none),
   goal(CUT, 'cutOff.slowestMs', { atMost: 250 }),
   goal(CUT, 'cutOff.backWithinMs', { atMost: 500 }),
+  goal(['region-loss', 'region-partition'], 'regions.caughtUpAfterMs', { atMost: 60_000 }),
   ...PROMISES,
 ];
 

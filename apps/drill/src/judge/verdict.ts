@@ -5,6 +5,7 @@
 import {
   checkClaims,
   checkHistory,
+  checkRegionHistory,
   HistoryTooLarge,
   readAchieved,
   staleReads,
@@ -17,6 +18,7 @@ import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
 import { isMeasurable, notesOn, servedByFaultyZone } from './observability.js';
+import { regionFigures, regionGaps } from './region-figures.js';
 import { isHarmed, populationsOf, serviceFigures } from './service-figures.js';
 import { unmeasuredShare } from './windows.js';
 
@@ -96,6 +98,7 @@ export function judge(evidence: Evidence): Verdict {
     'generator.busyShare': run.busyShare,
     'undo.failures': evidence.notUndone.length,
     ...overload(evidence, counted),
+    ...regionFigures(evidence),
     ...(evidence.volumes !== null &&
       Object.fromEntries(Object.entries(evidence.volumes).map(([name, value]) => [`volumes.${name}`, value as number]))),
     ...(evidence.run.watchers !== null && {
@@ -107,7 +110,7 @@ export function judge(evidence: Evidence): Verdict {
     figures,
     bounds: service.bounds,
     violations: violations.slice(0, VIOLATIONS_KEPT),
-    faultsOfTheDrill: faultsOfTheDrill(evidence),
+    faultsOfTheDrill: [...faultsOfTheDrill(evidence), ...regionGaps(evidence)],
     ...(evidence.stopReason !== undefined && { stopReason: evidence.stopReason }),
     notes: notesOn(evidence),
     failures: failuresIn(counted, evidence),
@@ -155,9 +158,10 @@ function failuresIn(samples: readonly Sample[], evidence: Evidence): FailureCoun
 const share = (part = 0, of = 0): number => (of === 0 ? 0 : part / of);
 
 function checkPromises(evidence: Evidence): { violations: Violation[]; rules: ReadonlyMap<Rule, number>; tooLarge: number } {
-  const violations: Violation[] = [];
+  const { history, watermarks } = evidence;
+  const violations = watermarks === undefined ? [] : checkRegionHistory(history, watermarks);
   let tooLarge = 0;
-  for (const operations of Map.groupBy(evidence.history, ({ user }) => user).values()) {
+  for (const operations of watermarks === undefined ? Map.groupBy(history, ({ user }) => user).values() : []) {
     try {
       for (const violation of checkHistory(operations)) violations.push(violation);
     } catch (error) {

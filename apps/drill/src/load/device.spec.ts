@@ -10,6 +10,7 @@ function scene(
   script: (gateway: number, attempt: number) => Scripted,
   profile: Partial<DeviceProfile> = {},
   tracePrefix?: string,
+  regions?: string[],
 ) {
   const clock = new SimClock();
   const http = new ScriptedHttp(clock, (gateway) => script(gateway, http.sent.length));
@@ -27,7 +28,16 @@ function scene(
       home: 0,
       ...profile,
     },
-    { http, clock, recorder, gateways: 3, patience: DEFAULT_PATIENCE, tracePrefix, onClaim: (claim) => claims.push(claim) },
+    {
+      http,
+      clock,
+      recorder,
+      gateways: 3,
+      regions,
+      patience: DEFAULT_PATIENCE,
+      tracePrefix,
+      onClaim: (claim) => claims.push(claim),
+    },
   );
   const perform = (action: Action, dueMs = clock.monotonicMs()): Sample => {
     let sample: Sample | null = null;
@@ -57,6 +67,16 @@ describe('a roaming device', () => {
     expect(clock.monotonicMs()).toBeLessThan(10);
     for (let turn = 0; turn < 6; turn++) perform({ kind: 'list' });
     expect(http.sent.filter(({ gateway }) => gateway === 0)).toHaveLength(1);
+  });
+
+  it('stays in its region until that fails, and records which region served it', () => {
+    let isDown = false;
+    const headers = { 'served-by': 'zone=a; node=a1', 'consistency-achieved': 'quorum; zones=a,b; fallback=no' };
+    const script = (gateway: number) => (isDown && gateway > 0 ? refused : answer(200, { headers }));
+    const { perform, recorder, claims } = scene(script, { home: 2 }, undefined, ['us', 'eu', 'eu']);
+    for (isDown of [false, false, false, true]) perform(ADD);
+    expect(recorder.operations.map(({ regions }) => regions?.join())).toEqual(['eu', 'eu', 'eu', 'us']);
+    expect(claims.at(-1)).toMatchObject({ servedBy: 'zone=us/a; node=us/a1', achieved: 'quorum; zones=us/a,us/b; fallback=no' });
   });
 
   it('sends a slow read to another zone as well, and takes the first answer', () => {

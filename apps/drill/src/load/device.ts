@@ -46,6 +46,8 @@ export interface DeviceEnvironment {
   readonly clock: Clock;
   readonly recorder: HistoryRecorder;
   readonly gateways: number;
+  /** The region of each gateway, if there are several regions. */
+  readonly regions?: readonly string[] | undefined;
   readonly patience: PatiencePolicy;
   readonly tracePrefix?: string | undefined;
   readonly onClaim: (answer: ClaimedAnswer) => void;
@@ -54,16 +56,19 @@ export interface DeviceEnvironment {
 export interface DeviceProfile extends Sender {
   readonly kind: DeviceKind;
   readonly keepsToken: boolean;
-  /** Index of the device's gateway. A roaming device starts there. */
+  /** Index of the device's gateway. A roaming device starts there, and prefers its region. */
   readonly home: number;
 }
 
+const NOT_SENT = 'not sent';
 const FILM_ID = /"filmId":"([^"]+)"/g;
 
 export class Device {
   /** The session token. Null until the first one arrives, and in a session that does not use tokens. */
   token: string | null = null;
   readonly gateways: readonly GatewayRecord[];
+  /** The gateways of each region, the preferred region first. */
+  readonly #regions: number[][] | undefined;
   #turn: number;
 
   constructor(
@@ -72,6 +77,10 @@ export class Device {
   ) {
     this.#turn = profile.home;
     this.gateways = Array.from({ length: environment.gateways }, newGateway);
+    const { regions } = environment;
+    this.#regions =
+      regions &&
+      [...new Set([regions[profile.home], ...regions])].map((name) => [...regions.keys()].filter((at) => regions[at] === name));
   }
 
   /**
@@ -85,7 +94,9 @@ export class Device {
   /** Returns the gateways in round-robin order, with recently failed gateways last. */
   gatewaysInOrder(): number[] {
     const { profile, environment, gateways } = this;
-    return profile.kind === 'zone' ? [profile.home] : gatewayOrder(gateways, this.#turn++, environment.clock.monotonicMs());
+    return profile.kind === 'zone'
+      ? [profile.home]
+      : gatewayOrder(gateways, this.#turn++, environment.clock.monotonicMs(), this.#regions);
   }
 }
 
@@ -187,7 +198,9 @@ class OperationRun {
       const fallback = this.#isRead ? profile.fallback : null;
       const endMs = environment.clock.monotonicMs();
       const servedBy = headers['served-by'] ?? '';
-      environment.onClaim({ kind: this.action.kind, asked, fallback, sentMs, endMs, gateway, servedBy, achieved });
+      const region = environment.regions?.[gateway];
+      const named = { servedBy: inRegion(region, servedBy), achieved: inRegion(region, achieved) };
+      environment.onClaim({ kind: this.action.kind, asked, fallback, sentMs, endMs, gateway, ...named });
     }
     if (record !== null) this.#recorder.ended(record, 'acknowledged', keptToken);
     this.#record = null;
@@ -228,6 +241,8 @@ class OperationRun {
   }
 
   #recordAttempt({ gateway, sentMs }: SentAttempt, said: string | null): void {
+    const region = this.device.environment.regions?.[gateway];
+    if (region !== undefined && this.#record !== null && said !== NOT_SENT) this.#recorder.sentTo(this.#record, region);
     this.#trail.push({ gateway, sentMs, said, endMs: this.device.environment.clock.monotonicMs() });
   }
 
@@ -249,8 +264,13 @@ class OperationRun {
   }
 }
 
+/** Puts the region before each zone and node that a header names, because the regions use the same names. */
+function inRegion(region: string | undefined, header: string): string {
+  return region === undefined ? header : header.replace(/(?<=\b(?:node=|zones?=(?:[^;,]+,)*))(?=[^;])/g, `${region}/`);
+}
+
 function describeResult(result: HttpResult): string {
-  if (result.kind === 'not-sent') return 'not sent';
+  if (result.kind === 'not-sent') return NOT_SENT;
   if (result.kind === 'lost') return 'connection lost';
   const { status, body } = result;
   return status < 400 ? String(status) : `${status} ${codeIn(body) ?? ''}`.trim();

@@ -16,6 +16,8 @@ export interface GeneratorCalls {
   stop(): Promise<void>;
   /** Reads every list through every gateway. A list is null if it cannot be read within ten seconds. */
   readLists(level: 'QUORUM' | 'ONE'): Promise<readonly ListsByGateway[]>;
+  /** Reads every list at QUORUM through one gateway, for the history. This is gentle enough to run under load. */
+  sweep(gateway: number): Promise<void>;
   /** Returns all operations since `prepare`, including the QUORUM reads of `readLists`. */
   history(): Promise<readonly Operation[]>;
 }

@@ -20,6 +20,8 @@ export const DEFAULT_MIX: Mix = { list: 60, add: 20, remove: 12, move: 3, home: 
 export interface LoadPlan extends ArrivalPlan {
   readonly seed: number;
   readonly gateways: Gateways;
+  /** The region of each entry of `gateways`, if the drill spans regions. */
+  readonly regions?: readonly string[] | undefined;
   /** Whether a load balancer chooses the zone of each request. */
   readonly isBalanced?: boolean;
   /** Films of the deployment's catalog. The load generates ids once it has used all of these. */

@@ -23,6 +23,8 @@ export const KEY_FIGURES = [
   'faultyZone.servedShare',
   'reads.one.stale',
   'divergence.settledAfterMs',
+  'regions.watermarkAgeMs',
+  'regions.writesBeforeWatermark',
   'volumes.fallbacks',
   'volumes.hedges',
   'volumes.failovers',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { readScript } from './drill-script.js';
-import { BRIEF_TIMES, DEFAULT_TIMES, DRILL_NAMES, namedDrill } from './named-drills.js';
+import { BRIEF_TIMES, DEFAULT_TIMES, DRILL_NAMES, isRegionDrill, namedDrill } from './named-drills.js';
 
 const SCRIPT = { name: 'mine', durationS: 30, steps: [{ atS: 10, forS: 8, fault: { kind: 'kill', target: 'zone-b' } }] };
 const reading = (over: object) => () => readScript(Buffer.from(JSON.stringify({ ...SCRIPT, ...over })), 'mine.json');
@@ -47,7 +47,9 @@ describe('the named drills', () => {
     }
   });
   it('take less than eight minutes in total when brief', () => {
-    const seconds = DRILL_NAMES.map((name) => namedDrill(name, { zone: 'b', node: 'b1', gateway: 'g' }, BRIEF_TIMES).durationS);
+    const seconds = DRILL_NAMES.filter((name) => !isRegionDrill(name)).map(
+      (name) => namedDrill(name, { zone: 'b', node: 'b1', gateway: 'g' }, BRIEF_TIMES).durationS,
+    );
     expect(seconds.reduce((sum, each) => sum + each, 0)).toBeLessThan(8 * 60);
   });
 });

@@ -4,7 +4,7 @@
  *     {"name": "mine", "warmUpS": 3, "durationS": 30,
  *      "steps": [{"atS": 10, "forS": 8, "fault": {"kind": "kill", "target": "zone-b"}}]}
  *
- * `target` names a zone, a role (store, gateway) or a process. The baseline is the time between the warm-up and the first step.
+ * `target` names a zone, a role (store, gateway), a process or a region. The baseline is the time between the warm-up and the first step.
  */
 import { z } from 'zod';
 import { parseJsonFile } from '../json-file.js';
@@ -110,6 +110,10 @@ export type DrillScript = z.output<typeof Script>;
 export function readScript(content: Uint8Array, name: string): DrillScript {
   return parseJsonFile(content, name, Script);
 }
+
+/** Whether a fault targets a region of a local cluster, such as `region-2`. */
+export const targetsRegion = (fault: Fault): fault is Fault & { readonly target: `region-${number}` } =>
+  'target' in fault && /^region-\d$/.test(fault.target);
 
 /** Returns a copy of the script for a report. Command arguments are omitted, because they may contain secrets. */
 export function withoutArguments(script: DrillScript): DrillScript {

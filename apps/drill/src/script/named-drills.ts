@@ -1,4 +1,4 @@
-/** The built-in drills, each of which reproduces a real way in which a zone can fail. */
+/** The built-in drills, each of which reproduces a real way in which a zone or a region can fail. */
 import type { DrillScript, Fault, Step } from './drill-script.js';
 
 export interface DrillTimes {
@@ -19,6 +19,8 @@ export interface DrillTargets {
 
 /** This delay makes a zone about ten times slower, since a healthy quorum read takes about 2 ms on one machine. */
 const TEN_TIMES_SLOW_MS = 10;
+/** A watermark trails by up to two pull rounds. After this long, it covers writes of the load. */
+const WATERMARK_BASELINE_S = 25;
 const AN_HOUR_MS = 3_600_000;
 
 interface NamedDrill {
@@ -78,16 +80,25 @@ const NAMED = {
     fault: ({ zone }) => ({ kind: 'lossy', target: zone, delayMs: 1, loss: 0.02 }),
   },
   overload: { about: 'five times the load, more than the cluster can serve', fault: () => ({ kind: 'load', factor: 5 }) },
+  'region-loss': {
+    about: 'every process of a region is killed, and later restarted',
+    fault: () => ({ kind: 'kill', target: 'region-2' }),
+  },
+  'region-partition': {
+    about: 'a region is cut off from the others, while devices still write in all of them',
+    fault: () => ({ kind: 'cut', target: 'region-2', way: 'both' }),
+  },
 } as const satisfies Record<string, NamedDrill>;
 
 export type DrillName = keyof typeof NAMED;
 export const DRILL_NAMES = Object.keys(NAMED) as DrillName[];
+export const isRegionDrill = (name: DrillName): boolean => name.startsWith('region-');
 export const isDrillName = (name: string): name is DrillName => Object.hasOwn(NAMED, name);
 
 export function namedDrill(name: DrillName, targets: DrillTargets, times: DrillTimes): DrillScript {
   const { about, fault, steps }: NamedDrill = NAMED[name];
   const { warmUpS, baselineS, afterS } = times;
-  const atS = warmUpS + baselineS;
+  const atS = warmUpS + (isRegionDrill(name) ? Math.max(baselineS, WATERMARK_BASELINE_S) : baselineS);
   // Restarting every process takes a while, however short the other phases are.
   const forS = name === 'rolling-restart' ? Math.max(times.faultS, 30) : times.faultS;
   const one: Step = { atS, forS, fault: fault(targets) };

@@ -2,6 +2,7 @@
 import { isIPv6 } from 'node:net';
 import type { AdminCall, ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
+import { homeOf } from './regions.js';
 
 const ADMIN_TIMEOUT_MS = 5_000;
 
@@ -18,10 +19,15 @@ export function tryAdmin<T>(
 /** Whether an admin call failed without a response. `fetch` reports network failures as TypeErrors. */
 export const isUnreachable = (error: Error): boolean => error instanceof TypeError || error.name === 'TimeoutError';
 
-/** Returns the processes of a zone, a role, a name or 'all'. Excludes the round robin, which stands in for a load balancer. */
+/** Returns the processes of a zone, a role, a region, a name or 'all'. Excludes the round robin, which stands in for a load balancer. */
 export function processesNamed(target: string, processes: readonly ProcessRecord[]): ProcessRecord[] {
   const candidates = processes.filter(({ role }) => role !== 'round-robin');
-  const namesOf = ({ name, zone, role }: ProcessRecord): (string | null)[] => [zone, role, name];
+  const namesOf = (process: ProcessRecord): (string | null)[] => [
+    ...(homeOf(process) ? [process.region] : []),
+    process.zone,
+    process.role,
+    process.name,
+  ];
   const found = candidates.filter((process) => target === 'all' || namesOf(process).includes(target));
   if (found.length > 0) return found;
   const known = new Set(candidates.flatMap(namesOf));

@@ -10,6 +10,7 @@ import { readAccess } from './access.js';
 import { isNode } from './cluster-processes.js';
 import { type Entrance, entranceAt, entranceOf } from './entrance.js';
 import { readyProcesses, requireHealthy } from './healthy-cluster.js';
+import { connectRegions, type DrilledRegion } from './regions.js';
 import { startTemporaryCluster } from './temporary-cluster.js';
 import { isZoneBack } from './zone-recovery.js';
 
@@ -24,6 +25,8 @@ export interface TestedCluster extends Entrance {
   readonly processes: readonly ProcessRecord[];
   /** The targets of the named drills. Null unless the cluster is local, because built-in faults need its supervisor. */
   readonly targets: DrillTargets | null;
+  /** Present if the drill spans regions. The names of processes and zones then begin with their region. */
+  readonly regions?: readonly DrilledRegion[];
   readonly about: string;
   readonly isCassandra: boolean;
   readonly access: Access;
@@ -48,13 +51,22 @@ export async function selectCluster(
   return { kind: cluster.dataDirectory === null ? 'deployment' : 'local', cluster };
 }
 
-/** @throws CommandError if the cluster is not running, is unhealthy or does not start */
-export async function connect(options: DrillOptions, ports: DrillPorts): Promise<TestedCluster> {
+/**
+ * @param spansRegions whether to drill all regions of a local cluster, instead of only the one in its data directory
+ * @throws CommandError if the cluster is not running, is unhealthy or does not start
+ */
+export async function connect(options: DrillOptions, ports: DrillPorts, spansRegions = false): Promise<TestedCluster> {
   const access = readAccess(options, ports.environment);
   const { kind, cluster } = await selectCluster(options, ports);
   const found = isProduction({ kind })
     ? await unlessAborted(production(cluster, options, access, ports), ports.signal)
-    : await local(cluster?.dataDirectory ?? null, options, access, ports);
+    : await local(
+        cluster?.dataDirectory ?? null,
+        { ...(spansRegions && { regions: 2 }), ...options },
+        access,
+        ports,
+        spansRegions,
+      );
   return { ...found, kind, isZoneBack: (zone) => isZoneBack(found, zone) };
 }
 
@@ -84,20 +96,27 @@ async function production(
 }
 
 /** @param data the directory of a running cluster, or null to start a temporary one */
-async function local(data: string | null, options: DrillOptions, access: Access, ports: DrillPorts): Promise<Found> {
+async function local(
+  data: string | null,
+  options: DrillOptions,
+  access: Access,
+  ports: DrillPorts,
+  spansRegions: boolean,
+): Promise<Found> {
   const { environment, output, signal } = ports;
   const { directory, end } =
     data === null
       ? await inPhase(output, 'starting a temporary cluster', unlessAborted(startTemporaryCluster(options, ports), signal))
       : { directory: data, end: leaveRunning };
-  const cluster = connectCluster(directory, environment);
+  const own = connectCluster(directory, environment);
+  const { cluster, regions } = spansRegions ? await connectRegions(own) : { cluster: own, regions: undefined };
   const { processes, supervisor, engine } = await cluster.status();
   if (data !== null && isJudged(options)) await requireHealthy(cluster, processes);
   const gateways = processes.filter(({ role }) => role === 'gateway');
   const gateway = gateways[Math.min(FAULTY_ZONE, gateways.length - 1)]!;
   const nodes = processes.filter(isNode);
   const node = nodes.find(({ zone }) => zone === gateway.zone) ?? gateway;
-  const size = `${counted(gateways.length, 'zone')}, ${counted(nodes.length, nodes[0]?.role === 'store' ? 'store node' : 'Cassandra node')}`;
+  const size = `${regions ? `${regions.length} regions, ` : ''}${counted(gateways.length, 'zone')}, ${counted(nodes.length, nodes[0]?.role === 'store' ? 'store node' : 'Cassandra node')}`;
   const token =
     access.token ??
     (supervisor?.auth && (await supervisorOf(connectCluster(directory, {})).tokenFor({ user: 'drill', role: 'service' })));
@@ -105,6 +124,7 @@ async function local(data: string | null, options: DrillOptions, access: Access,
     ...(options.target ? await entranceAt(options.target, access, processes) : entranceOf(processes)),
     cluster,
     processes,
+    ...(regions && { regions }),
     targets: { zone: gateway.zone!, gateway: gateway.name, node: node.name },
     isCassandra: engine === 'cassandra',
     about: data === null ? `${size}, started by the drill` : `${size} in ${directory}`,

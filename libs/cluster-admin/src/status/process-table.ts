@@ -40,7 +40,7 @@ export function productionLines(survey: Survey): string[] {
 
 /** Scripts read these lines, so new columns are only appended. */
 export function localLines({ record, stores }: Survey): string[] {
-  const { clusterId, supervisor, processes, builds, tls, engine } = record;
+  const { clusterId, supervisor, processes, builds, tls, engine, regions = [] } = record;
   const hasDisks = [...stores.values()].some(({ disk }) => disk);
   const header = [
     'name',
@@ -67,6 +67,9 @@ export function localLines({ record, stores }: Survey): string[] {
       `the supervisor runs release ${supervisor?.release ?? 'unknown'} until the next ${commandTo('start')}`,
     builds?.unfinished &&
       `${builds.unfinished} is being upgraded to ${builds.release}: if the upgrade was interrupted, repeat it or use --rollback`,
+    ...regions.map(({ name, dataDirectory }) =>
+      name === processes[0]?.region ? `this is the region ${name}` : `for the region ${name}, use --data ${dataDirectory}`,
+    ),
     tls && `TLS between processes is ${tls}`,
     supervisor?.auth && `access control is on: ${commandTo('token', 'USER')} prints a token`,
     supervisor?.tv && `TV ${supervisor.tv}`,

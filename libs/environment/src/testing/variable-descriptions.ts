@@ -8,6 +8,8 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
       'The number of zones. The layout is fixed when the cluster is created: a later start may omit it, but cannot change it.',
     TRIPTYCH_NODES_PER_ZONE:
       'The number of store nodes in each zone. Like the number of zones, it is fixed when the cluster is created.',
+    TRIPTYCH_REGIONS: 'The number of linked regions. A later start may omit it or raise it. Default: as in the last run, or 1.',
+    TRIPTYCH_REGION_ROUND_TRIP_MS: 'The simulated round trip between two regions.',
     TRIPTYCH_PORT: 'The first port of the block that the cluster uses. 0 picks a free block.',
     TRIPTYCH_DATA: 'The data directory. Other commands also use it to find the local cluster.',
     TRIPTYCH_APPLICATION: 'A program that calls `runGateway`, which the gateways run instead of the built-in gateway.',

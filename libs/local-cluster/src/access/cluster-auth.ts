@@ -22,14 +22,14 @@ const KEYS_VARIABLE = 'TRIPTYCH_AUTH_KEYS';
  *   not disable access control.
  */
 export async function openAuth(
-  { path, clusterId }: { readonly path: string; readonly clusterId: string },
+  { path, clusterId, storeId }: { readonly path: string; readonly clusterId: string; readonly storeId?: string | undefined },
   environment: Environment,
   isWanted: boolean | undefined,
   warn: (line: string) => void,
 ): Promise<ClusterAuth> {
   const hasKeys = Boolean(environment[KEYS_VARIABLE]);
   if (isWanted ?? hasIssuerKey(path)) {
-    const { variables, tokenFor } = await openIssuer(path, clusterId);
+    const { variables, tokenFor } = await openIssuer(path, storeId ?? clusterId);
     const remedy = 'To use your identity provider, set TRIPTYCH_AUTH=off';
     if (hasKeys) warn(`warning: ignoring ${KEYS_VARIABLE}, because this cluster issues its own tokens. ${remedy}`);
     return { hasAuth: true, hasIdentityProvider: false, environment: { ...environment, ...variables }, tokenFor };

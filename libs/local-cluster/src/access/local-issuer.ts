@@ -20,9 +20,9 @@ export const hasIssuerKey = (directory: string): boolean => existsSync(path.join
 
 /**
  * Returns a function that issues tokens, and the environment variables that make gateways accept those tokens.
- * @param clusterId the audience of the tokens, so that other local clusters reject them
+ * @param storeId the audience of the tokens, so that every region accepts them and other local clusters reject them
  */
-export async function openIssuer(directory: string, clusterId: string) {
+export async function openIssuer(directory: string, storeId: string) {
   const file = path.join(directory, PRIVATE_KEY_FILE);
   if (!existsSync(file)) {
     const { privateKey } = await generateKeyPair(ALGORITHM, { extractable: true });
@@ -32,7 +32,7 @@ export async function openIssuer(directory: string, clusterId: string) {
   const { d: _, ...publicKey } = key;
   const keysFile = path.join(directory, PUBLIC_KEYS_FILE);
   replaceFile(keysFile, `${JSON.stringify({ keys: [publicKey] })}\n`);
-  const issuer = { TRIPTYCH_AUTH_KEYS: keysFile, TRIPTYCH_AUTH_ISSUER: ISSUER, TRIPTYCH_AUTH_AUDIENCE: clusterId };
+  const issuer = { TRIPTYCH_AUTH_KEYS: keysFile, TRIPTYCH_AUTH_ISSUER: ISSUER, TRIPTYCH_AUTH_AUDIENCE: storeId };
   // These override any claim names that the environment sets for another issuer.
   const claims = {
     TRIPTYCH_AUTH_AUDIENCE_CLAIM: 'aud',
@@ -48,7 +48,7 @@ export async function openIssuer(directory: string, clusterId: string) {
       ...(profiles.length > 0 && { profiles }),
       sub: user,
       iss: ISSUER,
-      aud: clusterId,
+      aud: storeId,
     })
       .setProtectedHeader({ alg: ALGORITHM, kid: key.kid! })
       .setIssuedAt()

@@ -7,7 +7,7 @@ import type { DataDirectory } from './data-directory.js';
 /** Returns the current content of cluster.json. */
 export function recordOf(
   parts: Pick<ClusterParts, 'layout' | 'builds' | 'tls' | 'supervisor'> & { readonly directory: DataDirectory },
-  { cassandra, migration }: ClusterOptions,
+  { cassandra, migration, group }: ClusterOptions,
   self: ClusterRecord['supervisor'],
 ): ClusterRecord {
   const { directory, builds, tls } = parts;
@@ -15,6 +15,8 @@ export function recordOf(
   return {
     format: CLUSTER_FORMAT,
     clusterId: directory.clusterId,
+    ...(directory.storeId !== undefined && { storeId: directory.storeId }),
+    ...(group && { regions: group.regions.map(({ name, dataDirectory }) => ({ name, dataDirectory })) }),
     ...plan.layout,
     replicationFactor: plan.replicationFactor,
     survive: plan.survive,

@@ -13,6 +13,7 @@
  *     engines.json          during and after a migration: which engine receives the writes
  *     certificates          TLS certificates, and the key that signs them
  *     builds                copies of the builds that the processes run
+ *     region-2, region-3    the data directories of further regions
  *     <name>/log            the output of a process; a large log is renamed to log.1 at the next start
  *     <name>/cluster        the key of a process, and its copy of the cluster state
  *     <name>/data           the data of a store node
@@ -45,6 +46,8 @@ import { killLeftovers } from './leftover-processes.js';
 import { METRICS_TARGETS } from '../monitoring/metrics-targets.js';
 
 export const LOCK_FILE = 'lock';
+/** The names and subdirectories of the regions after the first. */
+export const FURTHER_REGIONS = ['region-2', 'region-3'];
 const BUILDS = 'builds';
 /** In order of deletion. cluster.json is last, so that an interrupted deletion can be repeated. */
 const OWN_FILES = [
@@ -67,6 +70,8 @@ export interface DataDirectory {
   /** An absolute path. */
   readonly path: string;
   readonly clusterId: string;
+  /** Undefined if it equals the cluster id. */
+  readonly storeId: string | undefined;
   readonly secretFile: string;
   readonly adminTokenFile: string;
   readonly adminSocket: string;
@@ -85,6 +90,8 @@ export interface DataDirectoryRequest extends RequestedEngines {
   readonly path: string;
   readonly layout: ClusterLayout;
   readonly fresh: boolean;
+  /** Applies only to a new cluster. */
+  readonly storeId?: string | undefined;
 }
 
 /**
@@ -123,12 +130,14 @@ export async function openDataDirectory(request: DataDirectoryRequest): Promise<
     }
     // Kill leftover processes before calling `empty`, which deletes the record of their pids.
     const ended = found === null ? [] : await killLeftovers(found);
+    if (fresh && found !== null) await removeFurtherRegions(directory, layout);
     return orFail(directory, () => {
       if (fresh) empty(directory, found);
       const previous = fresh ? null : found;
       return {
         path: directory,
         clusterId: previous?.clusterId ?? randomUUID(),
+        storeId: previous === null ? request.storeId : previous.storeId,
         secretFile: secretIn(directory, SECRET_FILE),
         adminTokenFile: secretIn(directory, ADMIN_TOKEN_FILE),
         adminSocket: adminSocketIn(directory),
@@ -206,6 +215,14 @@ function empty(directory: string, found: ClusterRecord | null): void {
   const names = [...processes, ...changes.added].map(({ name }) => name);
   for (const name of [...names, ...changes.removed, ...OWN_FILES]) {
     if (ID_PATTERN.test(name)) rmSync(path.join(directory, name), { recursive: true, force: true });
+  }
+}
+
+/** Opens each region before it deletes the region, which checks that it is not in use and kills its leftover processes. */
+async function removeFurtherRegions(directory: string, layout: ClusterLayout): Promise<void> {
+  for (const region of FURTHER_REGIONS.map((name) => path.join(directory, name)).filter((one) => existsSync(one))) {
+    (await openDataDirectory({ path: region, layout, fresh: true })).release();
+    orFail(region, () => rmSync(region, { recursive: true }));
   }
 }
 

@@ -14,6 +14,7 @@ import { START_FLAGS, textOfAddresses } from '@app/environment';
 
 export interface ClusterIdentity {
   readonly clusterId: string;
+  readonly storeId?: string | undefined;
   readonly secretFile: string;
   readonly adminTokenFile: string;
 }
@@ -47,6 +48,7 @@ export function environmentOf(
     TRIPTYCH_ZONE: child.zone ?? undefined,
     [child.role === 'store' ? 'TRIPTYCH_PORT_WIRE' : 'TRIPTYCH_PORT_HTTP']: String(child.port),
     TRIPTYCH_PORT_ADMIN: String(child.adminPort),
+    TRIPTYCH_STORE_ID: identity.storeId,
     TRIPTYCH_SECRET_FILE: identity.secretFile,
     TRIPTYCH_ADMIN_TOKEN_FILE: identity.adminTokenFile,
     TRIPTYCH_MEMBERS: JSON.stringify(ringMembersOf(plan)),

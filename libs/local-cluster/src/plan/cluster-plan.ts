@@ -14,7 +14,8 @@ import { counted } from '@app/terminal';
 /** Processes start in this order, and stop in reverse order. */
 export const START_ORDER: readonly ProcessRole[] = ['store', 'cassandra', 'gateway', 'round-robin'];
 
-const REGION = 'local';
+/** The region of a cluster that was created without `--regions`. */
+const DEFAULT_REGION = 'local';
 export const HOST = '127.0.0.1';
 const COPIES_WANTED = 3;
 
@@ -29,6 +30,7 @@ export const NO_CHANGES: LayoutChanges = { added: [], removed: [] };
 
 export interface ClusterPlan {
   readonly layout: ClusterLayout;
+  readonly region: string;
   readonly replicationFactor: number;
   readonly survive: Survival;
   readonly processes: readonly PlannedProcess[];
@@ -70,6 +72,7 @@ export function portCountOf({ zones, nodesPerZone }: ClusterLayout, { added }: L
 export interface PlanDetails {
   readonly changes?: LayoutChanges;
   readonly survive?: Survival;
+  readonly region?: string | undefined;
 }
 
 /**
@@ -80,7 +83,7 @@ export function planCluster(
   layout: ClusterLayout,
   basePort: number,
   dataDirectory: string,
-  { changes = NO_CHANGES, survive = 'nothing' }: PlanDetails = {},
+  { changes = NO_CHANGES, survive = 'nothing', region = DEFAULT_REGION }: PlanDetails = {},
 ): ClusterPlan {
   const { zones, nodesPerZone } = layout;
   assert(zones >= 1 && zones <= 26 && nodesPerZone >= 1 && nodesPerZone <= 99, 'a layout is within its limits');
@@ -99,7 +102,7 @@ export function planCluster(
     metricsPort: number = consolePort + 1 + processes.length,
   ): void => {
     const data = role === 'store' ? path.join(dataDirectory, name, 'data') : null;
-    processes.push({ name, role, zone, region: REGION, host: HOST, port, adminPort, metricsPort, dataDirectory: data });
+    processes.push({ name, role, zone, region, host: HOST, port, adminPort, metricsPort, dataDirectory: data });
   };
   add('round-robin', 'round-robin', null, basePort, null);
   for (let i = 0; i < zones; i++)
@@ -113,7 +116,7 @@ export function planCluster(
     add(name, 'store', zone, port, port + 1, port + 2);
   });
   const current = processes.filter(({ name }) => !changes.removed.includes(name));
-  return { layout, replicationFactor: replicationFactorOf(layout), survive, processes: current, consolePort };
+  return { layout, region, replicationFactor: replicationFactorOf(layout), survive, processes: current, consolePort };
 }
 
 /** Returns a name for a new store node. Names are never reused. */

@@ -36,8 +36,8 @@ export class GrowingPlan {
   }
 
   #planWith(changes: LayoutChanges): ClusterPlan {
-    const { layout, survive, processes } = this.plan;
+    const { layout, survive, region, processes } = this.plan;
     const basePort = processes.find(({ role }) => role === 'round-robin')!.port;
-    return planCluster(layout, basePort, this.dataDirectory, { changes, survive });
+    return planCluster(layout, basePort, this.dataDirectory, { changes, survive, region });
   }
 }

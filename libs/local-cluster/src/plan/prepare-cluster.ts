@@ -13,11 +13,11 @@ import { planOnPorts } from './plan-on-ports.js';
  * @throws CommandError if the layout cannot survive the required failure, or the directory cannot be used
  */
 export async function openClusterDirectory(options: ClusterOptions, print: (line: string) => void): Promise<DataDirectory> {
-  const { dataDirectory: path, survive, fresh = false, cassandra, migration } = options;
+  const { dataDirectory: path, survive, fresh = false, storeId, cassandra, migration } = options;
   const weakness = cassandra?.contactPoints ? null : zoneLossProblem(options);
   if (weakness !== null && survive === 'zone') throw new CommandError(weakness);
   if (weakness !== null) print(`warning: ${weakness}`);
-  const directory = await openDataDirectory({ path, layout: options, fresh, cassandra, migration });
+  const directory = await openDataDirectory({ path, layout: options, fresh, storeId, cassandra, migration });
   const warning = engineWarning(directory, options);
   if (warning !== null) print(`warning: ${warning}`);
   for (const name of directory.ended) print(`killed ${name}, which an earlier run had left behind`);
@@ -25,7 +25,7 @@ export async function openClusterDirectory(options: ClusterOptions, print: (line
 }
 
 /**
- * Plans the processes. An existing cluster keeps its store nodes and its `--survive`.
+ * Plans the processes. An existing cluster keeps its store nodes, its region's name and its `--survive`.
  * @throws CommandError if a port cannot be used
  */
 export async function planStart(
@@ -41,6 +41,7 @@ export async function planStart(
     print(`warning: ignoring --survive ${options.survive}: ${reason}`);
   }
   const ports = { port, dataDirectory: path, hasConsole: options.console !== undefined };
-  const plan = await planOnPorts({ zones, nodesPerZone }, ports, { changes, survive });
+  const region = previous?.processes[0]?.region ?? options.region;
+  const plan = await planOnPorts({ zones, nodesPerZone }, ports, { changes, survive, region });
   return new GrowingPlan(cassandra === undefined ? plan : withCassandra(plan, cassandra), changes, path);
 }

@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { commandTo, tableOf } from '@app/terminal';
 import { cellsOf, type ProcessRecord } from '@app/cluster-admin';
+import type { LocalRegion } from '../regions/region-group.js';
 import { shellQuoted } from '../shell-quoted.js';
 
 const FILM = 'inception-2010';
@@ -9,6 +10,8 @@ const FILM = 'inception-2010';
 export interface Announced {
   readonly processes: readonly ProcessRecord[];
   readonly dataDirectory: string;
+  /** All regions, beginning with this one. */
+  readonly regions?: readonly LocalRegion[];
   readonly tvUrl: string | null;
   readonly consoleUrl: string | null;
   /** Whether requests need a token from this cluster. */
@@ -18,14 +21,33 @@ export interface Announced {
 }
 
 export function announcementOf(cluster: Announced): string[] {
-  const { processes, dataDirectory, tvUrl, consoleUrl, hasAuth, hasIdentityProvider } = cluster;
-  const urls = (role: ProcessRecord['role']) =>
-    processes.filter((candidate) => candidate.role === role).map(({ host, port }) => `http://${host}:${port}`);
-  const [balanced = ''] = urls('round-robin');
-  const gateways = urls('gateway');
+  const { processes, dataDirectory, hasAuth, hasIdentityProvider } = cluster;
+  const [first, ...others] = cluster.regions ?? [];
+  const [balanced = ''] = urlsOf(processes, 'round-robin');
+  const gateways = urlsOf(processes, 'gateway');
   const data = dataDirectory === path.resolve('.triptych') ? [] : ['--data', shellQuoted(dataDirectory)];
   const list = '/v1/users/ann/favorites';
   const curl = hasAuth || hasIdentityProvider ? 'curl -H "Authorization: Bearer $TOKEN"' : 'curl';
+  return [
+    ...(others.length === 0 ? linesOf(cluster) : [first!, ...others].flatMap((one) => [`Region ${one.name}`, ...linesOf(one)])),
+    'Try it: add a film through one zone, then read the list through another and through the round robin.',
+    ...(hasAuth ? [`  TOKEN=$(${commandTo('token', 'ann', ...data)})`] : []),
+    ...(hasIdentityProvider ? ['  TOKEN=...   a token from your identity provider for the user ann'] : []),
+    `  ${curl} -X PUT ${gateways[0]}${list}/${FILM}`,
+    `  ${curl} ${gateways[1 % gateways.length]}${list}`,
+    `  ${curl} ${balanced}${list}`,
+    ...others.map(({ name, processes: own }) => `  ${curl} ${urlsOf(own, 'round-robin')[0]}${list}   # in ${name}`),
+  ];
+}
+
+function linesOf({
+  processes,
+  dataDirectory,
+  tvUrl,
+  consoleUrl,
+}: Pick<Announced, 'processes' | 'dataDirectory' | 'tvUrl' | 'consoleUrl'>): string[] {
+  const [balanced = ''] = urlsOf(processes, 'round-robin');
+  const gateways = urlsOf(processes, 'gateway');
   return [
     ...tableOf([
       ['name', 'role', 'zone', 'pid', 'port', 'admin port'],
@@ -39,11 +61,8 @@ export function announcementOf(cluster: Announced): string[] {
     `API docs        ${gateways[0]}/docs`,
     ...(consoleUrl === null ? [] : [`Console         ${consoleUrl}`]),
     '',
-    'Try it: add a film through one zone, then read the list through another and through the round robin.',
-    ...(hasAuth ? [`  TOKEN=$(${commandTo('token', 'ann', ...data)})`] : []),
-    ...(hasIdentityProvider ? ['  TOKEN=...   a token from your identity provider for the user ann'] : []),
-    `  ${curl} -X PUT ${gateways[0]}${list}/${FILM}`,
-    `  ${curl} ${gateways[1 % gateways.length]}${list}`,
-    `  ${curl} ${balanced}${list}`,
   ];
 }
+
+const urlsOf = (processes: readonly ProcessRecord[], role: ProcessRecord['role']): string[] =>
+  processes.filter((process) => process.role === role).map(({ host, port }) => `http://${host}:${port}`);

@@ -1,0 +1,62 @@
+/** A card for each region: its status, how far it has caught up with each linked region, and the fault buttons. */
+import { h, type JSX } from './preact.js';
+import type { ConsoleRegion, ConsoleRegionLink, ConsoleState } from '@app/contracts';
+import type { ConsoleActions } from './console-actions.js';
+import { milliseconds, timeOfDay } from './quantities.js';
+import { faultButtons, type Harm } from './zone-card.js';
+import { MARKS, statusOf } from './zone-status.js';
+
+const HARMS: readonly Harm[] = [
+  ['kill', 'Kill', 'Send SIGKILL to all its processes'],
+  ['pause', 'Pause', 'Send SIGSTOP to all its processes'],
+  ['cut', 'Cut', 'Block all traffic between this region and the others'],
+];
+/** The age at which the alert for the watermark fires. */
+const OLD_WATERMARK_S = 300;
+
+export function regionsView({ regions = [], cluster }: ConsoleState, actions: ConsoleActions): JSX.Element | null {
+  if (regions.length === 0) return null;
+  return h('section', { key: 'regions', class: 'regions', 'aria-labelledby': 'regions-title' }, [
+    h('h2', { id: 'regions-title' }, 'Regions'),
+    h(
+      'div',
+      { class: 'cards' },
+      regions.map((region) => regionCard(region, cluster.faults ? HARMS : [], actions)),
+    ),
+  ]);
+}
+
+function regionCard(region: ConsoleRegion, harms: readonly Harm[], actions: ConsoleActions): JSX.Element {
+  const { name, isOwn, states, isJoining, isCut, pages, links } = region;
+  const status = isJoining ? 'starting' : statusOf(states, isCut ? 'cut' : null);
+  const page = (text: string, href: string | null = null) => href && h('a', { href, 'aria-label': `${text} of ${name}` }, text);
+  return h('section', { key: name, class: `card region ${isOwn ? 'own ' : ''}${status.replace(' ', '-')}`, 'aria-label': name }, [
+    h('header', {}, [
+      h('h3', {}, [
+        name,
+        isOwn ? h('span', { class: 'quiet' }, ' shown below') : page('Console', pages?.console),
+        page('TV', pages?.tv),
+      ]),
+      h('span', { class: 'standing', 'data-region': name }, [
+        h('span', { 'aria-hidden': 'true' }, `${MARKS[status]} `),
+        isJoining ? 'joining' : status,
+      ]),
+    ]),
+    ...links.map(linkView),
+    pages === null ? null : faultButtons(name, harms, actions),
+  ]);
+}
+
+function linkView({ name, isReachable, watermark, shippingDelayMs }: ConsoleRegionLink): JSX.Element {
+  const figure = (term: string, value: string, isBad = false) =>
+    h('div', {}, [h('dt', {}, term), h('dd', { class: isBad ? 'bad' : '' }, value)]);
+  return h('dl', { key: name, class: 'figures' }, [
+    figure(
+      `has all writes of ${name} before`,
+      watermark === null ? 'no watermark yet' : `${timeOfDay(watermark.atMs)}, ${watermark.ageS} s ago`,
+      watermark !== null && watermark.ageS >= OLD_WATERMARK_S,
+    ),
+    figure('shipping delay', milliseconds(shippingDelayMs)),
+    figure('link', isReachable ? 'up' : 'down', !isReachable),
+  ]);
+}
