@@ -36,7 +36,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   ],
   cache: ['circuit', 'contracts', 'time', 'wire'],
   'cassandra-driver': ['cassandra-store'],
-  'cassandra-store': ['contracts', 'list-store', 'time'],
+  'cassandra-store': ['cache', 'contracts', 'list-store', 'time'],
   certificates: ['contracts', 'files', 'terminal'],
   circuit: ['contracts', 'http', 'time'],
   client: [],
@@ -65,6 +65,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   'console-server': ['admin-api', 'cluster-admin', 'contracts', 'http', 'store', 'terminal', 'time'],
   contracts: [],
   engines: [
+    'cache',
     'cassandra-driver',
     'cassandra-store',
     'contracts',

@@ -23,6 +23,7 @@ import type {
   ListStore,
   ListStoreRequest,
   RowEvent,
+  RowReply,
   TableScan,
   TableScanReply,
   TableScanRequest,
@@ -34,8 +35,9 @@ import type {
 import { defer, map, type Observable } from 'rxjs';
 import { achievedBy } from './achieved.js';
 import { atLevels, levelsOf, readTimeout } from './at-levels.js';
-import type { CellCall, RowCells } from './cells.js';
+import type { CellCall, RowCells, RowReader } from './cells.js';
 import { itemsByName } from './items-by-name.js';
+import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
 import { requireDistinct, requireValidPage } from './page.js';
 import { readCovering } from './read-covering.js';
@@ -52,6 +54,7 @@ export interface CassandraListStoreOptions extends WriteStepsOptions {
   /** Default: FILM_TABLES. */
   readonly tables?: readonly ListTable[];
   readonly watchPolicy?: WatchPolicy;
+  readonly listCache?: ListCache | undefined;
 }
 
 export class CassandraListStore implements ListStore, TableScan {
@@ -74,29 +77,31 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   write(request: WriteRequest, context: CallContext): Observable<WriteReply> {
-    return defer(() => writeItem(this.#steps, this.#table(request), request, context));
+    return this.#writing(request, () => writeItem(this.#steps, this.#table(request), request, context));
   }
 
   writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
-    return defer(() => writeBatch(this.#steps, this.#table(request), request, context));
+    return this.#writing(request, () => writeBatch(this.#steps, this.#table(request), request, context));
   }
 
   clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
-    return defer(() => {
+    return this.#writing(request, () => {
       this.#table(request);
       return clearRow(this.#steps, request, context);
     });
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {
-    return defer(() => addAll(this.#steps, this.#table(request), request, context));
+    return this.#writing(request, () => addAll(this.#steps, this.#table(request), request, context));
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     return defer(() => {
       requireValidPage(request, this.#table(request));
-      const read$ = this.#readForSession(request, context, (call) => readPage(this.#options.cells, request, call));
-      return read$.pipe(map(({ answer, ...reply }) => ({ ...answer.page, ...reply })));
+      return this.#reading('page', request, (cells) => {
+        const read$ = this.#readForSession(request, context, (call) => readPage(cells, request, call));
+        return read$.pipe(map(({ answer, ...reply }) => ({ ...answer.page, ...reply })));
+      });
     });
   }
 
@@ -104,13 +109,29 @@ export class CassandraListStore implements ListStore, TableScan {
     return defer(() => {
       this.#table(request);
       requireDistinct(request.items);
-      return this.#readForSession(request, context, (call) => this.#options.cells.readItems(request, request.items, call)).pipe(
-        map(({ answer, ...reply }) => {
-          const found = itemsByName(answer.items);
-          return { items: request.items.map((item) => found.get(item) ?? null), ...reply };
-        }),
+      return this.#reading('lookup', request, (cells) =>
+        this.#readForSession(request, context, (call) => cells.readItems(request, request.items, call)).pipe(
+          map(({ answer, ...reply }) => {
+            const found = itemsByName(answer.items);
+            return { items: request.items.map((item) => found.get(item) ?? null), ...reply };
+          }),
+        ),
       );
     });
+  }
+
+  #writing<T>(row: RowKey, write: () => Observable<T>): Observable<T> {
+    const { listCache } = this.#options;
+    return listCache === undefined ? defer(write) : defer(write).pipe(listCache.invalidating(row));
+  }
+
+  #reading<R extends RowReply>(
+    kind: 'page' | 'lookup',
+    request: ListStoreRequest,
+    read: (cells: RowReader) => Observable<R>,
+  ): Observable<R> {
+    const { cells, listCache } = this.#options;
+    return listCache === undefined ? read(cells) : listCache.read(kind, request, cells, read);
   }
 
   #readForSession<T extends Omit<RowCells, 'items'>>(

@@ -112,3 +112,6 @@ export interface Cells {
   /** Counts the rows of a table that contain an item. */
   count(request: CountRequest, call: CellCall): Observable<number>;
 }
+
+/** The reads of one row, which a cached list can serve too. */
+export type RowReader = Pick<Cells, 'readRow' | 'readPlaces' | 'readItems'>;

@@ -9,6 +9,7 @@ import { CassandraListStore } from './cassandra-list-store.js';
 import { type CellCounts, CqlCells, NO_CALLS } from './cql-cells.js';
 import type { CqlSession, CqlSessionOptions, OpenCqlSession } from './cql-session.js';
 import { translateError } from './driver-errors.js';
+import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
 import { createSchema, readColumns, readDurability, readRemovalsKeptMs, readReplication } from './prepare-keyspace.js';
 import { copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
@@ -26,6 +27,7 @@ export interface CassandraConnectionOptions extends CqlSessionOptions {
   /** Whether to create the keyspace and tables if they are missing. */
   readonly createsSchema: boolean;
   readonly tables?: readonly ListTable[];
+  readonly listCache?: ListCache | undefined;
   readonly clock?: Clock;
   readonly random?: Random;
   /** Default: `process.emitWarning`. */
@@ -160,6 +162,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
     clock,
     random,
     tables,
+    listCache: options.listCache,
     replicationFactor: () => found?.copies ?? null,
     removalsKeptMs: () => found?.removalsKeptMs ?? Infinity,
   });

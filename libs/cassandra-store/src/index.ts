@@ -10,3 +10,4 @@ export type { CqlNode, CqlOptions, CqlRows, CqlSession, CqlSessionOptions, CqlSt
 export type { ListTable } from './list-table.js';
 export { tokensOf } from './scan-table.js';
 export { stampedSessionMemory } from './seen.js';
+export { ListCache } from './list-cache.js';

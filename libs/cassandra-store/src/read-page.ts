@@ -4,7 +4,7 @@
  */
 import type { Item, ListRequest } from '@app/contracts';
 import { concatMap, map, type Observable, of } from 'rxjs';
-import type { Coordinated, CellCall, Cells, Place, RowHead, StoredItem } from './cells.js';
+import type { Coordinated, CellCall, Place, RowHead, RowReader, StoredItem } from './cells.js';
 import { itemsByName } from './items-by-name.js';
 import { matches, type Page, placesFor } from './page.js';
 
@@ -21,7 +21,7 @@ export interface PageRead extends Coordinated {
   readonly page: Page;
 }
 
-export function readPage(cells: Cells, request: ListRequest, call: CellCall): Observable<PageRead> {
+export function readPage(cells: RowReader, request: ListRequest, call: CellCall): Observable<PageRead> {
   return cells.readRow(request, request.whole ? ANY_LIST_MAX_ITEMS : WHOLE_MAX_ITEMS, call).pipe(
     concatMap((row) => {
       if (row.isWhole && request.whole) return of({ ...row, page: allRemaining(request, row.items) });

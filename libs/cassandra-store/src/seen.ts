@@ -15,6 +15,8 @@ export interface Seen {
 }
 
 const STAMP_BYTES = 8;
+export const DIGEST_BYTES = 8;
+const DIGEST_MARKER = 0xd1;
 /** The value of `forgotten` once any row has been dropped from the session. */
 const SOME = 1;
 const NOTHING: Seen = { stamp: 0, pending: 0 };
@@ -26,8 +28,21 @@ export function encodeSeen({ stamp, pending }: Seen): Uint8Array {
   return bytes;
 }
 
+/**
+ * Appends the digest of the list that the session has just read (list-cache.ts), and a marker that makes the length odd.
+ * `encodeSeen` never writes a digest, so every other reply drops it.
+ */
+export const withDigest = (seen: Uint8Array, digest: Uint8Array): Uint8Array =>
+  Buffer.concat([seen, digest, Uint8Array.of(DIGEST_MARKER)]);
+
+export function digestIn(bytes: Uint8Array | undefined): Uint8Array | null {
+  const hasDigest = bytes !== undefined && bytes[0] === 0 && bytes.length % 2 === 1 && bytes.at(-1) === DIGEST_MARKER;
+  return hasDigest ? bytes.subarray(-DIGEST_BYTES - 1, -1) : null;
+}
+
 /** Treats another engine's bytes as empty. Sessions still carry such bytes after a migration to Cassandra. */
-export function decodeSeen(bytes: Uint8Array | undefined): Seen {
+export function decodeSeen(given: Uint8Array | undefined): Seen {
+  const bytes = digestIn(given) === null ? given : given!.subarray(0, -DIGEST_BYTES - 1);
   if (bytes === undefined || (bytes.length !== STAMP_BYTES && bytes.length !== 2 * STAMP_BYTES)) return NOTHING;
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const stampAt = (at: number): number => Number(view.readBigUInt64BE(at));
@@ -43,6 +58,7 @@ export function decodeSeen(bytes: Uint8Array | undefined): Seen {
 export const stampedSessionMemory: SessionMemory = {
   rowId: ({ table, row }) => BigInt(`0x${hash('md5', `${table}/${row}`).slice(0, 16)}`),
   merge(one, other) {
+    if (digestIn(one) !== null && Buffer.compare(one, other) === 0) return one;
     const [a, b] = [decodeSeen(one), decodeSeen(other)];
     return encodeSeen({ stamp: Math.max(a.stamp, b.stamp), pending: Math.max(a.pending, b.pending) });
   },

@@ -1,4 +1,6 @@
 /** Creates the engine that a gateway's configuration selects, or the pair of engines during a migration. */
+import type { ZonedCache } from '@app/cache';
+import { ListCache } from '@app/cassandra-store';
 import type { Address, GatewayConfiguration } from '@app/environment';
 import type { ListStore } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
@@ -31,18 +33,21 @@ export function configuredEngine(
   {
     warn,
     sharesErasureReads,
+    cache,
     ...own
   }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection' | 'localNode' | 'currentSeeds'> &
     Pick<CassandraEngineOptions, 'warn'> &
-    GuardOptions,
+    GuardOptions & { readonly cache?: ZonedCache },
   settings: Pick<LiveSettings, 'current' | 'version' | 'take'>,
   reportsAs: string | null = configuration.nodeId,
 ): ConfiguredEngine {
   const { seeds, clusterId, nodeId, zone, replicationFactor, cassandra, migration } = configuration;
   const triptych = (nodes: readonly Address[]): ListEngine =>
     triptychEngine({ seeds: nodes, clusterId, nodeName: nodeId, zone, replicationFactor, ...own });
+  // During a migration, writes may go to the other store, and would not invalidate the entries.
+  const listCache = cache && migration === null ? new ListCache(cache, () => settings.current.cachesLists) : undefined;
   const overCassandra = (nodes: readonly Address[], access: NonNullable<typeof cassandra>): ListEngine =>
-    cassandraEngine({ ...access, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor });
+    cassandraEngine({ ...access, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor, listCache });
   const old = cassandra === null ? triptych(seeds) : overCassandra(seeds, cassandra);
   if (migration === null)
     return { ...old, store: guardedStore(old, systemClock, { sharesErasureReads }), migration: null, sides: { old } };

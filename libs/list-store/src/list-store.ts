@@ -98,6 +98,8 @@ export interface Achieved {
   readonly tokenAhead?: boolean;
   /** A node that is not a replica of the row stood in for one, so the level's guarantee does not hold. */
   readonly sloppy?: boolean;
+  /** How the cache of lists served a read, if it was used. See `ReadResult` in libs/cache. */
+  readonly cache?: 'hit' | 'fallback' | 'stale' | 'collapsed' | 'miss' | 'rejected' | 'unavailable';
 }
 
 export interface WriteReply extends RowReply {

@@ -78,6 +78,7 @@ export class RequestScope implements CallScope {
       this.achieved = achieved;
       this.isSessionNeeded = true;
     }
+    if (achieved.cache !== undefined) this.recordCacheStatus({ app: 'lists', result: achieved.cache });
     if (item !== undefined) this.retried?.recordSuccess(row, item);
     this.#see(row, seen);
   }

@@ -71,7 +71,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     const named = release === null ? {} : { release };
     const cluster = { seeds, clusterId, nodeId: nodeId(name), zone, replicationFactor, cassandra, migration };
     const currentSeeds = () => agent?.storeAddresses() ?? [];
-    this.engine = configuredEngine(cluster, { ...link, ...named, localNode, currentSeeds }, settings);
+    this.engine = configuredEngine(cluster, { ...link, ...named, localNode, currentSeeds, cache: this.cache }, settings);
     this.store = this.engine.store;
     this.migration = this.engine.migration ?? undefined;
     this.sessionMemory = this.engine.sessionMemory;
