@@ -36,7 +36,9 @@ const regionStoresIn = (state: ClusterState): Required<Pick<Caller, 'name' | 'ro
 
 /** Returns the process, operator or store node of a linked region that has this key, or an anonymous caller. */
 export function callerWith(state: ClusterState, key: string): Caller {
-  const known = [...processesIn(state), ...operatorsIn(state), ...regionStoresIn(state)].find((principal) => principal.key === key);
+  const known = [...processesIn(state), ...operatorsIn(state), ...regionStoresIn(state)].find(
+    (principal) => principal.key === key,
+  );
   return { name: known?.name ?? 'anonymous', role: known?.role ?? 'anonymous', key };
 }
 

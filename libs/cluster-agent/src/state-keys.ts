@@ -128,4 +128,5 @@ export const change = <Key extends StateKey>(key: Key, value: StateValues[Key] |
   ({ [key]: value }) as StateChanges;
 
 /** The keys that gateways receive. */
-export const FOR_GATEWAYS = /^(?:process\/|removed\/|region\/|region-keys\/|(?:authorities|token-secrets|bootstrap|variables|restore)$)/;
+export const FOR_GATEWAYS =
+  /^(?:process\/|removed\/|region\/|region-keys\/|(?:authorities|token-secrets|bootstrap|variables|restore)$)/;

@@ -32,7 +32,9 @@ export const memberOf = ({ name, zone, address: { host, port } }: Store, region:
  */
 export function initialMembers(stores: readonly Store[], region: string = REGION): RingMember[] | null {
   const ordered = [...stores.filter(isFirstHost), ...stores.filter((store) => !isFirstHost(store))];
-  const members = [...Map.groupBy(ordered, ({ zone }) => zone).values()].slice(0, ZONES).map(([first]) => memberOf(first!, region));
+  const members = [...Map.groupBy(ordered, ({ zone }) => zone).values()]
+    .slice(0, ZONES)
+    .map(([first]) => memberOf(first!, region));
   return members.length === ZONES ? members : null;
 }
 

@@ -22,7 +22,10 @@ export const init = ({ environment, output }: Context) =>
     )
     .option('--cluster <id>', 'the name of the cluster (default: a random name)')
     .option('--region <name>', 'the name of the region (default: local)')
-    .option('--store-id <id>', 'to create a further region: the store id that `triptych region status` shows in an existing region')
+    .option(
+      '--store-id <id>',
+      'to create a further region: the store id that `triptych region status` shows in an existing region',
+    )
     .option('--auth-issuer <iss>', 'the `iss` of the access tokens to accept')
     .option('--auth-audience <aud>', 'the `aud` of the access tokens to accept')
     .option('--auth-keys <url|file>', "the identity provider's JSON Web Key Set")
@@ -37,7 +40,8 @@ export const init = ({ environment, output }: Context) =>
       output.print(`Next, start this host:                  triptych serve ${data}`);
       output.print(`Then invite hosts in two more zones:    triptych invite ${data}`);
       if (awaitRestore) output.print(`Once three zones run, restore a backup: triptych restore --from BACKUP ${data}`);
-      if (cluster.variables.TRIPTYCH_STORE_ID !== undefined) output.print('Finally, link the regions:              triptych region link OTHER');
+      if (cluster.variables.TRIPTYCH_STORE_ID !== undefined)
+        output.print('Finally, link the regions:              triptych region link OTHER');
     });
 
 export const join = ({ environment, output }: Context) =>

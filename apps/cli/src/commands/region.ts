@@ -30,7 +30,10 @@ export function region(context: Context): Command {
       const view = await requireRegions(await connect(choice, context));
       const lines = regionLines(view, Date.now());
       const identity = `cluster ${view.clusterId}, store id ${view.storeId}`;
-      report(context, json, view, [identity, ...(lines.length > 0 ? lines : [`region ${view.name} is serving, and has no links`])]);
+      report(context, json, view, [
+        identity,
+        ...(lines.length > 0 ? lines : [`region ${view.name} is serving, and has no links`]),
+      ]);
     });
   subcommand('link', 'link this region and all the others to each other, and wait until a new region has copied the rows')
     .argument('<other...>', OTHER)

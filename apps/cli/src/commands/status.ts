@@ -79,7 +79,11 @@ async function checkCluster<T extends { readonly verdict: Verdict }>(
 
 /** Sends all requests at once, so that a zone that drops packets costs only one timeout. */
 async function readStatus(cluster: ClusterConnection) {
-  const [survey, members, regions] = await Promise.all([surveyCluster(cluster), readMembers(cluster).catch(() => null), readRegions(cluster)]);
+  const [survey, members, regions] = await Promise.all([
+    surveyCluster(cluster),
+    readMembers(cluster).catch(() => null),
+    readRegions(cluster),
+  ]);
   const verdict = survivalVerdict(survey);
   const problems = problemsOf(survey);
   const lastBackupMs = lastBackupOf(survey);

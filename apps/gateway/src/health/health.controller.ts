@@ -43,7 +43,8 @@ export class HealthController {
   /** Replication lag never fails this check, because the loss of one region also ages the watermarks of the regions that survive. */
   @Get('region')
   @Operation({
-    summary: 'Succeeds if devices may be sent to this region: the gateway is ready, and the region is neither joining nor drained',
+    summary:
+      'Succeeds if devices may be sent to this region: the gateway is ready, and the region is neither joining nor drained',
     output: Health,
     refusals: [503],
   })

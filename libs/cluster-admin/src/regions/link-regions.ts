@@ -87,7 +87,12 @@ async function trust(own: Region, { view: { name, clusterId }, description }: Re
   const stores = description.processes.flatMap(({ name: node, role, key, address }) =>
     role === 'store' && address !== null ? [{ name: node, key, host: address.host, adminPort: address.adminPort }] : [],
   );
-  await own.cluster.call({ method: 'POST', path: 'regions/trust', body: { name, clusterId, stores }, timeoutMs: CALL_TIMEOUT_MS });
+  await own.cluster.call({
+    method: 'POST',
+    path: 'regions/trust',
+    body: { name, clusterId, stores },
+    timeoutMs: CALL_TIMEOUT_MS,
+  });
 }
 
 function shareKeys({ cluster, view }: Region): Promise<void> {

@@ -104,7 +104,12 @@ export async function rotateAuthority(cluster: Cluster, output: Printer, time: W
 export async function replaceAuthority(cluster: Cluster, output: Printer, time: WatchTime = REAL_TIME): Promise<void> {
   const { dataDirectory } = cluster;
   const watch = new KeyWatch(cluster, time);
-  const { keys: before, ids } = await agreement(watch, authoritiesOf, 'certificate authorities', 'compare their TRIPTYCH_TLS_DIR');
+  const { keys: before, ids } = await agreement(
+    watch,
+    authoritiesOf,
+    'certificate authorities',
+    'compare their TRIPTYCH_TLS_DIR',
+  );
   const apply =
     dataDirectory === null
       ? keysInClusterState(cluster, 'authorities')
@@ -155,7 +160,8 @@ function announced(apply: ApplyStage, cluster: Cluster, keys: KeysByProcess, out
   return async (stage) => {
     const ids = await apply(stage);
     for (const { name, reason } of waiting.size === 0 ? [] : await announceKeys(cluster))
-      if (waiting.delete(name)) output.print(`Could not reach the region ${name} (${reason}). It receives the new keys when it returns.`);
+      if (waiting.delete(name))
+        output.print(`Could not reach the region ${name} (${reason}). It receives the new keys when it returns.`);
     return ids;
   };
 }

@@ -10,7 +10,9 @@ const Name = z.string().regex(ID_PATTERN);
 export const ClusterId = Name.refine((id) => !/^\.+$/.test(id));
 
 export const RegionStores = z
-  .array(z.object({ name: Name, key: z.string().max(64), host: z.string().min(1).max(253), adminPort: z.int().min(1).max(65_535) }))
+  .array(
+    z.object({ name: Name, key: z.string().max(64), host: z.string().min(1).max(253), adminPort: z.int().min(1).max(65_535) }),
+  )
   .min(1);
 
 export const ReceivedKeys: z.ZodType<RegionKeys> = z.object({
@@ -37,7 +39,9 @@ export const otherRegionsIn = (state: ClusterState): OtherRegion[] =>
 export const linkedRegionsIn = (state: ClusterState): OtherRegion[] => otherRegionsIn(state).filter(({ isLinked }) => isLinked);
 
 export const digestOf = ({ stores, removed, authorities, secrets }: RegionKeys): string =>
-  createHash('sha256').update(JSON.stringify([stores, removed, authorities, secrets])).digest('base64url');
+  createHash('sha256')
+    .update(JSON.stringify([stores, removed, authorities, secrets]))
+    .digest('base64url');
 
 /** The name under which a store node of another region calls this cluster. It is not a valid cluster id, so it names no link. */
 export const regionCallerName = (clusterId: string, node: string): string => `${clusterId}/${node}`;

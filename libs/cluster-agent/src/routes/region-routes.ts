@@ -34,7 +34,8 @@ function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
         '`name`, `key`, `host` and `adminPort`. Returns `{}`.',
       body: z.strictObject({ name: z.string().regex(ID_PATTERN), clusterId: ClusterId, stores: RegionStores }),
       async handle({ name, clusterId, stores }) {
-        if (clusterId === agent.options.clusterId) throw new TriptychError('REQUEST_INVALID', 'a region cannot be linked to itself');
+        if (clusterId === agent.options.clusterId)
+          throw new TriptychError('REQUEST_INVALID', 'a region cannot be linked to itself');
         await agent.refresh();
         const known = state.get(`region-keys/${clusterId}`) ?? { removed: [], authorities: [], secrets: [] };
         await agent.write({
@@ -60,7 +61,8 @@ function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
     {
       method: 'DELETE',
       path: 'regions/secrets',
-      description: 'Used by `triptych rotate token-secret --retire`. Retires the token secrets of unlinked regions. Returns `{}`.',
+      description:
+        'Used by `triptych rotate token-secret --retire`. Retires the token secrets of unlinked regions. Returns `{}`.',
       async handle() {
         await agent.refresh();
         const forget = ({ clusterId }: OtherRegion): StateChanges => ({
@@ -110,12 +112,16 @@ function peerRoutes(agent: ClusterAgent): AdminRoute[] {
     {
       method: 'POST',
       path: 'regions/keys/changed',
-      description: "For the store nodes of linked regions. Reads the caller's keys, and sends them to all processes. Returns `{}`.",
+      description:
+        "For the store nodes of linked regions. Reads the caller's keys, and sends them to all processes. Returns `{}`.",
       access: 'region',
       async handle(_body, _parameters, caller) {
         const region = regionOf(caller);
         await agent.regions.pull(region).catch(({ message }: Error) => {
-          throw new TriptychError('SERVICE_UNREACHABLE', `${agent.options.name} cannot read the keys of ${region.name}: ${message}`);
+          throw new TriptychError(
+            'SERVICE_UNREACHABLE',
+            `${agent.options.name} cannot read the keys of ${region.name}: ${message}`,
+          );
         });
         await agent.untilApplied(APPLY_TIMEOUT_MS);
         return {};
