@@ -67,7 +67,7 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
     const fault = { peer: other.clusterId, fault: { delayMs: SLOW_DELAY_MS } };
     for (const store of storesOf(home)) await injectFault(home.connection, store, fault);
     const slow = await compare();
-    await home.kill(other.status().region);
+    await home.kill(other.plan.region);
     const gone = await compare();
 
     const rows = (what: string, [one, two]: number[]) => [

@@ -98,8 +98,6 @@ const writeLevel = levels('ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE', 'EACH_Q
 const isOn = choice('on', 'off');
 const CACHE_TIMEOUT_MS = 25;
 
-const isOn = choice('on', 'off');
-
 export const DEFINITIONS = {
   'read-level': define(readLevel, 'The consistency level for reads that do not specify one.'),
   'read-level.favorites': define(readLevel, 'Overrides read-level for favorites.'),

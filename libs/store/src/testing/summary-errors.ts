@@ -8,7 +8,7 @@ import { RowHasher } from '../core/row/row-header.js';
 import { ROWS_START, rowOfRecordKey } from '../core/row/row-keys.js';
 import { ringOf } from '../node/membership/cluster-view.js';
 import { rowId, RowRecords } from '../node/rows/row-records.js';
-import { DIGEST_KEY, type TestMachines } from './test-machines.js';
+import type { TestMachines } from './test-machines.js';
 
 /**
  * Returns the errors in the node's tree and its counts of favorites. Reads without side effects. Returns null if a record
@@ -32,14 +32,14 @@ export function summaryErrors(cluster: TestMachines, name: string, items: readon
     () => 'latest',
     () => undefined,
   );
-  const hasher = new RowHasher(DIGEST_KEY);
+  const hasher = new RowHasher(cluster.digestKey);
   const leaves = new MerkleTree();
   const slotsOf = new Map<string, number[]>(items.map((item) => [item, []]));
   for (const key of keys.values()) {
     const leaf = leafOf(tokenOf(key.table, key.row));
     const header = records.header(key);
     if (header.isDamaged) errors.push(`row ${key.row} is damaged`);
-    else leaves.toggle(leaf, rowHash(DIGEST_KEY, key.table, key.row, hasher.digest(header)));
+    else leaves.toggle(leaf, rowHash(cluster.digestKey, key.table, key.row, hasher.digest(header)));
     for (const [item, versions] of key.table === 'favorites' ? records.items(key) : [])
       if (versions.some(isCell)) slotsOf.set(item, [...(slotsOf.get(item) ?? []), slotOfLeaf(leaf)]);
   }
