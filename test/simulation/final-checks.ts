@@ -118,10 +118,10 @@ export class FinalChecks {
   #waitUntilQuiet(): void {
     const { clock } = this.run.cluster;
     const untilMs = clock.monotonicMs() + MAX_RECOVERY_MS;
-    while (!this.isQuiet() && clock.monotonicMs() < untilMs) clock.advance(POLL_EVERY_MS);
+    while (!this.#isQuiet() && clock.monotonicMs() < untilMs) clock.advance(POLL_EVERY_MS);
   }
 
-  isQuiet(): boolean {
+  #isQuiet(): boolean {
     const { cluster, limits, users } = this.run;
     const isIdle = (name: string): boolean => limits.isWhole(name) && cluster.node(name).stats().hints.waitingCount === 0;
     if (!cluster.isSettled || !this.#memberNames.every(isIdle)) return false;

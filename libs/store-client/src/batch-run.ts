@@ -31,6 +31,7 @@ import {
   type Delta,
   encodeDelta,
   encodeSeen,
+  mergeSeen,
   NOTHING_SEEN,
   replicasRequired,
   seenAfterWrites,
@@ -147,12 +148,14 @@ export class BatchRun {
     this.calls.count('uncertainWrites');
     const isLate = cause.code === 'DEADLINE_EXCEEDED' || cause.code === 'STORE_READ_TIMEOUT';
     const isOutsideSession = request.pending !== undefined && request.seen === undefined;
+    // A failure cannot report `tokenAhead`, so the session keeps what it had seen, and the next response reports it.
+    const kept = this.#isTokenAhead && request.seen !== undefined ? mergeSeen(decodeSeen(request.seen), seen) : seen;
     return new UncertainBatch(
       isLate ? 'DEADLINE_EXCEEDED' : 'STORE_WRITE_UNCERTAIN',
       cause.applied === 'unknown' ? cause.message : `the batch is incomplete: ${cause.message}`,
       cause.details,
       pendingBatch(request, state),
-      isOutsideSession ? undefined : encodeSeen(seen),
+      isOutsideSession ? undefined : encodeSeen(kept),
       { cause },
     );
   }

@@ -436,3 +436,38 @@ describe('[G3] an event stream that resumes in another region', () => {
     expect(listen(b, { atLeast: tv.seen! }).heard).toEqual([['full', 'x']]);
   });
 });
+
+describe('[G3] a write whose token cannot be honored', () => {
+  function strandedDevice() {
+    const { world, a, b } = regions();
+    const tv = new Device();
+    tv.add(a, 'x');
+    world.cut('a', 'b');
+    return { b, tv };
+  }
+
+  it('says so, although only its PREPARE found out', () => {
+    const { b, tv } = strandedDevice();
+    tv.add(b, 'y');
+    expect(tv.isAhead).toBe(true);
+  });
+
+  it.each([
+    ['write', PATTERNS.commit],
+    ['batch', PATTERNS.commitAll],
+  ])('leaves it to the next response to say so if the %s fails', (kind, commit) => {
+    const { b, tv } = strandedDevice();
+    const { store, cluster } = b;
+    const [terms, context] = [{ ...ROW, seen: tv.seen }, cluster.context(TIMEOUT_MS)];
+    cluster.network.onDelivery = (message) => message.kind !== commit;
+    const write = cluster.begin<unknown>(
+      kind === 'write'
+        ? store.write({ ...terms, item: 'y', operation: addOf() }, context)
+        : store.writeAll({ ...terms, add: [{ item: 'y', value: Buffer.alloc(0) }] }, context),
+    );
+    cluster.advance(10_000);
+    tv.seen = (write.error as UncertainWrite).seen;
+    expect(tv.seen).toBeDefined();
+    expect([tv.list(b), tv.isAhead]).toEqual([[], true]);
+  });
+});

@@ -32,6 +32,7 @@ import { type PendingWrite, sameOperation, type WriteRequest } from '@app/list-s
 import { type Observable, of, throwError } from 'rxjs';
 import { uncertainFailure } from './attempt-failure.js';
 import type { AttemptsFailed } from './attempt-run.js';
+import { causalSessionMemory } from './causal-session-memory.js';
 import type { ReplicaCalls } from './replica-calls.js';
 
 /** Like the port's WriteReply, but with every field of `achieved` present. */
@@ -44,6 +45,8 @@ interface KnownWrite {
   /** The session's `seen`, which records this write as having an unknown outcome. */
   readonly seen: Uint8Array | undefined;
   readonly first?: NodeId;
+  /** Set if PREPARE could not honor the session token. */
+  readonly isTokenAhead?: boolean;
   /** 'sent-write' once a COMMIT may have had an effect. */
   effect: 'write' | 'sent-write';
 }
@@ -83,6 +86,7 @@ export function writeItem(
           pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
           seen: seenThen,
           first: node,
+          isTokenAhead: achieved.tokenAhead,
           effect: 'write',
         };
         return commitDelta(calls, known, terms, until);
@@ -118,7 +122,7 @@ function isBasisLost(calls: ReplicaCalls, { pending, seen }: KnownWrite, context
 }
 
 function commitDelta(calls: ReplicaCalls, known: KnownWrite, terms: RowRequest, context: CallContext): Observable<WriteReply> {
-  const { pending, seen, first, effect } = known;
+  const { pending, seen, first, effect, isTokenAhead = false } = known;
   const payload: CommitRequest = {
     table: terms.table,
     row: terms.row,
@@ -126,11 +130,16 @@ function commitDelta(calls: ReplicaCalls, known: KnownWrite, terms: RowRequest, 
     seen: seen ?? terms.seen,
     delta: pending.delta,
   };
-  const answer = (reply: CommitReply): WriteReply => ({ item: pending.result, achieved: reply.achieved, seen: reply.seen });
+  const answer = (reply: CommitReply): WriteReply => ({
+    item: pending.result,
+    achieved: isTokenAhead ? { ...reply.achieved, tokenAhead: true } : reply.achieved,
+    seen: reply.seen,
+  });
   const failure = (failed: AttemptsFailed): TriptychError => {
     if (!failed.uncertain) return calls.plain(failed, terms);
     known.effect = 'sent-write';
-    return uncertainFailure(failed, pending, seen);
+    // A failure cannot report `tokenAhead`, so the session keeps what it had seen, and the next response reports it.
+    return uncertainFailure(failed, pending, isTokenAhead ? causalSessionMemory.merge(terms.seen!, seen!) : seen);
   };
   return calls.run(calls.phases.commit, payload, context, { effect, answer, failure }, first);
 }

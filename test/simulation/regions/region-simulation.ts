@@ -195,7 +195,8 @@ class RegionSimulation {
       for (const node of region.cluster.nodes) region.cluster.skew(node, 0);
     }
     clock.advance(REQUEST_TIMEOUT_MS);
-    if (!this.#converge() || !live.every(({ checks }) => checks.checkRecovery())) return;
+    const isConverged = this.#converge();
+    if (!live.every(({ checks }) => checks.checkRecovery()) || !isConverged) return;
     const reads = live.flatMap(({ checks, name }) => checks.readBack(`final-${name}`));
     violations.push(...checkRegionHistory([...history.operations, ...reads], this.#watermarks));
     for (const { checks } of live) checks.checkWrites();
@@ -219,18 +220,20 @@ class RegionSimulation {
 
   #problemSince(healedMs: number): string | null {
     const live = this.#live;
-    const restless = live.find(({ checks }) => !checks.isQuiet());
-    if (restless !== undefined) return `the replicas of ${restless.name} have not converged`;
+    const restless = live.find(({ cluster }) => !cluster.isSettled || !cluster.nodes.every((node) => cluster.isUp(node)));
+    if (restless !== undefined) return `${restless.name} has not recovered`;
     if (!this.#operator.isDone) return 'a region has not been linked, unlinked or put into service';
     for (const region of live) {
       const fresh = region.watermarks().filter(({ watermarkMs, atMs }) => watermarkMs > healedMs && watermarkMs <= atMs);
       if (fresh.length < (live.length - 1) * region.cluster.membership.members.length)
         return `a watermark of ${region.name} has not advanced: ${JSON.stringify(this.#world.status(region.name).links)}`;
     }
+    if (live.some(({ cluster }) => cluster.nodes.some((node) => cluster.node(node).stats().damagedRows > 0)))
+      return 'rows are damaged';
     const states = live.map(({ name, checks }) => ({ name, lists: checks.replicaStates() }));
-    const acrossRegions = live[0]!.users.map(
-      (user) => [user, new Map(states.map(({ name, lists }) => [name, [...lists.get(user)!.values()][0]!]))] as const,
-    );
+    const copiesOf = (user: string) =>
+      new Map(states.flatMap(({ name, lists }) => [...lists.get(user)!].map(([node, copy]) => [`${name}/${node}`, copy])));
+    const acrossRegions = live[0]!.users.map((user) => [user, copiesOf(user)] as const);
     return checkConvergence(new Map(acrossRegions))[0]?.what ?? null;
   }
 }
