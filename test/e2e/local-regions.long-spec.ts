@@ -92,12 +92,6 @@ describe('two local regions', { timeout: TEST_MS }, () => {
         await tv.locator('[data-button=list]').click();
         await tv.getByText(/(added|removed) through region-2/).waitFor();
         await tv.locator('.light.region.dead').waitFor();
-        await tv.screenshot({ path: '/tmp/x/shots/tv.png' });
-        await web.screenshot({ path: '/tmp/x/shots/dead.png' });
-        await tv.setViewportSize({ width: 390, height: 800 });
-        await tv.screenshot({ path: '/tmp/x/shots/tvp.png' });
-        await web.setViewportSize({ width: 390, height: 800 });
-        await web.screenshot({ path: '/tmp/x/shots/webp.png' }); // TEMP
         await tv.keyboard.press('4');
         await standing('region-1', '● up');
         expect(errors).toEqual([]);

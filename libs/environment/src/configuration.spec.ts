@@ -38,6 +38,7 @@ describe('the configuration of a cluster', () => {
       dataDirectory: path.resolve('.triptych'),
       fresh: false,
       withoutSamples: false,
+      regionDelayMs: 100,
       faults: false,
       console: true,
       engine: 'triptych',
@@ -62,6 +63,7 @@ describe('the configuration of a cluster', () => {
       dataDirectory: path.resolve('elsewhere'),
       fresh: false,
       withoutSamples: false,
+      regionDelayMs: 100,
       faults: false,
       console: true,
       engine: 'triptych',
@@ -90,6 +92,7 @@ describe('the configuration of a cluster', () => {
       dataDirectory: path.resolve('there'),
       fresh: true,
       withoutSamples: false,
+      regionDelayMs: 100,
       faults: true,
       console: false,
       auth: true,
@@ -152,7 +155,7 @@ describe('the configuration of a cluster', () => {
     ['three', "Unexpected argument 'three'"],
   ])('refuses %s and lists the flags', (flag, fault) => {
     expect(complaint(() => clusterConfiguration([flag], {}))).toBe(
-      `${fault}: expected --zones, --nodes-per-zone, --port, --data, --fresh, --without-samples, --gateway, --restore, --at, --key-file, --survive, --faults, --console, --tls, --auth, --engine, --migrate-to, --contact-points`,
+      `${fault}: expected --zones, --nodes-per-zone, --regions, --region-delay, --port, --data, --fresh, --without-samples, --gateway, --restore, --at, --key-file, --survive, --faults, --console, --tls, --auth, --engine, --migrate-to, --contact-points`,
     );
   });
 });

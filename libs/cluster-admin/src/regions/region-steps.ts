@@ -30,7 +30,7 @@ export async function retried<T>(attempt: () => Promise<T>, isTemporary: (error:
 export function changeRegion(cluster: RegionConnection, { name }: RegionsView, change: string, body: object): Promise<void> {
   return retried(
     () => callAnyMember(cluster, null, { method: 'POST', path: `regions/${change}`, body }),
-    ({ message }) => [...RETRYABLE, 'watermark'].some((text) => message.includes(text)),
+    ({ message }) => [...RETRYABLE, 'has not finished copying'].some((text) => message.includes(text)),
   ).catch((error: Error) => {
     throw new CommandError(`region ${name}: ${error.message}`, { cause: error });
   });
