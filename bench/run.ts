@@ -15,6 +15,8 @@ import { backupCost } from './backup-cost.js';
 import { batchCost } from './batch-cost.js';
 import { Bench } from './bench.js';
 import { type BenchOptions, benchOptions, SIZE_OPTIONS } from './bench-size.js';
+import { cacheClient } from './cache-client.js';
+import { cachedLists } from './cached-lists.js';
 import { cassandraPeer } from './cassandra-peer.js';
 import { catchUp } from './catch-up.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
@@ -61,6 +63,8 @@ const ALONE: typeof SHARED = {
   backup: backupCost,
   regions,
   'large-node': largeNode,
+  cache: cacheClient,
+  'cached-lists': cachedLists,
   cassandra: cassandraPeer,
 };
 

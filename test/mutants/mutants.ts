@@ -1,5 +1,6 @@
 import { BACKUP_MUTANTS } from './backup-mutants.js';
 import { BATCH_MUTANTS } from './batch-mutants.js';
+import { CACHE_MUTANTS } from './cache-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
 import { ERASURE_MUTANTS } from './erasure-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';
@@ -39,4 +40,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...BACKUP_MUTANTS,
   ...ERASURE_MUTANTS,
   ...BATCH_MUTANTS,
+  ...CACHE_MUTANTS,
 ];

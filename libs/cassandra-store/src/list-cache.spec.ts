@@ -59,7 +59,8 @@ it('serves pages and lookups of an unchanged list in every zone without Cassandr
   tv.add('alien');
   const { achieved: _, ...fromStore } = tv.page();
   const reads = [vi.spyOn(cells, 'readRow'), vi.spyOn(cells, 'readItems')];
-  expect(tv.page()).toEqual({ ...fromStore, achieved: { level: 'SESSION', fallback: false, cache: 'hit' } });
+  const items = fromStore.items.map((item) => ({ ...item, value: Buffer.from([0, 200]) }));
+  expect(tv.page()).toEqual({ ...fromStore, items, achieved: { level: 'SESSION', fallback: false, cache: 'hit' } });
   expect([tv.list('b'), tv.has('heat'), tv.has('ronin'), tv.session.cache]).toEqual([['heat', 'alien'], true, false, 'hit']);
   for (const read of reads) expect(read).not.toHaveBeenCalled();
   expect([tv.list('a', 'QUORUM').length, tv.session.cache]).toEqual([2, undefined]);
