@@ -4,6 +4,7 @@ import type { ModuleMetadata } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { Test } from '@nestjs/testing';
 import { type Logger, pino } from 'pino';
+import type { ZonedCache } from '@app/cache';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { NEVER, of } from 'rxjs';
 import { type AccessPolicy, type Tracing, type TriptychError, zoneId } from '@app/contracts';
@@ -71,6 +72,7 @@ export interface TestGatewayOptions extends Pick<ModuleMetadata, 'imports' | 'co
   readonly services?: Services;
   /** Replaces only these services. The gateway creates the others itself, and `TestGateway.services` is then not in use. */
   readonly replacements?: Partial<Services>;
+  readonly cache?: ZonedCache;
   readonly obstacle?: () => TriptychError | null;
   readonly authenticator?: Authenticator;
   readonly accessPolicy?: AccessPolicy;
@@ -125,7 +127,13 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
   const app = await start(
     inMemory(
       builder,
-      memoryConnection({ store: guarded, replacements: options.replacements ?? services, obstacle, sessionMemory }),
+      memoryConnection({
+        cache: options.cache,
+        store: guarded,
+        replacements: options.replacements ?? services,
+        obstacle,
+        sessionMemory,
+      }),
       environment,
     ),
   );
