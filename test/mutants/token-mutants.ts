@@ -5,6 +5,7 @@ const SESSIONS = 'libs/store/src/node/regions/foreign-sessions.ts';
 const FETCH = 'libs/store/src/node/regions/row-fetch.ts';
 const SEEN = 'libs/store/src/core/causality/seen-row.ts';
 const SPEC = 'libs/store-client/src/sessions-across-regions.spec.ts';
+const CASSANDRA_SPEC = 'libs/cassandra-store/src/datacenter-sessions.spec.ts';
 
 export const TOKEN_MUTANTS: readonly Mutant[] = [
   {
@@ -118,5 +119,21 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'if (!isLost) run.seen = { ...run.seen, region: undefined };',
     replace: '',
     foundBy: SPEC,
+  },
+  {
+    name: 'cassandra-trusts-foreign-stamp',
+    breaks: "G3: a head's stamp proves nothing about another data centre",
+    file: 'libs/cassandra-store/src/datacenter-sessions.ts',
+    find: "{ consistency: 'EACH_QUORUM', timeoutMs }",
+    replace: "{ consistency: 'LOCAL_QUORUM', timeoutMs }",
+    foundBy: CASSANDRA_SPEC,
+  },
+  {
+    name: 'cassandra-add-skipped-across-datacenters',
+    breaks: 'G1: with several data centres, an add always writes',
+    file: 'libs/cassandra-store/src/plan-write.ts',
+    find: "(operation.kind === 'add' && inputs.rewritesFound)",
+    replace: 'false',
+    foundBy: CASSANDRA_SPEC,
   },
 ];

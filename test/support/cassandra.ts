@@ -48,6 +48,8 @@ interface Nodes {
   readonly nodeCount?: number;
   /** Number of nodes to start immediately; `start` starts the others. Default: all. */
   readonly startCount?: number;
+  /** The data centre of each node. Default: one for all. */
+  readonly datacenters?: readonly string[];
   readonly settings?: LocalNode['settings'];
   /** Trades throughput for fast startup and low memory use. Default: true. */
   readonly isLean?: boolean;
@@ -57,6 +59,7 @@ interface Nodes {
 export async function runCassandra({
   nodeCount = 1,
   startCount = nodeCount,
+  datacenters = [],
   settings = {},
   isLean = true,
 }: Nodes = {}): Promise<RunningCassandra> {
@@ -81,6 +84,7 @@ export async function runCassandra({
     const node: LocalNode = {
       index,
       nodeCount,
+      datacenter: datacenters[index],
       rack: `zone-${'abc'[index]}`,
       directory: path.join(directory, String(index)),
       cqlPort,
@@ -112,7 +116,11 @@ export async function runCassandra({
   };
   const start = async (...nodes: readonly number[]): Promise<void> => {
     await Promise.all(nodes.map(startOne));
-    await Promise.all([...running.keys()].map((index) => untilInTouch({ host: addressOf(index), port: cqlPort }, running.size)));
+    await Promise.all(
+      [...running.keys()].map((index) =>
+        untilInTouch({ host: addressOf(index), port: cqlPort }, running.size, datacenters[index]),
+      ),
+    );
   };
   const end = async (): Promise<void> => {
     await kill();
@@ -129,15 +137,14 @@ export async function runCassandra({
 }
 
 /** Waits until a node knows its peers and considers them alive, which happens some seconds after it accepts connections. */
-async function untilInTouch({ host, port }: { readonly host: string; readonly port: number }, nodeCount: number): Promise<void> {
+async function untilInTouch(
+  { host, port }: { readonly host: string; readonly port: number },
+  nodeCount: number,
+  localDataCenter = DATACENTER,
+): Promise<void> {
   const contactPoints = [`${host}:${port}`];
   const onlyThis = new policies.loadBalancing.AllowListPolicy(new policies.loadBalancing.RoundRobinPolicy(), contactPoints);
-  const client = new Client({
-    contactPoints,
-    localDataCenter: DATACENTER,
-    protocolOptions: { port },
-    policies: { loadBalancing: onlyThis },
-  });
+  const client = new Client({ contactPoints, localDataCenter, protocolOptions: { port }, policies: { loadBalancing: onlyThis } });
   const { one, two, three } = types.consistencies;
   const isInTouch = async (): Promise<boolean> => {
     const { rowLength } = await client.execute('SELECT tokens FROM system.peers_v2');

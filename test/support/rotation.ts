@@ -42,6 +42,7 @@ const PACKAGE = ['package.json', 'rspack.config.mjs', 'scripts/', 'apps/cli/', '
 const COVERED = {
   'test/engines/migrate.long-spec.ts': [...CLUSTER, ...CASSANDRA, ...libs('migration', 'migration-control', 'history')],
   'test/engines/promises.long-spec.ts': [...STORE, ...CASSANDRA, 'apps/favorites-service/'],
+  'test/engines/datacenters.long-spec.ts': CASSANDRA,
   'test/engines/nearest-replicas.long-spec.ts': CASSANDRA,
   'test/e2e/drill-all.long-spec.ts': [...CLUSTER, ...libs('client', 'history'), 'apps/drill/'],
   'test/e2e/tls.long-spec.ts': [...CLUSTER, 'libs/certificates/', 'libs/cluster-admin/src/rotation/'],

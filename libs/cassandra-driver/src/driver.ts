@@ -23,6 +23,7 @@ const CONSISTENCIES = {
   LOCAL_ONE: types.consistencies.localOne,
   TWO: types.consistencies.two,
   LOCAL_QUORUM: types.consistencies.localQuorum,
+  EACH_QUORUM: types.consistencies.eachQuorum,
   ALL: types.consistencies.all,
 } as const;
 

@@ -36,6 +36,7 @@ import { defer, map, type Observable } from 'rxjs';
 import { achievedBy } from './achieved.js';
 import { atLevels, levelsOf, readTimeout } from './at-levels.js';
 import type { CellCall, RowCells, RowReader } from './cells.js';
+import { inDatacenter } from './datacenter-sessions.js';
 import { itemsByName } from './items-by-name.js';
 import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
@@ -77,18 +78,19 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   write(request: WriteRequest, context: CallContext): Observable<WriteReply> {
-    return this.#writing(request, () => writeItem(this.#steps, this.#table(request), request, context));
+    return this.#writing(request, () =>
+      this.#inSession(request, context, (local, table) => writeItem(this.#steps, table, local, context)),
+    );
   }
 
   writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply> {
-    return this.#writing(request, () => writeBatch(this.#steps, this.#table(request), request, context));
+    return this.#writing(request, () =>
+      this.#inSession(request, context, (local, table) => writeBatch(this.#steps, table, local, context)),
+    );
   }
 
   clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
-    return this.#writing(request, () => {
-      this.#table(request);
-      return clearRow(this.#steps, request, context);
-    });
+    return this.#writing(request, () => this.#inSession(request, context, (local) => clearRow(this.#steps, local, context)));
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply> {
@@ -96,27 +98,37 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
-    return defer(() => {
-      requireValidPage(request, this.#table(request));
-      return this.#reading('page', request, (cells) => {
-        const read$ = this.#readForSession(request, context, (call) => readPage(cells, request, call));
+    return this.#inSession(request, context, (local, table) => {
+      requireValidPage(request, table);
+      return this.#reading('page', local, (cells) => {
+        const read$ = this.#readForSession(local, context, (call) => readPage(cells, request, call));
         return read$.pipe(map(({ answer, ...reply }) => ({ ...answer.page, ...reply })));
       });
     });
   }
 
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply> {
-    return defer(() => {
-      this.#table(request);
+    return this.#inSession(request, context, (local) => {
       requireDistinct(request.items);
-      return this.#reading('lookup', request, (cells) =>
-        this.#readForSession(request, context, (call) => cells.readItems(request, request.items, call)).pipe(
+      return this.#reading('lookup', local, (cells) =>
+        this.#readForSession(local, context, (call) => cells.readItems(request, request.items, call)).pipe(
           map(({ answer, ...reply }) => {
             const found = itemsByName(answer.items);
             return { items: request.items.map((item) => found.get(item) ?? null), ...reply };
           }),
         ),
       );
+    });
+  }
+
+  #inSession<Request extends ListStoreRequest, Reply extends RowReply>(
+    request: Request,
+    context: CallContext,
+    serve: (local: Request, table: ListTable) => Observable<Reply>,
+  ): Observable<Reply> {
+    return defer(() => {
+      const table = this.#table(request);
+      return inDatacenter(this.#options, request, context, (local) => serve(local, table));
     });
   }
 

@@ -14,7 +14,7 @@ import type { CountRequest, Item, NodeId, RowKey, ZoneId } from '@app/contracts'
 import type { Observable } from 'rxjs';
 
 /** The Cassandra consistency levels that the store uses. */
-export type CqlLevel = 'LOCAL_ONE' | 'TWO' | 'LOCAL_QUORUM' | 'ALL';
+export type CqlLevel = 'LOCAL_ONE' | 'TWO' | 'LOCAL_QUORUM' | 'EACH_QUORUM' | 'ALL';
 
 export interface CellCall {
   readonly consistency: CqlLevel;

@@ -8,11 +8,12 @@ import { type Cancel, type Clock, type Random, systemClock, systemRandom } from 
 import { CassandraListStore } from './cassandra-list-store.js';
 import { type CellCounts, CqlCells, NO_CALLS } from './cql-cells.js';
 import type { CqlSession, CqlSessionOptions, OpenCqlSession } from './cql-session.js';
+import { datacenterTagOf } from './datacenter-sessions.js';
 import { translateError } from './driver-errors.js';
 import type { ListCache } from './list-cache.js';
 import type { ListTable } from './list-table.js';
 import { createSchema, readColumns, readDurability, readRemovalsKeptMs, readReplication } from './prepare-keyspace.js';
-import { copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
+import { copiesElsewhere, copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
 import { absentTables, schemaProblem } from './schema.js';
 import { whenConnected } from './when-connected.js';
 
@@ -88,6 +89,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
   let failure = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'still connecting to Cassandra', { needed: 1, alive: 0 });
   let found: {
     readonly copies: number;
+    readonly datacenterTag: number | null;
     readonly removalsKeptMs: number;
     readonly commitLogSync: string | null;
     readonly warning: string | null;
@@ -133,6 +135,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       const warning = warnings.join('\n') || null;
       found = {
         copies,
+        datacenterTag: copiesElsewhere(replication, options.datacenter) ? datacenterTagOf(options.datacenter) : null,
         warning,
         removalsKeptMs: await readRemovalsKeptMs(session, keyspace),
         commitLogSync: await readDurability(session),
@@ -164,6 +167,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
     tables,
     listCache: options.listCache,
     replicationFactor: () => found?.copies ?? null,
+    datacenterTag: () => found?.datacenterTag ?? null,
     removalsKeptMs: () => found?.removalsKeptMs ?? Infinity,
   });
   const obstacle = (): TriptychError | null => {

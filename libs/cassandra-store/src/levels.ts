@@ -10,6 +10,7 @@ const CQL_LEVELS: Readonly<Partial<Record<ConsistencyLevel, CqlLevel>>> = {
   TWO: 'TWO',
   SESSION: 'LOCAL_QUORUM',
   QUORUM: 'LOCAL_QUORUM',
+  EACH_QUORUM: 'EACH_QUORUM',
   ALL: 'ALL',
 };
 
@@ -29,5 +30,6 @@ export const NEXT_LEVEL: Readonly<Record<CqlLevel, CqlLevel | null>> = {
   LOCAL_ONE: 'LOCAL_QUORUM',
   TWO: 'ALL',
   LOCAL_QUORUM: 'ALL',
+  EACH_QUORUM: 'ALL',
   ALL: null,
 };

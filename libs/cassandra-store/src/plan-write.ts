@@ -23,6 +23,8 @@ export interface WriteInputs {
    * and must not undo this write.
    */
   readonly overrides: number;
+  /** Whether an add rewrites an item that it finds, because an older removal may arrive from another data centre (G1). */
+  readonly rewritesFound: boolean;
   readonly nowMs: number;
   /** The date for a new item. A migration sets it to keep the original date. Default: now. */
   readonly writtenAtMs?: number | undefined;
@@ -104,7 +106,7 @@ function planExisting(
     writtenAtMs: replaces ? dateOf(inputs.writtenAtMs, inputs.nowMs) : found.writtenAtMs,
   };
   // Rewrite the whole item if an earlier removal with an unknown outcome could still delete it.
-  const isWhole = replaces || found.stamp < inputs.overrides;
+  const isWhole = replaces || found.stamp < inputs.overrides || (operation.kind === 'add' && inputs.rewritesFound);
   if (!isWhole && placement === undefined) return { mutation: null, result };
   const change: Change = isWhole ? { kind: 'put', item: result } : { kind: 'place', place: { item, position: result.position } };
   return { mutation: mutationOf(stamp, itemCount, [change]), result };

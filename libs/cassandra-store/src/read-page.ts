@@ -11,7 +11,7 @@ import { matches, type Page, placesFor } from './page.js';
 /** Lists up to this length are read in full. */
 const WHOLE_MAX_ITEMS = 200;
 /** Exceeds the length of any list. Reading a list page by page would read all its positions for every page. */
-const ANY_LIST_MAX_ITEMS = 100_000;
+export const ANY_LIST_MAX_ITEMS = 100_000;
 /** A filtered page examines at most this many items, in batches of the size below. */
 const EXAMINED_MAX = 2_000;
 const EXAMINED_AT_ONCE = 500;

@@ -12,6 +12,10 @@ const EVERYWHERE = 'replication_factor';
 export const copiesIn = (replication: Replication, datacenter: string): number =>
   Number(replication[datacenter] ?? replication[EVERYWHERE] ?? 0);
 
+/** Returns whether the keyspace has replicas in a data centre other than the given one. */
+export const copiesElsewhere = (replication: Replication, datacenter: string): boolean =>
+  Object.entries(replication).some(([name, copies]) => name !== datacenter && name !== EVERYWHERE && Number(copies) > 0);
+
 /**
  * Returns a warning if the keyspace has too few replicas. The warning advises adding one replica at a time. New replicas are
  * empty until they are repaired, and two empty replicas out of three would form a quorum.

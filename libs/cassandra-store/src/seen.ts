@@ -3,7 +3,8 @@
  * stamp is stale. The second is the highest stamp among the session's writes whose outcome is unknown. The session's next write
  * must override those writes.
  *
- * Encoding: each stamp is 8 big-endian bytes. The second stamp is omitted if it is 0.
+ * Encoding: each stamp is 8 big-endian bytes. The second stamp is omitted if it is 0. Four bytes for the data centre follow, if
+ * the keyspace spans several (datacenter-sessions.ts).
  */
 import { hash } from 'node:crypto';
 import type { SeenRows, SessionMemory } from '@app/list-store';
@@ -12,17 +13,22 @@ export interface Seen {
   readonly stamp: number;
   /** 0 if no write has an unknown outcome. */
   readonly pending: number;
+  /** The tag of the data centre in which the session saw the row. */
+  readonly datacenter?: number | undefined;
 }
 
 const STAMP_BYTES = 8;
+const TAG_BYTES = 4;
 export const DIGEST_BYTES = 8;
 const DIGEST_MARKER = 0xd1;
 /** The value of `forgotten` once any row has been dropped from the session. */
 const SOME = 1;
 const NOTHING: Seen = { stamp: 0, pending: 0 };
 
-export function encodeSeen({ stamp, pending }: Seen): Uint8Array {
-  const bytes = Buffer.alloc(pending === 0 ? STAMP_BYTES : 2 * STAMP_BYTES);
+export function encodeSeen({ stamp, pending, datacenter }: Seen): Uint8Array {
+  const stampBytes = pending === 0 ? STAMP_BYTES : 2 * STAMP_BYTES;
+  const bytes = Buffer.alloc(stampBytes + (datacenter === undefined ? 0 : TAG_BYTES));
+  if (datacenter !== undefined) bytes.writeUInt32BE(datacenter, stampBytes);
   bytes.writeBigUInt64BE(BigInt(stamp), 0);
   if (pending !== 0) bytes.writeBigUInt64BE(BigInt(pending), STAMP_BYTES);
   return bytes;
@@ -43,10 +49,17 @@ export function digestIn(bytes: Uint8Array | undefined): Uint8Array | null {
 /** Treats another engine's bytes as empty. Sessions still carry such bytes after a migration to Cassandra. */
 export function decodeSeen(given: Uint8Array | undefined): Seen {
   const bytes = digestIn(given) === null ? given : given!.subarray(0, -DIGEST_BYTES - 1);
-  if (bytes === undefined || (bytes.length !== STAMP_BYTES && bytes.length !== 2 * STAMP_BYTES)) return NOTHING;
+  if (bytes === undefined) return NOTHING;
+  const hasTag = bytes.length % STAMP_BYTES === TAG_BYTES;
+  const stampBytes = bytes.length - (hasTag ? TAG_BYTES : 0);
+  if (stampBytes !== STAMP_BYTES && stampBytes !== 2 * STAMP_BYTES) return NOTHING;
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const stampAt = (at: number): number => Number(view.readBigUInt64BE(at));
-  const seen = { stamp: stampAt(0), pending: view.length > STAMP_BYTES ? stampAt(STAMP_BYTES) : 0 };
+  const seen = {
+    stamp: stampAt(0),
+    pending: stampBytes > STAMP_BYTES ? stampAt(STAMP_BYTES) : 0,
+    ...(hasTag && { datacenter: view.readUInt32BE(stampBytes) }),
+  };
   return Number.isSafeInteger(seen.stamp) && Number.isSafeInteger(seen.pending) ? seen : NOTHING;
 }
 
@@ -60,7 +73,8 @@ export const stampedSessionMemory: SessionMemory = {
   merge(one, other) {
     if (digestIn(one) !== null && Buffer.compare(one, other) === 0) return one;
     const [a, b] = [decodeSeen(one), decodeSeen(other)];
-    return encodeSeen({ stamp: Math.max(a.stamp, b.stamp), pending: Math.max(a.pending, b.pending) });
+    const datacenter = a.datacenter === b.datacenter ? a.datacenter : undefined;
+    return encodeSeen({ stamp: Math.max(a.stamp, b.stamp), pending: Math.max(a.pending, b.pending), datacenter });
   },
   recall: () => encodeSeen(NOTHING),
   whenCrowded: (seen) => seen,

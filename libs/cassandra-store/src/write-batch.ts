@@ -48,7 +48,7 @@ export function writeBatch(
   );
 }
 
-/** Plans the same mutation as `writeBatch`, and applies it only if every add is accepted. */
+/** Plans the same mutation as `writeBatch`, and applies it only if every add is accepted. An import is exempt from G1. */
 export function addAll(
   steps: WriteSteps,
   table: ListTable,
@@ -58,7 +58,7 @@ export function addAll(
   const { row, level, items } = request;
   const names = items.map(({ item }) => item);
   requireDistinct(names);
-  const batch = { table: table.name, row, level, add: items };
+  const batch = { table: table.name, row, level, add: items, isImport: true } as const;
   return withPlan(
     steps,
     table,
@@ -81,7 +81,7 @@ export function addAll(
 function withPlan<T>(
   steps: WriteSteps,
   table: ListTable,
-  request: WriteAllRequest,
+  request: WriteAllRequest & { readonly isImport?: true },
   names: readonly string[],
   context: CallContext,
   apply: (planned: PlannedBatch, read: AtLevel<RowCells>) => Observable<T>,
@@ -95,7 +95,11 @@ function withPlan<T>(
       return steps.inTurn(isWhole, request, context, () =>
         steps
           .inputs(table, request, read, isWhole, seen.pending, seen, level, context, names.length)
-          .pipe(concatMap((inputs) => apply(planBatch(request, read, inputs), found))),
+          .pipe(
+            concatMap((inputs) =>
+              apply(planBatch(request, read, request.isImport ? { ...inputs, rewritesFound: false } : inputs), found),
+            ),
+          ),
       );
     }),
   );

@@ -69,7 +69,7 @@ function commit(
       steps.uncertainWrites++;
       const { table, row, item, operation } = request;
       const pending: PendingWrite = { table, row, item, operation, delta: recordOf(mutation), result: planned.result };
-      const unknown = encodeSeen({ stamp: seen.stamp, pending: Math.max(seen.pending, mutation.stamp) });
+      const unknown = encodeSeen({ ...seen, pending: Math.max(seen.pending, mutation.stamp) });
       const code = error.code === 'DEADLINE_EXCEEDED' ? error.code : 'STORE_WRITE_UNCERTAIN';
       return throwError(() => new UncertainWrite(code, error.message, error.details, pending, unknown, { cause: error }));
     }),

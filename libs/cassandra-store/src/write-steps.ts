@@ -6,11 +6,12 @@
  */
 import { type CallContext, type ConsistencyLevel, type RowKey, SHARED_TABLE, TriptychError } from '@app/contracts';
 import type { Achieved, RowReply } from '@app/list-store';
-import type { Clock, Random } from '@app/time';
+import type { Random } from '@app/time';
 import { map, type Observable, of, throwError } from 'rxjs';
 import { achievedBy } from './achieved.js';
 import { type AtLevel, atLevels, type Levels, readTimeout } from './at-levels.js';
-import type { Cells, Coordinated, Mutation, RowCells } from './cells.js';
+import type { Coordinated, Mutation, RowCells } from './cells.js';
+import type { DatacenterOptions } from './datacenter-sessions.js';
 import { KeyedQueue } from './keyed-queue.js';
 import { cqlLevelOf } from './levels.js';
 import type { ListTable } from './list-table.js';
@@ -20,9 +21,7 @@ import { encodeSeen, type Seen } from './seen.js';
 import { Stamps } from './stamps.js';
 import { within } from './within.js';
 
-export interface WriteStepsOptions {
-  readonly cells: Cells;
-  readonly clock: Clock;
+export interface WriteStepsOptions extends DatacenterOptions {
   readonly random: Random;
   /** Returns the number of replicas of each list, or null if it is unknown. */
   readonly replicationFactor?: () => number | null;
@@ -83,7 +82,8 @@ export class WriteSteps {
       const first = this.stamps.next(Math.max(headStamp, overrides, seen.stamp), count);
       // An erasure's time is stored as a date in the shared table. That date must not be later than the clear that follows.
       const nowMs = timeAfter(key.table === SHARED_TABLE ? 0 : headStamp, clock.wallMs());
-      return { table, overrides, stamp: first + count - 1, nowMs, mark: this.#mark };
+      const rewritesFound = (this.options.datacenterTag?.() ?? null) !== null;
+      return { table, overrides, rewritesFound, stamp: first + count - 1, nowMs, mark: this.#mark };
     };
     if (!isWhole) return of({ ...inputsOf(read.head.stamp), places: null });
     const timeoutMs = this.#leftMs(context);

@@ -6,6 +6,8 @@ export interface LocalNode {
   /** Zero-based. */
   readonly index: number;
   readonly nodeCount: number;
+  /** Default: DATACENTER. */
+  readonly datacenter?: string | undefined;
   readonly rack: string;
   /** An absolute path. */
   readonly directory: string;
@@ -58,7 +60,7 @@ export function nodeYaml({ index, nodeCount, directory, cqlPort, storagePort, se
   return `${JSON.stringify(settings, null, 2)}\n`;
 }
 
-export const rackProperties = ({ rack }: LocalNode): string => `dc=${DATACENTER}\nrack=${rack}\n`;
+export const rackProperties = ({ datacenter = DATACENTER, rack }: LocalNode): string => `dc=${datacenter}\nrack=${rack}\n`;
 
 export const LOGGING = `<configuration>
   <appender name="out" class="ch.qos.logback.core.ConsoleAppender">

@@ -104,13 +104,13 @@ export class ForeignSessions {
     context: CallContext,
     settle: (isFetched: boolean) => void,
   ): void {
-    const { links, fetch, clock } = this.ports;
+    const { links, clock } = this.ports;
     const regions = links.all.filter(({ tag }) => home === undefined || tag === home);
     const nowMs = clock.monotonicMs();
     const leftMs = context.deadlineMs - nowMs;
     const until = { ...context, deadlineMs: nowMs + Math.min(FETCH_TIMEOUT_MS, Math.max(leftMs - RESERVE_MS, leftMs / 2)) };
     const fetches = regions.map((region) =>
-      fetch.fetch(region, key, until, { seen }).pipe(
+      this.ports.fetch.fetch(region, key, until, { seen }).pipe(
         map(() => true),
         catchError(() => of(false)),
       ),
