@@ -103,6 +103,7 @@ describe('two local regions', { timeout: TEST_MS }, () => {
 
   it('remain linked after a restart on other ports, with TLS', async () => {
     await start('--tls');
+    expect(output).toContain('Linked the regions');
     await add(1, 'amadeus-1984');
     await add(2, 'heat-1995');
     await Promise.all([shows(2, 'amadeus-1984'), shows(1, 'heat-1995')]);
