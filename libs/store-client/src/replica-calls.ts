@@ -179,8 +179,9 @@ export class ReplicaCalls {
     return defer(() => {
       const { clock, policy } = this.options;
       const nowMs = clock.monotonicMs();
+      const regionalMs = policy.fallbackAfterMs + (this.ring.ring?.mayFetch(terms) ? FETCH_TIMEOUT_MS : 0);
       // EACH_QUORUM takes several round trips between regions, so it gets half of the remaining time.
-      const patienceMs = level === 'EACH_QUORUM' ? (context.deadlineMs - nowMs) / 2 : policy.fallbackAfterMs;
+      const patienceMs = level === 'EACH_QUORUM' ? (context.deadlineMs - nowMs) / 2 : regionalMs;
       const deadlineMs = Math.min(context.deadlineMs, nowMs + patienceMs);
       return ask(level, { ...context, deadlineMs }).pipe(
         catchError((error: unknown) => {
@@ -225,7 +226,9 @@ export class ReplicaCalls {
   ): Observable<R> {
     const { pattern, dependency } = phase;
     // A call that waits for other regions is slow on every coordinator, so it is hedged as late as `addAll`.
-    const { policy, firstLooks } = payload.level === 'EACH_QUORUM' || 'everyRegion' in payload ? this.phases.commitMany : phase;
+    const mayFetch = dependency === 'store-read' && this.ring.ring?.mayFetch(payload) === true;
+    const isFar = mayFetch || payload.level === 'EACH_QUORUM' || 'everyRegion' in payload;
+    const { policy, firstLooks } = isFar ? this.phases.commitMany : phase;
     const { transport } = this.options;
     const run: AttemptRun<T, R> = {
       first: first !== undefined && this.ring.ring?.find(first) !== undefined ? first : undefined,

@@ -459,7 +459,7 @@ describe('[G3] a write whose token cannot be honored', () => {
     const { b, tv } = strandedDevice();
     const { store, cluster } = b;
     const [terms, context] = [{ ...ROW, seen: tv.seen }, cluster.context(TIMEOUT_MS)];
-    cluster.network.onDelivery = (message) => message.kind !== commit;
+    b.transport.lose = (pattern) => (pattern === commit ? false : null);
     const write = cluster.begin<unknown>(
       kind === 'write'
         ? store.write({ ...terms, item: 'y', operation: addOf() }, context)

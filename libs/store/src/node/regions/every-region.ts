@@ -47,8 +47,8 @@ export class EveryRegion {
   ): void {
     const regions = this.#regionsOf(key);
     const until = this.#shortened(context);
-    const fetch = (region: LinkedRegion) => this.ports.fetch.fetch(region, key, until, { level });
-    inEach(call, regions, 'STORE_QUORUM_UNAVAILABLE', fetch, (fetched) =>
+    const fetchFrom = (region: LinkedRegion) => this.ports.fetch.fetch(region, key, until, { level });
+    inEach(call, regions, 'STORE_QUORUM_UNAVAILABLE', fetchFrom, (fetched) =>
       readHere((answer) => {
         const push = (region: LinkedRegion, at: number) => this.#push(region, key, answer.row.context, fetched[at]!, until);
         inEach(call, regions, 'STORE_QUORUM_UNAVAILABLE', push, () => use(answer));
@@ -66,9 +66,9 @@ export class EveryRegion {
 
   /** Sends differences until a quorum of the region has `target`. A large difference takes several messages. */
   #push(region: LinkedRegion, key: RowKey, target: CausalContext, known: RemoteRow, context: CallContext): Observable<unknown> {
-    const { fetch, rows } = this.ports;
+    const { rows } = this.ports;
     const send = ({ knowledge }: RemoteRow): Observable<RemoteRow> =>
-      defer(() => fetch.fetch(region, key, context, { level: 'QUORUM', difference: rows.difference(key, knowledge) }));
+      defer(() => this.ports.fetch.fetch(region, key, context, { level: 'QUORUM', difference: rows.difference(key, knowledge) }));
     return of(known).pipe(
       expand((theirs) => (theirs.onQuorum.covers(target) ? EMPTY : send(theirs))),
       last(),
