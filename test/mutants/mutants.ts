@@ -8,6 +8,7 @@ import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
 import { LINK_MUTANTS } from './link-mutants.js';
 import type { Mutant } from './mutant.js';
 import { PEER_MUTANTS } from './peer-mutants.js';
+import { PULL_MUTANTS } from './pull-mutants.js';
 import { REPAIR_MUTANTS } from './repair-mutants.js';
 import { RECOVERY_MUTANTS } from './recovery-mutants.js';
 import { ROW_MUTANTS } from './row-mutants.js';
@@ -30,6 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PEER_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
   ...LINK_MUTANTS,
+  ...PULL_MUTANTS,
   ...SYNC_MUTANTS,
   ...STREAM_MUTANTS,
   ...SCRUB_MUTANTS,
