@@ -62,6 +62,29 @@ groups:
           description: Start the nodes listed under change.waitingFor in /admin/members, or cancel the change.
           runbook: docs/operate/monitoring.md#membershipchangestuck
 
+      - alert: RegionBehind
+        expr: |
+          time() - (max by (region, linked_region) (triptych_region_watermark_timestamp_seconds) > 0) > 300
+            and on (region) max by (region) (triptych_region_serving) == 1
+        labels:
+          severity: page
+        annotations:
+          summary: 'The watermark of {{ $labels.region }} for {{ $labels.linked_region }} is more than five minutes old'
+          description: If {{ $labels.linked_region }} is lost now, its writes since the watermark may be lost too. Run "triptych region status".
+          runbook: docs/operate/monitoring.md#regionbehind
+
+      - alert: TriptychNoWatermark
+        expr: |
+          max by (region, linked_region) (triptych_region_watermark_timestamp_seconds) == 0
+            and on (region) max by (region) (triptych_region_serving) == 1
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: '{{ $labels.region }} has had no watermark for {{ $labels.linked_region }} for five minutes'
+          description: Read problem and pullProblem in /admin/regions on the store nodes of {{ $labels.region }}.
+          runbook: docs/operate/monitoring.md#tickets
+
       - alert: TriptychInternalErrors
         expr: increase(triptych_http_internal_errors_total[10m]) > 0
         labels:

@@ -170,6 +170,24 @@ tests:
         eval_time: 7h
         exp_samples: [{ labels: '{alertname="TriptychNoBackup"}', value: 1 }]
 
+  - name: a watermark stops at minute 10, another never exists, and a joining region has none yet
+    interval: 1m
+    input_series:
+      - { series: 'triptych_region_serving{job="triptych", instance="a1", region="eu"}', values: '1x30' }
+      - { series: 'triptych_region_watermark_timestamp_seconds{job="triptych", instance="a1", region="eu", linked_region="us"}', values: '0+60x10 600x20' }
+      - { series: 'triptych_region_watermark_timestamp_seconds{job="triptych", instance="b1", region="eu", linked_region="us"}', values: '0x30' }
+      - { series: 'triptych_region_watermark_timestamp_seconds{job="triptych", instance="a1", region="eu", linked_region="asia"}', values: '0x30' }
+      - { series: 'triptych_region_serving{job="triptych", instance="c1", region="asia"}', values: '0x30' }
+      - { series: 'triptych_region_watermark_timestamp_seconds{job="triptych", instance="c1", region="asia", linked_region="eu"}', values: '0x30' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertname=~"RegionBehind|TriptychNoWatermark", alertstate="firing"})', eval_time: 4m, exp_samples: [] }
+      - { expr: 'count(ALERTS{alertname="RegionBehind"})', eval_time: 15m, exp_samples: [] }
+      - expr: 'count by (alertname, region, linked_region) (ALERTS{alertname=~"RegionBehind|TriptychNoWatermark", alertstate="firing"})'
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="RegionBehind", region="eu", linked_region="us"}', value: 1 }
+          - { labels: '{alertname="TriptychNoWatermark", region="eu", linked_region="asia"}', value: 1 }
+
   - name: each ticket
     interval: 1m
     input_series:

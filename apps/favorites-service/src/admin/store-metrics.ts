@@ -12,6 +12,7 @@ import type { StoreNodeStats } from '@app/store';
 import type { RunningNode } from '@app/store/server';
 import type { TlsState } from '@app/wire';
 import { lastBackupMetrics } from './last-backup-metrics.js';
+import { regionMetrics } from './region-metrics.js';
 
 export interface StoreFigures {
   readonly names: ProcessNames;
@@ -35,6 +36,7 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
   calls(text, running.server);
   storage(text, stats, running.engine.state, freeBytes());
   replicas(text, stats);
+  regionMetrics(text, stats.regions);
   lastBackupMetrics(text, running.engine);
   const { peers, stalls, stalledMs, membership } = stats;
   text
