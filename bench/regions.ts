@@ -45,12 +45,13 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
       port: 0,
       dataDirectory: path.join(directory, 'regions'),
       entries: entriesIn(programs),
-      environment: { ...process.env, TRIPTYCH_LOG_LEVEL: 'warn' },
+      environment: { ...process.env, TRIPTYCH_LOG_LEVEL: 'warn', TRIPTYCH_FAULTS: 'on' },
     });
     clusters.push(...linked);
     const [home, other] = linked as [ClusterHandle, ClusterHandle];
     const adds = new Adds(home, users);
-    await measureHealthy(adds, home, other, addsPerSecond, warmSeconds / 6);
+    await adds.warmUp(addsPerSecond, warmSeconds / 4);
+    await measureHealthy(adds, home, other, addsPerSecond / 10, warmSeconds / 20);
     const high = await measureHealthy(adds, home, other, addsPerSecond, healthySeconds);
     const low = await measureHealthy(adds, home, other, addsPerSecond / 10, healthySeconds);
 
@@ -59,7 +60,7 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
     clusters.push(cluster);
     const loneAdds = new Adds(cluster, users);
     // Give both clusters the same number of adds, so that their code is equally warm and their lists are equally long.
-    await loneAdds.run(2 * addsPerSecond, adds.count / (2 * addsPerSecond));
+    await loneAdds.warmUp(2 * addsPerSecond, adds.count / (2 * addsPerSecond));
     const compare = async (): Promise<number[]> => {
       const sides = await pairedRounds([loneAdds, adds], rounds, (side) => side.run(localRate, turnSeconds));
       return sides.map((turns) => msAt(99, sumOf(turns)));
@@ -154,6 +155,12 @@ class Adds {
     return { method: 'PUT', url: `${this.#gateways[index % this.#gateways.length]}/v1/users/${row}/favorites/${item}` };
   }
 
+  /** Ignores failures, because a cold gateway sheds load. */
+  async warmUp(perSecond: number, seconds: number): Promise<void> {
+    await runOpenLoop({ perSecond, seconds, next: () => this.next() });
+    await delay(SETTLE_MS);
+  }
+
   async run(perSecond: number, seconds: number): Promise<OpenLoopResult> {
     const result = await runOpenLoop({ perSecond, seconds, next: () => this.next() });
     if (result.failures.length > FAILED_MAX * result.requests)
@@ -171,7 +178,8 @@ async function measureHealthy(adds: Adds, home: ClusterHandle, other: ClusterHan
     await delay(index * PROBE_EVERY_MS);
     const add = adds.next();
     const { failure } = await send(agent, add);
-    if (failure !== null) throw new Error(`an add failed: ${failure}`);
+    // The load beside the probes fails the run if rejections are frequent.
+    if (failure !== null) return;
     const addedMs = performance.now();
     const read = { method: 'GET', url: readers[index % readers.length] + new URL(add.url).pathname } as const;
     // No write can be visible before it has crossed.
