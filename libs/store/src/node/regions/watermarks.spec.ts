@@ -62,8 +62,9 @@ describe('[G7] a round is incomplete', () => {
     const { us } = world;
     world.catchUp();
     world.loses = ({ kind }) => kind === 'ring' || kind === 'compare';
-    for (const old of ['a1', 'b1']) {
-      const member = us.memberOf(us.newNode(old[0]!));
+    // Both new nodes must exist before the first isolation, or a1 would learn the later epochs from b2.
+    const replacements = ['a1', 'b1'].map((old) => ({ old, member: us.memberOf(us.newNode(old[0]!)) }));
+    for (const { old, member } of replacements) {
       us.isolate(old);
       const { epoch } = us.membership;
       us.beginChange({ kind: 'replace', node: us.memberOf(old).node, member }, { via: 'c1' });
@@ -85,7 +86,9 @@ describe('[G7] a round is incomplete', () => {
     const { world, addedAtMs } = afterTwoReplacements();
     const ringEpoch = (): number => world.eu.node('a1').regions.links.all[0]!.ring!.epoch;
     const firstEpoch = ringEpoch();
-    // A round that begins with its first slots compares with a1 again a second later. Only that comparison counts.
+    world.loses = ({ kind, from }) => kind === 'ring' && from === 'us/b1';
+    world.advance(ROUNDS_MS);
+    // After an incomplete round, a1 is compared twice, a second apart. Hold the second response until b1's ring is known.
     let [comparedAtMs, isHolding] = [-Infinity, false];
     world.wan.hold = ({ kind, from, to }) => {
       if (kind !== 'compared' || from !== 'us/a1' || to !== 'eu/a1') return false;
@@ -94,8 +97,9 @@ describe('[G7] a round is incomplete', () => {
       isHolding ||= sinceMs > 500 && sinceMs < 1_500;
       return isHolding;
     };
-    world.loses = ({ kind, from }) => kind === 'ring' && from === 'us/b1' && !isHolding;
-    expect(world.clock.runUntil(() => ringEpoch() > firstEpoch, 60_000)).toBe(true);
+    expect(world.clock.runUntil(() => isHolding, 60_000)).toBe(true);
+    world.loses = ({ kind, from }) => kind === 'ring' && from === 'us/a1';
+    expect(world.clock.runUntil(() => ringEpoch() > firstEpoch, 9_000)).toBe(true);
     world.wan.release();
     world.advance(8_000);
     expect(world.linkAt().roundAtMs).toBeLessThan(addedAtMs);
