@@ -30,7 +30,11 @@ const shipmentOf = (all: readonly ShippedWrite[]): Uint8Array => encodeShipment(
 const exactly = ({ key, deltas }: ShippedWrite) => [key.table, key.row, ...deltas.map((each) => [...encodeDelta(each)])];
 
 it('a shipment delivers exactly the deltas that were committed', () => {
-  fc.assert(fc.property(writes, (all) => void expect(decodeShipment(shipmentOf(all)).map(exactly)).toEqual(all.map(exactly))));
+  fc.assert(
+    fc.property(writes, (all) => {
+      expect(decodeShipment(shipmentOf(all)).map(exactly)).toEqual(all.map(exactly));
+    }),
+  );
 });
 
 it('a damaged shipment decodes, or fails with STORE_RECORD_CORRUPT', () => {
