@@ -19,6 +19,7 @@ it.each([
   { from: 13, count: 28, flags: ['--batches'] },
   { from: 41, count: 6, flags: ['--backups', '--batches'] },
   { from: 5, count: 16, flags: ['--erasures'] },
+  { from: 3, count: 48, flags: ['--regions'] },
   { ...ROTATING, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',

@@ -10,7 +10,7 @@ import { PAST_SEEDS } from './past-seeds.js';
 import { RunTally } from './run-figures.js';
 import { SHORTEST_RUN } from './run-record.js';
 import { runSeeds, type SeedReport, type SeedRun } from './seed-pool.js';
-import { BATCHES, ERASURES, MANY_ADDS, type SimulationOptions } from './simulation.js';
+import { BATCHES, ERASURES, MANY_ADDS, REGIONS, type SimulationOptions } from './simulation.js';
 
 /** Mechanisms that run in any few dozen seeds. A counter that was renamed fails the test too. */
 const MECHANISMS = [
@@ -69,6 +69,8 @@ const PLAIN_RUNS = firstSeeds(60, {});
 const MANY_ADDS_RUNS = firstSeeds(20, MANY_ADDS);
 const BATCH_RUNS = firstSeeds(12, BATCHES);
 const ERASURE_RUNS = firstSeeds(4, ERASURES);
+/** Seeds 18 and 37 found that a write did not report `tokenAhead`. */
+const REGION_RUNS = [1, 2, 18, 37].map((seed) => ({ seed, options: REGIONS }));
 /** Few plain seeds take backups. */
 const BACKUP_RUNS = firstSeeds(4, { hasBackups: true });
 const PAST_RUNS = PAST_SEEDS.map(({ seed, found, isErratic }) => ({
@@ -81,7 +83,7 @@ const reports = new Map<SeedRun, SeedReport>();
 beforeAll(async () => {
   await requireCurrentBuild('sim');
   await runSeeds({
-    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...ERASURE_RUNS, ...BACKUP_RUNS, ...PAST_RUNS],
+    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...ERASURE_RUNS, ...BACKUP_RUNS, ...REGION_RUNS, ...PAST_RUNS],
     workerCount: 1,
     script: new URL('../../dist/apps/sim/run.js', import.meta.url),
     onSeed: (report, run) => reports.set(run, report),
@@ -148,6 +150,12 @@ describe('simulated clusters', () => {
   it('keep their guarantees when they are restored from a backup', () => {
     const coverage = expectClean(BACKUP_RUNS, ' --backups');
     expect(['backup', 'restored to a moment', 'restored without a segment'].filter((name) => !(coverage[name]! > 0))).toEqual([]);
+  });
+
+  it('keep their guarantees as linked regions', () => {
+    const coverage = expectClean(REGION_RUNS, ' --regions');
+    const replies = ['shipped', 'fetched', 'compared', 'differences'];
+    expect(replies.filter((kind) => !(coverage[`reply between regions: ${kind}`]! > 0))).toEqual([]);
   });
 
   it.each(PAST_RUNS)('pass with seed $seed, which once failed: $found', (run) => {

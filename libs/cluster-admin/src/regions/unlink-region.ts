@@ -75,7 +75,9 @@ export async function unlinkGoneRegion(
 async function requireDrained(cluster: RegionConnection, name: string): Promise<void> {
   const gateways = await runningProcesses(cluster, 'gateway');
   const states = await pollProcesses<{ readonly drained?: boolean }>(cluster, gateways, 'state');
-  if (states.some((state) => state !== null && state.drained !== true))
+  const silent = gateways.find((_, at) => states[at] === null);
+  if (silent !== undefined) throw new CommandError(`${silent.name} of ${name} does not respond, so it may still accept writes`);
+  if (states.some((state) => state?.drained !== true))
     throw new CommandError(`${name} is not drained, so devices may still write there: first run ${commandTo('region', 'drain')}`);
 }
 
