@@ -25,7 +25,10 @@ export async function prepareClone(args) {
   const words = args.filter((_, at) => args[at - 1] !== '--data' && args[at] !== '--data').map((arg) => arg.split('=')[0]);
   const [command] = words[0] === 'cluster' && words[1] === 'upgrade' ? ['upgrade'] : words;
   const isRollback = command === 'upgrade' && (words.includes('--rollback') || words.includes('--back'));
-  const needsTools = command === 'drill' || [...args, process.env.TRIPTYCH_RESTORE ?? ''].some((arg) => /s3:\/\//i.test(arg));
+  const needsTools =
+    command === 'drill' ||
+    words.includes('--dns') ||
+    [...args, process.env.TRIPTYCH_RESTORE ?? ''].some((arg) => /s3:\/\//i.test(arg));
   const groups = ['cluster', ...(needsTools ? ['tools'] : [])];
   const isUsable = existsSync(pinnedNode) && groups.every((group) => builtGroups().includes(group));
   if (!isUsable || !(OPERATING.includes(command) || isRollback)) await ensureBuilt(groups);

@@ -25,6 +25,7 @@ export const PROGRAMS = {
   },
   tools: {
     'cluster/sdk-bucket': 'libs/backup/src/storage/s3/sdk-bucket.ts',
+    'cluster/route53-api': 'libs/dns/src/route53/sdk/route53-api.ts',
     'drill/generator': 'apps/drill/src/generator.ts',
     'drill/undo-guard': 'apps/drill/src/undo-guard.ts',
   },
@@ -42,5 +43,6 @@ export const PROGRAMS = {
 export const LAZY_IMPORTS = {
   './opentelemetry/start-tracing.js': 'tracing/tracing',
   './s3/sdk-bucket.js': 'cluster/sdk-bucket',
+  './sdk/route53-api.js': 'cluster/route53-api',
   '@app/cassandra-driver': 'cassandra/driver',
 };

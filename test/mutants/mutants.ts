@@ -2,6 +2,7 @@ import { BACKUP_MUTANTS } from './backup-mutants.js';
 import { BATCH_MUTANTS } from './batch-mutants.js';
 import { CACHE_MUTANTS } from './cache-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
+import { DNS_MUTANTS } from './dns-mutants.js';
 import { ERASURE_MUTANTS } from './erasure-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';
 import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
@@ -43,4 +44,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...ERASURE_MUTANTS,
   ...BATCH_MUTANTS,
   ...CACHE_MUTANTS,
+  ...DNS_MUTANTS,
 ];

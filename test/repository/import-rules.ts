@@ -64,6 +64,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   compat: ['store', 'admin-api', 'environment', 'http', 'list-store', 'logging', 'runtime', 'store-client', 'time'],
   'console-server': ['admin-api', 'cluster-admin', 'contracts', 'http', 'store', 'terminal', 'time'],
   contracts: [],
+  dns: ['cluster-admin', 'environment', 'terminal', 'time'],
   engines: [
     'cache',
     'cassandra-driver',
@@ -206,7 +207,7 @@ const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^(fastify|@fastify\/.*)$/, /^apps\/|^libs\/(http|admin-api|console-server)\//],
   [/^opossum$/, /^libs\/circuit\/src\/opossum-circuit\.ts$/],
   [/^@opentelemetry\//, /^libs\/tracing\/src\/opentelemetry\//],
-  [/^@(aws-sdk|smithy)\//, /^libs\/backup\/src\/storage\/s3\//],
+  [/^@(aws-sdk|smithy)\//, /^libs\/(backup\/src\/storage\/s3|dns\/src\/route53\/sdk)\//],
   [/^undici$/, /^libs\/services\/src\/transports\/adapters\//],
   [/^jose$/, /^apps\/gateway\/src\/access\/|^libs\/local-cluster\/src\/access\/local-issuer\.ts$/],
   [/^cassandra-driver$/, /^libs\/cassandra-driver\//],

@@ -11,6 +11,7 @@ export type Capability =
   | 'release'
   | 'prometheus'
   | 'haproxy'
+  | 'dns'
   | 'systemd'
   | 's3'
   | 'cassandra'

@@ -264,6 +264,13 @@ export interface RatingsPage {
   readonly degraded?: boolean;
 }
 
+export interface RegionHealth {
+  readonly status: 'live' | 'ready';
+  readonly zone: string;
+  readonly gateway: string;
+  readonly region?: string;
+}
+
 export interface SetBookmark {
   /** Seconds of the film watched. */
   readonly secondsWatched: number;

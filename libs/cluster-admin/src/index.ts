@@ -40,6 +40,7 @@ export { changeHosts } from './membership/host-nodes.js';
 export { localNodes, type StoreProcesses } from './membership/local-nodes.js';
 export { listMembers, memberListLines } from './membership/member-list.js';
 export { readMembers } from './membership/read-members.js';
+export { pollProcesses, runningProcesses } from './poll-processes.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';
 export {

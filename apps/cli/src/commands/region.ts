@@ -12,6 +12,7 @@ import {
 import { confirm } from '../confirm.js';
 import type { Context } from '../context.js';
 import { connect, jsonOption, report, withClusterOptions } from '../options.js';
+import { dns, drain } from './region-dns.js';
 
 const OTHER = 'the name of a context, or the path of a data directory, which must contain a slash';
 
@@ -52,5 +53,5 @@ export function region(context: Context): Command {
   subcommand('serve', 'let a restored region serve clients, if no other region is left to link it to').action(async (choice) =>
     serveRegion(await connect(choice, context), output),
   );
-  return group;
+  return group.addCommand(dns(context)).addCommand(drain(context));
 }

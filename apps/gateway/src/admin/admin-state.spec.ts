@@ -25,6 +25,7 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     draining: false,
     cache: null,
     drained: false,
+    clientRequests: 1,
     settingsVersion: null,
     obstacle: 'STORE_QUORUM_UNAVAILABLE',
     requests: { inFlight: 0, answered: { '2xx': 1, '4xx': 2 }, abandoned: 0 },

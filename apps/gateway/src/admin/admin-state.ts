@@ -35,7 +35,8 @@ export function adminState({
     description:
       'Returns the state of the gateway. The response includes `release`, `problems` (conditions that need an ' +
       'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
-      '`unprotectedConnections`), `settingsVersion`, `drained`, `requests`, `latencies`, `admission` (the concurrency limit, ' +
+      '`unprotectedConnections`), `settingsVersion`, `drained`, `requests`, ' +
+      '`clientRequests` (a count without health checks), `latencies`, `admission` (the concurrency limit, ' +
       'queues and rejections), `cache` (null without cache nodes; otherwise the lookups and nodes of each zone) and ' +
       '`store.circuits`. With Cassandra, it also includes `store.warning` and ' +
       '`store.commitLogSync`.',
@@ -51,6 +52,7 @@ export function adminState({
       obstacle: readiness.obstacle()?.code ?? null,
       ...monitor?.status(),
       requests: counters.counts(),
+      clientRequests: counters.clientRequests,
       latencies: counters.latencies(),
       admission: admission.state(),
       cache: connection.cache?.hasNodes ? connection.cache.state() : null,

@@ -82,6 +82,14 @@ export class RequestCounters {
     return this.#inFlight;
   }
 
+  /** Completed and abandoned requests to any route except the health checks, which continue in a drained region. */
+  get clientRequests(): number {
+    return this.#routes
+      .filter(({ path }) => path !== '' && !path.startsWith('/health/'))
+      .flatMap(({ byStatus, abandoned }) => [abandoned, ...[...byStatus.values()].map(({ count }) => count)])
+      .reduce((sum, count) => sum + count, 0);
+  }
+
   /** The routes that have received at least one request. */
   get routes(): readonly RouteCounter[] {
     return this.#routes.filter(({ byStatus, abandoned }) => byStatus.size > 0 || abandoned > 0);

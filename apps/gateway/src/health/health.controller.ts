@@ -1,7 +1,9 @@
-import { Controller, Get } from '@nestjs/common';
+import { Controller, Get, Inject, Optional } from '@nestjs/common';
 import { z } from 'zod';
 import { TriptychError } from '@app/contracts';
+import type { GatewayConfiguration } from '@app/environment';
 import { LiveSettings } from '@app/settings';
+import { CONFIGURATION } from '../configuration/gateway-options.js';
 import { Operation } from '../request/operation.js';
 import { ProcessName } from '../tokens.js';
 import { Readiness } from './readiness.js';
@@ -10,6 +12,7 @@ const Health = z
   .strictObject({ status: z.enum(['live', 'ready']), zone: z.string(), gateway: z.string() })
   .meta({ id: 'Health' });
 type Health = z.output<typeof Health>;
+const RegionHealth = Health.extend({ region: z.string().optional() }).meta({ id: 'RegionHealth' });
 
 /** Health checks for process managers, load balancers and DNS. */
 @Controller('health')
@@ -18,6 +21,7 @@ export class HealthController {
     private readonly process: ProcessName,
     private readonly readiness: Readiness,
     private readonly settings: LiveSettings,
+    @Optional() @Inject(CONFIGURATION) private readonly configuration?: GatewayConfiguration,
   ) {}
 
   @Get('live')
@@ -45,11 +49,11 @@ export class HealthController {
   @Operation({
     summary:
       'Succeeds if devices may be sent to this region: the gateway is ready, and the region is neither joining nor drained',
-    output: Health,
+    output: RegionHealth,
     refusals: [503],
   })
-  getRegionHealth(): Health {
+  getRegionHealth(): z.output<typeof RegionHealth> {
     if (this.settings.current.isDrained) throw new TriptychError('STORE_DRAINING', 'this region is drained');
-    return this.getReadiness();
+    return { ...this.getReadiness(), region: this.configuration?.region };
   }
 }

@@ -1,0 +1,94 @@
+/** Writes a plan to each provider, and waits until the name servers have it. */
+import { isDeepStrictEqual } from 'node:util';
+import { CommandError, type Output } from '@app/terminal';
+import type { Clock } from '@app/time';
+import { type Change, DnsError } from './dns-provider.js';
+import { type Plan, type Step, unsafeReason } from './routing-plan.js';
+
+export interface Waiting {
+  readonly clock: Clock;
+  readonly output: Output;
+  /** The limit of each wait. */
+  readonly timeoutMs: number;
+}
+
+const POLL_MS = 1_000;
+const ATTEMPTS = 3;
+
+export const sleep = (clock: Clock, delayMs: number): Promise<void> =>
+  new Promise((resolve) => void clock.after(delayMs, resolve));
+
+/**
+ * Polls until `pending` returns null instead of a description of what is missing.
+ * @throws CommandError with that description after the timeout
+ */
+export async function waitUntil(
+  label: string,
+  { clock, output, timeoutMs }: Waiting,
+  pending: () => Promise<string | null>,
+): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  const progress = output.progress({ label });
+  try {
+    for (let detail; (detail = await pending()) !== null; await sleep(clock, POLL_MS)) {
+      if (clock.monotonicMs() >= deadlineMs) throw new CommandError(`timed out ${label}: ${detail}`);
+      progress.update({ detail });
+    }
+  } finally {
+    progress.end();
+  }
+}
+
+/**
+ * @returns whether every provider has the change. One that fails is reported, and does not stop the others.
+ * @throws CommandError if the plan is unsafe or out of date, no provider accepts it, or a name server keeps the old records
+ */
+export async function applyPlan(name: string, plan: Plan, waiting: Waiting): Promise<boolean> {
+  const { print, warn } = waiting.output;
+  const unsafe = unsafeReason(plan);
+  if (unsafe !== null) throw new CommandError(`DNS was not changed: ${unsafe}`);
+  const changes: Change[] = [];
+  for (const step of plan.steps) {
+    try {
+      changes.push(await write(name, step));
+      print(`${step.provider.label} has generation ${step.after.generation}`);
+    } catch (error) {
+      if (!(error instanceof DnsError)) throw error;
+      const message = `${step.provider.label}: ${error.message}${error.reason === 'uncertain' ? '; the change may have been applied' : ''}`;
+      // After a conflict, another operator is at work, and may be draining the region that this plan relies on.
+      if (error.reason === 'conflict' || (changes.length === 0 && step === plan.steps.at(-1))) throw new CommandError(message);
+      warn(message);
+    }
+  }
+  let silent: string[] = [];
+  await waitUntil('waiting for the name servers', waiting, async () => {
+    const servers = (await Promise.all(changes.map((change) => change.servers()))).flat();
+    const named = (wanted: string): string[] => servers.filter(({ state }) => state === wanted).map(({ server }) => server);
+    // A silent server may be in the region that is being drained, and gives resolvers no old address either.
+    silent = named('silent');
+    if (named('stale').length > 0) return `the change is not served by ${named('stale').join(', ')}`;
+    return silent.length === servers.length ? 'no name server responds' : null;
+  });
+  print(
+    silent.length === 0
+      ? 'all name servers serve the change'
+      : `the name servers serve the change, except ${silent.join(', ')}: no response`,
+  );
+  return changes.length === plan.steps.length && plan.failures.length === 0;
+}
+
+/** After a lost response, reads before it retries. If the change had arrived, writing it over itself yields a `Change` to follow. */
+async function write(name: string, { provider, before, after }: Step): Promise<Change> {
+  let expected = before;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await provider.replace(name, expected, after);
+    } catch (error) {
+      if (!(error instanceof DnsError) || attempt === ATTEMPTS) throw error;
+      // A conflict may be with an earlier attempt of this very change.
+      const isApplied = isDeepStrictEqual(await provider.read(name).catch(() => null), after);
+      if (isApplied) expected = after;
+      else if (error.reason !== 'uncertain') throw error;
+    }
+  }
+}
