@@ -52,7 +52,7 @@ it.each([new CommandError('no cluster'), new TypeError('a bug')])('exits with 2 
 });
 
 it.each<[args: string[], message: RegExp]>([
-  [['--all', 'zone-kill', 'zone-fire'], /unknown drill "zone-fire": expected one of zone-kill, .*overload$/],
+  [['--all', 'zone-kill', 'zone-fire'], /unknown drill "zone-fire": expected one of zone-kill, .*region-partition$/],
   [['--rate', 'fast'], /--rate is "fast": expected a number from 1 to 50000/],
   [['--zones', '1.5'], /--zones is "1.5": expected a whole number from 1 to 9/],
   [['--mix', 'list=1,add=x'], /--mix is "list=1,add=x": expected weights of list, add/],

@@ -98,8 +98,9 @@ describe('overall goals', () => {
 
 it('the default goals name existing figures and drills, and a healthy run meets those of zone-kill', () => {
   const { figures } = judge(evidence());
+  const withRegions = judge({ ...evidence(), watermarks: [] }).figures;
   for (const { figure, drills, except } of DEFAULT_GOALS) {
-    expect(figures).toHaveProperty([figure]);
+    expect(withRegions).toHaveProperty([figure]);
     for (const drill of [...drills, ...except]) if (drill !== '*') expect(DRILL_NAMES).toContain(drill);
   }
   expect(judgeGoals('zone-kill', figures, DEFAULT_GOALS).filter(({ passed }) => !passed)).toEqual([]);

@@ -64,7 +64,7 @@ function combined(links: readonly LinkView[]): LinkView {
     watermarkMs: highest('watermarkMs'),
     progress: highest('progress') ?? 0,
     delayMs: highest('delayMs'),
-    outboxBytes: links.reduce((sum, { outboxBytes = 0 }) => sum + outboxBytes, 0),
+    outboxBytes: links.reduce((sum, { outboxBytes }) => sum + outboxBytes, 0),
     problem: links.find(({ problem }) => problem)?.problem ?? null,
   };
 }
