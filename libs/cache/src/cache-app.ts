@@ -76,7 +76,7 @@ export class CacheApp<T> {
     this.#codec = codec;
   }
 
-  /** Reads the own zone, and then one other zone. Emits undefined on a miss. */
+  /** Reads the local zone, and then one other zone. Emits undefined on a miss. */
   get(key: string): Observable<T | undefined> {
     return new Observable((subscriber) =>
       this.#read(this.#keyOf(key), undefined, subscriber, (value) => {

@@ -1,7 +1,7 @@
 /** Describes how a read was served, for metrics and for the `Cache-Status` header. */
 
 /**
- * - `hit`, `fallback`: the own zone, or another zone, had a fresh value.
+ * - `hit`, `fallback`: the local zone, or another zone, had a fresh value.
  * - `stale`: the value was past its TTL, and is being refreshed.
  * - `collapsed`: the read waited for another caller's call to the source.
  * - `miss`: no zone that was read had a value.

@@ -28,7 +28,7 @@ export const NAME_PATTERN = /^[\w.~-]{1,64}$/;
 const TIMEOUT_MS = 25;
 
 export class Topology {
-  /** The own zone comes first. The others follow in a different order in each zone, which spreads the fallback reads. */
+  /** The local zone comes first. The others follow in a different order in each zone, which spreads the fallback reads. */
   zones: readonly CacheZone[] = [];
   keyPrefix = '';
   readonly ports: NodePorts;

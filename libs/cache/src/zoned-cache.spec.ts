@@ -30,7 +30,7 @@ function scene(options: Partial<CacheAppOptions<string>> = {}) {
 }
 
 describe('zones', () => {
-  it('writes to every zone, and reads only the own zone', () => {
+  it('writes to every zone, and reads only the local zone', () => {
     const { app, run, a, b, c } = scene();
     expect(run(app.set('k', 'v'))).toEqual({ confirmed: ['a', 'b', 'c'], failed: [] });
     expect(run(app.getBulk(['k', 'k']))).toEqual(new Map([['k', 'v']]));

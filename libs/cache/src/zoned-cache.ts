@@ -1,5 +1,5 @@
 /**
- * A cache with one copy in each zone, after Netflix's EVCache. Reads stay in the own zone and fall back to one other. Writes go to
+ * A cache with one copy in each zone, after Netflix's EVCache. Reads stay in the local zone and fall back to one other. Writes go to
  * all zones, so the loss of a zone does not lower the hit rate.
  */
 import { assert } from '@app/contracts';
