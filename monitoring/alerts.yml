@@ -163,6 +163,16 @@ groups:
           description: Restart or replace the node that is down. Anti-entropy will repair its lists, but more slowly than hints would.
           runbook: docs/operate/monitoring.md#tickets
 
+      - alert: TriptychCacheNodeDown
+        expr: min by (cache_zone, address) (triptych_cache_node_up) == 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: 'A gateway cannot use the cache node {{ $labels.address }} in {{ $labels.cache_zone }}'
+          description: Restart the node, or remove it from the setting cache-nodes. lastFailure under cache in a gateway's /admin/state gives the reason.
+          runbook: docs/operate/monitoring.md#tickets
+
       - alert: TriptychStrangers
         expr: triptych_membership_strangers > 0
         for: 10m

@@ -188,6 +188,17 @@ tests:
           - { labels: '{alertname="RegionBehind", region="eu", linked_region="us"}', value: 1 }
           - { labels: '{alertname="TriptychNoWatermark", region="eu", linked_region="asia"}', value: 1 }
 
+  - name: two gateways lose one cache node, and another node is only restarted
+    interval: 1m
+    input_series:
+      - { series: 'triptych_cache_node_up{job="triptych", instance="gateway-a", cache_zone="a", address="a:1"}', values: '1 0x20' }
+      - { series: 'triptych_cache_node_up{job="triptych", instance="gateway-b", cache_zone="a", address="a:1"}', values: '1 0x20' }
+      - { series: 'triptych_cache_node_up{job="triptych", instance="gateway-a", cache_zone="b", address="b:1"}', values: '1x10 0x3 1x10' }
+    promql_expr_test:
+      - expr: 'count by (alertname, address) (ALERTS{alertstate="firing", severity="ticket"})'
+        eval_time: 13m
+        exp_samples: [{ labels: '{alertname="TriptychCacheNodeDown", address="a:1"}', value: 1 }]
+
   - name: each ticket
     interval: 1m
     input_series:

@@ -162,8 +162,8 @@ describe.skipIf(lacks('prometheus', NO_PROMETHEUS))('a cluster watched by Promet
   it('shows data in every panel', async () => {
     for (const { panel, query } of shippedQueries()) {
       const now = query.replaceAll('$__rate_interval', '1m');
-      // This cluster has no linked regions, so it can only show that those queries are valid.
-      if (now.includes('triptych_region_')) {
+      // This cluster has no linked regions and no cache, so it can only show that those queries are valid.
+      if (/triptych_(region|cache)_/.test(now)) {
         expect(await valuesOf(now), panel).toEqual([]);
         continue;
       }

@@ -62,7 +62,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
     'wire',
   ],
   compat: ['store', 'admin-api', 'environment', 'http', 'list-store', 'logging', 'runtime', 'store-client', 'time'],
-  'console-server': ['admin-api', 'cluster-admin', 'contracts', 'http', 'store', 'terminal', 'time'],
+  'console-server': ['admin-api', 'cache', 'cluster-admin', 'contracts', 'http', 'store', 'terminal', 'time'],
   contracts: [],
   dns: ['cluster-admin', 'environment', 'terminal', 'time'],
   engines: [

@@ -1,6 +1,7 @@
 /** Renders the whole page from the model. */
 import { h, type JSX } from './preact.js';
 import type { ConsoleState } from '@app/contracts';
+import { cacheView } from './cache-view.js';
 import type { ConsoleActions } from './console-actions.js';
 import { summaryOf, type ConsoleModel } from './console-model.js';
 import { listView } from './list-view.js';
@@ -75,6 +76,7 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
             listView({ user, list, zones: state.cluster.readOnly ? [] : state.zones.map(({ zone }) => zone) }, actions),
           ]),
           nodeTable(state),
+          cacheView(state),
           h('div', { key: 'lower', class: 'lower' }, [circuitTable(state), timeline(state)]),
         ],
   ]);

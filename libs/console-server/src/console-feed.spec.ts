@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { ProcessRecord } from '@app/cluster-admin';
 import { ConsoleFeed, POLL_EVERY_MS, LIST_POLL_EVERY_MS, type Viewer } from './console-feed.js';
 import { gatewayState, storeState, type StoreFigures } from './testing/sample-states.js';
-import type { ClusterSnapshot } from './process-states.js';
+import type { ClusterSnapshot, GatewayState } from './process-states.js';
 
 /** A browser that reads what it is sent while `reads` is true. */
 class Browser implements Viewer {
@@ -27,6 +27,7 @@ class Scene {
   polls = 0;
   listPolls: string[] = [];
   served = 0;
+  cache: GatewayState['cache'];
   told: StoreFigures = {};
   lists = new Map<string, ConsoleList>();
   processes = ['a1 store', 'gateway-a gateway'].map((one): ProcessRecord => {
@@ -62,7 +63,11 @@ class Scene {
         poll: async (): Promise<ClusterSnapshot> => {
           this.polls++;
           const time = { atMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
-          return { ...time, gateways: { 'gateway-a': gatewayState({ ok: this.served }) }, stores: { a1: storeState(this.told) } };
+          return {
+            ...time,
+            gateways: { 'gateway-a': { ...gatewayState({ ok: this.served }), cache: this.cache } },
+            stores: { a1: storeState(this.told) },
+          };
         },
         list: async (user) => {
           this.listPolls.push(user);
@@ -97,6 +102,17 @@ describe('the feed of the console', () => {
     scene.listPolls = [];
     await scene.pass(5_000);
     expect([scene.polls, scene.listPolls, scene.clock.pending]).toEqual([polls, [], 0]);
+  });
+
+  it('sends the cache when it gets nodes, and withdraws it when they are removed', async () => {
+    const scene = new Scene();
+    const browser = new Browser();
+    scene.feed.watch(browser, null);
+    for (const cache of [null, { zones: [], apps: [] }, null]) {
+      scene.cache = cache;
+      await scene.pass(2 * POLL_EVERY_MS);
+    }
+    expect(browser.got.flatMap(({ parts }) => ('cache' in parts ? [parts.cache] : []))).toEqual([{ zones: [], apps: [] }, null]);
   });
 
   it('sends the whole state once, then the parts that changed', async () => {

@@ -13,6 +13,7 @@ import type {
 } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import type { ProcessRecord } from '@app/cluster-admin';
+import { cacheSummaryOf } from './cache-summary.js';
 import type { ClusterPoller } from './cluster-poller.js';
 import {
   circuitsOf,
@@ -219,6 +220,8 @@ export class ConsoleFeed {
         this.addEvent(kind, zone, text);
     this.#observed = seen;
     this.#publish({ cluster: this.#cluster(membership?.phase ?? 'unknown'), zones: this.#zones(), nodes, circuits });
+    const cache = cacheSummaryOf(snapshot.gateways);
+    if (cache !== null || this.#parts.has('cache')) this.#publish({ cache });
     this.#previous = snapshot;
     this.processesChanged();
   }

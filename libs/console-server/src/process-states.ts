@@ -1,4 +1,5 @@
 /** The parts of `GET /admin/state` that the console shows, and pure functions that convert them to the console's state. */
+import type { CacheState } from '@app/cache';
 import type { ConsoleCircuit, ConsoleNode, NodeTold, RingMember, ZoneSample } from '@app/contracts';
 import { differenceOf, type LatencyCounts, percentile } from './latency-percentile.js';
 
@@ -12,6 +13,8 @@ export interface GatewayState {
   readonly store: Circuits;
   /** From `GET /admin/services`. Absent if that request failed. */
   readonly services?: Circuits;
+  /** Null without cache nodes, and absent in older releases. */
+  readonly cache?: CacheState | null;
 }
 
 type Traffic = Pick<GatewayState, 'requests' | 'latencies'>;

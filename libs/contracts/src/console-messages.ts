@@ -14,6 +14,8 @@ export interface ConsoleState {
   readonly nodes: readonly ConsoleNode[];
   /** Ordered by gateway and dependency. */
   readonly circuits: readonly ConsoleCircuit[];
+  /** Absent or null if no gateway reports cache nodes. */
+  readonly cache?: ConsoleCache | null;
   readonly list: ConsoleList | null;
   /** Oldest first, at most 100. */
   readonly events: readonly ConsoleEvent[];
@@ -110,6 +112,20 @@ export interface ConsoleCircuit {
   /** A service, such as `films`, or a dependency and its instance, such as `store-read/a1`. */
   readonly circuit: string;
   readonly state: 'closed' | 'open' | 'half-open';
+}
+
+/** The cache, summed over the gateways that responded. */
+export interface ConsoleCache {
+  readonly zones: readonly {
+    readonly zone: string;
+    readonly isWriteOnly: boolean;
+    /** 0 to 1, over the last 30 to 40 seconds. Null without lookups. */
+    readonly hitRate: number | null;
+    /** `openAt` lists the gateways whose circuit for the node is not closed, and `failure` is the reason that the first one gives. */
+    readonly nodes: readonly { readonly address: string; readonly openAt: readonly string[]; readonly failure: string | null }[];
+  }[];
+  /** The number of reads since the gateways started, by result. */
+  readonly apps: readonly { readonly app: string; readonly reads: Readonly<Record<string, number>> }[];
 }
 
 /** A user's list as stored on each replica's disk. */
