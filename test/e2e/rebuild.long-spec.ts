@@ -15,7 +15,7 @@ import { afterAll, beforeAll, describe, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { environmentOf } from '../../libs/local-cluster/src/plan/child-environment.js';
 import { planOnPorts } from '../../libs/local-cluster/src/plan/plan-on-ports.js';
-import { entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';
+import { type Entries, entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';
 import { SupervisedProcess } from '../../libs/local-cluster/src/supervisor/supervised-process.js';
 import { lacks } from '../support/capability.js';
 import { buildRelease, whyNoRelease } from '../support/former-release.js';
@@ -74,7 +74,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))('a store process that h
       const start = async (name: string, release: keyof typeof programs): Promise<SupervisedProcess> => {
         const planned = plan.processes.find((one) => one.name === name)!;
         const environment = environmentOf(planned, plan, identity, process.env);
-        const entry = entriesIn(programs[release])[planned.role];
+        const entry = entriesIn(programs[release])[planned.role as keyof Entries];
         const child = new SupervisedProcess(
           planned,
           { entry, environment, logFile: path.join(directory, `${name}.log`) },

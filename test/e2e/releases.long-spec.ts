@@ -19,7 +19,7 @@ import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { environmentOf, type ClusterIdentity } from '../../libs/local-cluster/src/plan/child-environment.js';
 import type { ClusterPlan } from '../../libs/local-cluster/src/plan/cluster-plan.js';
 import type { PlannedProcess } from '@app/cluster-admin';
-import { entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';
+import { type Entries, entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';
 import { planOnPorts } from '../../libs/local-cluster/src/plan/plan-on-ports.js';
 import { SupervisedProcess } from '../../libs/local-cluster/src/supervisor/supervised-process.js';
 import { lacks } from '../support/capability.js';
@@ -102,7 +102,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
         const logFile = path.join(scratch, planned.name, 'log');
         const child = new SupervisedProcess(
           planned,
-          { entry: entriesIn(programs)[planned.role], environment, logFile },
+          { entry: entriesIn(programs)[planned.role as keyof Entries], environment, logFile },
           () => {},
         );
         running.set(planned.name, child);

@@ -43,6 +43,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   'cluster-agent': ['admin-api', 'certificates', 'contracts', 'environment', 'files', 'terminal', 'time'],
   'cluster-admin': [
     'admin-api',
+    'cache',
     'cluster-agent',
     'http',
     'cassandra-store',

@@ -13,7 +13,7 @@ import { CommandError } from '@app/terminal';
 export const CLUSTER_FORMAT = 1;
 export const CLUSTER_FILE = 'cluster.json';
 
-export type ProcessRole = 'gateway' | 'store' | 'cassandra' | 'round-robin';
+export type ProcessRole = 'gateway' | 'store' | 'cassandra' | 'cache' | 'round-robin';
 /** A process is `waiting` before its first start, and remains `exited` until a command starts it again. */
 export type ProcessState = 'waiting' | 'starting' | 'running' | 'paused' | 'stopping' | 'exited';
 
@@ -24,18 +24,17 @@ export interface PlannedProcess {
   readonly zone: ZoneId | null;
   readonly region: string;
   readonly host: string;
-  /** The port for HTTP, for the wire protocol (store nodes), or for CQL (Cassandra nodes). */
+  /** The port for HTTP, the wire protocol (store nodes), CQL (Cassandra nodes) or memcached. */
   readonly port: number;
   /** A loopback port; null if the process has no admin API. */
   readonly adminPort: number | null;
-  /** The read-only port for metrics and health checks. */
-  readonly metricsPort: number;
+  /** The read-only port for metrics and health checks. A cache has none. */
+  readonly metricsPort?: number;
   /** An absolute path; null if the process stores nothing. */
   readonly dataDirectory: string | null;
 }
 
-export interface ProcessRecord extends Omit<PlannedProcess, 'metricsPort'> {
-  readonly metricsPort?: number;
+export interface ProcessRecord extends PlannedProcess {
   readonly pid: number | null;
   readonly state: ProcessState;
   /** When the process entered this state, in ISO 8601. */

@@ -57,6 +57,7 @@ export { setDrained, unlinkGoneRegion, unlinkRegion } from './regions/unlink-reg
 export { replaceAdminToken } from './rotation/admin-token.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
+export { cacheLines, cacheStatusOf } from './status/cache-status.js';
 export { healthOf, lastBackupLine, lastBackupOf, localLines, productionLines } from './status/process-table.js';
 export { surveyCluster } from './status/survey.js';
 export { stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';

@@ -35,7 +35,7 @@ export interface ConsoleCluster {
 
 export interface ConsoleProcess {
   readonly name: string;
-  readonly role: 'gateway' | 'store' | 'cassandra' | 'round-robin';
+  readonly role: 'gateway' | 'store' | 'cassandra' | 'cache' | 'round-robin';
   readonly zone: string | null;
   /** Only a read-only console reports `unreachable`. */
   readonly state: 'waiting' | 'starting' | 'running' | 'paused' | 'stopping' | 'exited' | 'unreachable';

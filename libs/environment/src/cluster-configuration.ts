@@ -40,6 +40,7 @@ export const clusterSchema = z
     TRIPTYCH_SURVIVE: oneOf('zone', 'node', 'nothing').optional(),
     TRIPTYCH_FAULTS: oneOf('on', 'off').default('off'),
     TRIPTYCH_CONSOLE: oneOf('on', 'off').default('on'),
+    TRIPTYCH_MEMCACHED: oneOf('on', 'off').default('off'),
     TRIPTYCH_TLS: oneOf(...TLS_MODES).optional(),
     TRIPTYCH_AUTH: oneOf('on', 'off').optional(),
     TRIPTYCH_ENGINE: engine.default('triptych'),
@@ -89,6 +90,8 @@ export const clusterSchema = z
     survive: read.TRIPTYCH_SURVIVE,
     faults: read.TRIPTYCH_FAULTS === 'on',
     console: read.TRIPTYCH_CONSOLE === 'on',
+    /** Whether each zone runs a memcached. */
+    hasCache: read.TRIPTYCH_MEMCACHED === 'on',
     /** TLS between processes. Default: as in the last run, or off. */
     tls: read.TRIPTYCH_TLS,
     /** Whether requests need an access token. Default: whether the cluster has ever issued tokens. */
@@ -152,6 +155,7 @@ export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
   },
   faults: { variable: 'TRIPTYCH_FAULTS', help: 'allow fault injection by a drill or from the console' },
   console: { variable: 'TRIPTYCH_CONSOLE', value: 'on|off', help: 'serve the console and the TV page (default: on)' },
+  cache: { variable: 'TRIPTYCH_MEMCACHED', help: 'run a memcached in each zone as the cache; memcached must be installed' },
   tls: {
     variable: 'TRIPTYCH_TLS',
     switchedOn: 'required',

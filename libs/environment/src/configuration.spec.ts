@@ -41,6 +41,7 @@ describe('the configuration of a cluster', () => {
       regionDelayMs: 100,
       faults: false,
       console: true,
+      hasCache: false,
       engine: 'triptych',
       cors: LOCAL,
       logLevel: 'info',
@@ -66,6 +67,7 @@ describe('the configuration of a cluster', () => {
       regionDelayMs: 100,
       faults: false,
       console: true,
+      hasCache: false,
       engine: 'triptych',
       cors: LOCAL,
       logLevel: 'debug',
@@ -95,6 +97,7 @@ describe('the configuration of a cluster', () => {
       regionDelayMs: 100,
       faults: true,
       console: false,
+      hasCache: false,
       auth: true,
       engine: 'triptych',
       cors: LOCAL,
@@ -155,7 +158,7 @@ describe('the configuration of a cluster', () => {
     ['three', "Unexpected argument 'three'"],
   ])('refuses %s and lists the flags', (flag, fault) => {
     expect(complaint(() => clusterConfiguration([flag], {}))).toBe(
-      `${fault}: expected --zones, --nodes-per-zone, --regions, --region-delay, --port, --data, --fresh, --without-samples, --gateway, --restore, --at, --key-file, --survive, --faults, --console, --tls, --auth, --engine, --migrate-to, --contact-points`,
+      `${fault}: expected --zones, --nodes-per-zone, --regions, --region-delay, --port, --data, --fresh, --without-samples, --gateway, --restore, --at, --key-file, --survive, --faults, --console, --cache, --tls, --auth, --engine, --migrate-to, --contact-points`,
     );
   });
 });

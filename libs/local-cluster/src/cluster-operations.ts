@@ -116,7 +116,9 @@ export function clusterOperations(
           },
           keepBuild: (directory) => builds.add(directory, inUse()),
           restart: (names, release) =>
-            supervisor.restart(names, ({ plan, launch }) => ({ ...launch, ...builds.programOf(plan.role, release) })),
+            supervisor.restart(names, ({ plan: { role }, launch }) =>
+              role === 'cache' ? launch : { ...launch, ...builds.programOf(role, release) },
+            ),
         };
         await upgrade(restartContext(output, signal), host, command).finally(() => builds.removeUnused(inUse()));
       }),

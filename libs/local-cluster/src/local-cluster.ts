@@ -62,6 +62,7 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
   const builds = build !== undefined && releaseIn(build) !== null ? new KeptBuilds(directory.builds, build, previous) : null;
   const tls = new ClusterTls({ directory: directory.certificates, clusterId }, options.tls ?? previous?.tls ?? 'off', print);
   lifecycle.onStop(() => tls.close());
+  if (options.hasCache && tls.mode !== 'off') print(`warning: TLS does not cover the local caches, which listen on ${HOST}`);
   const metrics = await serveSupervisorMetrics({ clusterId, release: builds?.ownRelease ?? null, dataDirectory, print });
   lifecycle.onStop(() => metrics.close());
 

@@ -10,6 +10,7 @@ import type { ClusterOptions } from './cluster-options.js';
 import { layoutFor } from './data/data-directory.js';
 import { restoreCluster } from './data/restore-cluster.js';
 import type { ClusterHandle } from './local-cluster.js';
+import { requireMemcached } from './plan/local-cache.js';
 import { type LocalRegions, openRegions, regionCountFor } from './regions/local-regions.js';
 import { announcementOf } from './startup/announcement.js';
 import { catalogLoading, withoutSamples } from './startup/catalog-loading.js';
@@ -37,6 +38,7 @@ export async function runCluster(
   const { restore, backupKey: keyFile = null, dataDirectory, isGiven, zones, nodesPerZone, application } = configuration;
   if (application !== undefined && statSync(application, { throwIfNoEntry: false })?.isFile() !== true)
     throw new UsageError(`--gateway ${application} is not a file: build the application first`);
+  if (configuration.hasCache) requireMemcached(ports.environment);
   if (restore !== undefined) {
     const layout = { ...(isGiven.zones && { zones }), ...(isGiven.nodesPerZone && { nodesPerZone }) };
     await restoreCluster({ ...restore, keyFile, dataDirectory, layout }, ports.output);
@@ -88,6 +90,7 @@ async function optionsOf(configuration: ClusterConfiguration, { build, environme
   return {
     ...layoutFor(configuration),
     ...settings,
+    hasCache: configuration.hasCache,
     ...(!hasStores && { nodesPerZone: 1 }),
     // Allow more time, because three Cassandra nodes that start together on a small machine are slower than store nodes.
     ...(cassandra && { startTimeoutMs: 300_000 }),

@@ -3,7 +3,7 @@ import { type ClusterConfiguration, START_FLAGS, startConfiguration } from '@app
 import { runCluster, runDevelopmentLoop } from '@app/local-cluster';
 import type { Context } from '../context.js';
 
-const DEV_FLAGS = ['zones', 'nodes-per-zone', 'port', 'data', 'fresh', 'without-samples', 'faults', 'console', 'auth'];
+const DEV_FLAGS = ['zones', 'nodes-per-zone', 'port', 'data', 'fresh', 'without-samples', 'faults', 'console', 'auth', 'cache'];
 
 export function start(context: Context): Command {
   const command = new Command('start')

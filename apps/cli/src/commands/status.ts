@@ -1,6 +1,8 @@
 import { Command } from '@commander-js/extra-typings';
 import { readReport, reportLines } from '@app/backup';
 import {
+  cacheLines,
+  cacheStatusOf,
   type ClusterChoice,
   type ClusterConnection,
   detailLines,
@@ -30,9 +32,9 @@ export const status = (context: Context) =>
   withClusterOptions(new Command('status'))
     .summary('show the processes of a cluster, and whether it survives the loss of a zone')
     .description(
-      'Lists the store nodes and gateways, and shows the membership, the last backup and any problems. Exits with 0 if the ' +
-        'cluster can currently survive the loss that it was created for, such as the loss of a zone. Exits with 1 if it ' +
-        'cannot, or if the result is unknown.',
+      'Lists the store nodes and gateways, and shows the membership, the cache, the last backup and any problems. Exits ' +
+        'with 0 if the cluster can currently survive the loss that it was created for, such as the loss of a zone. ' +
+        'Exits with 1 if it cannot, or if the result is unknown.',
     )
     .option('--wait <duration>', 'wait up to this long for a positive verdict, such as 5m')
     .addOption(jsonOption())
@@ -89,11 +91,13 @@ async function readStatus(cluster: ClusterConnection) {
   const lastBackupMs = lastBackupOf(survey);
   const backups = cluster.dataDirectory === null ? {} : readReport(cluster.dataDirectory);
   const regionSummary = regions === null ? [] : regionLines(regions, Date.now());
+  const cache = cacheStatusOf(survey);
   const result = {
     ...survey.record,
     ...(problems.length > 0 && { problems }),
     ...(Object.keys(backups).length > 0 && { backups }),
     ...(regionSummary.length > 0 && { regions }),
+    ...(cache && { cache }),
     health: healthOf(survey),
     lastBackupMs,
     verdict,
@@ -102,6 +106,7 @@ async function readStatus(cluster: ClusterConnection) {
     ...(cluster.dataDirectory === null ? productionLines(survey) : localLines(survey)),
     ...detailLines(survey, members),
     ...regionSummary,
+    ...(cache?.zones.flatMap(cacheLines) ?? []),
     ...(lastBackupMs === undefined ? [] : [lastBackupLine(lastBackupMs, Date.now())]),
     ...reportLines(backups, Date.now()),
     ...problemLines(problems).filter((line) => !verdict.findings.some(({ detail }) => detail === line)),

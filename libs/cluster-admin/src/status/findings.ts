@@ -38,7 +38,7 @@ function processFinding(survey: Survey, process: ProcessRecord, isMember: boolea
   if (state === 'paused') return finding(`${name} is paused`, `run ${commandTo('process', 'resume', name)}`);
   if (state === 'exited') return finding(`${name} is not running`, `run ${commandTo('process', 'start', name)}`);
   if (state !== 'running') return finding(`${name} is ${state}`, null);
-  if (role === 'cassandra') return null;
+  if (role === 'cassandra' || role === 'cache') return null;
   const gateway = survey.gateways.get(name);
   const fault = role === 'store' ? storeFault(name, survey.stores.get(name)) : gatewayFault(name, gateway);
   if (fault !== null) return finding(fault.detail, remedyFor(fault, process, isMember));

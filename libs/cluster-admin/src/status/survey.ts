@@ -1,4 +1,5 @@
 /** Collects what the processes of a cluster report about themselves. The verdicts are pure functions of this survey. */
+import type { CacheState } from '@app/cache';
 import type { RingMember } from '@app/contracts';
 import type { ProcessProblem } from '@app/metrics';
 import type { Survival } from '@app/store';
@@ -50,6 +51,7 @@ export interface GatewayReport extends ProcessReport {
   /** The code of the error with which the gateway rejects requests. */
   readonly obstacle?: string | null;
   readonly settingsVersion?: number | null;
+  readonly cache?: Pick<CacheState, 'zones'> | null;
   readonly store?: { readonly nodes?: readonly { readonly node: string; readonly connection: string }[] };
 }
 

@@ -98,7 +98,7 @@ function placesOf(survey: Survey): { readonly name: string; readonly zone: strin
   const places = [
     ...[...members, ...(next ?? [])].map(({ node, zone }) => ({ name: node, zone, isGateway: false })),
     ...survey.record.processes.flatMap(({ name, zone, role }) =>
-      zone === null ? [] : { name, zone, isGateway: role === 'gateway' },
+      zone === null || role === 'cache' ? [] : { name, zone, isGateway: role === 'gateway' },
     ),
   ];
   return [...new Map(places.map((place) => [place.name, place])).values()];

@@ -37,7 +37,7 @@ import {
   ROTATION_LOCK,
   SECRET_FILE,
 } from '@app/cluster-admin';
-import { NO_CHANGES, type ClusterLayout } from '../plan/cluster-plan.js';
+import { cacheNamesOf, NO_CHANGES, type ClusterLayout } from '../plan/cluster-plan.js';
 import { CommandError } from '@app/terminal';
 import { type RequestedEngines, engineProblem } from './current-engine.js';
 import { replaceFile, tryLock } from '@app/files';
@@ -208,12 +208,13 @@ function inUse(directory: string): CommandError {
 }
 
 /**
- * Deletes the cluster's files. This includes the data of store nodes that have left, because a new cluster reuses their names.
+ * Deletes the cluster's files. This includes the data of store nodes that have left, because a new cluster reuses their names,
+ * and the logs of caches that only earlier runs had.
  */
 function empty(directory: string, found: ClusterRecord | null): void {
   const { processes = [], changes = NO_CHANGES } = found ?? {};
   const names = [...processes, ...changes.added].map(({ name }) => name);
-  for (const name of [...names, ...changes.removed, ...OWN_FILES]) {
+  for (const name of [...names, ...changes.removed, ...(found ? cacheNamesOf(found) : []), ...OWN_FILES]) {
     if (ID_PATTERN.test(name)) rmSync(path.join(directory, name), { recursive: true, force: true });
   }
 }

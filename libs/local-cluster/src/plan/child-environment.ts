@@ -1,6 +1,6 @@
 /**
  * A process is configured entirely through environment variables, so that other supervisors can run the same programs. Every
- * process must do the following; testing/stub-child.mjs is a minimal example.
+ * process except memcached must do the following; testing/stub-child.mjs is a minimal example.
  *
  *     1. Listen on the given ports of TRIPTYCH_HOST, or exit immediately.
  *     2. Report that it listens: `process.send?.({ type: 'listening', ports: { http, wire, admin } })`.
@@ -9,6 +9,7 @@
  */
 import path from 'node:path';
 import { type ClusterPlan, ringMembersOf } from './cluster-plan.js';
+import { cacheVariablesOf } from './local-cache.js';
 import type { PlannedProcess } from '@app/cluster-admin';
 import { START_FLAGS, textOfAddresses } from '@app/environment';
 
@@ -38,8 +39,10 @@ export function environmentOf(
     TRIPTYCH_REGION: child.region,
     TRIPTYCH_HOST: child.host,
     TRIPTYCH_CLUSTER_ID: identity.clusterId,
-    TRIPTYCH_PORT_METRICS: String(child.metricsPort),
+    TRIPTYCH_PORT_METRICS: child.metricsPort?.toString(),
   });
+  // memcached reads none of these variables, but they identify it if it is left behind.
+  if (child.role === 'cache') return environment;
   if (child.role === 'round-robin') {
     return { ...environment, TRIPTYCH_PORT_HTTP: String(child.port), TRIPTYCH_GATEWAYS: addressesOf(plan, 'gateway') };
   }
@@ -55,6 +58,7 @@ export function environmentOf(
     TRIPTYCH_SEEDS: addressesOf(plan, 'store'),
     TRIPTYCH_REPLICATION_FACTOR: String(plan.replicationFactor),
     ...agentVariablesOf(child, plan, identity),
+    ...(child.role === 'gateway' && cacheVariablesOf(plan)),
     ...(child.dataDirectory === null ? {} : { TRIPTYCH_DATA_DIR: child.dataDirectory, TRIPTYCH_SURVIVE: plan.survive }),
   };
 }

@@ -42,7 +42,11 @@ describe('the plan of a cluster', () => {
     const { processes, consolePort } = planCluster({ zones, nodesPerZone }, 10_000, DATA);
     const ports = [
       consolePort,
-      ...processes.flatMap(({ port, adminPort, metricsPort }) => [port, metricsPort, ...(adminPort === null ? [] : [adminPort])]),
+      ...processes.flatMap(({ port, adminPort, metricsPort }) => [
+        port,
+        metricsPort!,
+        ...(adminPort === null ? [] : [adminPort]),
+      ]),
     ];
     const block = Array.from({ length: portCountOf({ zones, nodesPerZone }) }, (_, index) => 10_000 + index);
     expect(ports.sort((a, b) => a - b)).toEqual(block);
@@ -75,7 +79,7 @@ describe('the plan of a cluster', () => {
     );
     const groups = [robin!, gateways!, stores!].map((group) => group.map(({ port }) => port));
     const adminGroups = [stores!, gateways!].map((group) => group.map(({ adminPort }) => adminPort));
-    const metricsPorts = [robin!, gateways!, stores!].flatMap((group) => group.map(({ metricsPort }) => metricsPort));
+    const metricsPorts = [robin!, gateways!, stores!].flatMap((group) => group.map(({ metricsPort }) => metricsPort!));
     const added = 3000 + portCountOf({ zones: 3, nodesPerZone: 2 });
     const page = readFileSync(new URL('../../../../docs/operate/local-cluster.md', import.meta.url), 'utf8');
     const listed = [...page.matchAll(/^\| (3\d{3}[^|]*) \|/gm)].map(([, ports]) => ports);

@@ -3,7 +3,7 @@
  *
  * Ports are assigned in advance, because each store node must know the ports of the others when it starts. They form one block,
  * in this order: round-robin proxy, gateways, store nodes, admin ports of store nodes and then of gateways, console, metrics
- * ports (proxy, gateways, store nodes), and three ports for each node that joined later.
+ * ports (proxy, gateways, store nodes), caches if there are any, and three ports for each node that joined later.
  */
 import path from 'node:path';
 import type { LayoutChanges, PlannedProcess, ProcessRole } from '@app/cluster-admin';
@@ -12,7 +12,7 @@ import type { Survival } from '@app/store';
 import { counted } from '@app/terminal';
 
 /** Processes start in this order, and stop in reverse order. */
-export const START_ORDER: readonly ProcessRole[] = ['store', 'cassandra', 'gateway', 'round-robin'];
+export const START_ORDER: readonly ProcessRole[] = ['store', 'cassandra', 'cache', 'gateway', 'round-robin'];
 
 /** The region of a cluster that was created without `--regions`. */
 const DEFAULT_REGION = 'local';
@@ -24,6 +24,8 @@ export interface ClusterLayout {
   readonly zones: number;
   /** Store nodes in each zone, 1 to 99. */
   readonly nodesPerZone: number;
+  /** Whether each zone runs a memcached. Unlike the other fields, this can differ from one run to the next. */
+  readonly hasCache?: boolean | undefined;
 }
 
 export const NO_CHANGES: LayoutChanges = { added: [], removed: [] };
@@ -65,8 +67,8 @@ export function strongestSurvival(layout: ClusterLayout): Survival {
 }
 
 /** Returns the size of the port block. The ports of nodes that have left remain reserved. */
-export function portCountOf({ zones, nodesPerZone }: ClusterLayout, { added }: LayoutChanges = NO_CHANGES): number {
-  return 3 + 3 * zones + 3 * zones * nodesPerZone + 3 * added.length;
+export function portCountOf({ zones, nodesPerZone, hasCache }: ClusterLayout, { added }: LayoutChanges = NO_CHANGES): number {
+  return 3 + 3 * zones + 3 * zones * nodesPerZone + (hasCache ? zones : 0) + 3 * added.length;
 }
 
 export interface PlanDetails {
@@ -111,6 +113,11 @@ export function planCluster(
     const zone = Math.floor(i / nodesPerZone);
     add(`${letter(zone)}${(i % nodesPerZone) + 1}`, 'store', zoneNamed(zone), firstWirePort + i, firstWirePort + stores + i);
   }
+  const firstCachePort = basePort + portCountOf({ zones, nodesPerZone });
+  for (const [i, name] of layout.hasCache ? cacheNamesOf(layout).entries() : []) {
+    const place = { zone: zoneNamed(i), region, host: HOST, port: firstCachePort + i };
+    processes.push({ name, role: 'cache', ...place, adminPort: null, dataDirectory: null });
+  }
   changes.added.forEach(({ name, zone }, i) => {
     const port = basePort + portCountOf(layout) + 3 * i;
     add(name, 'store', zone, port, port + 1, port + 2);
@@ -118,6 +125,8 @@ export function planCluster(
   const current = processes.filter(({ name }) => !changes.removed.includes(name));
   return { layout, region, replicationFactor: replicationFactorOf(layout), survive, processes: current, consolePort };
 }
+
+export const cacheNamesOf = ({ zones }: ClusterLayout): string[] => Array.from({ length: zones }, (_, i) => `cache-${letter(i)}`);
 
 /** Returns a name for a new store node. Names are never reused. */
 export function nextNameIn(zone: ZoneId, { zones, nodesPerZone }: ClusterLayout, { added }: LayoutChanges): string {

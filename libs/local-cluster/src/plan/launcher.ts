@@ -10,6 +10,7 @@ import type { Launch } from '../supervisor/supervised-process.js';
 import type { Supervisor } from '../supervisor/supervisor.js';
 import { environmentOf } from './child-environment.js';
 import type { ClusterPlan } from './cluster-plan.js';
+import { memcachedArguments } from './local-cache.js';
 
 interface LauncherParts {
   readonly directory: DataDirectory;
@@ -27,6 +28,15 @@ export function launcherOf({ directory, supervisor, builds, tls, inherited }: La
     ...(cassandra && cassandraEnvironmentFor(child, plan, inherited, cassandra)),
   });
   const launchOf = (child: PlannedProcess, plan: ClusterPlan): Launch => {
+    const logFile = path.join(directory.path, child.name, 'log');
+    if (child.role === 'cache')
+      return {
+        entry: 'memcached',
+        args: memcachedArguments(child),
+        environment: variablesOf(child, plan),
+        isSilent: true,
+        logFile,
+      };
     // A new store node runs the same release as the rest of its zone.
     const release = supervisor.children.find((other) => other.plan.zone === child.zone)?.launch.release;
     const migrating = migration && migrationEnvironmentFor(child, plan, migration);
@@ -35,7 +45,7 @@ export function launcherOf({ directory, supervisor, builds, tls, inherited }: La
       ...(child.role === 'gateway' && { application }),
       environment: { ...variablesOf(child, plan), ...tls.environmentFor(child), ...migrating },
       isSilent: child.role === 'cassandra',
-      logFile: path.join(directory.path, child.name, 'log'),
+      logFile,
     };
   };
   return { variablesOf, launchOf };

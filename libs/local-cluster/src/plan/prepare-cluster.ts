@@ -33,7 +33,7 @@ export async function planStart(
   { path, previous }: DataDirectory,
   print: (line: string) => void,
 ): Promise<GrowingPlan> {
-  const { zones, nodesPerZone, port, cassandra } = options;
+  const { zones, nodesPerZone, hasCache, port, cassandra } = options;
   const changes = previous?.changes ?? NO_CHANGES;
   const survive = previous?.survive ?? options.survive ?? strongestSurvival(options);
   if (options.survive !== undefined && options.survive !== survive) {
@@ -42,6 +42,6 @@ export async function planStart(
   }
   const ports = { port, dataDirectory: path, hasConsole: options.console !== undefined };
   const region = previous?.processes[0]?.region ?? options.region;
-  const plan = await planOnPorts({ zones, nodesPerZone }, ports, { changes, survive, region });
+  const plan = await planOnPorts({ zones, nodesPerZone, hasCache }, ports, { changes, survive, region });
   return new GrowingPlan(cassandra === undefined ? plan : withCassandra(plan, cassandra), changes, path);
 }

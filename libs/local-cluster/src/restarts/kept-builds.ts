@@ -12,10 +12,10 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { releaseIn } from '@app/runtime';
 import { isSystemFile } from '@app/contracts';
-import type { BuildsRecord, ClusterRecord, ProcessRole } from '@app/cluster-admin';
+import type { BuildsRecord, ClusterRecord } from '@app/cluster-admin';
 import { buildsAtStart } from './upgrade.js';
 import { CommandError } from '@app/terminal';
-import { entriesIn } from '../supervisor/entries.js';
+import { type Entries, entriesIn } from '../supervisor/entries.js';
 
 const { cassandra: CASSANDRA, ...OWN_PROGRAMS } = entriesIn('apps');
 const PROGRAMS = Object.values(OWN_PROGRAMS);
@@ -46,7 +46,7 @@ export class KeptBuilds {
     this.removeUnused(new Set());
   }
 
-  programOf(role: ProcessRole, release: string = this.ownRelease): { entry: string; release: string } {
+  programOf(role: keyof Entries, release: string = this.ownRelease): { entry: string; release: string } {
     return { entry: entriesIn(path.join(this.#pathOf(release), 'apps'))[role], release };
   }
 

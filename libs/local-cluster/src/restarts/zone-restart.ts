@@ -36,7 +36,7 @@ const POLL_MS = 200;
 
 /** Returns the gateways and store nodes. */
 export const inZones = (processes: readonly ProcessRecord[]): ZonedProcess[] =>
-  processes.filter((process): process is ZonedProcess => process.zone !== null && process.role !== 'cassandra');
+  processes.filter((process): process is ZonedProcess => process.role === 'gateway' || process.role === 'store');
 
 export const zonesOf = ({ processes }: RestartContext): string[] => [...new Set(inZones(processes()).map(({ zone }) => zone))];
 

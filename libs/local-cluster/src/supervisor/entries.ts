@@ -2,7 +2,8 @@
 import path from 'node:path';
 import type { ProcessRole } from '@app/cluster-admin';
 
-export type Entries = Readonly<Record<ProcessRole, string>>;
+/** A cache runs the installed memcached instead. */
+export type Entries = Readonly<Record<Exclude<ProcessRole, 'cache'>, string>>;
 
 /** @param programs the `apps` directory of a build */
 export function entriesIn(programs: string): Entries {

@@ -1,9 +1,9 @@
 /**
  * Ensures that no process outlives the supervisor, even if the supervisor is killed with SIGKILL.
  *
- * A healthy process exits when its IPC channel disconnects, but a paused or hung one does not. The guard is a shell that runs in
- * its own session. On every change, the supervisor writes the pids of the live processes to the guard's input. When that input
- * closes, the guard kills the processes in the last list that it received.
+ * A healthy process exits when its IPC channel disconnects, but memcached and paused or hung processes do not. The guard is a
+ * shell that runs in its own session. On every change, the supervisor writes the pids of the live processes to the guard's input.
+ * When that input closes, the guard kills the processes in the last list that it received.
  *
  * PR_SET_PDEATHSIG would avoid the extra process, but needs Linux and a native tool. The guard could kill an unrelated process
  * only if a pid were reused between a process's exit and the next update. This risk is accepted.

@@ -17,7 +17,9 @@ const LOG_LIMIT_BYTES = 16 * 1024 * 1024;
 const CONNECT_EVERY_MS = 200;
 
 export interface Launch {
+  /** A script for Node, or, if `args` is set, a program on the PATH. */
   readonly entry: string;
+  readonly args?: readonly string[];
   /** A custom program that runs instead of `entry`, with source maps enabled. An upgrade does not replace it. */
   readonly application?: string | undefined;
   readonly environment: NodeJS.ProcessEnv;
@@ -78,11 +80,12 @@ export class SupervisedProcess {
   async start(timeoutMs: number): Promise<void> {
     if (this.#state === 'starting') return this.#started;
     assert(this.#child === null, 'the process is not running before it is started');
-    const { entry, application, logFile } = this.launch;
+    const { entry, args, application, logFile } = this.launch;
+    const script = application === undefined ? [entry] : ['--enable-source-maps', application];
     const log = openLog(logFile);
     // The process deliberately starts at normal priority. Peers and clients connect early, and a low priority could leave them
     // waiting for a process that gets no CPU time.
-    const child = spawn(process.execPath, application === undefined ? [entry] : ['--enable-source-maps', application], {
+    const child = spawn(args === undefined ? process.execPath : entry, args ?? script, {
       env: this.launch.environment,
       // A separate session shields the process from Ctrl-C, so that the supervisor controls the shutdown order.
       detached: true,
