@@ -8,6 +8,7 @@ import { DEFAULT_PATIENCE, type PatiencePolicy } from './load/device.js';
 import type { LoadPlan } from './load/load-plan.js';
 import { routesOf } from './load/own-routes.js';
 import type { DrillScript } from './script/drill-script.js';
+import { withCounts } from './target/caches.js';
 import { catalogOf, pathsOf, requireAccess } from './target/rest-api.js';
 import { isProduction, type TestedCluster } from './target/tested-cluster.js';
 
@@ -47,14 +48,14 @@ export async function planLoad(
   const [hasHome, hasEvents] = [serves('/home'), serves('/favorites/events')];
   const missing = [!hasHome && 'home pages', !hasEvents && 'events'].filter(Boolean);
   if (missing.length > 0) output.print(`the load omits ${missing.join(' and ')}, which ${gateways[0]![0]} does not serve`);
+  const operations = { mix: hasHome ? mix : { ...mix, home: 0 }, routes: routesOf({ ...given, mix }) };
   const plan = {
     seed,
     gateways,
     users,
     skew,
     listSize,
-    mix: hasHome ? mix : { ...mix, home: 0 },
-    routes: routesOf({ ...given, mix }),
+    ...(tested.usesCache ? withCounts(operations) : operations),
     // Behind a load balancer, no client belongs to a zone.
     roamingShare: isBalanced ? 1 : 0.5,
     isBalanced,

@@ -23,7 +23,7 @@ import { pageOf } from './report/report-page.js';
 import { linesOf, linesOfAll } from './report/report-table.js';
 import { checkScript } from './script/check-script.js';
 import { type DrillScript, readScript } from './script/drill-script.js';
-import { BRIEF_TIMES, DEFAULT_TIMES, DRILL_NAMES, isRegionDrill, namedDrill } from './script/named-drills.js';
+import { BRIEF_TIMES, DEFAULT_TIMES, DRILL_NAMES, isCacheDrill, isRegionDrill, namedDrill } from './script/named-drills.js';
 import { requireLastingToken } from './target/access.js';
 import { rejectBuiltInFaults } from './target/built-in-faults.js';
 import { requireAccess } from './target/rest-api.js';
@@ -97,7 +97,7 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
 function namedScripts({ all, brief, drills, duration }: DrillOptions, { targets }: TestedCluster): DrillScript[] {
   const times = { ...(all || brief ? BRIEF_TIMES : DEFAULT_TIMES), ...(duration !== undefined && { faultS: duration }) };
   const names = all
-    ? DRILL_NAMES.filter((name) => (drills.length === 0 ? !isRegionDrill(name) : drills.includes(name)))
+    ? DRILL_NAMES.filter((name) => (drills.length === 0 ? !isRegionDrill(name) && !isCacheDrill(name) : drills.includes(name)))
     : [drills[0] ?? 'zone-kill'];
   return names.map((name) => namedDrill(name, targets!, times));
 }

@@ -8,6 +8,7 @@ import type { DrillPorts } from './drill-ports.js';
 import { UndoList } from './faults/undo-list.js';
 import type { Outcome } from './report/drill-report.js';
 import type { DrillScript } from './script/drill-script.js';
+import { usesCache } from './target/caches.js';
 import { spansRegions } from './target/regions.js';
 import { connect, type TestedCluster } from './target/tested-cluster.js';
 
@@ -35,7 +36,10 @@ export async function withCluster(
   const ports = { build, environment, output, undoList, signal };
   let tested: TestedCluster | null = null;
   try {
-    tested = await connect(options, ports, spansRegions(options, customScript));
+    tested = await connect(options, ports, {
+      spansRegions: spansRegions(options, customScript),
+      usesCache: usesCache(options, customScript),
+    });
     return await work(tested, ports);
   } catch (error) {
     if (signal.aborted && error === signal.reason) return { exitCode: 130, result: null };

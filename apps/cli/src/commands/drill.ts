@@ -32,7 +32,7 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
     )
     .enablePositionalOptions()
     .argument('[drills...]', `one drill (default: zone-kill), or several with --all: ${DRILL_NAMES.join(', ')}`)
-    .option('--all', 'run every drill of one region, or the named ones, and print a summary; implies --brief')
+    .option('--all', 'run the named drills, or all that need neither regions nor a cache, and print a summary; implies --brief')
     .option('--script <file>', 'inject the faults of this JSON timeline instead of a named drill')
     .option('--slo <file>', 'use the goals in this JSON file instead of the default goals')
     .option('--peak', "only measure the cluster's peak throughput")

@@ -3,6 +3,7 @@
  * through the supervisor. Network, clock, disk and service faults go to each process's admin port, under a lease that this class
  * renews. Operator faults (operator-faults.ts) need no access to the cluster.
  */
+import type { CacheState } from '@app/cache';
 import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
 import { assert } from '@app/contracts';
 import type { Absence } from '@app/history';
@@ -213,6 +214,7 @@ export class FaultInjector {
     // Wait for every process even if one rejects the fault, so that all undos are recorded before the drill ends.
     const results = await Promise.allSettled(
       processes.map(async (process): Promise<Injected | null> => {
+        if (process.role === 'cache') return null;
         const body = { ...bodyOf(process), leaseMs: LEASE_MS };
         const id = await injectFault(this.cluster, process, body).catch((error: Error) => {
           if (!isNoResponse(error, directory)) throw new CommandError(`${process.name} rejected the fault: ${error.message}`);
@@ -288,7 +290,10 @@ export class FaultInjector {
     await this.#until(async () => isStillFaulty() || this.isZoneBack(zone), `zone ${zone} serves again`, ZONE_POLL_MS);
   }
 
-  /** Waits until each gateway is ready, and each store node and its peers see each other as up. Ignores isolated processes. */
+  /**
+   * Waits until each gateway is ready, each store node and its peers see each other as up, and the gateways use each cache.
+   * Ignores isolated processes.
+   */
   async #untilBack(processes: readonly ProcessRecord[]): Promise<void> {
     for (const process of processes) {
       const members = this.processes.filter(
@@ -301,6 +306,7 @@ export class FaultInjector {
       const isUp = async (other: ProcessRecord, separated: ReadonlySet<string>): Promise<boolean> => {
         const state = await tryAdmin<AdminState>(this.cluster, other, 'state');
         if (state === null) return false;
+        if (process.role === 'cache') return !isCacheDown(state, process);
         if (other.role === 'gateway')
           return (
             state.store?.nodes?.find(({ node }) => node === nodeNameOf({ ...process, name: peerNameOf(process, other) }))
@@ -357,7 +363,12 @@ export class FaultInjector {
   }
 }
 
+const isCacheDown = ({ cache }: AdminState, { host, port }: ProcessRecord): boolean =>
+  cache?.zones.some(({ nodes }) => nodes.some(({ address, circuit }) => address === `${host}:${port}` && circuit !== 'closed')) ??
+  false;
+
 interface AdminState {
+  readonly cache?: CacheState | null;
   readonly draining?: boolean;
   readonly notReadyReason?: string | null;
   /** The name of `notReadyReason` in earlier releases. */

@@ -16,6 +16,7 @@ const GROUPS = {
   undo: 'failures',
   overload: 'goodputPerS goodputTimesPeak',
   regions: 'watermarkAgeMs writesBeforeWatermark caughtUpAfterMs',
+  cache: 'hitRateBefore hitRateDuring hitRateAfter hitRateDrop otherZoneHits',
   volumes: 'storeRequests attempts failovers hedges hintsStored hintsReplayed hintsDropped rowsRepaired fallbacks',
   watchers: 'events reconnects',
 };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { difference } from '../target/volumes.js';
-import { evidence, span } from '../testing/made-up-run.js';
+import { evidence, quietSamples, span } from '../testing/made-up-run.js';
 import { FIGURE_NAMES } from './figure-names.js';
 import { readGoals } from './goals-file.js';
 import { judge } from './verdict.js';
@@ -52,6 +52,7 @@ it.each([
 it('knows exactly the measurements that a verdict can have', () => {
   const { figures } = judge(
     evidence({
+      samples: quietSamples().map((sample) => ({ ...sample, cache: 'hit' })),
       spans: [span({ kind: 'load', factor: 5 }, 10_000, 14_000, [])],
       more: { peakPerS: 900, watermarks: [], volumes: difference(new Map(), new Map()) },
       run: { watchers: { listeners: 1, events: 1, reconnects: 0 } },

@@ -3,6 +3,7 @@ import { evidence, quietSamples } from '../testing/made-up-run.js';
 import { DRILL_NAMES } from '../script/named-drills.js';
 import type { Sample } from '../load/sample.js';
 import type { Bound } from './figures.js';
+import { FIGURE_NAMES } from './figure-names.js';
 import { DEFAULT_GOALS, judgeGoals, type Judged } from './slo.js';
 import { judge } from './verdict.js';
 
@@ -98,9 +99,8 @@ describe('overall goals', () => {
 
 it('the default goals name existing figures and drills, and a healthy run meets those of zone-kill', () => {
   const { figures } = judge(evidence());
-  const withRegions = judge({ ...evidence(), watermarks: [] }).figures;
   for (const { figure, drills, except } of DEFAULT_GOALS) {
-    expect(withRegions).toHaveProperty([figure]);
+    expect(FIGURE_NAMES).toContain(figure);
     for (const drill of [...drills, ...except]) if (drill !== '*') expect(DRILL_NAMES).toContain(drill);
   }
   expect(judgeGoals('zone-kill', figures, DEFAULT_GOALS).filter(({ passed }) => !passed)).toEqual([]);

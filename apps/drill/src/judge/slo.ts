@@ -66,6 +66,7 @@ export const DEFAULT_GOALS: readonly Goal[] = [
   goal(CUT, 'cutOff.slowestMs', { atMost: 250 }),
   goal(CUT, 'cutOff.backWithinMs', { atMost: 500 }),
   goal(['region-loss', 'region-partition'], 'regions.caughtUpAfterMs', { atMost: 60_000 }),
+  goal(['cache-zone-loss'], 'cache.hitRateDrop', { atMost: 0.05 }),
   ...PROMISES,
 ];
 

@@ -14,6 +14,7 @@ import {
   type Violation,
 } from '@app/history';
 import type { Sample } from '../load/sample.js';
+import { cacheFigures, cacheGaps } from './cache-figures.js';
 import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
@@ -99,6 +100,7 @@ export function judge(evidence: Evidence): Verdict {
     'undo.failures': evidence.notUndone.length,
     ...overload(evidence, counted),
     ...regionFigures(evidence),
+    ...cacheFigures(evidence),
     ...(evidence.volumes !== null &&
       Object.fromEntries(Object.entries(evidence.volumes).map(([name, value]) => [`volumes.${name}`, value as number]))),
     ...(evidence.run.watchers !== null && {
@@ -110,7 +112,7 @@ export function judge(evidence: Evidence): Verdict {
     figures,
     bounds: service.bounds,
     violations: violations.slice(0, VIOLATIONS_KEPT),
-    faultsOfTheDrill: [...faultsOfTheDrill(evidence), ...regionGaps(evidence)],
+    faultsOfTheDrill: [...faultsOfTheDrill(evidence), ...regionGaps(evidence), ...cacheGaps(evidence)],
     ...(evidence.stopReason !== undefined && { stopReason: evidence.stopReason }),
     notes: notesOn(evidence),
     failures: failuresIn(counted, evidence),

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { HttpRequest } from '@app/client/core';
 import type { Level } from '@app/history';
+import type { CacheResult } from './sample.js';
 
 /** A custom route (own-routes.ts). `path` and `body`, which is JSON, may contain {user} and {film}. */
 export interface OwnRoute {
@@ -84,6 +85,12 @@ export const isExpectedError = (action: Action, status: number | null, code: str
 
 export const isDegraded = (action: Action, body: string): boolean =>
   'route' in action ? isDegradedResponse(action.route, body) : action.kind === 'home' && /"degraded":\[[^\]]/.test(body);
+
+/** Reads a `Cache-Status` header. A response is a hit only if none of its cached calls was forwarded. */
+export function cacheResultOf(header: string): CacheResult {
+  if (header.includes('fwd=')) return header.includes('fwd=bypass') ? 'unavailable' : 'miss';
+  return header.includes('detail=other-zone') ? 'other-zone' : 'hit';
+}
 
 /** Replaces the placeholders. Ids need no escaping, either in a URL or in JSON. */
 const filledIn = (template: string, user: string, film: string): string =>

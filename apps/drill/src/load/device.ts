@@ -24,7 +24,7 @@ import {
 } from '@app/client/core';
 import type { HistoryRecorder, Level, Operation } from '@app/history';
 import type { Clock } from '@app/time';
-import { type Action, isDegraded, isExpectedError, isRead, levelOf, requestOf, type Sender } from './action.js';
+import { type Action, cacheResultOf, isDegraded, isExpectedError, isRead, levelOf, requestOf, type Sender } from './action.js';
 import { type Attempt, type ClaimedAnswer, type DeviceKind, type Sample, TRAIL_FROM_MS } from './sample.js';
 
 export interface PatiencePolicy {
@@ -224,6 +224,7 @@ class OperationRun {
     const { profile, environment } = this.device;
     const endMs = environment.clock.monotonicMs();
     const ok = answer !== null || isExpectedError(this.action, this.#status, this.#code);
+    const cacheStatus = 'route' in this.action ? answer?.headers['cache-status'] : undefined;
     this.done({
       kind: this.action.kind,
       device: profile.kind,
@@ -235,6 +236,7 @@ class OperationRun {
       status: this.#status,
       code: this.#code,
       degraded: answer !== null && isDegraded(this.action, answer.body),
+      ...(cacheStatus !== undefined && { cache: cacheResultOf(cacheStatus) }),
       level: levelOf(this.action, profile),
       ...((!ok || endMs - this.dueMs >= TRAIL_FROM_MS) && { trail: this.#trail }),
     });

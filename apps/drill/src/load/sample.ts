@@ -5,6 +5,8 @@ export type OperationKind = 'add' | 'remove' | 'move' | 'list' | 'home' | `route
 /** A `roaming` device fails over to other zones. A `zone` client uses only the gateway of its own zone. */
 export type DeviceKind = 'roaming' | 'zone';
 
+export type CacheResult = 'hit' | 'other-zone' | 'miss' | 'unavailable';
+
 /** One operation, from its due time to its last response. */
 export interface Sample {
   readonly kind: OperationKind;
@@ -20,6 +22,8 @@ export interface Sample {
   readonly code: string | null;
   /** Whether the response reports missing parts. */
   readonly degraded: boolean;
+  /** The result in the `Cache-Status` of a custom route's response. */
+  readonly cache?: CacheResult | undefined;
   /** The requested consistency level and any allowed fallback, such as "QUORUM, ONE". */
   readonly level: string;
   /** The attempts in order; kept only for failed and slow operations. */

@@ -5,7 +5,7 @@ import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 import { affectedBy } from '../faults/fault-effects.js';
 import { commandLineOf, valueOf } from '../faults/run-command.js';
-import type { Command, DrillScript, Fault } from './drill-script.js';
+import { type Command, type DrillScript, type Fault, targetsCache } from './drill-script.js';
 
 export interface ScriptTarget {
   /** Empty if the zones are unknown. */
@@ -39,6 +39,8 @@ function checkFault(fault: Fault, { zones, processes, cluster }: ScriptTarget): 
   if (fault.kind === 'service' && cluster === null)
     throw new CommandError('a service fault needs admin access to the gateways: add --context NAME or --data DIR');
   if (fault.kind !== 'service' && (cluster?.dataDirectory ?? null) === null) throw needsLocalCluster(`a "${fault.kind}" fault`);
+  if (targetsCache(fault) && !['kill', 'stop', 'pause'].includes(fault.kind))
+    throw new CommandError(`a "${fault.kind}" fault cannot target a cache: use kill, stop or pause`);
   if (affectedBy(fault, processes).length === 0) throw new CommandError(`${fault.target} has no gateway`);
   return fault;
 }

@@ -42,13 +42,13 @@ describe('a script', () => {
 describe('the named drills', () => {
   it.each(DRILL_NAMES)('%s is a valid script', (name) => {
     for (const times of [DEFAULT_TIMES, BRIEF_TIMES]) {
-      const script = namedDrill(name, { zone: 'zone-b', node: 'b1', gateway: 'gateway-b' }, times);
+      const script = namedDrill(name, { zone: 'zone-b', node: 'b1', gateway: 'gateway-b', cache: 'cache-b' }, times);
       expect(readScript(Buffer.from(JSON.stringify(script)), name)).toEqual(script);
     }
   });
   it('take less than eight minutes in total when brief', () => {
     const seconds = DRILL_NAMES.filter((name) => !isRegionDrill(name)).map(
-      (name) => namedDrill(name, { zone: 'b', node: 'b1', gateway: 'g' }, BRIEF_TIMES).durationS,
+      (name) => namedDrill(name, { zone: 'b', node: 'b1', gateway: 'g', cache: 'c' }, BRIEF_TIMES).durationS,
     );
     expect(seconds.reduce((sum, each) => sum + each, 0)).toBeLessThan(8 * 60);
   });

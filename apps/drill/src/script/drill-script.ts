@@ -4,7 +4,7 @@
  *     {"name": "mine", "warmUpS": 3, "durationS": 30,
  *      "steps": [{"atS": 10, "forS": 8, "fault": {"kind": "kill", "target": "zone-b"}}]}
  *
- * `target` names a zone, a role (store, gateway), a process or a region. The baseline is the time between the warm-up and the first step.
+ * `target` names a zone, a role (store, gateway, cache), a process or a region. The baseline is the time between the warm-up and the first step.
  */
 import { z } from 'zod';
 import { parseJsonFile } from '../json-file.js';
@@ -114,6 +114,9 @@ export function readScript(content: Uint8Array, name: string): DrillScript {
 /** Whether a fault targets a region of a local cluster, such as `region-2`. */
 export const targetsRegion = (fault: Fault): fault is Fault & { readonly target: `region-${number}` } =>
   'target' in fault && /^region-\d$/.test(fault.target);
+
+/** Whether a fault targets only caches of a local cluster: `cache-b`, or `cache` for all of them. */
+export const targetsCache = (fault: Fault): boolean => 'target' in fault && /^cache(-[a-z])?$/.test(fault.target);
 
 /** Returns a copy of the script for a report. Command arguments are omitted, because they may contain secrets. */
 export function withoutArguments(script: DrillScript): DrillScript {

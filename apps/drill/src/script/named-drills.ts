@@ -15,6 +15,7 @@ export interface DrillTargets {
   readonly zone: string;
   readonly node: string;
   readonly gateway: string;
+  readonly cache: string;
 }
 
 /** This delay makes a zone about ten times slower, since a healthy quorum read takes about 2 ms on one machine. */
@@ -80,6 +81,10 @@ const NAMED = {
     fault: ({ zone }) => ({ kind: 'lossy', target: zone, delayMs: 1, loss: 0.02 }),
   },
   overload: { about: 'five times the load, more than the cluster can serve', fault: () => ({ kind: 'load', factor: 5 }) },
+  'cache-zone-loss': {
+    about: 'the cache of a zone is killed, and later restarted empty',
+    fault: ({ cache }) => ({ kind: 'kill', target: cache }),
+  },
   'region-loss': {
     about: 'every process of a region is killed, and later restarted',
     fault: () => ({ kind: 'kill', target: 'region-2' }),
@@ -93,6 +98,7 @@ const NAMED = {
 export type DrillName = keyof typeof NAMED;
 export const DRILL_NAMES = Object.keys(NAMED) as DrillName[];
 export const isRegionDrill = (name: DrillName): boolean => name.startsWith('region-');
+export const isCacheDrill = (name: DrillName): boolean => name.startsWith('cache-');
 export const isDrillName = (name: string): name is DrillName => Object.hasOwn(NAMED, name);
 
 export function namedDrill(name: DrillName, targets: DrillTargets, times: DrillTimes): DrillScript {

@@ -15,12 +15,14 @@ import type { DrillPorts } from '../drill-ports.js';
 export async function startTemporaryCluster(
   { regions = 1, zones, nodesPerZone, engine }: DrillOptions,
   { build, environment, output, undoList }: DrillPorts,
+  hasCache: boolean,
 ): Promise<{ readonly directory: string; readonly end: () => Promise<void> }> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-drill-'));
   const flags =
     `--regions ${regions} --zones ${zones} --nodes-per-zone ${nodesPerZone} --engine ${engine} --port 0 --fresh --faults`.split(
       ' ',
     );
+  if (hasCache) flags.push('--cache');
   const child = spawn(process.execPath, [path.join(build, 'apps/cli/main.js'), 'start', ...flags, '--data', directory], {
     // Ctrl-C must reach only the drill, which undoes its faults before it stops the cluster.
     detached: true,

@@ -1,7 +1,7 @@
 /** The cluster under test: a temporary or running local cluster, a production deployment, or only some URLs. */
 import { type ClusterConnection, connectCluster, openCluster, type ProcessRecord, supervisorOf } from '@app/cluster-admin';
 import { unlessAborted } from '@app/runtime';
-import { counted } from '@app/terminal';
+import { CommandError, commandTo, counted } from '@app/terminal';
 import type { DrillOptions } from '../drill-options.js';
 import { type DrillPorts, inPhase } from '../drill-ports.js';
 import type { Access } from '../load/node-http.js';
@@ -17,7 +17,14 @@ import { isZoneBack } from './zone-recovery.js';
 /** Index of the zone that named drills target. The first zone would be a special case, since it comes first in every list. */
 const FAULTY_ZONE = 1;
 
-export interface TestedCluster extends Entrance {
+/** What the faults of a run require of the cluster. */
+export interface Needs {
+  /** Whether to drill all regions of a local cluster, instead of only the one in its data directory. */
+  readonly spansRegions?: boolean;
+  readonly usesCache?: boolean;
+}
+
+export interface TestedCluster extends Entrance, Pick<Needs, 'usesCache'> {
   /** A `deployment` is reached with a credential. For `urls`, only the REST API is available. */
   readonly kind: 'temporary' | 'local' | 'deployment' | 'urls';
   /** Null if only URLs are known. */
@@ -51,21 +58,18 @@ export async function selectCluster(
   return { kind: cluster.dataDirectory === null ? 'deployment' : 'local', cluster };
 }
 
-/**
- * @param spansRegions whether to drill all regions of a local cluster, instead of only the one in its data directory
- * @throws CommandError if the cluster is not running, is unhealthy or does not start
- */
-export async function connect(options: DrillOptions, ports: DrillPorts, spansRegions = false): Promise<TestedCluster> {
+/** @throws CommandError if the cluster is not running, is unhealthy, does not meet the needs or does not start */
+export async function connect(options: DrillOptions, ports: DrillPorts, needs: Needs = {}): Promise<TestedCluster> {
   const access = readAccess(options, ports.environment);
   const { kind, cluster } = await selectCluster(options, ports);
   const found = isProduction({ kind })
     ? await unlessAborted(production(cluster, options, access, ports), ports.signal)
     : await local(
         cluster?.dataDirectory ?? null,
-        { ...(spansRegions && { regions: 2 }), ...options },
+        { ...(needs.spansRegions && { regions: 2 }), ...options },
         access,
         ports,
-        spansRegions,
+        needs,
       );
   return { ...found, kind, isZoneBack: (zone) => isZoneBack(found, zone) };
 }
@@ -101,12 +105,16 @@ async function local(
   options: DrillOptions,
   access: Access,
   ports: DrillPorts,
-  spansRegions: boolean,
+  { spansRegions, usesCache = false }: Needs,
 ): Promise<Found> {
   const { environment, output, signal } = ports;
   const { directory, end } =
     data === null
-      ? await inPhase(output, 'starting a temporary cluster', unlessAborted(startTemporaryCluster(options, ports), signal))
+      ? await inPhase(
+          output,
+          'starting a temporary cluster',
+          unlessAborted(startTemporaryCluster(options, ports, usesCache), signal),
+        )
       : { directory: data, end: leaveRunning };
   const own = connectCluster(directory, environment);
   const { cluster, regions } = spansRegions ? await connectRegions(own) : { cluster: own, regions: undefined };
@@ -114,6 +122,8 @@ async function local(
   if (data !== null && isJudged(options)) await requireHealthy(cluster, processes);
   const gateways = processes.filter(({ role }) => role === 'gateway');
   const gateway = gateways[Math.min(FAULTY_ZONE, gateways.length - 1)]!;
+  const cache = processes.find(({ role, zone }) => role === 'cache' && zone === gateway.zone);
+  if (usesCache && cache === undefined) throw new CommandError(`this drill needs a cache: use ${commandTo('start', '--cache')}`);
   const nodes = processes.filter(isNode);
   const node = nodes.find(({ zone }) => zone === gateway.zone) ?? gateway;
   const size = `${regions ? `${regions.length} regions, ` : ''}${counted(gateways.length, 'zone')}, ${counted(nodes.length, nodes[0]?.role === 'store' ? 'store node' : 'Cassandra node')}`;
@@ -125,7 +135,8 @@ async function local(
     cluster,
     processes,
     ...(regions && { regions }),
-    targets: { zone: gateway.zone!, gateway: gateway.name, node: node.name },
+    targets: { zone: gateway.zone!, gateway: gateway.name, node: node.name, cache: cache?.name ?? 'cache' },
+    usesCache,
     isCassandra: engine === 'cassandra',
     about: data === null ? `${size}, started by the drill` : `${size} in ${directory}`,
     access: { ...access, token },
