@@ -1,12 +1,12 @@
 /** A named set of keys with one codec and one default TTL. EVCache calls this an application. */
-import { AsyncSubject, defaultIfEmpty, defer, forkJoin, map, Observable, type ObservableInput } from 'rxjs';
+import { defaultIfEmpty, defer, forkJoin, map, Observable, type ObservableInput, throwIfEmpty } from 'rxjs';
 import { withDeadline } from '@app/circuit';
 import { assert } from '@app/contracts';
 import type { CacheStatus, ReadCounts, ReadResult } from './cache-status.js';
 import { type Codec, jsonCodec } from './codecs.js';
 import { type Entry, entryOf, secondsOf, setCommand, storedKey, valueOf } from './entries.js';
-import { ask, type Fill, fill, ignore } from './leases.js';
-import { type Outcome, ReadThrough } from './read-through.js';
+import { ask, type Fill, ignore, Leases } from './leases.js';
+import { ReadThrough } from './read-through.js';
 import type { Reply } from './reply-parser.js';
 import { type Copy, NAME_PATTERN, type Topology } from './topology.js';
 
@@ -15,7 +15,7 @@ export interface CacheAppOptions<T> {
   readonly name: string;
   /** The default lifetime of an entry, from one second to 30 days. memcached counts whole seconds, and may end it one early. */
   readonly ttlMs: number;
-  /** For how long after `ttlMs` a value from `fetch` is still served while one caller refreshes it. Default: 0. */
+  /** For how long after `ttlMs` an entry is kept. `fetch` serves it while one caller refreshes it. Default: 0. */
   readonly staleMs?: number;
   /**
    * For how long a node serves no reads after an outage, during which it may have missed sets and deletes. With a value of
@@ -29,7 +29,7 @@ export interface CacheAppOptions<T> {
 export interface FetchOptions<T> {
   /** The source is cancelled after this many ms, and the fetch fails with DEADLINE_EXCEEDED. Default: 2,000. */
   readonly timeoutMs?: number;
-  /** How long to wait for another process's call to the source before calling it too, in ms. Default: `timeoutMs`. */
+  /** How long to wait for the cache, or for another process's call to the source, before calling the source, in ms. Default: `timeoutMs`. */
   readonly waitMs?: number;
   /** Whether to store a value. Default: all values except undefined. */
   readonly when?: (value: T) => boolean;
@@ -60,7 +60,7 @@ export class CacheApp<T> {
   readonly #quarantineMs: number;
   readonly #codec: Codec<T>;
   /** The fetches in progress, by stored key. */
-  readonly #flights = new Map<string, AsyncSubject<Outcome<T>>>();
+  readonly #flights = new Map<string, ReadThrough<T>>();
 
   /** @throws InvariantViolation if an option is invalid */
   constructor(
@@ -86,7 +86,7 @@ export class CacheApp<T> {
     );
   }
 
-  /** Like `get`, but skips values that `accept` rejects, and reports how the read was served. */
+  /** Like `get`, but skips values for which `accept` returns false or throws, and reports how the read was served. */
   lookUp(key: string, accept?: (value: T) => boolean): Observable<Fetched<T | undefined>> {
     return new Observable((subscriber) =>
       this.#read(this.#keyOf(key), accept, subscriber, (value, result) => {
@@ -120,7 +120,7 @@ export class CacheApp<T> {
   getAndTouch(key: string, ttlMs = this.#ttlMs): Observable<T | undefined> {
     return defer(() => {
       const stored = this.#keyOf(key);
-      const line = `mg ${stored} T${secondsOf(ttlMs)}`;
+      const line = `mg ${stored} T${this.#lifetimeOf(ttlMs)}`;
       for (const { connection } of this.topology.copiesOf(stored)) connection.send(line, ignore);
       return this.get(key);
     });
@@ -131,7 +131,7 @@ export class CacheApp<T> {
     return defer(() => {
       const stored = this.#keyOf(key);
       const entry = entryOf(stored, value, this.#codec);
-      if (entry !== null) return this.#write(stored, setCommand(stored, entry, secondsOf(ttlMs)), entry.bytes);
+      if (entry !== null) return this.#write(stored, setCommand(stored, entry, this.#lifetimeOf(ttlMs)), entry.bytes);
       return this.delete(key).pipe(map(({ confirmed, failed }) => ({ confirmed: [], failed: [...confirmed, ...failed] })));
     });
   }
@@ -151,8 +151,11 @@ export class CacheApp<T> {
   fetch(key: string, source: () => ObservableInput<T>, options: FetchOptions<T> = {}): Observable<Fetched<T>> {
     return defer(() => {
       const stored = this.#keyOf(key);
+      const { timeoutMs = SOURCE_TIMEOUT_MS, waitMs = timeoutMs, when } = options;
       const joined = this.#flights.get(stored);
-      return (joined ?? this.#startFlight(stored, source, options)).pipe(
+      const flight = joined ?? this.#startFlight(stored, source, timeoutMs, when);
+      flight.callWithin(waitMs);
+      return flight.outcome$.pipe(
         map((outcome) => {
           const result = joined !== undefined && outcome.result === 'miss' ? 'collapsed' : outcome.result;
           this.reads[result]++;
@@ -169,12 +172,17 @@ export class CacheApp<T> {
   refill<R>(key: string, source$: Observable<R>, select: (result: R) => T | undefined): Observable<R> {
     return defer(() => {
       const stored = this.#keyOf(key);
-      return fill(source$, this.#fillOf(stored, SOURCE_TIMEOUT_MS, select), this.topology.copiesOf(stored));
+      return new Leases(this.#fillOf(stored, SOURCE_TIMEOUT_MS, select)).takeAllAndFill(this.topology.copiesOf(stored), source$);
     });
   }
 
   #keyOf(key: string): string {
     return storedKey(this.topology.keyPrefix + this.name, key);
+  }
+
+  /** Returns the seconds for which an entry is fresh or stale. */
+  #lifetimeOf(ttlMs: number): number {
+    return secondsOf(1_000 * (secondsOf(ttlMs) + this.#staleSeconds));
   }
 
   /** This is the hot path, so it uses callbacks instead of operators. */
@@ -197,7 +205,7 @@ export class CacheApp<T> {
           copy.zone.count(value !== undefined);
           failure = 'miss';
         }
-        if (value !== undefined && accept?.(value) !== false) {
+        if (value !== undefined && (accept === undefined || accepts(accept, value))) {
           const result = this.topology.isOwn(copy.zone) ? 'hit' : 'fallback';
           this.reads[result]++;
           return done(value, result);
@@ -222,24 +230,22 @@ export class CacheApp<T> {
     );
   }
 
-  #startFlight(key: string, source: () => ObservableInput<T>, options: FetchOptions<T>): Observable<Outcome<T>> {
-    const { timeoutMs = SOURCE_TIMEOUT_MS, waitMs = timeoutMs, when } = options;
+  #startFlight(key: string, source: () => ObservableInput<T>, timeoutMs: number, when: FetchOptions<T>['when']): ReadThrough<T> {
     const { clock } = this.topology.ports;
     assert(timeoutMs > 0 && timeoutMs <= 3_600_000, `the timeout of a source must be at most an hour, not ${timeoutMs} ms`);
-    const source$ = defer(() => defer(source).pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs)));
+    const source$ = defer(() => defer(source).pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs), throwIfEmpty()));
     const terms = {
       ...this.#fillOf(key, timeoutMs, (value: T) => (when?.(value) === false ? undefined : value)),
       staleSeconds: this.#staleSeconds,
-      waitMs,
       quarantineMs: this.#quarantineMs,
       valueOf: (reply: Reply | null) => valueOf(key, reply, this.#codec),
     };
-    const flight = new AsyncSubject<Outcome<T>>();
+    const flight = new ReadThrough(this.topology, terms, source$);
     const land = (): void => void (this.#flights.get(key) === flight && this.#flights.delete(key));
     // This subscription comes first, so that a caller that retries at once starts a new flight.
-    flight.subscribe({ next: land, error: land, complete: land });
+    flight.outcome$.subscribe({ next: land, error: land });
     this.#flights.set(key, flight);
-    new ReadThrough(this.topology, terms, source$).run().subscribe(flight);
+    flight.start();
     return flight;
   }
 
@@ -253,7 +259,16 @@ export class CacheApp<T> {
         return null;
       }
     };
-    const ttlSeconds = secondsOf(this.#ttlMs) + this.#staleSeconds;
+    const ttlSeconds = this.#lifetimeOf(this.#ttlMs);
     return { key, ttlSeconds, leaseSeconds: Math.ceil(timeoutMs / 1_000) + 1, entryOf: entryOfResult };
+  }
+}
+
+/** This runs in a socket's callback, where an exception would end the process. */
+function accepts<T>(accept: (value: T) => boolean, value: T): boolean {
+  try {
+    return accept(value);
+  } catch {
+    return false;
   }
 }

@@ -23,6 +23,8 @@ export interface NodePorts extends ConnectionPorts {
 const CONNECT_TIMEOUT_MS = 2_000;
 const RETRY_FIRST_MS = 100;
 const RETRY_LONGEST_MS = 2_000;
+/** A node that fails again sooner keeps its backoff, because it may pass every probe and still fail under load. */
+const STABLE_AFTER_MS = 10_000;
 
 export class CacheNode {
   /** Replaced after each outage. */
@@ -73,6 +75,7 @@ export class CacheNode {
   #open(reason: string): void {
     const { clock, random, onCircuit } = this.ports;
     const wasClosed = this.circuit === 'closed';
+    if (wasClosed && clock.monotonicMs() >= this.recoveredAtMs + STABLE_AFTER_MS) this.#attempts = 0;
     this.circuit = 'open';
     this.#lastFailure = reason;
     this.#cancelTimer();
@@ -88,7 +91,6 @@ export class CacheNode {
     connection.send('mg probe', (reply) => {
       if (reply === null) return connection.close(this.#lastFailure!);
       this.circuit = 'closed';
-      this.#attempts = 0;
       this.recoveredAtMs = this.ports.clock.monotonicMs();
       this.ports.onCircuit(this.state());
     });

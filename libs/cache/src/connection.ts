@@ -2,7 +2,7 @@
  * One pipelined connection to memcached. The commands of an event loop turn are sent in one write, and replies arrive in the same
  * order. All commands have the same timeout, so one timer for the oldest command is enough.
  *
- * A command that times out keeps its place in the queue, and its reply is discarded. Each command carries a number (the opaque)
+ * A command that times out keeps its place in the queue, so that its late reply is recognized. Each command carries a number (the opaque)
  * that its reply must repeat. Any mismatch closes the connection, so that a value never reaches the wrong caller.
  */
 import type { Cancel, Clock } from '@app/time';
@@ -31,6 +31,7 @@ export type OnReply = (reply: Reply | null) => void;
 interface Command {
   readonly opaque: number;
   readonly done: OnReply;
+  readonly late: OnReply | undefined;
   /** Shared by the commands of one write. */
   readonly batch: { dueMs: number };
   next: Command | null;
@@ -82,8 +83,9 @@ export class Connection {
   /**
    * Sends a command. `done` is called exactly once, synchronously if the connection is closed or has too much queued.
    * @param line the command in ASCII, without an opaque or a line ending
+   * @param late receives a reply that arrives after the timeout
    */
-  send(line: string, done: OnReply, value?: Uint8Array): void {
+  send(line: string, done: OnReply, value?: Uint8Array, late?: OnReply): void {
     if (this.isClosed) return done(null);
     const isFull = value !== undefined && this.#partsBytes + this.#channel.unsentBytes > UNSENT_MAX_BYTES;
     if (isFull || this.#count >= COMMANDS_MAX) return this.#fail(done, 'too many commands are queued');
@@ -92,7 +94,7 @@ export class Connection {
       this.ports.network.defer(this.#flush);
     }
     const opaque = (this.#opaque = (this.#opaque + 1) % OPAQUES);
-    const command: Command = { opaque, done, batch: this.#batch, next: null };
+    const command: Command = { opaque, done, late, batch: this.#batch, next: null };
     if (this.#first === null) this.#first = command;
     else this.#last!.next = command;
     this.#last = command;
@@ -135,7 +137,7 @@ export class Connection {
       throw new ProtocolError('a reply does not match its command');
     this.#first = command.next;
     this.#count--;
-    if (command !== this.#awaited) return;
+    if (command !== this.#awaited) return command.late?.(reply);
     this.#awaited = command.next;
     this.#stalledSinceMs = Infinity;
     if (reply.status === 'error') this.#fail(command.done, 'the server reported an error, such as a lack of memory');

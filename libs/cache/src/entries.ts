@@ -18,8 +18,9 @@ export interface Entry {
   readonly checksum: number;
 }
 
+/** The key is hashed as JSON, because UTF-8 encodes all unpaired surrogates alike. */
 export const storedKey = (prefix: string, key: string): string =>
-  PLAIN_KEY.test(key) ? `${prefix}:${key}` : `${prefix}#${hash('sha256', key, 'base64url')}`;
+  PLAIN_KEY.test(key) ? `${prefix}:${key}` : `${prefix}#${hash('sha256', JSON.stringify(key), 'base64url')}`;
 
 /** @throws InvariantViolation unless the lifetime is from one second to 30 days */
 export function secondsOf(ttlMs: number): number {

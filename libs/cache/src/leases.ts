@@ -3,12 +3,14 @@
  * NSDI 2013, 3.2.1). A lease is the CAS number of an item, taken before the source is called. If the item is missing, memcached
  * creates an empty placeholder. Any set or delete changes the number, and the fill is then ignored.
  */
-import { concatMap, defaultIfEmpty, defer, finalize, forkJoin, map, Observable, take, tap } from 'rxjs';
+import { concatMap, defaultIfEmpty, defer, finalize, forkJoin, Observable, take, tap } from 'rxjs';
+import type { CacheZone } from './cache-zone.js';
+import type { OnReply } from './connection.js';
 import { type Entry, setCommand } from './entries.js';
 import type { Reply } from './reply-parser.js';
 import type { Copy } from './topology.js';
 
-export interface Lease {
+interface Lease {
   /** A lease ends with its connection. */
   readonly copy: Copy;
   readonly cas: string;
@@ -24,53 +26,78 @@ export interface Fill<T> {
   readonly entryOf: (value: T) => Entry | null;
 }
 
-/** Emits the reply, or null if the command failed. Unsubscribing discards the reply. */
-export function ask({ connection }: Copy, line: string, value?: Uint8Array): Observable<Reply | null> {
+/**
+ * Emits the reply, or null if the command failed.
+ * @param onUnused receives a reply that arrives after the timeout, or after the subscriber has left
+ */
+export function ask({ connection }: Copy, line: string, value?: Uint8Array, onUnused?: OnReply): Observable<Reply | null> {
   return new Observable((subscriber) => {
     const done = (reply: Reply | null): void => {
+      if (subscriber.closed) return onUnused?.(reply);
       subscriber.next(reply);
       subscriber.complete();
     };
-    connection.send(line, done, value);
+    connection.send(line, done, value, onUnused);
   });
 }
 
-export const leaseOf = (copy: Copy, reply: Reply | null): Lease[] =>
-  reply === null || reply.cas === '' ? [] : [{ copy, cas: reply.cas, ownsPlaceholder: reply.hasWon && reply.flags === 0 }];
+/** The leases of one call to the source. Every placeholder that they create is either filled or removed. */
+export class Leases<T> {
+  /** A zone that was asked, but granted no lease, has null. */
+  readonly #held = new Map<CacheZone, Lease | null>();
 
-export function release(key: string, leases: readonly Lease[]): void {
-  for (const { copy, cas, ownsPlaceholder } of leases) if (ownsPlaceholder) copy.connection.send(`md ${key} C${cas}`, ignore);
-}
+  constructor(private readonly terms: Fill<T>) {}
 
-/**
- * Takes a lease on each of `copies`, calls the source, and stores its first value under those leases and the ones `held`. It
- * does not wait for the writes. If nothing is stored, the leases are released.
- */
-export function fill<T>(
-  source$: Observable<T>,
-  terms: Fill<T>,
-  copies: readonly Copy[],
-  held: readonly Lease[] = [],
-): Observable<T> {
-  const { key, ttlSeconds, leaseSeconds } = terms;
-  return defer(() => {
-    const leases = [...held];
-    const takeLease = (copy: Copy): Observable<unknown> =>
-      ask(copy, `mg ${key} N${leaseSeconds} c f`).pipe(map((reply) => leases.push(...leaseOf(copy, reply))));
-    const store = (value: T): void => {
-      const entry = terms.entryOf(value);
-      if (entry === null) return;
-      for (const { copy, cas } of leases.splice(0))
-        copy.connection.send(`${setCommand(key, entry, ttlSeconds)} C${cas}`, ignore, entry.bytes);
-    };
-    return forkJoin(copies.map(takeLease)).pipe(
-      defaultIfEmpty(null),
-      concatMap(() => source$),
-      take(1),
-      tap(store),
-      finalize(() => release(key, leases)),
+  /** @param flags further flags for `mg`, each preceded by a space */
+  take(copy: Copy, flags = ''): Observable<Reply | null> {
+    const { key, leaseSeconds } = this.terms;
+    const leaseOf = (reply: Reply | null): Lease | null =>
+      reply === null || reply.cas === '' ? null : { copy, cas: reply.cas, ownsPlaceholder: reply.hasWon && reply.flags === 0 };
+    return ask(copy, `mg ${key} N${leaseSeconds} c f${flags}`, undefined, (reply) => this.#release(leaseOf(reply))).pipe(
+      tap((reply) => this.#held.set(copy.zone, leaseOf(reply))),
     );
-  });
+  }
+
+  /** Takes a lease in each zone that has not been asked yet, calls `fill`, and releases the leases that remain. */
+  takeAllAndFill(copies: readonly Copy[], source$: Observable<T>): Observable<T> {
+    return forkJoin(copies.filter(({ zone }) => !this.#held.has(zone)).map((copy) => this.take(copy))).pipe(
+      defaultIfEmpty(null),
+      concatMap(() => this.fill(source$)),
+      finalize(() => this.release()),
+    );
+  }
+
+  /** Calls the source, and stores its first value under the leases that were held before the call. Does not wait for the writes. */
+  fill(source$: Observable<T>): Observable<T> {
+    return defer(() => {
+      const earlier = [...this.#held.values()];
+      return source$.pipe(
+        take(1),
+        tap((value) => this.#store(value, earlier)),
+      );
+    });
+  }
+
+  release(): void {
+    for (const lease of this.#held.values()) this.#release(lease);
+    this.#held.clear();
+  }
+
+  #store(value: T, leases: readonly (Lease | null)[]): void {
+    const { key, ttlSeconds, entryOf } = this.terms;
+    const entry = entryOf(value);
+    if (entry === null) return;
+    for (const lease of leases.filter((each) => each !== null)) {
+      const { copy, cas } = lease;
+      if (this.#held.get(copy.zone) === lease) this.#held.set(copy.zone, null);
+      const done: OnReply = (reply) => void (reply === null && this.#release(lease));
+      copy.connection.send(`${setCommand(key, entry, ttlSeconds)} C${cas}`, done, entry.bytes);
+    }
+  }
+
+  #release(lease: Lease | null): void {
+    if (lease?.ownsPlaceholder) lease.copy.connection.send(`md ${this.terms.key} C${lease.cas}`, ignore);
+  }
 }
 
 export function ignore(): void {}

@@ -2,10 +2,26 @@
  * One read that calls the source on a miss. memcached chooses one caller per zone to call the source. The other callers poll for
  * the result, or get the stale value if there is one.
  */
-import { concatMap, defer, EMPTY, expand, last, map, type Observable, of, race, share } from 'rxjs';
+import {
+  AsyncSubject,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  last,
+  map,
+  mergeMap,
+  NEVER,
+  type Observable,
+  of,
+  race,
+  Subject,
+  take,
+  tap,
+} from 'rxjs';
 import { pause } from '@app/circuit';
 import type { ReadResult } from './cache-status.js';
-import { ask, type Fill, fill, ignore, type Lease, leaseOf, release } from './leases.js';
+import { ask, type Fill, ignore, Leases } from './leases.js';
 import type { Reply } from './reply-parser.js';
 import type { Copy, Topology } from './topology.js';
 
@@ -18,7 +34,6 @@ export interface Outcome<T> {
 export interface ReadTerms<T> extends Fill<T> {
   /** The last part of `ttlSeconds`, during which the value is stale. */
   readonly staleSeconds: number;
-  readonly waitMs: number;
   readonly quarantineMs: number;
   readonly valueOf: (reply: Reply | null) => T | undefined;
 }
@@ -26,74 +41,93 @@ export interface ReadTerms<T> extends Fill<T> {
 const POLL_MS = 10;
 
 export class ReadThrough<T> {
+  /** Fails only if the source fails. */
+  readonly outcome$ = new AsyncSubject<Outcome<T>>();
+  readonly #waits$ = new Subject<number>();
+  readonly #leases: Leases<T>;
+  #failure: ReadResult = 'unavailable';
+  #isCalling = false;
+  #isRefreshing = false;
+  /** Only the first subscriber calls the source. */
+  readonly #call$ = defer(() => {
+    if (this.#isCalling) return NEVER;
+    this.#isCalling = true;
+    return this.source$;
+  });
+
   constructor(
     private readonly topology: Topology,
     private readonly terms: ReadTerms<T>,
     private readonly source$: Observable<T>,
-  ) {}
+  ) {
+    this.#leases = new Leases(terms);
+  }
 
-  /** Fails only if the source fails. */
-  run(): Observable<Outcome<T>> {
-    const { key, quarantineMs } = this.terms;
-    const copy = this.topology.readableCopy(key, quarantineMs);
-    const second = (): Copy | null => copy && this.topology.readableCopy(key, quarantineMs, copy.zone);
-    return this.#read(copy, second);
+  start(): void {
+    const { topology, terms } = this;
+    const copy = topology.readableCopy(terms.key, terms.quarantineMs);
+    const second = (): Copy | null => copy && topology.readableCopy(terms.key, terms.quarantineMs, copy.zone);
+    const direct$ = this.#waits$.pipe(
+      mergeMap((waitMs) => pause(topology.ports.clock, waitMs)),
+      take(1),
+      concatMap(() => this.#loaded(this.#leases.fill(this.#call$))),
+    );
+    const release = (): void => void (this.#isRefreshing || this.#leases.release());
+    race(direct$, this.#read(copy, second))
+      .pipe(tap({ next: release, error: release }))
+      .subscribe(this.outcome$);
+  }
+
+  /** Calls the source after `waitMs` at the latest, because a node may be slow, or the holder of the lease may have died. */
+  callWithin(waitMs: number): void {
+    if (!this.#isCalling) this.#waits$.next(waitMs);
   }
 
   #read(copy: Copy | null, second: () => Copy | null): Observable<Outcome<T>> {
-    // Write-only zones are still filled.
-    if (copy === null) return this.#load([], 'unavailable', (each) => each.zone.isWriteOnly);
+    if (copy === null) return this.#load(this.#call$);
     return this.#lookUp(copy).pipe(
       concatMap((reply) => {
         if (reply === null) return this.#read(second(), () => null);
         const value = this.terms.valueOf(reply);
         copy.zone.count(value !== undefined);
         if (value === undefined) return this.#afterMiss(copy, reply, second());
-        if (reply.hasWon) this.#refresh(leaseOf(copy, reply));
+        if (reply.hasWon) this.#refresh();
         return of(this.#hit(value, copy, reply));
       }),
     );
   }
 
-  /** `N` grants the lease of a missing item, and `R` the lease of an item with less than that many seconds to live. */
+  /** `R` grants the lease of an item with less than that many seconds to live. */
   #lookUp(copy: Copy): Observable<Reply | null> {
-    const { key, leaseSeconds, staleSeconds } = this.terms;
-    return ask(copy, `mg ${key} N${leaseSeconds} R${staleSeconds === 0 ? 0 : staleSeconds + 1} v f c t`);
+    const { staleSeconds } = this.terms;
+    return this.#leases.take(copy, ` R${staleSeconds === 0 ? 0 : staleSeconds + 1} v t`);
   }
 
   #afterMiss(copy: Copy, miss: Reply, other: Copy | null): Observable<Outcome<T>> {
-    const leases = leaseOf(copy, miss);
+    this.#failure = 'miss';
     const reply$ = other === null ? of(null) : ask(other, `mg ${this.terms.key} v f t`);
     return reply$.pipe(
       concatMap((reply) => {
         const value = this.terms.valueOf(reply);
-        if (value === undefined) return isLeasedToAnother(miss) ? this.#wait(copy, leases) : this.#load(leases, 'miss');
+        if (value === undefined) return this.#waitOrLoad(copy, miss);
         // The value is not copied to the first zone, which would renew its TTL and could undo a delete.
         const hit = this.#hit(value, other!, reply!);
-        if (hit.result === 'stale' && miss.hasWon) this.#refresh(leases);
-        else release(this.terms.key, leases);
+        if (hit.result === 'stale' && miss.hasWon) this.#refresh();
         return of(hit);
       }),
     );
   }
 
-  /** The holder of the lease may have died, so after `waitMs` this caller calls the source too, and takes the earlier result. */
-  #wait(copy: Copy, leases: readonly Lease[]): Observable<Outcome<T>> {
-    const { clock } = this.topology.ports;
-    let held = leases;
-    const load$ = defer(() => this.#load(held, 'miss')).pipe(share());
-    const poll$ = pause(clock, POLL_MS).pipe(concatMap(() => this.#lookUp(copy)));
-    const polled$ = poll$.pipe(
-      expand((reply) => (reply !== null && isLeasedToAnother(reply) ? poll$ : EMPTY)),
+  #waitOrLoad(copy: Copy, first: Reply): Observable<Outcome<T>> {
+    const poll$ = pause(this.topology.ports.clock, POLL_MS).pipe(concatMap(() => this.#lookUp(copy)));
+    return of<Reply | null>(first).pipe(
+      expand((reply) => (isLeasedToAnother(reply) ? poll$ : EMPTY)),
       last(),
       concatMap((reply): Observable<Outcome<T>> => {
         const value = this.terms.valueOf(reply);
-        if (value !== undefined) return of({ value, result: 'collapsed' });
-        held = leaseOf(copy, reply);
-        return load$;
+        return value === undefined ? this.#load(this.#call$) : of({ value, result: 'collapsed' });
       }),
     );
-    return race(polled$, pause(clock, this.terms.waitMs).pipe(concatMap(() => load$)));
   }
 
   #hit(value: T, { zone }: Copy, reply: Reply): Outcome<T> {
@@ -104,15 +138,19 @@ export class ReadThrough<T> {
   }
 
   /** If the refresh fails, the stale value is served until it expires. */
-  #refresh(held: readonly Lease[]): void {
-    this.#load(held, 'miss').subscribe({ error: ignore });
+  #refresh(): void {
+    this.#isRefreshing = true;
+    this.#load(this.source$).subscribe({ error: ignore });
   }
 
-  #load(held: readonly Lease[], result: ReadResult, isWanted: (copy: Copy) => boolean = () => true): Observable<Outcome<T>> {
-    const isHeld = ({ zone }: Copy): boolean => held.some(({ copy }) => copy.zone === zone);
-    const others = this.topology.copiesOf(this.terms.key).filter((copy) => isWanted(copy) && !isHeld(copy));
-    return fill(this.source$, this.terms, others, held).pipe(map((value) => ({ value, result })));
+  #load(source$: Observable<T>): Observable<Outcome<T>> {
+    return this.#loaded(this.#leases.takeAllAndFill(this.topology.copiesOf(this.terms.key), source$));
+  }
+
+  #loaded(value$: Observable<T>): Observable<Outcome<T>> {
+    return value$.pipe(map((value) => ({ value, result: this.#failure })));
   }
 }
 
-const isLeasedToAnother = ({ status, flags, hasWon }: Reply): boolean => status === 'value' && flags === 0 && !hasWon;
+const isLeasedToAnother = (reply: Reply | null): boolean =>
+  reply?.status === 'value' && reply.flags === 0 && reply.value.length === 0 && !reply.hasWon;

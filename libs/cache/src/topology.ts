@@ -1,5 +1,12 @@
 /** Holds the zones and their nodes, and chooses the nodes that serve a key. */
-import { addressOfCacheNode, assert, CACHE_NODES_EXPECTED, type CacheNodeAddress, readCacheNodes } from '@app/contracts';
+import {
+  addressOfCacheNode,
+  assert,
+  CACHE_NODES_EXPECTED,
+  type CacheNodeAddress,
+  readCacheNodes,
+  writeCacheNodes,
+} from '@app/contracts';
 import { type Cancel, repeat } from '@app/time';
 import { CacheNode, type NodePorts } from './cache-node.js';
 import { CacheZone, SAMPLE_EVERY_MS } from './cache-zone.js';
@@ -45,7 +52,7 @@ export class Topology {
 
   /** Nodes that remain keep their connections. */
   configure({ nodes: given, writeOnly = [], timeoutMs = TIMEOUT_MS, namespace }: CacheConfiguration): void {
-    const addresses = typeof given === 'string' ? readCacheNodes(given) : given;
+    const addresses = readCacheNodes(typeof given === 'string' ? given : writeCacheNodes(given));
     assert(addresses !== undefined, `the cache nodes are ${JSON.stringify(given)}: expected ${CACHE_NODES_EXPECTED}`);
     assert(timeoutMs > 0, `the cache timeout must be a positive number of ms, not ${timeoutMs}`);
     assert(namespace === undefined || NAME_PATTERN.test(namespace), `the cache namespace must match ${NAME_PATTERN}`);

@@ -68,12 +68,24 @@ describe('zones', () => {
     expect(run(appIn('c').lookUp('k')).result).toBe('hit');
   });
 
+  it('keeps apart keys that have the same UTF-8 encoding', () => {
+    const { app, run } = scene();
+    run(app.set('\ud800', 'v'));
+    expect(run(app.getBulk(['\ud800', '\ud801', '\ufffd']))).toEqual(new Map([['\ud800', 'v']]));
+  });
+
+  it('rejects a value if accept throws', () => {
+    const { app, run } = scene();
+    run(app.set('k', 'v'));
+    expect(run(app.lookUp('k', (value) => JSON.parse(value))).result).toBe('rejected');
+  });
+
   it('keeps namespaces apart, rejects invalid options, and leaves no timer after close', () => {
     const { app, cache, run, clock } = scene();
     run(app.set('k', 'v'));
     cache.configure({ nodes: SIM_NODES, namespace: '2' });
     expect(run(app.get('k'))).toBeUndefined();
-    for (const nodes of ['a=a', 'a=a:0', 'a:1', 'a=a:1 b=a:1', ''])
+    for (const nodes of ['a=a', 'a=a:0', 'a:1', 'a=a:1 b=a:1', '', [{ zone: 'a', host: 'a', port: 99_999 }]])
       expect(() => cache.configure({ nodes })).toThrow('expected ZONE=');
     expect(() => cache.app({ name: 'a b', ttlMs: 1_000 })).toThrow('must match');
     expect(() => cache.app({ name: 'long', ttlMs: 31 * 86_400_000 })).toThrow('30 days');
@@ -120,6 +132,16 @@ describe('a faulty node', () => {
     a.delayMs = 1;
     clock.advance(3_000);
     expect(cache.state().zones[0]!.nodes).toMatchObject([{ circuit: 'closed', lastFailure: 'no reply within 25 ms' }]);
+  });
+
+  it('that passes probes but fails reads is tried less and less often', () => {
+    const { app, cache, clock, a } = scene();
+    a.distort = (replies) => (a.commands.at(-1)!.includes('probe') ? replies : 'garbage\r\n');
+    for (let count = 0; count < 1_000; count++) {
+      app.get('k').subscribe();
+      clock.advance(20);
+    }
+    expect(cache.state().zones[0]!.nodes[0]!.failures).toBeLessThan(30);
   });
 
   it('is disconnected if a reply belongs to another command', () => {
@@ -182,6 +204,66 @@ describe('fetch', () => {
     clock.advance(160);
     expect(results.flat().map(({ value }) => value)).toEqual(['ours', 'theirs']);
   });
+
+  it('applies the waitMs of a caller that joins a fetch', () => {
+    const { app, appIn, start, source, clock } = scene();
+    start(appIn('a').fetch('k', () => NEVER));
+    clock.advance(5);
+    const results = [1_000, 20].map((waitMs) => start(app.fetch('k', source, { waitMs })));
+    clock.advance(75);
+    expect([results.flat().length, source.mock.calls.length]).toEqual([2, 1]);
+  });
+
+  it.each(['a', 'b', 'c'])('waits for the silent zone %s no longer than waitMs, and calls the source once', (zone) => {
+    const { app, cache, server, start, source, clock } = scene();
+    cache.configure({ nodes: SIM_NODES, timeoutMs: 60 });
+    server(zone).delayMs = Infinity;
+    const results = start(app.fetch('k', source, { waitMs: 20 }));
+    clock.advance(70);
+    expect([results.length, source.mock.calls.length]).toEqual([1, 1]);
+  });
+
+  it('treats a value as fresh after set and getAndTouch', () => {
+    const { app, run, source } = scene({ staleMs: 20_000 });
+    for (const write$ of [app.set('k', 'v'), app.getAndTouch('k')]) {
+      run<unknown>(write$);
+      expect(run(app.fetch('k', source))).toMatchObject({ result: 'hit', ttlSeconds: 10 });
+    }
+  });
+
+  it("does not mistake another client's value for a lease", () => {
+    const { app, start, clock, a } = scene();
+    a.execute('ms films:k 2 T60\r\nhi\r\n');
+    const results = start(app.fetch('k', () => of('new')));
+    clock.advance(5);
+    expect(results).toMatchObject([{ value: 'new' }]);
+  });
+});
+
+describe('a lease is released, so that no other caller waits for it,', () => {
+  it.each(['a', 'c'])('if zone %s grants it after the timeout', (zone) => {
+    const { app, server, run, source, clock } = scene();
+    server(zone).delayMs = 20;
+    run(app.fetch('k', source));
+    clock.advance(100);
+    expect([...server(zone).items.values()].filter(({ flags }) => flags === 0)).toEqual([]);
+  });
+
+  it('if its caller has left', () => {
+    const { app, source, clock, a, b, c } = scene();
+    app.refill('k', source(), String).subscribe().unsubscribe();
+    clock.advance(10);
+    expect([a, b, c].map(({ items }) => items.size)).toEqual([0, 0, 0]);
+  });
+
+  it('if the node has no room for the value', () => {
+    const { app, start, source, clock, a } = scene();
+    start(app.fetch('k', source));
+    clock.advance(10);
+    a.isFull = true;
+    clock.advance(100);
+    expect(a.items.size).toBe(0);
+  });
 });
 
 describe('races', () => {
@@ -192,6 +274,17 @@ describe('races', () => {
     run(appIn('b').delete('k'));
     clock.advance(100);
     expect([a, b, c].map(({ items }) => items.size)).toEqual([0, 0, 0]);
+  });
+
+  it('late lease: a lease that is granted after the source was called stores nothing', () => {
+    const { app, start, source, clock, a } = scene();
+    a.delayMs = 10;
+    start(app.fetch('k', () => source('old'), { waitMs: 1 }));
+    // The delete of another process arrives after the call began, but before the request for the lease.
+    clock.advance(5);
+    a.execute('md films:k\r\n');
+    clock.advance(200);
+    expect([...a.items.values()]).toEqual([]);
   });
 
   it('join after write: a fetch after a delete does not share an earlier call', () => {

@@ -32,7 +32,7 @@ import type {
   WriteReply,
   WriteRequest,
 } from '@app/list-store';
-import { defer, map, type Observable } from 'rxjs';
+import { defer, map, Observable } from 'rxjs';
 import { achievedBy } from './achieved.js';
 import { atLevels, levelsOf, readTimeout } from './at-levels.js';
 import type { CellCall, RowCells, RowReader } from './cells.js';
@@ -100,7 +100,7 @@ export class CassandraListStore implements ListStore, TableScan {
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     return this.#inSession(request, context, (local, table) => {
       requireValidPage(request, table);
-      return this.#reading('page', local, (cells) => {
+      return this.#reading('page', local, context, (cells) => {
         const read$ = this.#readForSession(local, context, (call) => readPage(cells, request, call));
         return read$.pipe(map(({ answer, ...reply }) => ({ ...answer.page, ...reply })));
       });
@@ -110,7 +110,7 @@ export class CassandraListStore implements ListStore, TableScan {
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply> {
     return this.#inSession(request, context, (local) => {
       requireDistinct(request.items);
-      return this.#reading('lookup', local, (cells) =>
+      return this.#reading('lookup', local, context, (cells) =>
         this.#readForSession(local, context, (call) => cells.readItems(request, request.items, call)).pipe(
           map(({ answer, ...reply }) => {
             const found = itemsByName(answer.items);
@@ -140,10 +140,13 @@ export class CassandraListStore implements ListStore, TableScan {
   #reading<R extends RowReply>(
     kind: 'page' | 'lookup',
     request: ListStoreRequest,
+    context: CallContext,
     read: (cells: RowReader) => Observable<R>,
   ): Observable<R> {
-    const { cells, listCache } = this.#options;
-    return listCache === undefined ? read(cells) : listCache.read(kind, request, cells, read);
+    const { cells, clock, listCache } = this.#options;
+    if (listCache === undefined) return read(cells);
+    const halfTime$ = new Observable((subscriber) => clock.after(this.#leftMs(context) / 2, () => subscriber.next(null)));
+    return listCache.read(kind, request, cells, read, halfTime$);
   }
 
   #readForSession<T extends Omit<RowCells, 'items'>>(

@@ -51,7 +51,7 @@ function scene() {
   const tv = device();
   tv.add('heat');
   tv.list();
-  return { sim, clock, cells, caches, device, tv };
+  return { sim, clock, cells, caches, stores, context, device, tv };
 }
 
 it('serves pages and lookups of an unchanged list in every zone without Cassandra, but never a quorum read', () => {
@@ -80,6 +80,27 @@ it('does not cache a list of more than 200 items', () => {
   const { tv, sim } = scene();
   for (let at = 0; at < 200; at++) tv.add(`film-${at}`);
   expect([tv.list().length, tv.list().length, tv.session.cache, sim.server('a').items.size]).toEqual([201, 201, 'miss', 0]);
+});
+
+it.each([
+  ['a', 'unavailable'],
+  ['c', 'miss'],
+])('meets the deadline if zone %s is silent and the timeout of the cache is longer', (zone, cache) => {
+  const { tv, sim, clock, caches, stores, context } = scene();
+  caches.a.configure({ nodes: 'a=a:1 b=b:1 c=c:1', timeoutMs: 1_000, namespace: 'empty' });
+  sim.server(zone).delayMs = Infinity;
+  const replies: unknown[] = [];
+  stores.a
+    .list({ ...ROW, level: 'SESSION', seen: tv.session.seen, limit: 5 }, { ...context, deadlineMs: clock.monotonicMs() + 100 })
+    .subscribe((reply) => replies.push(reply));
+  clock.advance(99);
+  expect(replies).toMatchObject([{ items: [{ item: 'heat' }], achieved: { cache } }]);
+});
+
+it('reports a conflict over its name at startup, not in a request', () => {
+  const cache = simCaches().process('a');
+  cache.app({ name: 'lists', ttlMs: 1_000 });
+  expect(() => new ListCache(cache, () => false)).toThrow('two cache applications are named "lists"');
 });
 
 describe('races', () => {

@@ -6,10 +6,23 @@
  * has that digest. Any other reply of the store drops the digest, so a session never gets a list that it knows to be outdated.
  */
 import { hash } from 'node:crypto';
-import { bytesCodec, type CacheApp, type ZonedCache } from '@app/cache';
+import { bytesCodec, type CacheApp, type Fetched, type ZonedCache } from '@app/cache';
 import { ownerOfRow, type RowKey } from '@app/contracts';
 import type { Achieved, ListStoreRequest, RowReply } from '@app/list-store';
-import { concatMap, defer, finalize, map, type MonoTypeOperatorFunction, type Observable, of, tap } from 'rxjs';
+import {
+  concatMap,
+  concatWith,
+  defer,
+  EMPTY,
+  filter,
+  finalize,
+  map,
+  type MonoTypeOperatorFunction,
+  type Observable,
+  of,
+  takeUntil,
+  tap,
+} from 'rxjs';
 import type { RowCells, RowReader, StoredItem } from './cells.js';
 import { decodeSeen, DIGEST_BYTES, digestIn, withDigest } from './seen.js';
 
@@ -17,47 +30,59 @@ const TTL_MS = 10_000;
 const ITEMS_MAX = 200;
 
 export class ListCache {
-  #app: CacheApp<Uint8Array> | undefined;
+  readonly #app: CacheApp<Uint8Array>;
 
   /** @param isEnabled returns the current value of the setting `cache-lists` */
   constructor(
     private readonly cache: ZonedCache,
     private readonly isEnabled: () => boolean,
-  ) {}
+  ) {
+    this.#app = cache.app({ name: 'lists', ttlMs: TTL_MS, quarantineMs: TTL_MS, codec: bytesCodec });
+  }
 
   /**
    * Runs `read` on the cached list if the session's token admits it, and otherwise on `cells`.
    * @param kind only a page reads the whole list, and so can fill the cache
+   * @param isLate$ emits when the read must stop waiting for the cache
    */
   read<R extends RowReply>(
     kind: 'page' | 'lookup',
     request: ListStoreRequest,
     cells: RowReader,
     read: (cells: RowReader) => Observable<R>,
+    isLate$: Observable<unknown>,
   ): Observable<R> {
     const { level, seen } = request;
     const app = level === 'SESSION' || level === 'ONE' ? this.#appFor(request) : null;
     const { stamp, pending } = decodeSeen(seen);
     if (app === null || stamp === 0 || pending !== 0) return read(cells);
     const key = keyOf(request);
-    const fromStore = (result: Achieved['cache']): Observable<R> =>
-      (kind === 'page' && result !== 'unavailable' ? refill(app, key, cells, read) : read(cells)).pipe(
-        map((reply) => served(reply, result)),
-      );
     const digest = digestIn(seen);
-    if (digest === null) {
-      app.reads.miss++;
-      return fromStore('miss');
-    }
-    return app
-      .lookUp(key, (entry) => Buffer.compare(digestOf(entry), digest) === 0)
-      .pipe(
-        concatMap(({ value: entry, result }) =>
-          entry === undefined
-            ? fromStore(result)
-            : read(readerOf(decodeRow(entry))).pipe(map((reply) => served({ ...reply, seen: seen! }, result))),
-        ),
-      );
+    let result: Achieved['cache'];
+    let isReading = false;
+    const startRead = (reader: RowReader): Observable<R> => {
+      isReading = true;
+      return read(reader);
+    };
+    const found$: Observable<Omit<Fetched<Uint8Array | undefined>, 'app'>> =
+      digest === null
+        ? of({ value: undefined, result: 'miss' })
+        : app.lookUp(key, (entry) => Buffer.compare(digestOf(entry), digest) === 0);
+    if (digest === null) app.reads.miss++;
+    const bypass = (): Observable<R> => {
+      if (result === undefined) app.reads[(result = 'unavailable')]++;
+      return read(cells);
+    };
+    return found$.pipe(
+      concatMap(({ value: entry, ...found }) => {
+        ({ result } = found);
+        if (entry !== undefined) return startRead(readerOf(decodeRow(entry))).pipe(map((reply) => ({ ...reply, seen: seen! })));
+        return kind === 'page' && result !== 'unavailable' ? refill(app, key, cells, startRead) : startRead(cells);
+      }),
+      takeUntil(isLate$.pipe(filter(() => !isReading))),
+      concatWith(defer(() => (isReading ? EMPTY : bypass()))),
+      map((reply) => served(reply, result)),
+    );
   }
 
   /** Deletes the row's entry in all zones when a write ends in any way. The write does not wait. */
@@ -66,8 +91,7 @@ export class ListCache {
   }
 
   #appFor(row: RowKey): CacheApp<Uint8Array> | null {
-    if (!this.isEnabled() || !this.cache.hasNodes || ownerOfRow(row) === null) return null;
-    return (this.#app ??= this.cache.app({ name: 'lists', ttlMs: TTL_MS, quarantineMs: TTL_MS, codec: bytesCodec }));
+    return this.isEnabled() && this.cache.hasNodes && ownerOfRow(row) !== null ? this.#app : null;
   }
 }
 

@@ -45,7 +45,8 @@ export function configuredEngine(
   const triptych = (nodes: readonly Address[]): ListEngine =>
     triptychEngine({ seeds: nodes, clusterId, nodeName: nodeId, zone, replicationFactor, ...own });
   // During a migration, writes may go to the other store, and would not invalidate the entries.
-  const listCache = cache && migration === null ? new ListCache(cache, () => settings.current.cachesLists) : undefined;
+  const listCache =
+    cache && cassandra !== null && migration === null ? new ListCache(cache, () => settings.current.cachesLists) : undefined;
   const overCassandra = (nodes: readonly Address[], access: NonNullable<typeof cassandra>): ListEngine =>
     cassandraEngine({ ...access, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor, listCache });
   const old = cassandra === null ? triptych(seeds) : overCassandra(seeds, cassandra);

@@ -16,7 +16,7 @@ import { StoreConnection } from '../store/store-connection.js';
 export const TEST_SECRETS = [{ id: 'k1', key: Buffer.from('a cluster secret of 32 bytes ...') }];
 
 /** The required variables. Nothing connects to these addresses or reads these files. */
-const ENVIRONMENT = {
+export const ENVIRONMENT = {
   TRIPTYCH_NODE_ID: 'gateway-a',
   TRIPTYCH_ZONE: 'zone-a',
   TRIPTYCH_REGION: 'local',

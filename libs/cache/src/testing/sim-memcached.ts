@@ -111,7 +111,7 @@ export class SimMemcached {
 export interface SimCaches {
   readonly clock: SimClock;
   /** Returns the server with this host name. By default, the zones `a`, `b` and `c` each have one, named after the zone. */
-  server(host: string): SimMemcached;
+  readonly server: (host: string) => SimMemcached;
   /** Returns the cache of a new process. */
   process(zone: string, configuration?: Partial<CacheConfiguration>): ZonedCache;
 }

@@ -75,6 +75,27 @@ it('meets the deadline if every cache node is silent, and calls the service each
   expect(source).toHaveBeenCalledTimes(3);
 });
 
+it('meets the deadline if the timeout of the cache is longer', () => {
+  const { client, as, all, cache, ...sim } = scene();
+  cache.configure({ nodes: 'a=a:1 b=b:1 c=c:1', timeoutMs: 1_000 });
+  sim.server('a').delayMs = Infinity;
+  expect(all(client.personal(heat, as('ann')))).toMatchObject([{ caller: 'ann' }]);
+});
+
+it("does not share a drill's failing call with other requests", () => {
+  const { client, as, all, registry } = scene();
+  registry.faults.add({ service: 'offers', share: 1, fail: true, requests: { tracePrefix: 'drill' } });
+  const replies = all(client.general(heat, { ...as('ann'), traceId: 'drill-1' }), client.general(heat, as('bob')));
+  expect(replies).toMatchObject([{ code: 'SERVICE_UNREACHABLE' }, { caller: 'gateway-a' }]);
+});
+
+it('does not confuse a name with another name and its profiles', () => {
+  const { client, as, all } = scene();
+  const parent: CallContext = { ...as('ann'), principal: { kind: 'device', name: 'ann', profiles: ['kid'] } };
+  const replies = all(client.personal(heat, parent), client.personal(heat, as('ann/kid')));
+  expect(replies).toMatchObject([{ caller: 'ann' }, { caller: 'ann/kid' }]);
+});
+
 it('rejects the option on a read that uses the session', () => {
   const lists = defineService('lists', {
     page: read({ ...schemas, row: () => ({ table: 't', row: 'r' }), cache: { ttlMs: 1_000 } }),

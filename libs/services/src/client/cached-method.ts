@@ -6,7 +6,7 @@ import { assert, type CallContext } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
 import { unscoped } from './call-contexts.js';
 import type { ScopedContext } from './call-scope.js';
-import { callerOf, keyOf, type Step } from './call-steps.js';
+import { keyOf, type Step } from './call-steps.js';
 import type { ClientEnvironment } from './client-environment.js';
 
 export class CachedMethod {
@@ -37,7 +37,7 @@ export class CachedMethod {
   #fetch(request: unknown, context: ScopedContext, timeoutMs: number, next: Step): Observable<unknown> {
     const { clock } = this.environment;
     const load = (): Observable<unknown> => next(request, this.#sharedContext(context, clock.monotonicMs() + timeoutMs));
-    // If another process holds the lease and has died, half of the time remains for a call of our own.
+    // If a node is slow, or another process holds the lease and has died, half of the time remains for a call of our own.
     const waitMs = Math.min(timeoutMs, (context.deadlineMs - clock.monotonicMs()) / 2);
     return this.#app.fetch(this.#keyOf(request, context), load, { timeoutMs, waitMs, when: this.method.cache!.when }).pipe(
       map(({ value, ...status }) => {
@@ -49,9 +49,9 @@ export class CachedMethod {
   }
 
   /** A user's experiments follow from the user and the experiments' shares, so a private key includes both. */
-  #keyOf(request: unknown, context: CallContext): string {
+  #keyOf(request: unknown, { principal: { kind, name, profiles } }: CallContext): string {
     const { experiments } = this.environment.settings.current;
-    return keyOf([this.method.cache!.version, this.method.public ? null : [callerOf(context), experiments], request]);
+    return keyOf([this.method.cache!.version, this.method.public ? null : [kind, name, profiles, experiments], request]);
   }
 
   /** Other callers share the call, so it has neither the first caller's deadline nor its session, nor, if public, its principal. */

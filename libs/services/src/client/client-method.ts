@@ -58,7 +58,7 @@ export class ClientMethod {
     private readonly method: MethodDeclaration,
     private readonly environment: ClientEnvironment,
     readonly fallbacks: FallbackState = { count: 0 },
-    private readonly cached: CachedMethod | undefined = method.cache &&
+    private readonly cached: CachedMethod | null | undefined = method.cache &&
       environment.cache &&
       new CachedMethod(`${service.name}.${name}`, method, environment.cache, environment),
   ) {
@@ -94,9 +94,13 @@ export class ClientMethod {
     });
   }
 
-  /** Copies this method for another implementation or protection. The copy has its own batches, but shares the fallback state and the cache. */
+  /**
+   * Copies this method for another implementation or protection. The copy has its own batches, but shares the fallback state. With
+   * another protection, it skips the cache, where other requests would join its calls.
+   */
   copyFor(service: ProtectedService): ClientMethod {
-    return new ClientMethod(service, this.name, this.method, this.environment, this.fallbacks, this.cached);
+    const cached = service.protection === this.service.protection ? this.cached : null;
+    return new ClientMethod(service, this.name, this.method, this.environment, this.fallbacks, cached);
   }
 
   /** Returns undefined if the method is not batched. */
