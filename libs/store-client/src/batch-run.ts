@@ -31,11 +31,11 @@ import {
   type Delta,
   encodeDelta,
   encodeSeen,
-  mergeSeen,
   NOTHING_SEEN,
   replicasRequired,
   seenAfterWrites,
   type SeenRow,
+  seenStillAhead,
 } from '@app/store';
 import type { LevelTerms } from './replica-calls.js';
 
@@ -148,8 +148,7 @@ export class BatchRun {
     this.calls.count('uncertainWrites');
     const isLate = cause.code === 'DEADLINE_EXCEEDED' || cause.code === 'STORE_READ_TIMEOUT';
     const isOutsideSession = request.pending !== undefined && request.seen === undefined;
-    // A failure cannot report `tokenAhead`, so the session keeps what it had seen, and the next response reports it.
-    const kept = this.#isTokenAhead && request.seen !== undefined ? mergeSeen(decodeSeen(request.seen), seen) : seen;
+    const kept = this.#isTokenAhead && request.seen !== undefined ? seenStillAhead(decodeSeen(request.seen), seen) : seen;
     return new UncertainBatch(
       isLate ? 'DEADLINE_EXCEEDED' : 'STORE_WRITE_UNCERTAIN',
       cause.applied === 'unknown' ? cause.message : `the batch is incomplete: ${cause.message}`,

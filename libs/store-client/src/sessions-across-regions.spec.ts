@@ -71,13 +71,14 @@ class Device {
     this.run(cluster, store.clear({ ...ROW, seen: this.seen }, cluster.context(TIMEOUT_MS)));
   }
 
-  /** Runs a write whose COMMITs take effect, but whose responses are lost. */
+  /** Runs a write whose COMMITs get no response. They take effect if they are delivered. */
   unanswered<E extends UncertainWrite | UncertainBatch>(
     { transport }: Region,
     kind: new (...args: never[]) => E,
     write: () => void,
+    isDelivered = true,
   ): E {
-    transport.lose = (pattern) => (pattern === PATTERNS.commit || pattern === PATTERNS.commitAll ? true : null);
+    transport.lose = (pattern) => (pattern === PATTERNS.commit || pattern === PATTERNS.commitAll ? isDelivered : null);
     try {
       write();
     } catch (error) {
@@ -377,14 +378,11 @@ describe('[G5] a retry token in another region', () => {
     const { a, b } = regions();
     const tv = new Device();
     tv.add(a, 'w');
-    const refuseCommits = (): void => {
-      a.transport.lose = (pattern) => (pattern === PATTERNS.commit || pattern === PATTERNS.commitAll ? false : null);
-    };
     if (kind === 'write') {
-      const { pending } = tv.unanswered(a, UncertainWrite, () => (refuseCommits(), tv.add(a, 'x')));
+      const { pending } = tv.unanswered(a, UncertainWrite, () => tv.add(a, 'x'), false);
       tv.add(b, 'x', { pending });
     } else {
-      const { pending } = tv.unanswered(a, UncertainBatch, () => (refuseCommits(), tv.writeAll(a, { add: items('x') })));
+      const { pending } = tv.unanswered(a, UncertainBatch, () => tv.writeAll(a, { add: items('x') }), false);
       tv.writeAll(b, { add: items('x'), pending });
     }
     expect([tv.list(a), tv.isAhead]).toEqual([['w', 'x'], false]);
@@ -452,22 +450,36 @@ describe('[G3] a write whose token cannot be honored', () => {
     expect(tv.isAhead).toBe(true);
   });
 
-  it.each([
-    ['write', PATTERNS.commit],
-    ['batch', PATTERNS.commitAll],
-  ])('leaves it to the next response to say so if the %s fails', (kind, commit) => {
+  const adds = {
+    write: (tv: Device, b: Region) => tv.unanswered(b, UncertainWrite, () => tv.add(b, 'y'), false),
+    batch: (tv: Device, b: Region) => tv.unanswered(b, UncertainBatch, () => tv.writeAll(b, { add: items('y') }), false),
+  };
+
+  it.each(['write', 'batch'] as const)('leaves it to the next response to say so if the %s fails', (kind) => {
     const { b, tv } = strandedDevice();
-    const { store, cluster } = b;
-    const [terms, context] = [{ ...ROW, seen: tv.seen }, cluster.context(TIMEOUT_MS)];
-    b.transport.lose = (pattern) => (pattern === commit ? false : null);
-    const write = cluster.begin<unknown>(
-      kind === 'write'
-        ? store.write({ ...terms, item: 'y', operation: addOf() }, context)
-        : store.writeAll({ ...terms, add: [{ item: 'y', value: Buffer.alloc(0) }] }, context),
-    );
-    cluster.advance(10_000);
-    tv.seen = (write.error as UncertainWrite).seen;
-    expect(tv.seen).toBeDefined();
+    adds[kind](tv, b);
     expect([tv.list(b), tv.isAhead]).toEqual([[], true]);
+  });
+
+  it.each(['write', 'batch'] as const)('still says so after a failed %s if the token had overflowed', (kind) => {
+    const { b, tv } = strandedDevice();
+    tv.overflow();
+    adds[kind](tv, b);
+    expect([tv.list(b), tv.isAhead]).toEqual([[], true]);
+  });
+
+  it('[F14] remains in the session if it fails, so that a remove undoes it', () => {
+    const { b, tv } = strandedDevice();
+    const { pending } = adds.write(tv, b);
+    tv.remove(b, 'y');
+    b.cluster.commit('ann', pending.delta);
+    b.cluster.advance(100);
+    expect(tv.list(b)).toEqual([]);
+  });
+
+  it('[F14] remains in the session if its batch fails', () => {
+    const { b, tv } = strandedDevice();
+    adds.batch(tv, b);
+    expect(decodeSeen(tv.seen!).pending.map(({ item }) => item)).toEqual(['y']);
   });
 });

@@ -29,10 +29,10 @@ import {
   TriptychError,
 } from '@app/contracts';
 import { type PendingWrite, sameOperation, type WriteRequest } from '@app/list-store';
+import { decodeSeen, encodeSeen, seenStillAhead } from '@app/store';
 import { type Observable, of, throwError } from 'rxjs';
 import { uncertainFailure } from './attempt-failure.js';
 import type { AttemptsFailed } from './attempt-run.js';
-import { causalSessionMemory } from './causal-session-memory.js';
 import type { ReplicaCalls } from './replica-calls.js';
 
 /** Like the port's WriteReply, but with every field of `achieved` present. */
@@ -138,8 +138,8 @@ function commitDelta(calls: ReplicaCalls, known: KnownWrite, terms: RowRequest, 
   const failure = (failed: AttemptsFailed): TriptychError => {
     if (!failed.uncertain) return calls.plain(failed, terms);
     known.effect = 'sent-write';
-    // A failure cannot report `tokenAhead`, so the session keeps what it had seen, and the next response reports it.
-    return uncertainFailure(failed, pending, isTokenAhead ? causalSessionMemory.merge(terms.seen!, seen!) : seen);
+    const kept = isTokenAhead ? encodeSeen(seenStillAhead(decodeSeen(terms.seen!), decodeSeen(seen!))) : seen;
+    return uncertainFailure(failed, pending, kept);
   };
   return calls.run(calls.phases.commit, payload, context, { effect, answer, failure }, first);
 }

@@ -9,6 +9,7 @@ export {
   type PendingDot,
   mergeSeen,
   type SeenRow,
+  seenStillAhead,
 } from './core/causality/seen-row.js';
 export {
   listedWrites,

@@ -405,7 +405,7 @@ export class NodeParts {
       inReadOrder: (key, others) => snitch.order(key, others),
       hedgeDelayMs: (node) => this.#latencies.hedgeDelayMs(node),
       everyRegion: () => this.regions.everyRegion,
-      isLinked: () => this.regions.links.isLinked,
+      hasRegions: () => view.membership?.regions !== undefined,
       ship: (key, deltas) => this.regions.shipping.ship(key, deltas),
       hedgeBudget: new TokenBucket(options.hedgeBudget ?? HEDGE_BUDGET),
     });

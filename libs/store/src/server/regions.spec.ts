@@ -104,6 +104,18 @@ it("applies the faults for the other region's cluster id, but not those for a lo
   expect(us.node.regions.links.all[0]!.isNodeDown(nodeId('a1'))).toBe(true);
 }, 30_000);
 
+it('ships its last writes before a clean stop', async () => {
+  const [us, eu] = [await started('us'), await started('eu')];
+  await link(us, eu);
+  await untilLink(us, { reachable: true });
+  const key = { table: 'notes', row: 'ann' };
+  const operation = { kind: 'add', value: new Uint8Array(0) } as const;
+  const { delta } = await firstValueFrom(us.node.prepare({ ...key, item: 'x', operation }, us.context()));
+  await firstValueFrom(us.node.commit({ ...key, delta: delta! }, us.context()));
+  await us.stop(0);
+  expect(eu.node.rows.header(key).itemCount).toBe(1);
+}, 30_000);
+
 it('keeps a directory with a link or a store id from older releases, and rejects another store id', async () => {
   const identityOf = (region: string): unknown => JSON.parse(readFileSync(path.join(root, region, 'identity.json'), 'utf8'));
   const [us, eu] = [await started('us'), await started('eu')];

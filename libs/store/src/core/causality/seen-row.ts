@@ -140,6 +140,16 @@ export function mergeSeen(one: SeenRow, other: SeenRow): SeenRow {
   };
 }
 
+/**
+ * Returns the session after a write that failed, and whose read could not honor `before`. A failure cannot report `tokenAhead`, so
+ * the session keeps what it had seen, and the next response reports it. The failed write remains pending (F14).
+ */
+export const seenStillAhead = (before: SeenRow, after: SeenRow): SeenRow => ({
+  ...mergeSeen(before, after),
+  pending: after.pending,
+  forgotten: before.forgotten,
+});
+
 const FORMAT = 1;
 const REGIONS_FORMAT = 2;
 const ON_QUORUM = 1;

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { FILM_TABLES } from '@app/contracts';
 import { codeOf } from '../../testing/code-of.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testRegions, type TestRegions } from '../../testing/test-regions.js';
@@ -72,6 +73,17 @@ describe('[G6] EACH_QUORUM', () => {
     eu.crash(eu.replicasOf('ann')[1]!);
     expect(codeOf(() => us.add('ann', 'y', EACH))).toBe('STORE_QUORUM_UNAVAILABLE');
     expect(us.list('ann')).toEqual(['x']);
+  });
+
+  it('fails for a table that the regions define differently', () => {
+    const overwriting = FILM_TABLES.map((table) => ({ ...table, siblings: 'latest' as const }));
+    const world = testRegions({
+      regions: ['us', 'eu'],
+      cluster: (name) => ({ tablesOf: () => (name === 'eu' ? overwriting : undefined) }),
+    });
+    expect(() => world.region('us').add('ann', 'x', EACH)).toThrow(
+      'table favorites is not in use in region eu, or is defined differently',
+    );
   });
 
   it('names the region that is away, and fails at once when it is known to be down', () => {

@@ -39,8 +39,6 @@ export interface RegionRing {
   readonly tables: Readonly<Record<string, string>>;
   /** The region's own links. */
   readonly links: readonly RegionLink[];
-  /** The current addresses of its members. */
-  readonly contacts: readonly Contact[];
 }
 
 export type SettleRegionReply = (reply: RegionReply | null, error?: TriptychError) => void;
@@ -93,6 +91,11 @@ export class LinkedRegion {
   /** Null until a node of the region has responded. */
   get ring(): RegionRing | null {
     return this.#ring;
+  }
+
+  /** The addresses in use: those that the region last reported, unless the link has been given others since. */
+  get contacts(): readonly Contact[] {
+    return this.#contacts;
   }
 
   get isDown(): boolean {
@@ -192,7 +195,8 @@ export class LinkedRegion {
     const known = this.#ring;
     if (epoch < (known?.epoch ?? 0)) return;
     this.#learntAtMs = this.ports.clock.monotonicMs();
-    if (epoch === known?.epoch && JSON.stringify([contacts, tables]) === JSON.stringify([known.contacts, known.tables])) return;
+    this.#connect(contacts);
+    if (epoch === known?.epoch && JSON.stringify(tables) === JSON.stringify(known.tables)) return;
     this.#ring = {
       epoch,
       rings: ringsOf(membership),
@@ -200,9 +204,7 @@ export class LinkedRegion {
       isJoining: isJoining({ clusterId: this.clusterId, storeId }, membership),
       tables,
       links: regions?.links ?? [],
-      contacts,
     };
-    this.#connect(contacts);
     this.ports.onRing(this.#ring);
   }
 

@@ -73,8 +73,8 @@ export class RegionChanges {
     const next = (now: Membership): ChangeVerdict => {
       for (const link of now.regions?.links ?? []) {
         const region = links.byClusterId(link.clusterId);
-        if (!region?.ring || region.isDown || !isOutdated(link, region.ring.contacts)) continue;
-        const current = { ...link, storeId: links.own.storeId, contacts: region.ring.contacts };
+        if (region === undefined || region.isDown || !isOutdated(link, region.contacts)) continue;
+        const current = { ...link, storeId: links.own.storeId, contacts: region.contacts };
         return changeRegions(now, links.own, { kind: 'link', link: current }, view.self, clock.wallMs());
       }
       return { ok: true, membership: now };
@@ -87,6 +87,8 @@ export class RegionChanges {
     const { links, hasWatermark } = this.ports;
     if (!links.isJoining) return null;
     if (!links.isLinked) return 'this region is not linked to any other region';
+    if (links.all.every(({ ring }) => ring?.isJoining === true))
+      return 'every linked region is still joining: link this region to one that serves clients';
     const behind = links.all.find((region) => !hasWatermark(region));
     if (behind !== undefined) return `this region has not finished copying the data of region ${behind.name}`;
     const missing = links.all

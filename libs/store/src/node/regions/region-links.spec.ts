@@ -124,6 +124,26 @@ describe('links between regions', () => {
     expect(linkAt(us).replicasOf(favorites('ann'))).toEqual(eu.replicasOf('ann'));
   });
 
+  it("keeps an operator's new contacts, although the ring that it knows has the old ones", () => {
+    const world = testRegions({ regions: REGIONS });
+    const us = world.region('us');
+    world.wan.hold = ({ kind }) => kind === 'ring';
+    const contacts = world.status('eu').contacts.map((contact) => ({ ...contact, host: 'new.example' }));
+    world.change('us', { kind: 'link', link: { ...world.status('eu'), contacts } });
+    for (let second = 0; second < 12; second++) {
+      us.add('ann', 'x');
+      world.advance(1_000);
+    }
+    expect(us.membership.regions!.links[0]!.contacts).toEqual(contacts);
+  });
+
+  it('[G9] two new regions cannot start serving by copying each other', () => {
+    const world = testRegions({ regions: ['us', 'eu', 'asia'], linked: false });
+    world.link('eu', 'asia');
+    expect(world.clock.runUntil(() => world.status('eu').links[0]!.watermarkMs !== null, 20_000)).toBe(true);
+    expect(() => world.serve('eu')).toThrow('every linked region is still joining');
+  });
+
   it('[G9] a joining region can read the catalog, write its own settings, and not be backed up', () => {
     const eu = testRegions({ regions: REGIONS, linked: false }).region('eu');
     const node = eu.node('a1');

@@ -23,8 +23,6 @@ export interface RegionLinksPorts {
 
 export class RegionLinks {
   readonly own: RegionIdentity & { readonly tag: number };
-  /** The tag of the store's first cluster, which issued all tokens that name no region. */
-  readonly firstTag: number;
   /** The rows of which each region has its own version. */
   readonly regionalRows: readonly RowKey[];
   #all: readonly LinkedRegion[] = [];
@@ -34,7 +32,6 @@ export class RegionLinks {
 
   constructor(private readonly ports: RegionLinksPorts) {
     this.own = { ...ports.own, tag: regionTagOf(ports.own.clusterId) };
-    this.firstTag = regionTagOf(ports.own.storeId);
     this.regionalRows = [...ports.tables.values()].flatMap(({ name: table, regionalRows = [] }) =>
       regionalRows.map((row) => ({ table, row })),
     );
@@ -62,10 +59,6 @@ export class RegionLinks {
   /** Returns whether each region has its own version of the row (TableSchema.regionalRows). */
   isRegional({ table, row }: RowKey): boolean {
     return this.ports.tables.get(table)?.regionalRows?.includes(row) === true;
-  }
-
-  byTag(tag: number): LinkedRegion | undefined {
-    return this.#all.find((region) => region.tag === tag);
   }
 
   byName(name: string): LinkedRegion | undefined {

@@ -90,6 +90,10 @@ export class RowFetch {
       const rejection = answers.rowRejection(request);
       if (rejection !== null) throw rejection;
       if (region.isDown) throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `region ${region.name} is unreachable`, NO_QUORUM);
+      if (!region.crosses(request.table)) {
+        const message = `table ${request.table} is not in use in region ${region.name}, or is defined differently there`;
+        throw new TriptychError('STORE_QUORUM_UNAVAILABLE', message, NO_QUORUM);
+      }
       const unasked = [...region.replicasOf(request)];
       let unanswered = unasked.length;
       let cancelHedge: Cancel = () => {};

@@ -194,6 +194,18 @@ describe('[G1] an add that finds its item in a linked cluster', () => {
     expect([us.page('ann').items, eu.page('ann').items]).toEqual([before, before]);
   });
 
+  it('survives the older removal of a region that was unlinked at the time', () => {
+    const { world, us, eu } = twoRegions();
+    us.add('ann', 'x', { level: 'EACH_QUORUM' });
+    world.cut('us', 'eu');
+    us.remove('ann', 'x');
+    world.unlink('eu', 'us');
+    eu.add('ann', 'x');
+    world.heal();
+    world.link('us', 'eu');
+    expect(eu.list('ann', { level: 'EACH_QUORUM' })).toEqual(['x']);
+  });
+
   it('writes nothing in an import', () => {
     const { us } = twoRegions();
     us.add('ann', 'x');

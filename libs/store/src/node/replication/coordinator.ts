@@ -82,7 +82,7 @@ import { checkStaleCopy } from './stale-copy-check.js';
 export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly checkWritable: (key: RowKey) => void;
   readonly isReadOnly: () => boolean;
-  readonly isLinked: () => boolean;
+  readonly hasRegions: () => boolean;
   readonly everyRegion: () => EveryRegion;
   readonly ship: (key: RowKey, deltas: readonly Delta[]) => void;
   readonly view: Pick<ClusterView, 'zone' | 'zoneOf' | 'placementOf' | 'replicasOf' | 'sparesOf' | 'replicationFactor'>;
@@ -172,7 +172,7 @@ export class Coordinator {
    * been removed elsewhere already. Skipping the add in those cases would lose an acknowledged write.
    *
    * A skipped add leaves the item's timestamp and position unchanged. The item can still be removed afterwards by an earlier
-   * remove, if that remove had an unknown outcome or was acknowledged at ONE. A linked cluster never skips an add (G1).
+   * remove, if that remove had an unknown outcome or was acknowledged at ONE. A store with regions never skips an add (G1).
    */
   prepare(request: PrepareRequest, context: CallContext, call: ClientCall<PrepareReply>): void {
     const terms = writeTermsOf(request, this.ports);

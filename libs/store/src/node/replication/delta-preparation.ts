@@ -43,7 +43,7 @@ export interface DeltaPreparationPorts {
   readonly minter: DotMinter;
   readonly hlc: HybridLogicalClock;
   readonly clock: Clock;
-  readonly isLinked: () => boolean;
+  readonly hasRegions: () => boolean;
 }
 
 export class DeltaPreparation {
@@ -86,8 +86,8 @@ export class DeltaPreparation {
     // An add leaves an existing item unchanged, except in tables where an add overwrites the value.
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     // If a removal that the session does not list may still delete the item, an add rewrites it unchanged (seen-batch.ts).
-    // In a linked cluster, such a removal may always be on its way from another region (G1).
-    const mayBeRemoved = hasUnlistedRemovals(terms.seen) || (this.ports.isLinked() && !terms.isImport);
+    // Another region may always hold such a removal, even one that is unlinked at present (G1).
+    const mayBeRemoved = hasUnlistedRemovals(terms.seen) || (this.ports.hasRegions() && !terms.isImport);
     const kept = operation.kind === 'add' && pending.dots.length === 0 && mayBeRemoved ? found : null;
     const isPending = pending.dots.length > 0 || kept !== null;
     const key = namesOf(request);
