@@ -122,11 +122,12 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'move-supersedes-a-pending-add',
-    breaks: 'F13: a move never cancels an add of unknown outcome, which may still replace the cell',
+    breaks: 'G2: a move never cancels an add of unknown outcome, which may still replace the cell',
     file: PREPARATION,
     find: 'dots = supersededByPlace(known);',
     replace: 'dots = [...supersededByPlace(known), ...pending.dots.filter((other) => !known.read.context.has(other))];',
-    foundBy: SEEDS,
+    foundBy: UNCERTAIN_SPEC,
+    test: 'a move does not cancel an uncertain add',
   },
   {
     name: 'move-undone-by-a-pending-add',

@@ -13,6 +13,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     find: 'RestoredRows.open({ ...merge, storeId,',
     replace: 'RestoredRows.open({ ...merge, storeId: clusterId,',
     foundBy: 'libs/backup/src/restore/restore-store.spec.ts',
+    test: 'is restored as a joining region',
   },
   {
     name: 'unlinked-cluster-is-served',
@@ -21,6 +22,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     find: 'if (this.links.byClusterId(clusterId) === undefined)',
     replace: 'if (this.links.byClusterId(clusterId) === null)',
     foundBy: LINKS_SPEC,
+    test: 'a cluster that is not linked',
   },
   {
     name: 'region-stores-a-table-that-is-not-in-use',
@@ -29,6 +31,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     find: '.filter((table) => isTableInUse(table, features))',
     replace: '.filter((table) => isTableInUse(table, features) || table.addedLater)',
     foundBy: LINKS_SPEC,
+    test: 'a table crosses only if',
   },
   {
     name: 'joining-region-serves-clients',
@@ -37,6 +40,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     find: 'if (!links.isJoining || links.isRegional(key)) return null;',
     replace: 'if (!links.isJoining || links.isLinked || links.isRegional(key)) return null;',
     foundBy: LINKS_SPEC,
+    test: 'a new region rejects clients',
   },
   {
     name: 'region-serves-without-a-watermark',
@@ -45,6 +49,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     find: 'links.all.find((region) => !hasWatermark(region))',
     replace: 'links.all.find((region) => !hasWatermark(region) && !region.isDown)',
     foundBy: LINKS_SPEC,
+    test: 'a new region rejects clients',
   },
   {
     name: 'regions-feature-activates-itself',
@@ -53,5 +58,25 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     find: 'feature !== REGIONS_FEATURE &&',
     replace: '(this.#isDemanded || feature !== REGIONS_FEATURE) &&',
     foundBy: LINKS_SPEC,
+    test: 'never activates the feature',
+  },
+  {
+    name: 'old-watermark-fails-the-health-check',
+    breaks: "G7: lag never fails a region, because the survivor's watermark is old too",
+    file: 'libs/store/src/node/regions/region-parts.ts',
+    find: 'if (!links.isJoining || links.isRegional(key)) return null;',
+    replace:
+      'const isOld = this.status().links.some(({ watermarkMs }) => this.ports.clock.wallMs() - (watermarkMs ?? Infinity) > 300_000);\n    if (!(links.isJoining || isOld) || links.isRegional(key)) return null;',
+    foundBy: 'libs/store-client/src/first-reads.spec.ts',
+    test: 'its watermark is old',
+  },
+  {
+    name: 'new-regions-copy-each-other',
+    breaks: 'G9: a new region must copy a region that serves clients',
+    file: CHANGES,
+    find: 'ring?.isJoining === true',
+    replace: 'ring === undefined',
+    foundBy: LINKS_SPEC,
+    test: 'two new regions cannot',
   },
 ];

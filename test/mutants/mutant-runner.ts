@@ -26,7 +26,9 @@ export class MutantRunner {
     this.#planted = mutant;
     vitest.provide('seedSearch', search);
 
-    const specification = vitest.getRootProject().createSpecification(path.resolve(testFile));
+    const title = testFile === mutant.foundBy ? mutant.test : undefined;
+    const filter = title === undefined ? {} : { testNamePattern: new RegExp(title.replace(/\W/g, '\\$&')) };
+    const specification = vitest.getRootProject().createSpecification(path.resolve(testFile), filter);
     const { unhandledErrors } = await vitest.runTestSpecifications([specification]);
     const module = specification.testModule!;
     const failures = [...module.children.allTests('failed')].flatMap((test) =>

@@ -14,6 +14,8 @@ export interface Mutant {
   readonly replace: string;
   /** The test file that must fail. */
   readonly foundBy: string;
+  /** Part of a title in that file. Only the matching tests run, which saves time in a large file. */
+  readonly test?: string;
 }
 
 /** What seeds.ts looks for: a violation of `rule`, or of any rule, in the first `seeds` seeds. */

@@ -5,9 +5,10 @@ import { BROKEN_RULES } from './broken-rules.js';
 import { MUTANTS } from './mutants.js';
 
 it('the line of every planted bug occurs exactly once, and its test exists', () => {
-  const wrong = MUTANTS.flatMap(({ name, file, find, foundBy }) => {
+  const wrong = MUTANTS.flatMap(({ name, file, find, foundBy, test = '' }) => {
     const times = readFileSync(file, 'utf8').split(find).length - 1;
-    return times === 1 && existsSync(foundBy) ? [] : [`${name}: the line occurs ${times} times in ${file}; test: ${foundBy}`];
+    const hasTest = existsSync(foundBy) && readFileSync(foundBy, 'utf8').includes(test);
+    return times === 1 && hasTest ? [] : [`${name}: the line occurs ${times} times in ${file}; test: ${foundBy} ${test}`];
   });
   expect(wrong).toEqual([]);
 });

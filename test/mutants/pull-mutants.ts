@@ -18,6 +18,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: 'concatMap((leaves) => this.#pullLeaves(leaves)),',
     replace: '',
     foundBy: ROUNDS_SPEC,
+    test: 'pull a row that exceeds one message',
   },
   {
     name: 'an-empty-outbox-moves-the-watermark',
@@ -27,6 +28,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     replace:
       '...this.pulls.stats(region), ...(this.shipping.stats(region).outboxWrites === 0 && { watermarkMs: this.ports.clock.wallMs() }),',
     foundBy: WATERMARKS_SPEC,
+    test: 'although the outbox that held the add is empty',
   },
   {
     name: 'a-round-asks-one-source',
@@ -35,6 +37,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: "replicasRequired('QUORUM', ring.replicationFactor)",
     replace: '1',
     foundBy: WATERMARKS_SPEC,
+    test: 'with one source',
   },
   {
     name: 'a-round-counts-a-source-without-a-vote',
@@ -43,6 +46,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: ' || !slotSync.hasVoteForAll(slots)',
     replace: '',
     foundBy: WATERMARKS_SPEC,
+    test: 'if a source has lost its vote',
   },
   {
     name: 'a-round-counts-a-damaged-source',
@@ -51,6 +55,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: 'slots[namesOf(key).slot] === 0',
     replace: 'true',
     foundBy: WATERMARKS_SPEC,
+    test: 'if a source has a damaged row',
   },
   {
     name: 'a-round-counts-a-former-replica',
@@ -59,6 +64,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: '{ ...request(), epoch }',
     replace: 'request()',
     foundBy: WATERMARKS_SPEC,
+    test: 'if its sources are former replicas',
   },
   {
     name: 'a-round-spans-two-epochs',
@@ -67,6 +73,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: '{ ...request(), epoch }',
     replace: '{ ...request(), epoch: region.ring.epoch }',
     foundBy: WATERMARKS_SPEC,
+    test: 'if its sources are in two epochs',
   },
   {
     name: 'a-round-ignores-the-new-ring',
@@ -83,6 +90,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: 'roundTimes.set(this.region.clusterId, startMs)',
     replace: 'roundTimes.set(this.region.clusterId, clock.wallMs())',
     foundBy: WATERMARKS_SPEC,
+    test: 'acknowledged during a round',
   },
   {
     name: 'one-replica-sets-the-watermark',
@@ -91,6 +99,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: '[quorum - 1]',
     replace: '[0]',
     foundBy: WATERMARKS_SPEC,
+    test: 'needs two replicas',
   },
   {
     name: 'a-round-report-never-expires',
@@ -99,6 +108,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: ' && nowMs - askedAtMs < REPORT_VALID_MS',
     replace: '',
     foundBy: WATERMARKS_SPEC,
+    test: 'needs two replicas',
   },
   {
     name: 'a-round-time-survives-a-sync',
@@ -107,6 +117,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: 'onUnsynced: () => roundTimes.drop(),',
     replace: '',
     foundBy: WATERMARKS_SPEC,
+    test: 'does not count a node that',
   },
   {
     name: 'a-round-time-survives-damage',
@@ -115,6 +126,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: '      roundTimes.drop();\n',
     replace: '',
     foundBy: WATERMARKS_SPEC,
+    test: 'does not count a node that',
   },
   {
     name: 'a-round-time-survives-a-new-table',
@@ -123,6 +135,7 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: '!stored.tables.includes(table)',
     replace: 'false',
     foundBy: WATERMARKS_SPEC,
+    test: 'cannot activate yet',
   },
   {
     name: 'another-region-counts-for-a-rebuild',
@@ -131,5 +144,6 @@ export const PULL_MUTANTS: readonly Mutant[] = [
     find: 'needed: isEarly ? 1 : needed',
     replace: 'needed: isEarly ? 1 : needed - (this.ports.view.membership.regions?.links.length ?? 0)',
     foundBy: ROUNDS_SPEC,
+    test: 'do not restore the vote',
   },
 ];

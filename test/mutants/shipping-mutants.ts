@@ -14,6 +14,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: '(this.ports.hasRegions() && !terms.isImport)',
     replace: 'false',
     foundBy: SHIPPING_SPEC,
+    test: 'survives an older removal from another region',
   },
   {
     name: 'receiver-ships-onward',
@@ -22,6 +23,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: "if (origin === 'client') this.ports.ship(key, deltas);",
     replace: 'this.ports.ship(key, deltas);',
     foundBy: SHIPPING_SPEC,
+    test: 'on every replica of every region',
   },
   {
     name: 'repeated-commit-ships-again',
@@ -30,6 +32,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: 'if (deltas.every(({ dot }) => context.has(dot))) return;',
     replace: '',
     foundBy: SHIPPING_SPEC,
+    test: 'ships a write once',
   },
   {
     name: 'receiver-acknowledges-one-copy',
@@ -38,6 +41,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: "deltas, 'QUORUM', null, context, () => null, 'region');",
     replace: "deltas, 'ONE', null, context, () => null, 'region');",
     foundBy: SHIPPING_SPEC,
+    test: 'only when a quorum of the region has it',
   },
   {
     name: 'receiver-enforces-item-limit',
@@ -47,6 +51,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     replace:
       'check(isRowName(key.row) && deltas.length > 0 && this.#preparation.roomFor(key, this.ports.tables.get(key.table)!, []) > 0,',
     foundBy: SHIPPING_SPEC,
+    test: 'does not enforce the item limit',
   },
   {
     name: 'receiver-stores-any-row',
@@ -55,6 +60,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: 'if (answers.rowRejection(write.key) !== null) return settled(index);',
     replace: '',
     foundBy: SHIPPING_SPEC,
+    test: 'must not be stored',
   },
   {
     name: 'each-quorum-fetches-nothing',
@@ -63,6 +69,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: 'const regions = this.#regionsOf(key);',
     replace: 'const regions: LinkedRegion[] = [];',
     foundBy: EVERY_REGION_SPEC,
+    test: 'removes an add that has not crossed',
   },
   {
     name: 'each-quorum-sends-only-its-delta',
@@ -71,6 +78,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: 'theirs.onQuorum.covers(target) ? EMPTY : send(theirs)',
     replace: 'EMPTY',
     foundBy: EVERY_REGION_SPEC,
+    test: 'delivers an earlier removal',
   },
   {
     name: 'each-quorum-write-does-not-wait',
@@ -79,6 +87,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: "if (level !== 'EACH_QUORUM') return call.answer(result);",
     replace: 'return call.answer(result);',
     foundBy: EVERY_REGION_SPEC,
+    test: 'survives the loss of its region',
   },
   {
     name: 'each-quorum-write-on-one-replica',
@@ -87,6 +96,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: '.pipe(concatMap(() => read$))',
     replace: '.pipe(map(() => ({ seen: encodeSeen({ ...NOTHING_SEEN, context: rows.header(request).context }) })))',
     foundBy: EVERY_REGION_SPEC,
+    test: 'survives the loss of its region',
   },
   {
     name: 'sweep-stays-in-its-region',
@@ -95,5 +105,14 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     find: "(level === 'ALL' ? inEveryRegion(reader) : reader)",
     replace: 'reader',
     foundBy: 'libs/privacy/src/across-regions.spec.ts',
+  },
+  {
+    name: 'unlinked-add-writes-nothing',
+    breaks: 'G1: a region that is linked again brings its old removals',
+    file: 'libs/store/src/node/node-parts.ts',
+    find: 'hasRegions: () => view.membership?.regions !== undefined',
+    replace: 'hasRegions: () => this.regions.links.isLinked',
+    foundBy: SHIPPING_SPEC,
+    test: 'unlinked at the time',
   },
 ];

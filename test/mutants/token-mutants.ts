@@ -15,6 +15,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'if (isComplete(first)) return use(first);',
     replace: 'if (!isBasis) return use(first);',
     foundBy: SPEC,
+    test: 'lets a remove undo another',
   },
   {
     name: 'token-region-ignored',
@@ -23,6 +24,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'return region === undefined ? isLinked : region !== ownTag;',
     replace: 'return region === undefined ? isLinked : region !== ownTag && !context.isEmpty;',
     foundBy: SPEC,
+    test: 'names its region after it has overflowed',
   },
   {
     name: 'blind-add-takes-foreign-token',
@@ -31,6 +33,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: ' && !sessions.isForeign(seen)',
     replace: '',
     foundBy: SPEC,
+    test: 'is not taken over by the add',
   },
   {
     name: 'one-replica-serves-foreign-token',
@@ -39,6 +42,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'readLocally(ANY_QUORUM, (first) => {',
     replace: 'readLocally(this.ports.rows.header(key).context.covers(seen.context) ? seen : ANY_QUORUM, (first) => {',
     foundBy: SPEC,
+    test: 'is never served by one replica',
   },
   {
     name: 'foreign-token-asks-all-replicas',
@@ -47,6 +51,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'readLocally(ANY_QUORUM, (answer) => {',
     replace: 'readLocally(seen, (answer) => {',
     foundBy: SPEC,
+    test: 'does not need all replicas here',
   },
   {
     name: 'failed-fetch-unreported',
@@ -55,6 +60,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'isFetched ? !isCovered(answer) : !isComplete(answer);',
     replace: '!isCovered(answer);',
     foundBy: SPEC,
+    test: 'asks all regions for a row that it has evicted',
   },
   {
     name: 'fetch-ignores-the-session',
@@ -63,6 +69,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: ', ...(seen && { seen }) }',
     replace: ' }',
     foundBy: SPEC,
+    test: 'only one replica of its region has',
   },
   {
     name: 'fetch-reads-one-replica',
@@ -71,6 +78,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: "level === 'ALL' ? 'ALL' : 'QUORUM'",
     replace: "'ONE'",
     foundBy: SPEC,
+    test: 'the responding replica has missed',
   },
   {
     name: 'event-id-names-no-region',
@@ -79,6 +87,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'resumedRegion: resumed?.region,',
     replace: 'resumedRegion: this.ports.regionTag(),',
     foundBy: SPEC,
+    test: 'an event stream that resumes',
   },
   {
     name: 'recent-adds-not-superseded',
@@ -87,6 +96,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'request.writtenBeforeMs === undefined\n',
     replace: 'false\n',
     foundBy: SPEC,
+    test: 'are undone by',
   },
   {
     name: 'adds-of-other-items-superseded',
@@ -95,6 +105,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'recent.filter((add) => add.item === item)',
     replace: 'recent',
     foundBy: SPEC,
+    test: 'other items are left alone',
   },
   {
     name: 'retry-begins-anew-abroad',
@@ -103,6 +114,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'isSessionAhead && !isBasis',
     replace: 'isSessionAhead',
     foundBy: SPEC,
+    test: 'is the same operation',
   },
   {
     name: 'retry-keeps-old-region',
@@ -111,6 +123,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: '{ ...terms.seen, region: undefined }',
     replace: 'terms.seen',
     foundBy: SPEC,
+    test: 'leaves a session that finds its',
   },
   {
     name: 'resumed-batch-keeps-old-region',
@@ -119,6 +132,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: 'if (!isLost) run.seen = { ...run.seen, region: undefined };',
     replace: '',
     foundBy: SPEC,
+    test: 'leaves a session that finds its',
   },
   {
     name: 'cassandra-trusts-foreign-stamp',
@@ -135,5 +149,23 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
     find: "(operation.kind === 'add' && inputs.rewritesFound)",
     replace: 'false',
     foundBy: CASSANDRA_SPEC,
+  },
+  {
+    name: 'failed-write-abroad-not-pending',
+    breaks: 'F14: a failed write remains pending, even if its token could not be honored',
+    file: SEEN,
+    find: '  pending: after.pending,\n',
+    replace: '',
+    foundBy: SPEC,
+    test: 'remains in the session if it fails',
+  },
+  {
+    name: 'failed-write-abroad-forgets-overflow',
+    breaks: 'G3: the response after a failed write still reports the token as ahead',
+    file: SEEN,
+    find: '  forgotten: before.forgotten,\n',
+    replace: '',
+    foundBy: SPEC,
+    test: 'still says so after a failed',
   },
 ];

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { testCluster } from '@app/store/testing';
+import { testCluster, testRegions } from '@app/store/testing';
 import { FirstReads } from './first-reads.js';
 import { clientOf } from './testing/client-of-cluster.js';
 
@@ -18,6 +18,24 @@ describe('the first reads of a gateway', () => {
     for (const node of cluster.nodes) cluster.isolate(node);
     cluster.advance(5_000);
     expect(reads.obstacle()).toBeNull();
+  });
+
+  it('[G9] fail while the region is joining, but not because its watermark is old', () => {
+    const world = testRegions({ regions: ['us', 'eu'], linked: false });
+    const eu = world.region('eu');
+    world.link('us', 'eu');
+    world.clock.runUntil(() => world.status('eu').links[0]!.watermarkMs !== null, 20_000);
+    const joining = begun(eu);
+    world.advance(500);
+    expect(joining.percent()).toBe(0);
+    joining.end();
+    world.serve('eu');
+    world.destroy('us');
+    for (const node of eu.nodes) eu.skew(node, 86_400_000);
+    const afterLoss = begun(eu).reads;
+    world.advance(500);
+    expect(world.status('eu').links[0]!.watermarkMs).not.toBeNull();
+    expect(afterLoss.obstacle()).toBeNull();
   });
 
   it('last until the store nodes have compared their rows, if all start from copies', () => {

@@ -1,7 +1,7 @@
 /** Tests sequences of writes to one film, where each write has an unknown outcome. Replicas a1, b1, c1; W = R = 2. */
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@app/contracts';
-import { addOf, favorites, testCluster, type Pending, type TestCluster } from '@app/store/testing';
+import { addOf, favorites, testCluster, testRegions, type Pending, type TestCluster } from '@app/store/testing';
 import { decodeSeen } from '../../core/causality/seen-row.js';
 import { decodeDelta } from '../../core/row/delta.js';
 
@@ -112,6 +112,16 @@ describe.each(['session token', 'retry token'])('with a %s', (token) => {
     expect(decodeDelta(tv.timesOut(REMOVE)).supersedes).toHaveLength(1);
     expect(decodeSeen(tv.seen!).pending.length).toBeLessThanOrEqual(2);
   });
+});
+
+it('[G2] a move does not cancel an uncertain add that rewrites an acknowledged one', () => {
+  const cluster = testRegions().region('region-1');
+  const tv = new Device(cluster, 'session token');
+  tv.writes(addOf());
+  const late = tv.timesOut(addOf());
+  tv.writes(TO_FRONT);
+  arrives(cluster, late);
+  expect(cluster.list('ann')).toEqual(['x']);
 });
 
 it('[F14] a move leaves an uncertain add in the session token, for a later remove to override', () => {
