@@ -3,7 +3,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { adminCall } from '../libs/cluster-admin/src/admin-call.js';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
-import type { StoreNodeStats } from '../libs/store/src/node/node-parts.js';
+import type { StoreNodeStats } from '../libs/store/src/node/store-node-stats.js';
 
 /** Reading its state blocks a process, so polling more often would affect the measurements. */
 const LOOK_EVERY_MS = 500;

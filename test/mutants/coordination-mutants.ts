@@ -1,5 +1,5 @@
 /** Bugs in reads and writes, and in which replicas may vote. */
-import { COORDINATOR, COORDINATOR_SPEC, PREPARATION, REBUILD, REPAIR, SEEDS, WRITE, type Mutant } from './mutant.js';
+import { COMMITS, COORDINATOR, COORDINATOR_SPEC, PREPARATION, REBUILD, REPAIR, WRITE, type Mutant } from './mutant.js';
 
 const SUPERSEDED = 'libs/store/src/core/row/superseded-dots.ts';
 const UNCERTAIN_SPEC = 'libs/store/src/node/replication/uncertain-writes.spec.ts';
@@ -27,13 +27,13 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     file: COORDINATOR,
     find: '    // SESSION allows a read',
     replace:
-      "      if (operation.kind === 'remove') return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });\n    // SESSION allows a read",
+      "      if (operation.kind === 'remove') return answer(null, { achieved: achievedBy(this.ports, level, [this.ports.self]), seen });\n    // SESSION allows a read",
     foundBy: COORDINATOR_SPEC,
   },
   {
     name: 'commit-adds-what-it-holds',
     breaks: 'F5: COMMIT applies exactly the prepared bytes, so every attempt is the same operation',
-    file: COORDINATOR,
+    file: COMMITS,
     find: '    const delta = decodeRequestDelta(request.delta);\n',
     replace:
       '      const prepared = decodeRequestDelta(request.delta);\n      const delta = { ...prepared, supersedes: [...prepared.supersedes, ...this.ports.rows.latestVersions(request, prepared.item).map((held) => held.dot)] };\n',
@@ -59,7 +59,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'lost-copy-still-counts',
     breaks: 'F9: if a coordinator’s own copy is damaged, its pending writes to that row fail',
-    file: COORDINATOR,
+    file: COMMITS,
     find: 'write.ownCopyDamaged();',
     replace: 'void write;',
     foundBy: COORDINATOR_SPEC,
@@ -83,7 +83,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'dot-forgotten-before-it-is-on-disk',
     breaks: 'F10: a counter is never used twice, even if the disk fails during another write to the row',
-    file: COORDINATOR,
+    file: COMMITS,
     find: '    write.start();\n',
     replace: '    write.start();\n    this.ports.minter.durable(key, this.ports.rows.latestHeader(key).context);\n',
     foundBy: 'libs/store/src/node/storage/disk-trouble.spec.ts',
@@ -214,7 +214,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'many-adds-acknowledged-by-one',
     breaks: 'adding many films in one request needs as many acknowledgements as a single add',
-    file: COORDINATOR,
+    file: COMMITS,
     find: 'level,\n      null,',
     replace: "'ONE',\n      null,",
     foundBy: 'libs/store/src/node/replication/add-all.spec.ts',

@@ -17,8 +17,8 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'session-shown-what-may-be-here-alone',
     breaks: 'one replica alone does not answer a session while it has writes that no quorum acknowledged',
     file: 'libs/store/src/node/replication/coordinator.ts',
-    find: "level === 'SESSION' && (this.#writes.has(rowId(key)) || this.#unacknowledged.has(key))",
-    replace: "level === 'SESSION' && this.#writes.has(rowId(key))",
+    find: "level === 'SESSION' && (this.commits.isWriting(key) || this.#unacknowledged.has(key))",
+    replace: "level === 'SESSION' && this.commits.isWriting(key)",
     foundBy: 'libs/store/src/node/replication/levels.spec.ts',
   },
   {

@@ -44,6 +44,7 @@ export const ROW_RECORDS = 'libs/store/src/node/rows/row-records.ts';
 export const ROW_BATCH = 'libs/store/src/node/rows/row-batch.ts';
 export const ROWS_SPEC = 'libs/store/src/node/rows/row-store.spec.ts';
 export const COORDINATOR = 'libs/store/src/node/replication/coordinator.ts';
+export const COMMITS = 'libs/store/src/node/replication/commits.ts';
 export const COORDINATOR_SPEC = 'libs/store/src/node/replication/coordinator.spec.ts';
 export const PREPARATION = 'libs/store/src/node/replication/delta-preparation.ts';
 export const HANDOFF = 'libs/store/src/node/replication/hinted-handoff.ts';

@@ -1,5 +1,5 @@
 /** Bugs in shipping between regions and in EACH_QUORUM. */
-import { COORDINATOR, PREPARATION, type Mutant } from './mutant.js';
+import { COMMITS, PREPARATION, type Mutant } from './mutant.js';
 
 const SHIPPING = 'libs/store/src/node/regions/shipping.ts';
 const SHIPPING_SPEC = 'libs/store/src/node/regions/shipping.spec.ts';
@@ -19,7 +19,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
   {
     name: 'receiver-ships-onward',
     breaks: 'a write crosses once for each region',
-    file: COORDINATOR,
+    file: COMMITS,
     find: "if (origin === 'client') this.ports.ship(key, deltas);",
     replace: 'this.ports.ship(key, deltas);',
     foundBy: SHIPPING_SPEC,
@@ -37,7 +37,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
   {
     name: 'receiver-acknowledges-one-copy',
     breaks: 'a shipped write is acknowledged when a quorum has it',
-    file: COORDINATOR,
+    file: COMMITS,
     find: "deltas, 'QUORUM', null, context, () => null, 'region');",
     replace: "deltas, 'ONE', null, context, () => null, 'region');",
     foundBy: SHIPPING_SPEC,
@@ -46,10 +46,10 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
   {
     name: 'receiver-enforces-item-limit',
     breaks: 'replication never rejects a write because the list is full',
-    file: COORDINATOR,
+    file: COMMITS,
     find: 'check(isRowName(key.row) && deltas.length > 0,',
     replace:
-      'check(isRowName(key.row) && deltas.length > 0 && this.#preparation.roomFor(key, this.ports.tables.get(key.table)!, []) > 0,',
+      'check(isRowName(key.row) && deltas.length > 0 && this.ports.rows.latestHeader(key).itemCount < this.ports.tables.get(key.table)!.maxItemsPerRow,',
     foundBy: SHIPPING_SPEC,
     test: 'does not enforce the item limit',
   },
@@ -83,7 +83,7 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
   {
     name: 'each-quorum-write-does-not-wait',
     breaks: 'G6: a write at EACH_QUORUM waits for every region',
-    file: COORDINATOR,
+    file: COMMITS,
     find: "if (level !== 'EACH_QUORUM') return call.answer(result);",
     replace: 'return call.answer(result);',
     foundBy: EVERY_REGION_SPEC,

@@ -64,7 +64,8 @@ export type { RegionLinkStatus, RegionsStatus } from './node/regions/region-part
 export type { Survival } from './core/ring/check-layout.js';
 export { schemaHash, TABLES } from './node/default-tables.js';
 export { LIST_LIMIT_MAX } from './node/replication/coordinator.js';
-export type { StoreNodeOptions, StoreNodeStats } from './node/node-parts.js';
+export type { StoreNodeOptions } from './node/store-node-options.js';
+export type { StoreNodeStats } from './node/store-node-stats.js';
 export { IDENTITY_FILE } from './node/storage/data-directory.js';
 export { StoreNode } from './node/store-node.js';
 export type { EngineStats, Recovery, StorageEngine } from './ports/storage-engine.js';

@@ -5,10 +5,9 @@
 import { NEVER, Observable } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import type { CallContext, ListReply, ListRequest, NodeId, RowKey } from '@app/contracts';
-import { type Clock, type Random, TokenBucket, type TokenBucketPolicy } from '@app/time';
+import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
 import { featuresKnown, featuresOnDemand, isTableInUse } from '../core/membership/features.js';
-import type { Membership } from '../core/membership/membership.js';
 import { RowHasher } from '../core/row/row-header.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
 import type { TableSchema } from '../core/row/table-schema.js';
@@ -16,93 +15,34 @@ import { backgroundCall } from './ask-peer.js';
 import { dropLastBackupIfDamaged } from './backup/last-backup.js';
 import { rowsIn } from './rows/rows-in.js';
 import { TABLES } from './default-tables.js';
-import { ringOf, type ClusterView } from './membership/cluster-view.js';
-import type { Compressor } from '../ports/compressor.js';
+import { ringOf } from './membership/cluster-view.js';
 import type { RegionTransport } from '../ports/region-transport.js';
-import type { EngineStats, Recovery, StorageEngine } from '../ports/storage-engine.js';
-import type { PeerRequestBody, PeerTransport } from '../ports/transport.js';
-import { ANTI_ENTROPY_SETTINGS, AntiEntropy, type AntiEntropySettings, type AntiEntropyStats } from './repair/anti-entropy.js';
-import { ClusterMembers, type MembershipStatus } from './membership/cluster-members.js';
+import { ANTI_ENTROPY_SETTINGS, AntiEntropy } from './repair/anti-entropy.js';
+import { ClusterMembers } from './membership/cluster-members.js';
 import { Coordinator } from './replication/coordinator.js';
 import { DynamicSnitch } from './replication/dynamic-snitch.js';
 import { DotMinter } from './rows/dot-minter.js';
 import { EpochOperations } from './membership/epoch-operations.js';
-import {
-  FailureDetector,
-  type FailureDetectorSettings,
-  type FailureDetectorStats,
-  type PeerStanding,
-} from './membership/failure-detector.js';
-import { HINT_SETTINGS, HintedHandoff, type HintSettings, type HintStats } from './replication/hinted-handoff.js';
-import { LatencyTracker, type PeerLatency } from './replication/latency-tracker.js';
+import { FailureDetector } from './membership/failure-detector.js';
+import { HINT_SETTINGS, HintedHandoff } from './replication/hinted-handoff.js';
+import { LatencyTracker } from './replication/latency-tracker.js';
 import { PeerAnswers } from './replication/peer-answers.js';
 import { PeerCalls } from './replication/peer-calls.js';
 import { RoundTimes } from './regions/round-times.js';
-import { RegionParts, type RegionsStatus } from './regions/region-parts.js';
+import { RegionParts } from './regions/region-parts.js';
 import { Replica } from './replication/replica.js';
 import { RowRebuild } from './repair/row-rebuild.js';
-import { RowRelease, type RowReleaseStats } from './membership/row-release.js';
+import { RowRelease } from './membership/row-release.js';
 import { notSynced } from './rows/row-records.js';
 import { RowStore } from './rows/row-store.js';
-import { RowSummary, type SummarySettings, type SummaryStats } from './summary/row-summary.js';
-import { RowWatches, type RowWatchLimits, type RowWatchStats } from './rows/row-watch.js';
-import { allSlots, SlotSync, type SlotSyncSettings, type SlotSyncStats } from './repair/slot-sync.js';
+import { RowSummary } from './summary/row-summary.js';
+import { RowWatches } from './rows/row-watch.js';
+import { allSlots, SlotSync } from './repair/slot-sync.js';
 import { watchRefusal } from './rows/watch-refusal.js';
-import { Witness, type WitnessStats } from './membership/witness.js';
-import { SCRUB_SETTINGS, Scrubber, type ScrubSettings, type ScrubStats } from './repair/scrubber.js';
-
-export interface StoreNodeOptions {
-  readonly view: ClusterView;
-  readonly engine: StorageEngine;
-  readonly transport: PeerTransport;
-  readonly clock: Clock;
-  readonly random: Random;
-  /** Compresses slot streams. Without it, the node syncs row by row, both as a source and as a receiver, like earlier releases. */
-  readonly compressor?: Compressor | undefined;
-  /** Hash key for row digests: 16 bytes, identical on all nodes of the cluster. */
-  readonly digestKey: Uint8Array;
-  /** The name of this node's region, and the id from which `digestKey` is derived. Both default to the cluster id. */
-  readonly region?: { readonly name: string; readonly storeId: string };
-  /** Without it, linked regions are unreachable. */
-  readonly regionTransport?: RegionTransport;
-  readonly tables?: readonly TableSchema[];
-  readonly hedgeBudget?: TokenBucketPolicy;
-  readonly failureDetector?: FailureDetectorSettings;
-  readonly hints?: HintSettings;
-  readonly antiEntropy?: AntiEntropySettings;
-  readonly scrub?: ScrubSettings;
-  readonly summary?: SummarySettings;
-  readonly slotSync?: Partial<SlotSyncSettings>;
-  readonly watches?: RowWatchLimits;
-  readonly inlineRowBytes?: number;
-  /** The state of the data directory when it was opened. Default: a new directory. */
-  readonly recovery?: Pick<Recovery, 'isNew' | 'cleanStop' | 'sameDirectory' | 'isCut' | 'wasPeriodic'>;
-  readonly founding: Membership | null;
-  /** Nodes to ask for the membership, in addition to the known members. */
-  readonly seeds?: readonly NodeId[];
-  /** Called at startup (if the members are known) and whenever the members change. */
-  readonly onMembers?: () => void;
-}
-
-export interface StoreNodeStats {
-  readonly engine: EngineStats;
-  readonly asked: Readonly<Record<PeerRequestBody['kind'], number>>;
-  readonly damagedRows: number;
-  readonly rebuiltRows: number;
-  readonly hints: HintStats;
-  readonly antiEntropy: AntiEntropyStats;
-  readonly scrub: ScrubStats;
-  readonly summary: SummaryStats;
-  readonly slotSync: SlotSyncStats;
-  readonly witness: WitnessStats;
-  readonly membership: MembershipStatus;
-  readonly regions: RegionsStatus;
-  readonly release: RowReleaseStats;
-  readonly watches: RowWatchStats;
-  readonly peers: Readonly<Record<NodeId, PeerStanding & PeerLatency>>;
-  readonly stalls: FailureDetectorStats['stalls'];
-  readonly stalledMs: FailureDetectorStats['stalledMs'];
-}
+import { Witness } from './membership/witness.js';
+import { SCRUB_SETTINGS, Scrubber } from './repair/scrubber.js';
+import type { StoreNodeOptions } from './store-node-options.js';
+import type { StoreNodeStats } from './store-node-stats.js';
 
 /** At most one read in twenty is hedged. The burst covers the reads that go to a slow replica before the snitch demotes it. */
 const HEDGE_BUDGET: TokenBucketPolicy = { perRequest: 0.05, burst: 20 };
@@ -202,7 +142,7 @@ export class NodeParts {
     const onDamage = (key: RowKey, isNew: boolean): void => {
       roundTimes.drop();
       if (!isNew) return this.rebuild.marked(key);
-      this.coordinator.rowDamaged(key);
+      this.coordinator.commits.rowDamaged(key);
       this.rebuild.damaged(key);
       this.summary.damaged(key);
     };
@@ -421,8 +361,8 @@ export class NodeParts {
       requestTable,
       tree,
       members: this.members,
-      coordinator: this.coordinator,
-      commitShipped: (write, context) => this.operations.run((call) => this.coordinator.commitShipped(write, context, call)),
+      commitShipped: (write, context) =>
+        this.operations.run((call) => this.coordinator.commits.commitShipped(write, context, call)),
       list: (request, context) => this.operations.run((call) => this.coordinator.list(request, context, call)),
       slotSync: this.slotSync,
       rebuild: this.rebuild,

@@ -39,7 +39,9 @@ import type { RegionReply, RegionRequest } from '../ports/region-transport.js';
 import type { PeerReply, PeerRequest } from '../ports/transport.js';
 import { answerRestore } from './backup/answer-restore.js';
 import { TABLES } from './default-tables.js';
-import { NodeParts, type StoreNodeOptions, type StoreNodeStats } from './node-parts.js';
+import { NodeParts } from './node-parts.js';
+import type { StoreNodeOptions } from './store-node-options.js';
+import type { StoreNodeStats } from './store-node-stats.js';
 import type { ClusterMembers } from './membership/cluster-members.js';
 import type { RegionParts } from './regions/region-parts.js';
 import { scanRows } from './rows/scan-rows.js';
@@ -92,9 +94,9 @@ export class StoreNode {
   prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> =>
     this.#coordinate(request, (call) => this.#parts.coordinator.prepareAll(request, context, call));
   commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.commitAll(request, context, call), 'commit');
+    this.#coordinate(request, (call) => this.#parts.coordinator.commits.commitAll(request, context, call), 'commit');
   commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.commit(request, context, call), 'commit');
+    this.#coordinate(request, (call) => this.#parts.coordinator.commits.commit(request, context, call), 'commit');
 
   /**
    * Streams changes to this replica's copy of a row (row-watch.ts), and never completes. Fails with WATCH_LIMIT or

@@ -37,7 +37,7 @@ import { checkLayout, type Survival } from '../core/ring/check-layout.js';
 import { digestKeyOf } from '../core/row/row-header.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { ClusterView, type MemberAddress } from '../node/membership/cluster-view.js';
-import type { StoreNodeOptions } from '../node/node-parts.js';
+import type { StoreNodeOptions } from '../node/store-node-options.js';
 import { StoreNode } from '../node/store-node.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
 import { checkingRoles, handleHotMessages } from './node-messages.js';

@@ -12,7 +12,7 @@ import type { TableSchema } from '../core/row/table-schema.js';
 import { ClusterView } from '../node/membership/cluster-view.js';
 import type { EngineSettings } from '../node/storage/log-engine.js';
 import { inlineOf } from '../node/rows/row-records.js';
-import type { StoreNodeOptions } from '../node/node-parts.js';
+import type { StoreNodeOptions } from '../node/store-node-options.js';
 import { StoreNode } from '../node/store-node.js';
 import type { RegionRequest } from '../ports/region-transport.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';

@@ -10,7 +10,6 @@ import type { Witness } from '../membership/witness.js';
 import type { RowRebuild } from '../repair/row-rebuild.js';
 import type { RowTree } from '../repair/row-tree.js';
 import type { SlotSync } from '../repair/slot-sync.js';
-import type { Coordinator } from '../replication/coordinator.js';
 import type { OutboxStats } from './outbox.js';
 import { Shipping, type ShippingPorts } from './shipping.js';
 import { EveryRegion } from './every-region.js';
@@ -28,7 +27,6 @@ export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
   readonly send: SendToPeer;
   readonly isDown: (node: NodeId) => boolean;
   readonly members: ClusterMembers;
-  readonly coordinator: Coordinator;
   readonly list: RowFetchPorts['list'];
   readonly slotSync: SlotSync;
   readonly tree: RowTree;

@@ -23,7 +23,7 @@ export interface ShippingPorts {
   readonly view: Pick<ClusterView, 'self' | 'replicasOf'>;
   readonly rows: Pick<RowStore, 'latestHeader'>;
   readonly clock: Clock;
-  /** See Coordinator.commitShipped. Works even while the region rejects clients. */
+  /** See Commits.commitShipped. Works even while the region rejects clients. */
   readonly commitShipped: (write: ShippedWrite, context: CallContext) => Observable<unknown>;
 }
 

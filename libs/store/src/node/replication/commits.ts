@@ -1,0 +1,148 @@
+/** COMMIT, the second call of a write (coordinator.ts): replicates prepared deltas, and tracks the writes that are in flight. */
+import {
+  ITEMS_AT_ONCE_MAX,
+  TriptychError,
+  type Achieved,
+  type CallContext,
+  type CommitAllReply,
+  type CommitAllRequest,
+  type CommitReply,
+  type CommitRequest,
+  type ConsistencyLevel,
+  type NodeId,
+  type RowKey,
+} from '@app/contracts';
+import { InFlightMap } from '@app/time';
+import { seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
+import { replicasRequired } from '../../core/quorum/consistency-level.js';
+import type { ShippedWrite } from '../../core/regions/shipment.js';
+import type { Delta } from '../../core/row/delta.js';
+import { isRowName } from '../../core/row/row-keys.js';
+import { namesOf } from '../../core/row/row-names.js';
+import type { ClientCall } from './client-call.js';
+import { achievedBy, type CoordinatorPorts, isQuorum, placementOf, replyOf, sparesOf } from './coordinator-ports.js';
+import { QuorumWrite } from './quorum-write.js';
+import { check, decodeRequestDelta, refuseLevel, writeTermsOf } from './request-terms.js';
+import type { UnacknowledgedWrites } from '../rows/unacknowledged-writes.js';
+import { rowId } from '../rows/row-records.js';
+import { mayBeSloppy } from './sloppy-quorum.js';
+
+export class Commits {
+  readonly #writes = new InFlightMap<string, QuorumWrite[]>();
+
+  constructor(
+    private readonly ports: CoordinatorPorts,
+    private readonly unacknowledged: UnacknowledgedWrites,
+  ) {}
+
+  /** Returns whether a write to the row is in flight. */
+  isWriting(key: RowKey): boolean {
+    return this.#writes.has(rowId(key));
+  }
+
+  /** Sends a prepared delta to all replicas. Cancelling the call only stops the wait; the write continues. */
+  commit(request: CommitRequest, context: CallContext, call: ClientCall<CommitReply>): void {
+    const terms = writeTermsOf(request, this.ports);
+    const { schema, level } = terms;
+    const seen = this.ports.sessions().beforeCommit(terms);
+    const delta = decodeRequestDelta(request.delta);
+    this.ports.checkWritable(request);
+    // At ANY, one durable copy anywhere is enough, so a node that is not a replica stores the write as hints.
+    if (level === 'ANY' && this.ports.view.placementOf(request) === null) return this.#storeHints(call, request, delta, seen);
+    this.#replicate(
+      call,
+      namesOf(request),
+      [delta],
+      level,
+      mayBeSloppy(schema, level) ? sparesOf(this.ports, request) : null,
+      context,
+      (achieved, isOnQuorum) => replyOf({ achieved, seen: seenAfterWrite(seen, delta, isOnQuorum, this.ports.hlc.last) }),
+    );
+  }
+
+  commitAll(request: CommitAllRequest, context: CallContext, call: ClientCall<CommitAllReply>): void {
+    const { level } = writeTermsOf(request, this.ports);
+    refuseLevel(level === 'ANY', 'ANY is not supported for batch adds');
+    const { deltas } = request;
+    check(
+      Array.isArray(deltas) && deltas.length >= 1 && deltas.length <= ITEMS_AT_ONCE_MAX,
+      `a commit must contain 1 to ${ITEMS_AT_ONCE_MAX} writes`,
+    );
+    this.ports.checkWritable(request);
+    this.#replicate(
+      call,
+      namesOf(request),
+      deltas.map((bytes) => decodeRequestDelta(bytes)),
+      level,
+      null,
+      context,
+      (achieved) => ({ achieved }),
+    );
+  }
+
+  /** Commits a write that another region has shipped. */
+  commitShipped({ key, deltas }: ShippedWrite, context: CallContext, call: ClientCall<null>): void {
+    check(isRowName(key.row) && deltas.length > 0, 'a shipped write must have a row name and a delta');
+    this.ports.checkWritable(key);
+    this.#replicate(call, namesOf(key), deltas, 'QUORUM', null, context, () => null, 'region');
+  }
+
+  #replicate<T>(
+    call: ClientCall<T>,
+    key: RowKey,
+    deltas: readonly Delta[],
+    level: ConsistencyLevel,
+    spares: readonly NodeId[] | null,
+    context: CallContext,
+    reply: (achieved: Achieved, isOnQuorum: boolean) => T,
+    origin: 'client' | 'region' = 'client',
+  ): void {
+    const placement = placementOf(this.ports, key);
+    if (origin === 'client') this.ports.ship(key, deltas);
+    const { hlc, clock } = this.ports;
+    for (const delta of deltas) hlc.observe(delta.hlc, clock.wallMs());
+    const id = rowId(key);
+    const required = replicasRequired(level, this.ports.view.replicationFactor);
+    const writes = this.#writes.get(id) ?? [];
+    const write = new QuorumWrite(this.ports, key, deltas, placement, required, spares, context, (settled) => {
+      writes.splice(writes.indexOf(write), 1);
+      if (writes.length === 0) this.#writes.delete(id);
+      if ('error' in settled) {
+        for (const { dot } of deltas) this.unacknowledged.add(key, dot);
+        call.fail(settled.error);
+      } else {
+        const { replicas, isSloppy: sloppy } = settled;
+        const result = reply(achievedBy(this.ports, level, replicas, { sloppy }), isQuorum(this.ports, required) && !sloppy);
+        if (level !== 'EACH_QUORUM') return call.answer(result);
+        this.ports.everyRegion().commit(call, key, deltas, context, () => call.answer(result));
+      }
+    });
+    if (writes.push(write) === 1) this.#writes.set(id, writes);
+    write.start();
+  }
+
+  #storeHints(call: ClientCall<CommitReply>, request: CommitRequest, delta: Delta, seen: SeenRow): void {
+    const owners = this.ports.view.replicasOf(request);
+    let [left, keptCount] = [owners.length, 0];
+    for (const owner of owners) {
+      this.ports.storeAsStandIn(owner, request, delta, request.delta, (isKept) => {
+        if (isKept) keptCount++;
+        if (--left > 0) return;
+        if (keptCount === 0)
+          return call.fail(
+            new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no room to store the write as a hint', { needed: 1, alive: 0 }),
+          );
+        const after = seenAfterWrite(seen, delta, false, this.ports.hlc.last);
+        call.answer(replyOf({ achieved: achievedBy(this.ports, 'ANY', [], { sloppy: true }), seen: after }));
+      });
+    }
+  }
+
+  /**
+   * Stops counting the local copy towards the quorum of any in-flight write to the damaged row. Also switches to a fresh actor.
+   */
+  rowDamaged(key: RowKey): void {
+    this.ports.minter.renewActor();
+    for (const write of [...(this.#writes.get(rowId(key)) ?? [])]) write.ownCopyDamaged();
+  }
+}

@@ -1,0 +1,36 @@
+/** What a store node reports about itself. */
+import type { NodeId } from '@app/contracts';
+import type { EngineStats } from '../ports/storage-engine.js';
+import type { PeerRequestBody } from '../ports/transport.js';
+import type { AntiEntropyStats } from './repair/anti-entropy.js';
+import type { MembershipStatus } from './membership/cluster-members.js';
+import type { FailureDetectorStats, PeerStanding } from './membership/failure-detector.js';
+import type { HintStats } from './replication/hinted-handoff.js';
+import type { PeerLatency } from './replication/latency-tracker.js';
+import type { RegionsStatus } from './regions/region-parts.js';
+import type { RowReleaseStats } from './membership/row-release.js';
+import type { SummaryStats } from './summary/row-summary.js';
+import type { RowWatchStats } from './rows/row-watch.js';
+import type { SlotSyncStats } from './repair/slot-sync.js';
+import type { WitnessStats } from './membership/witness.js';
+import type { ScrubStats } from './repair/scrubber.js';
+
+export interface StoreNodeStats {
+  readonly engine: EngineStats;
+  readonly asked: Readonly<Record<PeerRequestBody['kind'], number>>;
+  readonly damagedRows: number;
+  readonly rebuiltRows: number;
+  readonly hints: HintStats;
+  readonly antiEntropy: AntiEntropyStats;
+  readonly scrub: ScrubStats;
+  readonly summary: SummaryStats;
+  readonly slotSync: SlotSyncStats;
+  readonly witness: WitnessStats;
+  readonly membership: MembershipStatus;
+  readonly regions: RegionsStatus;
+  readonly release: RowReleaseStats;
+  readonly watches: RowWatchStats;
+  readonly peers: Readonly<Record<NodeId, PeerStanding & PeerLatency>>;
+  readonly stalls: FailureDetectorStats['stalls'];
+  readonly stalledMs: FailureDetectorStats['stalledMs'];
+}
