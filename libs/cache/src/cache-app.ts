@@ -13,13 +13,13 @@ import { type Copy, NAME_PATTERN, type Topology } from './topology.js';
 export interface CacheAppOptions<T> {
   /** The prefix of the keys, and a label in metrics. 1 to 64 characters from A-Z a-z 0-9 . _ ~ - */
   readonly name: string;
-  /** The default lifetime of an entry, from one second to 30 days. memcached counts whole seconds, and may end it one early. */
+  /** The default TTL, from one second to 30 days. memcached counts whole seconds, so an entry can expire a second early. */
   readonly ttlMs: number;
-  /** For how long after `ttlMs` an entry is kept. `fetch` serves it while one caller refreshes it. Default: 0. */
+  /** How long an entry is kept after `ttlMs`. `fetch` serves it while one caller refreshes it. Default: 0. */
   readonly staleMs?: number;
   /**
-   * For how long a node serves no reads after an outage, during which it may have missed sets and deletes. With a value of
-   * `ttlMs`, its outdated entries expire first. Default: 0.
+   * How long reads skip a node after an outage, in which it may have missed sets and deletes. With `ttlMs + staleMs`, its
+   * outdated entries expire first. Default: 0.
    */
   readonly quarantineMs?: number;
   /** Default: `jsonCodec`. */
@@ -39,7 +39,7 @@ export interface Fetched<T> extends CacheStatus {
   readonly value: T;
 }
 
-/** The zones that did and did not confirm a write. A zone in `failed` may keep its old value until that expires. */
+/** The zones that did and did not confirm a write. A zone in `failed` may keep the old value until its expiry. */
 export interface Written {
   readonly confirmed: readonly string[];
   readonly failed: readonly string[];
@@ -96,7 +96,7 @@ export class CacheApp<T> {
     );
   }
 
-  /** Reads many keys with one write to each node. The map contains the keys that were found. */
+  /** Reads many keys, pipelined to each node. The map contains the keys that were found. */
   getBulk(keys: readonly string[]): Observable<Map<string, T>> {
     return new Observable((subscriber) => {
       const found = new Map<string, T>();
@@ -116,7 +116,7 @@ export class CacheApp<T> {
     });
   }
 
-  /** Like `get`, and restarts the entry's lifetime in every zone. */
+  /** Like `get`, but also resets the entry's TTL in every zone. */
   getAndTouch(key: string, ttlMs = this.#ttlMs): Observable<T | undefined> {
     return defer(() => {
       const stored = this.#keyOf(key);
@@ -146,7 +146,7 @@ export class CacheApp<T> {
 
   /**
    * Reads a key, and on a miss calls `source` and stores its first value in all zones. Concurrent misses in a zone share one call,
-   * even across processes, so the call continues when a caller unsubscribes. Fails only if the source fails.
+   * even across processes, so the call continues when a caller unsubscribes. Fails only if the source fails or `when` throws.
    */
   fetch(key: string, source: () => ObservableInput<T>, options: FetchOptions<T> = {}): Observable<Fetched<T>> {
     return defer(() => {
@@ -166,7 +166,7 @@ export class CacheApp<T> {
   }
 
   /**
-   * Subscribes to `source$` for this caller alone, and stores its result in all zones unless the key is written meanwhile.
+   * Subscribes to `source$` without sharing it, and stores its result in all zones unless the key is written concurrently.
    * @param select returns the value to store, or undefined to store nothing
    */
   refill<R>(key: string, source$: Observable<R>, select: (result: R) => T | undefined): Observable<R> {
@@ -180,7 +180,7 @@ export class CacheApp<T> {
     return storedKey(this.topology.keyPrefix + this.name, key);
   }
 
-  /** Returns the seconds for which an entry is fresh or stale. */
+  /** Returns the lifetime in seconds, including the stale period. */
   #lifetimeOf(ttlMs: number): number {
     return secondsOf(1_000 * (secondsOf(ttlMs) + this.#staleSeconds));
   }
@@ -232,7 +232,7 @@ export class CacheApp<T> {
 
   #startFlight(key: string, source: () => ObservableInput<T>, timeoutMs: number, when: FetchOptions<T>['when']): ReadThrough<T> {
     const { clock } = this.topology.ports;
-    assert(timeoutMs > 0 && timeoutMs <= 3_600_000, `the timeout of a source must be at most an hour, not ${timeoutMs} ms`);
+    assert(timeoutMs > 0 && timeoutMs <= 3_600_000, `timeoutMs must be positive and at most one hour, not ${timeoutMs} ms`);
     const source$ = defer(() => defer(source).pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs), throwIfEmpty()));
     const terms = {
       ...this.#fillOf(key, timeoutMs, (value: T) => (when?.(value) === false ? undefined : value)),
@@ -242,7 +242,7 @@ export class CacheApp<T> {
     };
     const flight = new ReadThrough(this.topology, terms, source$);
     const land = (): void => void (this.#flights.get(key) === flight && this.#flights.delete(key));
-    // This subscription comes first, so that a caller that retries at once starts a new flight.
+    // This subscription comes first, so that an immediate retry starts a new fetch.
     flight.outcome$.subscribe({ next: land, error: land });
     this.#flights.set(key, flight);
     flight.start();
@@ -255,7 +255,7 @@ export class CacheApp<T> {
       try {
         return value === undefined ? null : entryOf(key, value, this.#codec);
       } catch {
-        // The caller still gets a value that the codec cannot encode.
+        // A value that cannot be encoded is returned but not stored.
         return null;
       }
     };
@@ -264,7 +264,7 @@ export class CacheApp<T> {
   }
 }
 
-/** This runs in a socket's callback, where an exception would end the process. */
+/** This runs in a socket's callback, where an exception would crash the process. */
 function accepts<T>(accept: (value: T) => boolean, value: T): boolean {
   try {
     return accept(value);

@@ -23,7 +23,7 @@ export interface NodePorts extends ConnectionPorts {
 const CONNECT_TIMEOUT_MS = 2_000;
 const RETRY_FIRST_MS = 100;
 const RETRY_LONGEST_MS = 2_000;
-/** A node that fails again sooner keeps its backoff, because it may pass every probe and still fail under load. */
+/** The backoff is reset only after this long without an outage, because a node can pass probes but fail under load. */
 const STABLE_AFTER_MS = 10_000;
 
 export class CacheNode {

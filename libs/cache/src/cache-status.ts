@@ -2,7 +2,7 @@
 
 /**
  * - `hit`, `fallback`: the local zone, or another zone, had a fresh value.
- * - `stale`: the value was past its TTL, and is being refreshed.
+ * - `stale`: the value was past its TTL, but within `staleMs`.
  * - `collapsed`: the read waited for another caller's call to the source.
  * - `miss`: no zone that was read had a value.
  * - `rejected`: the caller did not accept the cached value.

@@ -7,7 +7,7 @@ export interface Lookups {
   readonly misses: number;
 }
 
-/** The cumulative lookups of this process. A second lookup after a miss in another zone is not counted. */
+/** This process's cumulative lookup counts. A second lookup after a miss in another zone is not counted. */
 export interface CacheZoneState extends Lookups {
   readonly zone: string;
   readonly isWriteOnly: boolean;
@@ -35,7 +35,7 @@ export class CacheZone {
     this.#ring = new Ketama(nodesByLabel);
   }
 
-  /** Returns the node that holds the point, or null if its circuit is open. */
+  /** Returns the node that owns the point, or null unless its circuit is closed. */
   nodeAt(point: number): CacheNode | null {
     const node = this.#ring.ownerOf(point);
     return node.circuit === 'closed' ? node : null;

@@ -40,7 +40,7 @@ interface Command {
 const COMMANDS_MAX = 16_384;
 const UNSENT_MAX_BYTES = 16 * 2 ** 20;
 const OPAQUES = 100_000;
-/** A connection is closed once it has had only timeouts for this many times the timeout. */
+/** A connection is closed if all commands time out for this multiple of the timeout. */
 const STALL_TIMEOUTS = 4;
 
 export class Connection {
@@ -81,7 +81,7 @@ export class Connection {
   }
 
   /**
-   * Sends a command. `done` is called exactly once, synchronously if the connection is closed or has too much queued.
+   * Sends a command. `done` is called exactly once, synchronously if the connection is closed or its queue is full.
    * @param line the command in ASCII, without an opaque or a line ending
    * @param late receives a reply that arrives after the timeout
    */
@@ -148,7 +148,7 @@ export class Connection {
   #watch(nowMs: number): void {
     const dueMs = this.#awaited?.batch.dueMs ?? Infinity;
     if (this.#cancelTimer !== null || dueMs === Infinity || this.isClosed) return;
-    // Timers run before sockets are read. In a busy process, a timely reply may be waiting, so the turn must end first.
+    // Timers run before sockets are read. In a busy process, a timely reply may be unread, so defer the expiry.
     const { clock, network } = this.ports;
     this.#cancelTimer = clock.after(dueMs - nowMs, () => network.defer(() => this.#expire(dueMs)));
   }

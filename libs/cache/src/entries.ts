@@ -8,9 +8,9 @@ import { assert } from '@app/contracts';
 import type { Codec } from './codecs.js';
 import { type Reply, VALUE_MAX_BYTES } from './reply-parser.js';
 
-/** The keys that are sent as they are. With the namespace and the application's name, they fit memcached's 250 bytes. */
+/** Keys that are not hashed. With the namespace and application name, they fit memcached's limit of 250 bytes. */
 const PLAIN_KEY = /^[!-~]{1,120}$/;
-/** memcached treats a longer lifetime as a date. */
+/** memcached treats a longer lifetime as a Unix time. */
 const TTL_MAX_MS = 30 * 86_400_000;
 
 export interface Entry {
@@ -24,13 +24,13 @@ export const storedKey = (prefix: string, key: string): string =>
 
 /** @throws InvariantViolation unless the lifetime is from one second to 30 days */
 export function secondsOf(ttlMs: number): number {
-  assert(ttlMs >= 1_000 && ttlMs <= TTL_MAX_MS, `a cache entry must live from 1,000 ms to 30 days, not ${ttlMs} ms`);
+  assert(ttlMs >= 1_000 && ttlMs <= TTL_MAX_MS, `a cache entry's lifetime must be 1,000 ms to 30 days, not ${ttlMs} ms`);
   return Math.floor(ttlMs / 1_000);
 }
 
 const checksumOf = (key: string, bytes: Uint8Array): number => crc32(bytes, crc32(key)) || 1;
 
-/** Returns null if the value is too large. Throws the errors of the codec. */
+/** Returns null if the value is too large. Propagates codec errors. */
 export function entryOf<T>(key: string, value: T, codec: Codec<T>): Entry | null {
   const bytes = codec.encode(value);
   return bytes.length > VALUE_MAX_BYTES ? null : { bytes, checksum: checksumOf(key, bytes) };

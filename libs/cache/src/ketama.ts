@@ -1,6 +1,6 @@
 /**
  * Ketama consistent hashing, as in spymemcached. Each node has 160 points on a circle of 32-bit numbers, and a key belongs to
- * the first point at or after its own. Adding a node to n others therefore moves about 1/(n+1) of the keys, all to that node.
+ * the first point at or after its own. Adding a node to n nodes therefore moves about 1/(n+1) of the keys, all to the new node.
  */
 import { hash } from 'node:crypto';
 

@@ -11,7 +11,7 @@ import type { Reply } from './reply-parser.js';
 import type { Copy } from './topology.js';
 
 interface Lease {
-  /** A lease ends with its connection. */
+  /** A lease is valid only on this connection. */
   readonly copy: Copy;
   readonly cas: string;
   /** Whether this caller created the placeholder. Other callers wait until it is filled or removed. */
@@ -28,7 +28,7 @@ export interface Fill<T> {
 
 /**
  * Emits the reply, or null if the command failed.
- * @param onUnused receives a reply that arrives after the timeout, or after the subscriber has left
+ * @param onUnused receives a reply that arrives after the timeout, or after unsubscription
  */
 export function ask({ connection }: Copy, line: string, value?: Uint8Array, onUnused?: OnReply): Observable<Reply | null> {
   return new Observable((subscriber) => {
@@ -43,12 +43,12 @@ export function ask({ connection }: Copy, line: string, value?: Uint8Array, onUn
 
 /** The leases of one call to the source. Every placeholder that they create is either filled or removed. */
 export class Leases<T> {
-  /** A zone that was asked, but granted no lease, has null. */
+  /** Null for a zone that was queried but granted no lease. */
   readonly #held = new Map<CacheZone, Lease | null>();
 
   constructor(private readonly terms: Fill<T>) {}
 
-  /** @param flags further flags for `mg`, each preceded by a space */
+  /** @param flags additional flags for `mg`, each preceded by a space */
   take(copy: Copy, flags = ''): Observable<Reply | null> {
     const { key, leaseSeconds } = this.terms;
     const leaseOf = (reply: Reply | null): Lease | null =>
@@ -58,7 +58,7 @@ export class Leases<T> {
     );
   }
 
-  /** Takes a lease in each zone that has not been asked yet, calls `fill`, and releases the leases that remain. */
+  /** Takes a lease in each zone that has not been queried, calls `fill`, and releases the leases that remain. */
   takeAllAndFill(copies: readonly Copy[], source$: Observable<T>): Observable<T> {
     return forkJoin(copies.filter(({ zone }) => !this.#held.has(zone)).map((copy) => this.take(copy))).pipe(
       defaultIfEmpty(null),

@@ -41,7 +41,7 @@ export interface ReadTerms<T> extends Fill<T> {
 const POLL_MS = 10;
 
 export class ReadThrough<T> {
-  /** Fails only if the source fails. */
+  /** Cache failures never make it fail. */
   readonly outcome$ = new AsyncSubject<Outcome<T>>();
   readonly #waits$ = new Subject<number>();
   readonly #leases: Leases<T>;
@@ -78,7 +78,7 @@ export class ReadThrough<T> {
       .subscribe(this.outcome$);
   }
 
-  /** Calls the source after `waitMs` at the latest, because a node may be slow, or the holder of the lease may have died. */
+  /** Calls the source after `waitMs` at the latest, because a node may be slow, or the lease holder may have crashed. */
   callWithin(waitMs: number): void {
     if (!this.#isCalling) this.#waits$.next(waitMs);
   }
@@ -97,7 +97,7 @@ export class ReadThrough<T> {
     );
   }
 
-  /** `R` grants the lease of an item with less than that many seconds to live. */
+  /** `R` grants the lease of an item whose remaining TTL is below the given seconds. */
   #lookUp(copy: Copy): Observable<Reply | null> {
     const { staleSeconds } = this.terms;
     return this.#leases.take(copy, ` R${staleSeconds === 0 ? 0 : staleSeconds + 1} v t`);

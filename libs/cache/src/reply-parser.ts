@@ -45,7 +45,7 @@ export class ReplyParser {
   constructor(private readonly emit: (reply: Reply) => void) {}
 
   /**
-   * Emits each reply that the bytes complete. Values are views of `chunk`, so the caller must not reuse it.
+   * Emits each reply that the bytes complete. Values are views of `chunk`, which must not be reused.
    * @throws ProtocolError after which the parser must not be used
    */
   push(chunk: Buffer): void {
@@ -68,7 +68,7 @@ export class ReplyParser {
         if (size < 0 || size > VALUE_MAX_BYTES) throw new ProtocolError('a value has an invalid size');
         end += size + 2;
         if (end > bytes.length) return this.#keep(bytes.subarray(start), end - bytes.length);
-        if (bytes[end - 2] !== CR || bytes[end - 1] !== LF) throw new ProtocolError('a value is longer than its size');
+        if (bytes[end - 2] !== CR || bytes[end - 1] !== LF) throw new ProtocolError('a value does not match its declared size');
         reply.value = bytes.subarray(lineEnd + 1, end - 2);
       }
       start = end;
@@ -90,7 +90,9 @@ function replyOf(bytes: Buffer, start: number, end: number): Reply {
     const line = bytes.toString('latin1', start, end);
     if (line.startsWith('SERVER_ERROR')) return new Reply('error');
     // The line is not quoted, because it may be part of a user's value.
-    throw new ProtocolError(line === 'ERROR' ? 'the server lacks the meta commands of memcached 1.6.10' : 'a reply is invalid');
+    throw new ProtocolError(
+      line === 'ERROR' ? 'the server does not support meta commands; use memcached 1.6.10 or later' : 'a reply is invalid',
+    );
   }
   const reply = new Reply(status);
   for (let at = start + 3; at < end;) {

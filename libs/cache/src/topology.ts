@@ -15,17 +15,17 @@ import { pointOf } from './ketama.js';
 
 /** The part of the configuration that can change at run time. */
 export interface CacheConfiguration {
-  /** An array, or a text such as `zone-a=10.0.0.1:11211,10.0.0.2:11211 zone-b=10.0.1.1:11211`. Without nodes, every read misses. */
+  /** An array or a string like `zone-a=10.0.0.1:11211,10.0.0.2:11211 zone-b=10.0.1.1:11211`. Without nodes, every read misses. */
   readonly nodes: string | readonly CacheNodeAddress[];
   /** The zones that receive writes but serve no reads, such as while they warm up. Default: none. */
   readonly writeOnly?: readonly string[];
   /** How long a command waits for a node, in ms. Default: 25. */
   readonly timeoutMs?: number;
-  /** A prefix for all keys, of up to 64 characters from A-Z a-z 0-9 . _ ~ -. Changing it abandons every entry. Default: none. */
+  /** A prefix for all keys, of up to 64 characters from A-Z a-z 0-9 . _ ~ -. A new one invalidates all entries. Default: none. */
   readonly namespace?: string;
 }
 
-/** A key's copy in one zone. It names a connection, because CAS numbers start again when memcached restarts. */
+/** A key's copy in one zone. It holds a connection, because CAS numbers are reused after memcached restarts. */
 export interface Copy {
   readonly zone: CacheZone;
   readonly connection: Connection;
@@ -53,7 +53,7 @@ export class Topology {
   /** Nodes that remain keep their connections. */
   configure({ nodes: given, writeOnly = [], timeoutMs = TIMEOUT_MS, namespace }: CacheConfiguration): void {
     const addresses = readCacheNodes(typeof given === 'string' ? given : writeCacheNodes(given));
-    assert(addresses !== undefined, `the cache nodes are ${JSON.stringify(given)}: expected ${CACHE_NODES_EXPECTED}`);
+    assert(addresses !== undefined, `invalid cache nodes ${JSON.stringify(given)}: expected ${CACHE_NODES_EXPECTED}`);
     assert(timeoutMs > 0, `the cache timeout must be a positive number of ms, not ${timeoutMs}`);
     assert(namespace === undefined || NAME_PATTERN.test(namespace), `the cache namespace must match ${NAME_PATTERN}`);
     this.#timeoutMs = timeoutMs;
@@ -105,7 +105,7 @@ export class Topology {
       if (node === null) continue;
       const isQuarantined = quarantineMs > 0 && this.ports.clock.monotonicMs() < node.recoveredAtMs + quarantineMs;
       if (!zone.isWriteOnly && !isQuarantined) return { zone, connection: node.connection };
-      // The hit rate that the zone would have tells an operator when it is warm. Only a lease has no flags.
+      // This lookup measures the hit rate, which shows when the zone is warm. A lease's placeholder has flags of 0.
       if (after === undefined && this.isOwn(zone))
         node.connection.send(`mg ${key} f`, (reply) => reply !== null && zone.count(reply.flags !== 0));
     }

@@ -1,6 +1,6 @@
 /**
- * A cache with one copy in each zone, after Netflix's EVCache. Reads stay in the local zone and fall back to one other. Writes go to
- * all zones, so the loss of a zone does not lower the hit rate.
+ * A cache with one copy in each zone, modelled on Netflix's EVCache. Reads use the local zone and fall back to one other. Writes
+ * go to all zones, so the loss of a zone does not lower the hit rate.
  */
 import { assert } from '@app/contracts';
 import { CacheApp, type CacheAppOptions } from './cache-app.js';

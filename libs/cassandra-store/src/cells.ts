@@ -113,5 +113,5 @@ export interface Cells {
   count(request: CountRequest, call: CellCall): Observable<number>;
 }
 
-/** The reads of one row, which a cached list can serve too. */
+/** The row reads that a cached list can also serve. */
 export type RowReader = Pick<Cells, 'readRow' | 'readPlaces' | 'readItems'>;

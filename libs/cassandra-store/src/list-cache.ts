@@ -1,9 +1,9 @@
 /**
- * Caches whole lists for sessions. The token keeps replies correct, and invalidation only keeps them fresh.
+ * Caches whole lists for sessions. The session token ensures correctness; invalidation only improves freshness.
  *
- * The head's stamp cannot serve as a version: a removal with a lower stamp may land after an add with a higher one, and leave the
+ * The head's stamp cannot serve as a version: a removal with a lower stamp may arrive after an add with a higher one, and leave the
  * head unchanged. Instead, the token carries a digest of the list that the session last read, and an entry is used only if it
- * has that digest. Any other reply of the store drops the digest, so a session never gets a list that it knows to be outdated.
+ * has that digest. Any other store reply drops the digest, so a session never gets a list that it knows to be outdated.
  */
 import { hash } from 'node:crypto';
 import { bytesCodec, type CacheApp, type Fetched, type ZonedCache } from '@app/cache';
@@ -41,7 +41,7 @@ export class ListCache {
   }
 
   /**
-   * Runs `read` on the cached list if the session's token admits it, and otherwise on `cells`.
+   * Runs `read` on the cached list if it matches the session token, and otherwise on `cells`.
    * @param kind only a page reads the whole list, and so can fill the cache
    * @param isLate$ emits when the read must stop waiting for the cache
    */
@@ -85,7 +85,7 @@ export class ListCache {
     );
   }
 
-  /** Deletes the row's entry in all zones when a write ends in any way. The write does not wait. */
+  /** Deletes the row's entry in all zones when a write succeeds, fails or is cancelled. The write does not wait. */
   invalidating<T>(row: RowKey): MonoTypeOperatorFunction<T> {
     return finalize(() => this.#appFor(row)?.delete(keyOf(row)).subscribe());
   }

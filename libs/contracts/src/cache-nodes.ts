@@ -1,11 +1,11 @@
-/** The text that lists the memcached nodes of each zone. The setting, the variable and the library all accept it. */
+/** The format of the memcached node list, shared by the setting, the environment variable and the library. */
 import { ID_PATTERN } from './ids.js';
 
 export interface CacheNodeAddress {
   readonly zone: string;
   readonly host: string;
   readonly port: number;
-  /** The name from which the node's share of the keys is derived. Default: `host:port`. */
+  /** Determines the node's position on the hash ring. Default: `host:port`. */
   readonly label?: string;
 }
 

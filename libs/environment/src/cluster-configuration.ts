@@ -90,7 +90,7 @@ export const clusterSchema = z
     survive: read.TRIPTYCH_SURVIVE,
     faults: read.TRIPTYCH_FAULTS === 'on',
     console: read.TRIPTYCH_CONSOLE === 'on',
-    /** Whether each zone runs a memcached. */
+    /** Whether each zone runs memcached. */
     hasCache: read.TRIPTYCH_MEMCACHED === 'on',
     /** TLS between processes. Default: as in the last run, or off. */
     tls: read.TRIPTYCH_TLS,
@@ -155,7 +155,7 @@ export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
   },
   faults: { variable: 'TRIPTYCH_FAULTS', help: 'allow fault injection by a drill or from the console' },
   console: { variable: 'TRIPTYCH_CONSOLE', value: 'on|off', help: 'serve the console and the TV page (default: on)' },
-  cache: { variable: 'TRIPTYCH_MEMCACHED', help: 'run a memcached in each zone as the cache; memcached must be installed' },
+  cache: { variable: 'TRIPTYCH_MEMCACHED', help: 'run memcached in each zone as the cache; memcached must be installed' },
   tls: {
     variable: 'TRIPTYCH_TLS',
     switchedOn: 'required',

@@ -130,7 +130,7 @@ export const DEFINITIONS = {
   'cache-nodes': define(cacheNodes, 'The memcached nodes of each zone.', 'TRIPTYCH_CACHE_NODES'),
   'cache-write-only': define(zoneNames, 'The zones whose cache receives writes but serves no reads, such as while it warms up.'),
   'cache-timeout': define(duration(1, 1_000), 'How long a gateway waits for a cache node.'),
-  'cache-generation': define(count(999_999_999), 'Part of every cache key. A new number abandons all cached entries.'),
+  'cache-generation': define(count(999_999_999), 'Part of every cache key. A new number invalidates all cached entries.'),
   'cache-lists': define(isOn, 'Whether lists in Cassandra are cached. Turn it on only after every gateway has been upgraded.'),
   'rebuild-rate': define(
     byteRate,

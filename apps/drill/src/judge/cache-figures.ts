@@ -1,10 +1,10 @@
-/** Measures the hit rate that clients saw before, during and after the faults. A hit in another zone counts, and so does a stale one. */
+/** Measures the hit rate that clients saw before, during and after the faults. Stale hits and hits in another zone count. */
 import type { Sample } from '../load/sample.js';
 import { targetsCache } from '../script/drill-script.js';
 import type { Evidence } from './evidence.js';
 import type { Figures } from './figures.js';
 
-/** With fewer responses, one miss would change a hit rate by more than two points. */
+/** With fewer responses, one miss would change a hit rate by over two percentage points. */
 const LEAST_RESPONSES = 50;
 /** A cache that is still warming up would hide a drop. */
 const LEAST_HIT_RATE_BEFORE = 0.8;
@@ -37,13 +37,13 @@ export function cacheFigures(evidence: Evidence): Figures {
   };
 }
 
-/** Returns the reasons that a steady hit rate would prove nothing about the loss of a cache. */
+/** Returns the reasons, if any, why a cache drill is inconclusive. */
 export function cacheGaps(evidence: Evidence): string[] {
   if (!evidence.spans.some(({ fault }) => targetsCache(fault))) return [];
   const periods = periodsOf(evidence);
   const [name, samples] = Object.entries(periods).find(([, each]) => each.length < LEAST_RESPONSES) ?? [];
   if (samples !== undefined)
-    return [`only ${samples.length} responses ${name} the fault had a Cache-Status, and a hit rate needs ${LEAST_RESPONSES}`];
+    return [`only ${samples.length} responses ${name} the fault had a Cache-Status header; ${LEAST_RESPONSES} are required`];
   const isAffected = ({ cache }: Sample): boolean => cache === 'other-zone' || cache === 'unavailable';
   return [
     hitRateOf(periods.before)! < LEAST_HIT_RATE_BEFORE && 'the cache was not warm before the fault; use a higher --rate',

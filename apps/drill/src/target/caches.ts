@@ -1,4 +1,4 @@
-/** What a drill of the cache needs: a cluster with caches, and load on a cached route. */
+/** A cache drill requires a cluster with caches, and load on a cached route. */
 import type { DrillOptions } from '../drill-options.js';
 import type { LoadPlan } from '../load/load-plan.js';
 import { type DrillScript, targetsCache } from '../script/drill-script.js';
@@ -10,7 +10,7 @@ const COUNT = 'favorites-count';
 export const usesCache = ({ drills }: DrillOptions, script: DrillScript | null): boolean =>
   drills.some(isCacheDrill) || (script?.steps.some(({ fault }) => targetsCache(fault)) ?? false);
 
-/** Makes two thirds of the requests read a favorites count, unless the mix has a custom route of that name. */
+/** Makes two thirds of the requests read a favorites count, unless the mix already has a weight for that route. */
 export function withCounts({ mix, routes }: Pick<LoadPlan, 'mix' | 'routes'>): Pick<LoadPlan, 'mix' | 'routes'> {
   const others = Object.values(mix).reduce((sum, weight) => sum + weight, 0);
   return {

@@ -93,7 +93,7 @@ export class RequestScope implements CallScope {
     this.#see(row, seen);
   }
 
-  /** If an application served several calls, the first one that was not a hit in the local zone is reported. */
+  /** For each application, keeps the first result that is not a fresh local hit, or else the last hit. */
   recordCacheStatus(status: CacheStatus): void {
     const statuses = (this.cacheStatuses ??= new Map<string, CacheStatus>());
     if ((statuses.get(status.app)?.result ?? 'hit') === 'hit') statuses.set(status.app, status);

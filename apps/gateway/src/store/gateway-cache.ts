@@ -1,4 +1,4 @@
-/** Connects the cache that the run-time settings describe. */
+/** Creates the gateway's cache from the runtime settings. */
 import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -9,7 +9,7 @@ import type { Settings } from '@app/settings';
 import type { Log } from '../tokens.js';
 import type { TriptychModuleOptions } from './triptych-options.js';
 
-/** Returns a cache without nodes. `cacheConfigurationOf` supplies them. */
+/** Returns a cache without nodes. `cacheConfigurationOf` supplies the nodes. */
 export function gatewayCache({ zone, cacheTlsDirectory }: TriptychModuleOptions, log: Log): ZonedCache {
   return connectCache({
     zone,
@@ -22,7 +22,7 @@ export function gatewayCache({ zone, cacheTlsDirectory }: TriptychModuleOptions,
   });
 }
 
-/** Keys include the cluster id, because a restored cluster has the same settings as the original, and so the same cache nodes. */
+/** Keys include the cluster id, because a restored cluster inherits the original's settings, including its cache nodes. */
 export function cacheConfigurationOf(settings: Settings, clusterId: string): CacheConfiguration {
   return {
     nodes: settings.cacheNodes,
@@ -37,7 +37,7 @@ function tlsFilesIn(directory: string): ConnectionOptions {
     try {
       return readFileSync(path.join(directory, name));
     } catch (error) {
-      throw new ConfigurationError(`cannot read ${name} in the TLS directory of the cache: ${(error as Error).message}`);
+      throw new ConfigurationError(`cannot read ${name} in the cache's TLS directory: ${(error as Error).message}`);
     }
   };
   const hasCertificate = existsSync(path.join(directory, 'cert.pem'));

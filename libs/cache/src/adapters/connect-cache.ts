@@ -16,7 +16,7 @@ export interface CacheOptions extends CacheConfiguration {
 }
 
 /**
- * Returns a cache that connects in the background, and can be used at once. Call `close` to let the process exit.
+ * Returns a cache that is usable immediately and connects in the background. Call `close` to let the process exit.
  * @throws InvariantViolation if the configuration is invalid, or the error of node:tls if a key or certificate is invalid
  */
 export function connectCache({ zone, tls, onCircuit = () => {}, ...configuration }: CacheOptions): ZonedCache {

@@ -16,7 +16,7 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_WITHOUT_SAMPLES: '`on` keeps the sample films from being loaded, now and at any later start. It removes no films.',
     TRIPTYCH_FRESH: '`on` **deletes the existing cluster and all its data** before starting.',
     TRIPTYCH_CONSOLE: 'Whether to serve the console and the TV page.',
-    TRIPTYCH_MEMCACHED: '`on` runs a memcached in each zone as the [cache](../operate/cache.md).',
+    TRIPTYCH_MEMCACHED: '`on` runs memcached in each zone as the [cache](../operate/cache.md).',
     TRIPTYCH_AUTH:
       '`on` requires an access token on every request. If unset, access control is on only if the data directory has used it.',
     TRIPTYCH_CONTACT_POINTS:

@@ -209,7 +209,7 @@ function inUse(directory: string): CommandError {
 
 /**
  * Deletes the cluster's files. This includes the data of store nodes that have left, because a new cluster reuses their names,
- * and the logs of caches that only earlier runs had.
+ * and the cache logs of earlier runs.
  */
 function empty(directory: string, found: ClusterRecord | null): void {
   const { processes = [], changes = NO_CHANGES } = found ?? {};

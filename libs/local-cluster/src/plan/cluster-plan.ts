@@ -24,7 +24,7 @@ export interface ClusterLayout {
   readonly zones: number;
   /** Store nodes in each zone, 1 to 99. */
   readonly nodesPerZone: number;
-  /** Whether each zone runs a memcached. Unlike the other fields, this can differ from one run to the next. */
+  /** Whether each zone runs memcached. Unlike the other fields, this can differ from one run to the next. */
   readonly hasCache?: boolean | undefined;
 }
 

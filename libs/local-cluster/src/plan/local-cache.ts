@@ -1,4 +1,4 @@
-/** The cache of a local cluster: one memcached in each zone, which the supervisor runs directly. */
+/** The cache of a local cluster: one memcached server per zone, which the supervisor runs directly. */
 import { spawnSync } from 'node:child_process';
 import type { PlannedProcess } from '@app/cluster-admin';
 import { writeCacheNodes } from '@app/contracts';
@@ -23,12 +23,12 @@ export function requireMemcached(environment: Environment): void {
 }
 
 export function memcachedArguments({ host, port }: PlannedProcess): string[] {
-  // memcached runs as root only if it is told to. Like the other processes, it keeps the supervisor's user.
+  // memcached needs `-u root` to run as root. Like the other processes, it runs as the supervisor's user.
   const user = process.getuid?.() === 0 ? ['-u', 'root'] : [];
   return ['-l', host, '-p', String(port), '-U', '0', '-t', '1', '-m', '64', ...user];
 }
 
-/** Returns the variables that point a gateway to the local caches. Without those, an inherited TRIPTYCH_CACHE_NODES applies. */
+/** Returns the variables that point a gateway to the local caches. Without caches, an inherited TRIPTYCH_CACHE_NODES applies. */
 export function cacheVariablesOf({ processes }: ClusterPlan): Environment {
   const nodes = processes.flatMap(({ role, zone, host, port }) => (role === 'cache' ? { zone: zone!, host, port } : []));
   return nodes.length === 0 ? {} : { TRIPTYCH_CACHE_NODES: writeCacheNodes(nodes), TRIPTYCH_CACHE_TLS_DIR: undefined };

@@ -29,7 +29,7 @@ export class CachedMethod {
     return this.cache.hasNodes;
   }
 
-  /** @param timeoutMs returns the time that a call to the service gets */
+  /** @param timeoutMs returns the timeout of a call to the service */
   step(timeoutMs: () => number, next: Step): Step {
     return (request, context) => (this.isActive ? this.#fetch(request, context, timeoutMs(), next) : next(request, context));
   }
@@ -37,7 +37,7 @@ export class CachedMethod {
   #fetch(request: unknown, context: ScopedContext, timeoutMs: number, next: Step): Observable<unknown> {
     const { clock } = this.environment;
     const load = (): Observable<unknown> => next(request, this.#sharedContext(context, clock.monotonicMs() + timeoutMs));
-    // If a node is slow, or another process holds the lease and has died, half of the time remains for a call of our own.
+    // If a node is slow, or the lease holder has crashed, half of the time remains for calling the service directly.
     const waitMs = Math.min(timeoutMs, (context.deadlineMs - clock.monotonicMs()) / 2);
     return this.#app.fetch(this.#keyOf(request, context), load, { timeoutMs, waitMs, when: this.method.cache!.when }).pipe(
       map(({ value, ...status }) => {
@@ -48,13 +48,13 @@ export class CachedMethod {
     );
   }
 
-  /** A user's experiments follow from the user and the experiments' shares, so a private key includes both. */
+  /** Experiment assignment depends on the user and the experiments' shares, so a private key includes both. */
   #keyOf(request: unknown, { principal: { kind, name, profiles } }: CallContext): string {
     const { experiments } = this.environment.settings.current;
     return keyOf([this.method.cache!.version, this.method.public ? null : [kind, name, profiles, experiments], request]);
   }
 
-  /** Other callers share the call, so it has neither the first caller's deadline nor its session, nor, if public, its principal. */
+  /** Other callers share the call, so it omits the first caller's deadline and session and, for a public read, its principal. */
   #sharedContext(context: CallContext, deadlineMs: number): CallContext {
     const principal = this.method.public ? ({ kind: 'service', name: this.environment.name } as const) : context.principal;
     return { ...unscoped(context, 'read'), deadlineMs, principal };

@@ -95,8 +95,8 @@ export class ClientMethod {
   }
 
   /**
-   * Copies this method for another implementation or protection. The copy has its own batches, but shares the fallback state. With
-   * another protection, it skips the cache, where other requests would join its calls.
+   * Copies this method for another implementation or protection. The copy has its own batches, but shares the fallback state. A
+   * copy with different protection bypasses the cache, so that other requests cannot join its calls.
    */
   copyFor(service: ProtectedService): ClientMethod {
     const cached = service.protection === this.service.protection ? this.cached : null;

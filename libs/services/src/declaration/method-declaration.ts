@@ -27,7 +27,7 @@ export interface MethodOptions<Request, Reply, RequestInput = Request, ReplyInpu
 export interface ReplyCaching<Reply> {
   /** How long a reply is fresh, from one second to 30 days. */
   readonly ttlMs: number;
-  /** For how long after that it is still served while one call refreshes it. Default: 0. */
+  /** How long a stale reply is served while one call refreshes it. Default: 0. */
   readonly staleMs?: number;
   /** Whether to cache a reply. Default: all replies. Errors and fallbacks are never cached. */
   readonly when?: (reply: Reply) => boolean;
