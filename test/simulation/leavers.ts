@@ -1,7 +1,8 @@
 /**
  * Simulates users who erase their data and then use their ids again, while every gateway sweeps. Each user performs one operation
  * at a time: an add to any user table, the retry of an old add, an import with an old date, or an erasure. Every add uses a
- * different film, so the order of the user's operations determines whether each film must be present.
+ * different film, so the order of the user's operations determines whether each film must be present. Users erase their data in
+ * one region, but may add films in any.
  */
 import { type Observable, Subscription } from 'rxjs';
 import type { CallContext, RowKey, TriptychError } from '@app/contracts';
@@ -37,9 +38,11 @@ interface Add {
   /** The date that the store gave the film, if the device learned it. */
   dateMs?: number | undefined;
   pending?: PendingWrite | undefined;
+  /** Whether the add was sent to another region, so that only a sweep is certain to find it. */
+  isAbroad?: true;
   /** Whether an erasure began after this add. */
   mayBeErased?: true;
-  /** The first erasure after this add that was acknowledged, and whether this add had been acknowledged by then. */
+  /** The first erasure after this add that was acknowledged, and whether its region had acknowledged the add. */
   erasure?: Erasure & { readonly wasAcknowledged: boolean };
 }
 
@@ -62,17 +65,20 @@ export class Leavers {
   /** The records of the cluster at the end of the run. */
   #records: readonly Erasure[] = [];
   #stores: readonly ListStore[] = [];
+  /** The stores of each other region. */
+  #abroad: readonly (readonly ListStore[])[] = [];
   #hadWrongClocks = false;
   readonly #sweeping = new Subscription();
 
   constructor(private readonly scene: LeaverScene) {}
 
-  begin(): void {
-    const { clients, cluster } = this.scene;
-    const { clock } = cluster;
-    this.#stores = clients.map((gateway) => guardedStore(gateway, clock));
+  begin(otherRegions: readonly Pick<LeaverScene, 'clients'>[] = []): void {
+    const { clock } = this.scene.cluster;
+    const storesOf = ({ clients }: Pick<LeaverScene, 'clients'>) => clients.map((gateway) => guardedStore(gateway, clock));
+    this.#stores = storesOf(this.scene);
+    this.#abroad = otherRegions.map(storesOf);
     const onFailure = (): void => this.scene.count('erasure: sweep failed');
-    for (const store of this.#stores) this.#sweeping.add(sweepContinuously({ store, clock, onFailure }).subscribe());
+    for (const store of this.#everywhere) this.#sweeping.add(sweepContinuously({ store, clock, onFailure }).subscribe());
     for (const user of USERS) this.#next(user);
   }
 
@@ -84,7 +90,8 @@ export class Leavers {
     clock.advance(60_000);
     for (; clock.monotonicMs() < untilMs; clock.advance(15_000)) {
       const records = this.#result(listErasures(this.#stores[0]!, () => this.scene.context()));
-      if (records === null || records.some(({ isOpen }) => isOpen) || !this.#check('ALL', records)) continue;
+      if (records === null || records.some(({ isOpen }) => isOpen)) continue;
+      if (![this.#stores, ...this.#abroad].every(([store]) => this.#check(store!, 'ALL', records))) continue;
       this.#records = records;
       return this.#sweeping.unsubscribe();
     }
@@ -109,7 +116,11 @@ export class Leavers {
     this.#stores = this.scene.clients.map(({ store }) => store);
     this.scene.cluster.advance(1_000);
     const records = this.#result(listErasures(this.#stores[0]!, () => this.scene.context()));
-    if (records !== null && this.#check('QUORUM', records, true)) this.scene.count('erasure: checked after a restore');
+    if (records !== null && this.#check(this.#stores[0]!, 'QUORUM', records, true)) this.scene.count('erasure: checked after a restore');
+  }
+
+  get #everywhere(): ListStore[] {
+    return [...this.#stores, ...this.#abroad.flat()];
   }
 
   /** A sweep distinguishes old items from new ones by date, so some of its guarantees need roughly synchronized clocks. */
@@ -118,9 +129,9 @@ export class Leavers {
   }
 
   /** Returns false if the lists could not be read. */
-  #check(level: 'QUORUM' | 'ALL', records: readonly Erasure[], isRestored = false): boolean {
+  #check(store: ListStore, level: 'QUORUM' | 'ALL', records: readonly Erasure[], isRestored = false): boolean {
     const { scene } = this;
-    const rows = USERS.flatMap(rowsOf).map((key) => this.#result(readList(this.#stores[0]!, key, () => scene.context(), level)));
+    const rows = USERS.flatMap(rowsOf).map((key) => this.#result(readList(store, key, () => scene.context(), level)));
     if (rows.includes(null)) return false;
     const dates = new Map(rows.flatMap((items) => items!.map(({ item, writtenAtMs }) => [item, writtenAtMs])));
     const recordedMs = (user: string): number => records.find((record) => record.user === user)?.erasedAtMs ?? 0;
@@ -163,7 +174,8 @@ export class Leavers {
     const { user, key, film: item, isImport, pending } = add;
     const request = { ...key, item, operation: { kind: 'add', value: VALUE }, level: 'QUORUM' } as const;
     const extra = { ...(pending && { pending }), ...(isImport && { writtenAtMs: 1_000 }) };
-    const store = scene.random.pick(this.#stores);
+    const store = scene.random.pick(isImport ? this.#stores : this.#everywhere);
+    if (!this.#stores.includes(store)) add.isAbroad = true;
     store.write({ ...request, ...extra }, this.#context()).subscribe({
       next: ({ item: written }) => {
         Object.assign(add, {
@@ -193,7 +205,7 @@ export class Leavers {
       next: (erasure) => {
         scene.count('erasure: acknowledged');
         this.#erasures.push(erasure);
-        for (const add of earlier) add.erasure ??= { ...erasure, wasAcknowledged: add.acknowledgedMs !== undefined };
+        for (const add of earlier) add.erasure ??= { ...erasure, wasAcknowledged: add.acknowledgedMs !== undefined && !add.isAbroad };
         this.#readBack(user, earlier);
       },
       error: () => {

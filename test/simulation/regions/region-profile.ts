@@ -18,7 +18,8 @@ export interface RegionProfile extends SeedProfile {
   readonly travels: number;
 }
 
-export function regionProfileOf(random: SeededRandom): RegionProfile {
+/** @param mayErase whether additional users erase their data, if the rest of the profile allows it */
+export function regionProfileOf(random: SeededRandom, mayErase: boolean): RegionProfile {
   const drawn = profileOf(random, random);
   const losesRegion = random.fraction() < 0.2;
   const joiner = random.fraction() < (losesRegion ? 0.6 : 0.2) ? random.pick(['empty', 'restored'] as const) : 'none';
@@ -28,11 +29,13 @@ export function regionProfileOf(random: SeededRandom): RegionProfile {
   };
   // A retry token whose basis was lost with a region starts a new operation each time it is sent.
   const fresh = losesRegion && drawn.habits !== ORDINARY && { repeatsOldWrite: 0, usesStaleTokens: 0, sharesTokens: 0 };
+  const erases = mayErase && !losesRegion && !drawn.isSloppy;
   return {
     ...drawn,
+    erases,
     lists: drawn.lists.map(withEachQuorum),
     habits: fresh ? { ...drawn.habits, ...fresh } : drawn.habits,
-    olderRelease: drawn.olderRelease === 'none' || joiner === 'restored' ? 'none' : 'without another table',
+    olderRelease: drawn.olderRelease === 'none' || joiner === 'restored' || erases ? 'none' : 'without another table',
     addsMany: false,
     writesBatches: random.fraction() < 0.25,
     hasBackups: joiner === 'restored',

@@ -12,6 +12,7 @@ import { Device, type DeviceWorld } from '../device.js';
 import { between } from '../fault.js';
 import { IDLE_FILM, leaksIn, MAX_RECOVERY_MS, POLL_EVERY_MS, REQUEST_TIMEOUT_MS } from '../final-checks.js';
 import type { Gateway } from '../gateway.js';
+import { Leavers } from '../leavers.js';
 import { ReleaseChanges } from '../release-changes.js';
 import { RunRecord, SHORTEST_RUN } from '../run-record.js';
 import type { SeedProfile } from '../seed-profile.js';
@@ -41,11 +42,12 @@ class RegionSimulation {
   readonly #layouts = new Map<string, { readonly profile: SeedProfile; readonly releases: ReleaseChanges }>();
   readonly #operator = new RegionOperator(this.#regions);
   readonly #watermarks: WatermarkSample[] = [];
+  #leavers: Leavers | null = null;
   #isOver = false;
 
   constructor(private readonly seed: number) {
     const random = (this.#random = new SeededRandom(Math.imul(seed, 2_654_435_761)));
-    const profile = (this.#profile = regionProfileOf(random));
+    const profile = (this.#profile = regionProfileOf(random, seed % 4 === 0));
     const { regionCount, joiner, losesRegion, roundTripMs, shipLoss } = profile;
     const world = (this.#world = testRegions({
       seed,
@@ -95,6 +97,10 @@ class RegionSimulation {
     const survivor = this.#regions.find((region) => region !== doomed)!;
     for (const user of survivor.idleUsers) survivor.cluster.add(user, IDLE_FILM);
     this.#beginDevices();
+    if (this.#profile.erases) {
+      this.#leavers = new Leavers(survivor);
+      this.#leavers.begin(this.#regions.filter((region) => region !== survivor));
+    }
     for (const region of this.#regions) region.beginFaults();
     const backedUp = random.pick(this.#regions);
     if (hasBackups) backedUp.backups.begin();
@@ -195,6 +201,7 @@ class RegionSimulation {
       for (const node of region.cluster.nodes) region.cluster.skew(node, 0);
     }
     clock.advance(REQUEST_TIMEOUT_MS);
+    this.#leavers?.finish();
     const isConverged = this.#converge();
     if (!live.every(({ checks }) => checks.checkRecovery()) || !isConverged) return;
     const reads = live.flatMap(({ checks, name }) => checks.readBack(`final-${name}`));
