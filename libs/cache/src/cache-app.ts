@@ -69,6 +69,7 @@ export class CacheApp<T> {
   ) {
     assert(NAME_PATTERN.test(name), `the name of the cache application ${JSON.stringify(name)} must match ${NAME_PATTERN}`);
     assert(staleMs >= 0, `staleMs of the cache application ${name} must not be negative`);
+    assert(quarantineMs >= 0, `quarantineMs of the cache application ${name} must not be negative`);
     this.name = name;
     this.#ttlMs = ttlMs;
     this.#staleSeconds = secondsOf(ttlMs + staleMs) - secondsOf(ttlMs);
@@ -251,11 +252,11 @@ export class CacheApp<T> {
 
   #fillOf<R>(key: string, timeoutMs: number, select: (result: R) => T | undefined): Fill<R> {
     const entryOfResult = (result: R): Entry | null => {
-      const value = select(result);
       try {
+        const value = select(result);
         return value === undefined ? null : entryOf(key, value, this.#codec);
       } catch {
-        // A value that cannot be encoded is returned but not stored.
+        // A value that cannot be selected or encoded is returned but not stored.
         return null;
       }
     };

@@ -80,6 +80,12 @@ describe('zones', () => {
     expect(run(app.lookUp('k', (value) => JSON.parse(value))).result).toBe('rejected');
   });
 
+  it('returns a value without storing it if `when` throws', () => {
+    const { app, run, source, a } = scene();
+    expect(run(app.fetch('k', () => source(), { when: (value) => JSON.parse(value) }))).toMatchObject({ value: 'new' });
+    expect(a.items.size).toBe(0);
+  });
+
   it('keeps namespaces apart, rejects invalid options, and leaves no timer after close', () => {
     const { app, cache, run, clock } = scene();
     run(app.set('k', 'v'));
@@ -89,6 +95,7 @@ describe('zones', () => {
       expect(() => cache.configure({ nodes })).toThrow('expected ZONE=');
     expect(() => cache.app({ name: 'a b', ttlMs: 1_000 })).toThrow('must match');
     expect(() => cache.app({ name: 'long', ttlMs: 31 * 86_400_000 })).toThrow('30 days');
+    expect(() => cache.app({ name: 'odd', ttlMs: 1_000, quarantineMs: NaN })).toThrow('quarantineMs');
     cache.close();
     clock.advance(1);
     expect(clock.pending).toBe(0);
