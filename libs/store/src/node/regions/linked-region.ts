@@ -156,7 +156,10 @@ export class LinkedRegion {
   update(link: RegionLink): void {
     const hasMoved = JSON.stringify(link.contacts) !== JSON.stringify(this.#link.contacts);
     this.#link = link;
-    if (hasMoved) this.#connect(link.contacts);
+    if (!hasMoved) return;
+    this.#connect(link.contacts);
+    // The record may have been made from a node that did not know the current addresses of its peers yet.
+    this.#learntAtMs = -Infinity;
   }
 
   stop(): void {

@@ -144,6 +144,15 @@ describe('links between regions', () => {
     expect(() => world.serve('eu')).toThrow('every linked region is still joining');
   });
 
+  it('reaches all nodes of the other region again after the link has recorded outdated addresses', () => {
+    const world = testRegions({ regions: REGIONS });
+    const link = linkAt(world.region('us'));
+    world.advance(12_000);
+    link.update({ name: 'eu', clusterId: link.clusterId, contacts: link.ring!.contacts.slice(0, 1) });
+    world.advance(12_000);
+    expect(world.region('eu').nodes.filter((node) => link.isNodeDown(node))).toEqual([]);
+  });
+
   it('[G9] a joining region can read the catalog, write its own settings, and not be backed up', () => {
     const eu = testRegions({ regions: REGIONS, linked: false }).region('eu');
     const node = eu.node('a1');
