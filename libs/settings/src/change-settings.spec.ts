@@ -32,6 +32,14 @@ const refusalOf = (set: SettingTexts, copies?: number) =>
   );
 const follow = () => followSettings(settings, { store, clock }).subscribe();
 
+it('rejects a drain if all regions share the settings, but allows its undo', async () => {
+  const ports = { store, clock, random, copies: 3, isSharedByRegions: true };
+  const changeShared = (drained: string | null) => lastValueFrom(changeSettings({ set: { drained }, by: 'ann' }, ports));
+  await expect(changeShared('ON')).rejects.toThrow('would drain all of them');
+  await change({ drained: 'on' });
+  expect((await changeShared(null)).changed).toEqual([{ name: 'drained', from: 'on', to: null }]);
+});
+
 describe('a process that follows the settings', () => {
   it('uses its own until it has read them, and then each change at once', async () => {
     settings = new LiveSettings({ requestTimeoutMs: 2_000, userLimit: 50, addressLimit: Infinity });

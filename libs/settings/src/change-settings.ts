@@ -36,6 +36,8 @@ export interface ChangeSettingsPorts {
   readonly random: Random;
   /** The cluster's replication factor. */
   readonly copies: number;
+  /** Whether the gateways of all regions read the same settings, as with Cassandra. Defaults to false. */
+  readonly isSharedByRegions?: boolean;
 }
 
 export interface ChangeRequest {
@@ -76,6 +78,11 @@ export function changeSettings(
   const { store, clock, random, copies } = ports;
   return defer(() => {
     const wanted = checkSettings(set, copies, isMigration);
+    if (ports.isSharedByRegions && wanted['drained'] === 'on')
+      throw new TriptychError(
+        'REQUEST_INVALID',
+        'with Cassandra, all regions share the settings, so drained=on would drain all of them: use triptych region drain --dns-only',
+      );
     const context: CallContext = { ...CALL, deadlineMs: clock.monotonicMs() + TIMEOUT_MS };
     return concat(requireLevels(wanted, ports), readRow(store, context)).pipe(
       concatMap((row) => {

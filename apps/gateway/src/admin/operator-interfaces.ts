@@ -81,13 +81,14 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     const { engine, faults } = connection;
     const store = engine.migration?.unheld ?? engine.store;
     const hasFaults = faults !== null || this.configuration.serviceFaults;
-    const copies = this.configuration.replicationFactor;
+    const { replicationFactor: copies, cassandra, migration } = this.configuration;
+    const isSharedByRegions = Boolean(cassandra ?? migration?.cassandra);
     return [
       adminState({ process: this.process, connection, settings, readiness, drain, counters, admission, monitor }),
       servicesState(this.services),
       keysRoute(() => this.live.reloadKeys()),
       loopDelayRoute(),
-      ...settingsRoutes(settings, this.options.environment ?? process.env, { store, clock, random, copies }),
+      ...settingsRoutes(settings, this.options.environment ?? process.env, { store, clock, random, copies, isSharedByRegions }),
       ...catalogRoutes({ store: engine.store, clock, followed: this.services.catalog.source }),
       ...faultRoutes(hasFaults ? { links: faults ?? undefined, services: this.services.registry.faults } : null, this.log, clock),
     ];
