@@ -43,5 +43,5 @@ export async function reachRegion(
       );
     },
   };
-  return { gateways, lines: regionLines(view, clock.wallMs()) };
+  return { gateways, lines: regionLines(view) };
 }

@@ -29,7 +29,7 @@ export function region(context: Context): Command {
     .addOption(jsonOption())
     .action(async ({ json, ...choice }) => {
       const view = await requireRegions(await connect(choice, context));
-      const lines = regionLines(view, Date.now());
+      const lines = regionLines(view);
       const identity = `cluster ${view.clusterId}, store id ${view.storeId}`;
       report(context, json, view, [
         identity,

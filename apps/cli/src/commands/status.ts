@@ -90,7 +90,7 @@ async function readStatus(cluster: ClusterConnection) {
   const problems = problemsOf(survey);
   const lastBackupMs = lastBackupOf(survey);
   const backups = cluster.dataDirectory === null ? {} : readReport(cluster.dataDirectory);
-  const regionSummary = regions === null ? [] : regionLines(regions, Date.now());
+  const regionSummary = regions === null ? [] : regionLines(regions);
   const cache = cacheStatusOf(survey);
   const result = {
     ...survey.record,

@@ -4,6 +4,7 @@ import { type AdminRoute, adminRoute, authorOf, type Caller } from '@app/admin-a
 import { TriptychError } from '@app/contracts';
 import { isLoopback } from '@app/environment';
 import type { RegionChange, RegionsStatus, StoreNode } from '@app/store';
+import { systemClock } from '@app/time';
 import { AGREEMENT_TIMEOUT_MS, epochOf, Member, name } from './member-routes.js';
 
 const by = z.string().min(1).max(128).default('admin');
@@ -17,9 +18,10 @@ const RESPONSE =
 
 /** @param requiresTls whether this node accepts only TLS connections */
 export function regionRoutes(node: StoreNode, requiresTls: boolean): AdminRoute[] {
+  const status = (): RegionsStatus & { readonly nowMs: number } => ({ ...node.regions.status(), nowMs: systemClock.wallMs() });
   const apply = async (change: RegionChange, claimed: string, caller: Caller): Promise<RegionsStatus> => {
     await epochOf((settle) => node.regions.changes.change(change, authorOf(caller, claimed), AGREEMENT_TIMEOUT_MS, settle));
-    return node.regions.status();
+    return status();
   };
   return [
     {
@@ -28,8 +30,8 @@ export function regionRoutes(node: StoreNode, requiresTls: boolean): AdminRoute[
       description:
         "Returns this [region](../operate/regions.md)'s `name`, `clusterId`, `storeId`, `state` (`joining` or `serving`) and " +
         'the wire addresses of its nodes (`contacts`). `links` has the state of replication with each linked region. If a ' +
-        'region is not `reachable`, `problem` gives the reason.',
-      handle: () => node.regions.status(),
+        'region is not `reachable`, `problem` gives the reason. `nowMs` is the Unix time on the clock of this node.',
+      handle: status,
     },
     adminRoute({
       method: 'POST',

@@ -67,11 +67,13 @@ function linkProblem(regions: readonly Region[]): string | null {
     if (earlier.some((other) => other.clusterId === clusterId))
       return `the cluster ${clusterId} is named twice: each region is a cluster with its own id`;
     if (earlier.some((other) => other.name === name))
-      return `two of the clusters have the region name ${name}: change TRIPTYCH_REGION in one of them`;
+      return `two of the clusters have the region name ${name}: create the new region again, with another --region`;
     if (storeId !== first.storeId)
       return `${name} has the store id ${storeId}, but ${first.name} has ${first.storeId}: create the new region with --store-id ${first.storeId}`;
     if (cluster.dataDirectory === null && description.tls !== 'required')
       return `TLS is required between regions, but ${name} has TRIPTYCH_TLS=${description.tls}`;
+    if (cluster.dataDirectory === null && !description.managesCertificates)
+      return `regions need managed certificates, but ${name} has certificate files: see "Managed certificates" in docs/operate/tls.md`;
     // Writes are never shipped onward, so every region needs a link to every other.
     const missing = links.find((link) => !views.some((other) => other.clusterId === link.clusterId));
     if (missing !== undefined)

@@ -26,24 +26,29 @@ export interface RegionsView {
   readonly storeId: string;
   readonly state: 'joining' | 'serving';
   readonly epoch: number;
+  /** The Unix time on the store node whose clock is furthest ahead. Watermarks are times on these nodes' clocks. */
+  readonly nowMs: number;
   readonly contacts: readonly { readonly node: string; readonly host: string; readonly port: number }[];
   readonly links: readonly LinkView[];
 }
 
+/** For a poll whose failure ends the command, because a busy cluster can exceed the usual timeout. */
+export const SLOW_POLL_TIMEOUT_MS = 10_000;
+
 /** Combines the responses of all store nodes. Returns null if none responds, or if their release has no regions. */
-export async function readRegions(cluster: AdminConnection): Promise<RegionsView | null> {
-  const responses = await pollProcesses<RegionsView>(cluster, await runningProcesses(cluster, 'store'), 'regions');
+export async function readRegions(cluster: AdminConnection, timeoutMs?: number): Promise<RegionsView | null> {
+  const responses = await pollProcesses<RegionsView>(cluster, await runningProcesses(cluster, 'store'), 'regions', timeoutMs);
   const views = responses.filter((view) => view !== null).toSorted((a, b) => b.epoch - a.epoch);
   const [latest] = views;
   if (latest === undefined) return null;
   const current = views.filter(({ epoch }) => epoch === latest.epoch).flatMap(({ links }) => links);
   const byRegion = Map.groupBy(current, ({ clusterId }) => clusterId);
-  return { ...latest, links: [...byRegion.values()].map(combined) };
+  return { ...latest, nowMs: Math.max(...views.map(({ nowMs }) => nowMs)), links: [...byRegion.values()].map(combined) };
 }
 
 /** @throws CommandError instead of returning null */
 export async function requireRegions(cluster: AdminConnection): Promise<RegionsView> {
-  const view = await readRegions(cluster);
+  const view = (await readRegions(cluster)) ?? (await readRegions(cluster, SLOW_POLL_TIMEOUT_MS));
   if (view !== null) return view;
   const { clusterId } = await cluster.status();
   throw new CommandError(
@@ -70,7 +75,7 @@ function combined(links: readonly LinkView[]): LinkView {
 }
 
 /** Describes a region and its links. Returns no lines for a region that is serving on its own. */
-export function regionLines({ name, state, links }: RegionsView, nowMs: number): string[] {
+export function regionLines({ name, state, links, nowMs }: RegionsView): string[] {
   if (links.length === 0)
     return state === 'serving'
       ? []

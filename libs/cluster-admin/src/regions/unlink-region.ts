@@ -3,7 +3,7 @@ import { CommandError, commandTo, type Output } from '@app/terminal';
 import type { AdminConnection } from '../cluster-connection.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 import { changeSettings, type Report } from '../settings/cluster-settings.js';
-import { type RegionsView, requireRegions, watermarkText } from './read-regions.js';
+import { type LinkView, type RegionsView, requireRegions, SLOW_POLL_TIMEOUT_MS, watermarkText } from './read-regions.js';
 import { CALL_TIMEOUT_MS, changeRegion, type RegionConnection, waitForRegion } from './region-steps.js';
 
 /**
@@ -16,23 +16,25 @@ export const setDrained = (cluster: AdminConnection, isDrained: boolean, reason?
 /**
  * Waits until `cluster` has every write that the drained region `leaving` has acknowledged so far, and removes the link on both
  * sides.
- * @throws CommandError if the regions are not linked, or `leaving` is not drained
+ * @throws CommandError if only one of the regions has the link, or `leaving` is not drained
  */
 export async function unlinkRegion(cluster: RegionConnection, leaving: RegionConnection, output: Output): Promise<void> {
   const [own, other] = await Promise.all([requireRegions(cluster), requireRegions(leaving)]);
   if (own.clusterId === other.clusterId)
     throw new CommandError(`${own.name} cannot be unlinked from itself: run the command in a region that stays`);
-  const linkIn = ({ links }: RegionsView, { clusterId }: RegionsView) => links.find((link) => link.clusterId === clusterId);
   const [link, reverse] = [linkIn(own, other), linkIn(other, own)];
-  if (link !== undefined && reverse !== undefined && other.state === 'serving') {
+  if ((link ?? reverse) !== undefined && other.state === 'serving') {
+    requireLink(own, other);
+    requireLink(other, own);
     await requireDrained(leaving, other.name);
-    const startedMs = Date.now();
+    // No node's clock has passed this time yet, so a later watermark comes from rounds that begin after the check above.
+    const { nowMs } = await requireRegions(cluster);
     await waitForRegion(cluster, `waiting for the last writes of ${other.name}`, { output }, (view, progress) => {
-      const current = linkIn(view, other);
-      progress.update({ detail: current?.problem ?? undefined });
-      return current === undefined || (current.watermarkMs ?? 0) >= startedMs;
+      const { problem, watermarkMs } = requireLink(view, other);
+      progress.update({ detail: problem ?? undefined });
+      return (watermarkMs ?? 0) > nowMs;
     });
-    output.print(`${own.name} has everything that ${other.name} acknowledged before ${new Date(startedMs).toISOString()}.`);
+    output.print(`${own.name} has everything that ${other.name} acknowledged before ${new Date(nowMs).toISOString()}.`);
   }
   await removeLink(cluster, own, link?.name ?? other.name);
   await removeLink(leaving, other, reverse?.name ?? own.name);
@@ -62,7 +64,7 @@ export async function unlinkGoneRegion(
     const linked = own.links.map((each) => each.name).join(', ') || 'none';
     throw new CommandError(`${own.name} is not linked to ${JSON.stringify(name)}; its links are: ${linked}`);
   }
-  output.print(watermarkText(own.name, link, Date.now()));
+  output.print(watermarkText(own.name, link, own.nowMs));
   await confirm(`${name} ${link.reachable ? 'is still reachable, and its' : 'is unreachable, and its'} later writes may be lost`);
   await removeLink(cluster, own, name);
   output.print(`Unlinked ${name} from ${own.name}.`);
@@ -72,13 +74,28 @@ export async function unlinkGoneRegion(
   );
 }
 
+const linkIn = ({ links }: RegionsView, { clusterId }: RegionsView): LinkView | undefined =>
+  links.find((link) => link.clusterId === clusterId);
+
+/** Writes cross only while both regions have the link. */
+function requireLink(from: RegionsView, to: RegionsView): LinkView {
+  const link = linkIn(from, to);
+  if (link !== undefined) return link;
+  throw new CommandError(
+    `${from.name} has no link to ${to.name}, so the last writes cannot cross: link the regions again first or, to give up those ` +
+      `writes, run ${commandTo('region', 'unlink', from.name, '--gone')} in ${to.name}`,
+  );
+}
+
 async function requireDrained(cluster: RegionConnection, name: string): Promise<void> {
   const gateways = await runningProcesses(cluster, 'gateway');
-  const states = await pollProcesses<{ readonly drained?: boolean }>(cluster, gateways, 'state');
+  const states = await pollProcesses<{ readonly drained?: boolean }>(cluster, gateways, 'state', SLOW_POLL_TIMEOUT_MS);
   const silent = gateways.find((_, at) => states[at] === null);
   if (silent !== undefined) throw new CommandError(`${silent.name} of ${name} does not respond, so it may still accept writes`);
   if (states.some((state) => state?.drained !== true))
-    throw new CommandError(`${name} is not drained, so devices may still write there: first run ${commandTo('region', 'drain')}`);
+    throw new CommandError(
+      `${name} is not drained, so devices may still write there: first run ${commandTo('region', 'drain')} or ${commandTo('settings', 'drained=on')} in ${name}`,
+    );
 }
 
 async function removeLink(cluster: RegionConnection, view: RegionsView, name: string): Promise<void> {

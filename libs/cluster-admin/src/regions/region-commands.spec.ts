@@ -1,0 +1,95 @@
+import { describe, expect, it } from 'vitest';
+import { plainOutput } from '@app/terminal';
+import { linkRegions } from './link-regions.js';
+import type { RegionConnection } from './region-steps.js';
+import { unlinkRegion } from './unlink-region.js';
+
+const HOUR_MS = 3_600_000;
+const output = plainOutput(() => {});
+
+interface Options {
+  readonly clusterId?: string;
+  readonly state?: string;
+  readonly linkedTo?: string;
+  readonly managesCertificates?: boolean;
+  /** The clock of each store node. */
+  readonly clocksMs?: readonly number[];
+  /** The watermark at each poll. Null removes the link. */
+  readonly watermarksMs?: readonly (number | null)[];
+}
+
+/** A drained production region that records the calls that change it, each with the watermark at that time. */
+function region(name: string, options: Options = {}): RegionConnection & { readonly changes: string[] } {
+  const {
+    clusterId = name,
+    state = 'serving',
+    linkedTo,
+    managesCertificates = true,
+    clocksMs = [0],
+    watermarksMs = [0],
+  } = options;
+  const stores = clocksMs.map((nowMs, at) => ({ name: `a${at}`, role: 'store', state: 'running', nowMs }));
+  const changes: string[] = [];
+  let pollCount = 0;
+  const respond = async (store: (typeof stores)[0] | null, { method, path }: { method: string; path: string }) => {
+    if (path === 'regions' && store === stores[0]) pollCount++;
+    const watermarkMs = watermarksMs[Math.min(pollCount, watermarksMs.length) - 1];
+    if (method !== 'GET') return changes.push(`${path} at ${watermarkMs}`);
+    const links = linkedTo && watermarkMs !== null ? [{ name: linkedTo, clusterId: linkedTo, watermarkMs }] : [];
+    return {
+      regions: { name, clusterId, storeId: 'us', state, epoch: 1, contacts: [], links, nowMs: store?.nowMs },
+      members: { epoch: 1, members: stores.map(({ name: node }) => ({ node })) },
+      cluster: { tls: 'required', managesCertificates, processes: [] },
+      state: { drained: true },
+    }[path];
+  };
+  const processes = [...stores, { name: 'gateway-a', role: 'gateway', state: 'running' }];
+  const connection = {
+    dataDirectory: null,
+    status: async () => ({ clusterId, processes }),
+    admin: respond,
+    call: (call: { method: string; path: string }) => respond(null, call),
+  };
+  return { ...(connection as unknown as RegionConnection), changes };
+}
+
+describe('unlinkRegion', () => {
+  it("waits until the watermark has passed the clocks of all store nodes, although the operator's clock is behind", async () => {
+    const nowMs = Date.now() + HOUR_MS;
+    const watermarksMs = [nowMs - 1, nowMs - 1, nowMs + 10, nowMs + 21];
+    const us = region('us', { linkedTo: 'eu', clocksMs: [nowMs, nowMs + 20], watermarksMs });
+    await unlinkRegion(us, region('eu', { linkedTo: 'us' }), output);
+    expect(us.changes[0]).toBe(`regions/unlink at ${nowMs + 21}`);
+  });
+
+  it('fails if the link is removed during the wait', async () => {
+    const us = region('us', { linkedTo: 'eu', clocksMs: [5], watermarksMs: [1, 1, null] });
+    await expect(unlinkRegion(us, region('eu', { linkedTo: 'us' }), output)).rejects.toThrow('us has no link to eu');
+  });
+
+  it.each([
+    { us: { linkedTo: 'eu' }, eu: {}, message: /eu has no link to us.*unlink eu --gone in us/ },
+    { us: {}, eu: { linkedTo: 'us' }, message: /us has no link to eu.*unlink us --gone in eu/ },
+  ])('changes nothing if only one side has the link, because the last writes cannot cross', async ({ message, ...sides }) => {
+    const [us, eu] = [region('us', sides.us), region('eu', sides.eu)];
+    await expect(unlinkRegion(us, eu, output)).rejects.toThrow(message);
+    expect([...us.changes, ...eu.changes]).toEqual([]);
+  });
+
+  it('removes half a link to a joining region, which has accepted no writes', async () => {
+    const us = region('us', { linkedTo: 'eu' });
+    await unlinkRegion(us, region('eu', { state: 'joining' }), output);
+    expect(us.changes).toContain('regions/unlink at 0');
+  });
+});
+
+describe('linkRegions', () => {
+  it.each([
+    { name: 'us', options: { clusterId: 'other' }, message: 'create the new region again, with another --region' },
+    { name: 'eu', options: { managesCertificates: false }, message: 'eu has certificate files' },
+  ])('changes nothing, and says: $message', async ({ name, options, message }) => {
+    const regions = [region('us'), region(name, { state: 'joining', ...options })];
+    await expect(linkRegions(regions, output)).rejects.toThrow(message);
+    expect(regions.flatMap(({ changes }) => changes)).toEqual([]);
+  });
+});
