@@ -8,9 +8,10 @@ export type Values = Readonly<Record<string, string>>;
 
 const GUIDE = readFileSync('docs/operate/deploy.md', 'utf8');
 
-const COMMANDS = [...GUIDE.matchAll(/^```sh\n([^]*?)^```/gm)]
-  .flatMap(([, block]) => block!.replaceAll(/\\\n */g, '').split('\n'))
-  .map((line) => line.replace(/ +#.*/, ''));
+const commandsIn = (page: string): string[] =>
+  [...readFileSync(`docs/operate/${page}.md`, 'utf8').matchAll(/^ *```sh\n([^]*?)^ *```/gm)]
+    .flatMap(([, block]) => block!.replaceAll(/\\\n */g, '').split('\n'))
+    .map((line) => line.replace(/ +#.*/, '').trim());
 
 /** The guide's table of steps. */
 export const STEPS = new Map(
@@ -23,10 +24,19 @@ export const STEPS = new Map(
 export class DeploymentGuide {
   /** The tasks of the table that were completed with exactly their steps. */
   readonly completed = new Set<string>();
+  readonly #commands: readonly string[];
   #names: string[] = [];
 
-  /** @param valuesOf returns the values that apply to all commands on a host */
-  constructor(private readonly valuesOf: (host: Host) => Values) {}
+  /**
+   * @param valuesOf returns the values that apply to all commands on a host
+   * @param pages further pages of docs/operate whose commands are allowed, without `.md`
+   */
+  constructor(
+    private readonly valuesOf: (host: Host) => Values,
+    pages: readonly string[] = [],
+  ) {
+    this.#commands = ['deploy', ...pages].flatMap(commandsIn);
+  }
 
   /** Runs a task, and checks that its commands are those in the table. */
   async task<T>(title: string, steps: () => Promise<T>): Promise<T> {
@@ -39,7 +49,7 @@ export class DeploymentGuide {
 
   /** @param command a line of one of the guide's code blocks */
   start(host: Host, command: string, values: Values = {}): RunningCommand {
-    expect(COMMANDS, 'the commands of the guide').toContain(command);
+    expect(this.#commands, 'the commands of the guide').toContain(command);
     const name = /^triptych ((?:members|context|backup|catalog) [a-z]+|[a-z-]+)/.exec(command)![1]!;
     this.#names.push(name);
     const all = { ...this.valuesOf(host), ...values };

@@ -24,6 +24,8 @@ export interface DevicesOptions {
   readonly random: SeededRandom;
   /** Number of attempts per operation, each through a different gateway than the last. Default: 1 for a read, 6 for a write. */
   readonly attempts?: number;
+  /** Whether a write is repeated as a new operation if its response has an unknown outcome and no Retry-Token. Default: false. */
+  readonly repeatsUnknown?: boolean;
   /** Maximum pause before each operation, in ms. Default: 60. */
   readonly thinkMs?: number;
   /** Sends a request, for example with an access token. Default: the global `fetch`. */
@@ -188,7 +190,11 @@ export class RecordedDevices {
         retryToken = answered.retryToken ?? retryToken;
         const isRefused = answered.code !== null && ERRORS[answered.code].applied === 'no';
         if (isRefused && retryToken === null && answered.status < 500) return ended('refused');
-        if (!isRefused && retryToken === null) return ended('unknown');
+        if (!isRefused && retryToken === null) {
+          const unknown = ended('unknown');
+          if (!this.options.repeatsUnknown) return unknown;
+          write = begin();
+        }
       }
       await pause(PAUSE_MS);
     }

@@ -12,7 +12,8 @@ const CREATE_BRIDGE = `
   ip link add br0 type bridge
   ip link set br0 up
   nft add table bridge faults
-  nft add chain bridge faults forward '{ type filter hook forward priority 0; }'`;
+  nft add chain bridge faults forward '{ type filter hook forward priority 0; }'
+  nft add chain bridge faults firewall '{ type filter hook forward priority 1; }'`;
 
 export class HostNetwork {
   readonly #hosts: Host[] = [];
@@ -60,10 +61,23 @@ export class HostNetwork {
 
   /** Silently drops all packets from and to the hosts, until `heal`. */
   async dropPackets(...hosts: Host[]): Promise<void> {
-    const ports = `{ ${hosts.map((host) => `port${this.#hosts.indexOf(host)}`).join(', ')} }`;
+    const ports = this.#portsOf(hosts);
     await this.bridge.shell(`
       nft add rule bridge faults forward iifname '${ports}' ether type ip drop
       nft add rule bridge faults forward oifname '${ports}' ether type ip drop`);
+  }
+
+  /** Silently drops all packets between two groups of hosts, until `heal`. */
+  async cut(left: readonly Host[], right: readonly Host[]): Promise<void> {
+    await this.bridge.shell(`
+      nft add rule bridge faults forward ${this.#between(left, right)} ether type ip drop
+      nft add rule bridge faults forward ${this.#between(right, left)} ether type ip drop`);
+  }
+
+  /** From now on, the hosts in `from` can connect only to these TCP ports of the hosts in `to`. */
+  allowOnly(from: readonly Host[], to: readonly Host[], ports: readonly number[]): Promise<void> {
+    const others = `'tcp flags & (syn | ack) == syn tcp dport != { ${ports.join(', ')} }'`;
+    return this.bridge.shell(`nft add rule bridge faults firewall ${this.#between(from, to)} ${others} drop`);
   }
 
   heal(): Promise<void> {
@@ -72,6 +86,14 @@ export class HostNetwork {
 
   async destroy(): Promise<void> {
     await Promise.all([...this.#hosts, this.bridge].map((host) => host.destroy()));
+  }
+
+  #portsOf(hosts: readonly Host[]): string {
+    return `{ ${hosts.map((host) => `port${this.#hosts.indexOf(host)}`).join(', ')} }`;
+  }
+
+  #between(from: readonly Host[], to: readonly Host[]): string {
+    return `iifname '${this.#portsOf(from)}' oifname '${this.#portsOf(to)}'`;
   }
 
   get #hostsFile(): string {

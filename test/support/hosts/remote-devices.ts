@@ -3,12 +3,14 @@ import { writeFileSync } from 'node:fs';
 import { systemClock, type SeededRandom } from '@app/time';
 import { fetch } from 'undici';
 import { IdentityProvider } from '../../../apps/gateway/src/testing/identity-provider.js';
-import { RecordedDevices, type DeviceRequest } from '../recorded-devices.js';
+import { RecordedDevices, type DeviceRequest, type DevicesOptions } from '../recorded-devices.js';
 import type { Dialer } from './dialer.js';
 
 const USERS = ['ann', 'bob', 'cay', 'dan', 'fay', 'gus'];
 /** With this many films, some writes are never overwritten, so the last read checks writes of every age. */
 const FILMS = Array.from({ length: 200 }, (_, index) => `film-${index}`);
+
+type Retries = Pick<DevicesOptions, 'attempts' | 'repeatsUnknown'>;
 
 export class RemoteDevices {
   /** The URLs of the gateways in use, as a load balancer would list them. */
@@ -20,18 +22,20 @@ export class RemoteDevices {
   private constructor(
     private readonly dialer: Dialer,
     private readonly accessToken: string,
-    random: SeededRandom,
+    private readonly random: SeededRandom,
+    readonly users: readonly string[] = USERS,
+    retries: Retries = { attempts: 6 },
   ) {
     this.recorded = new RecordedDevices({
       gateways: this.gateways,
-      users: USERS,
+      users,
       films: FILMS,
       devices: [
         { level: 'QUORUM', keepsToken: true },
         { level: 'SESSION', keepsToken: true },
       ],
       random,
-      attempts: 6,
+      ...retries,
       thinkMs: 200,
       fetch: async (url, request) => {
         const response = await this.send(url, request);
@@ -49,6 +53,11 @@ export class RemoteDevices {
     // A session token belongs to one caller, and only a service can use one session for the lists of several users.
     const accessToken = await provider.tokenFor('tv-backend', { claims: { roles: ['triptych-service'] } });
     return new RemoteDevices(dialer, accessToken, random);
+  }
+
+  /** Returns further devices with the same identity provider, and with their own gateways and history. */
+  forUsers(users: readonly string[], retries: Retries): RemoteDevices {
+    return new RemoteDevices(this.dialer, this.accessToken, this.random, users, retries);
   }
 
   send(url: string, request?: DeviceRequest): Promise<Response> {

@@ -147,10 +147,11 @@ describe('links between regions', () => {
   it('reaches all nodes of the other region again after the link has recorded outdated addresses', () => {
     const world = testRegions({ regions: REGIONS });
     const link = linkAt(world.region('us'));
+    const { contacts } = world.status('eu');
     world.advance(12_000);
-    link.update({ name: 'eu', clusterId: link.clusterId, contacts: link.ring!.contacts.slice(0, 1) });
+    link.update({ name: 'eu', clusterId: link.clusterId, contacts: contacts.slice(0, 1) });
     world.advance(12_000);
-    expect(world.region('eu').nodes.filter((node) => link.isNodeDown(node))).toEqual([]);
+    expect(contacts.filter(({ node }) => link.isNodeDown(node))).toEqual([]);
   });
 
   it('[G9] a joining region can read the catalog, write its own settings, and not be backed up', () => {
