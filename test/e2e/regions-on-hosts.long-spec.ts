@@ -201,7 +201,7 @@ function startDevices(devices: RemoteDevices, hosts: readonly Host[]): void {
 
 const isSkipped = lacks('namespaces', whyNoNamespaces()) || lacks('release', whyNoRelease(RELEASE));
 
-describe.skipIf(isSkipped)('two regions on production hosts', { timeout: 400_000 }, () => {
+describe.skipIf(isSkipped)('two regions on production hosts', () => {
   let hasFailed = false;
 
   beforeAll(async () => {
@@ -219,7 +219,7 @@ describe.skipIf(isSkipped)('two regions on production hosts', { timeout: 400_000
     const devices = await RemoteDevices.create(dialer, inDirectory('keys.json'), new SeededRandom(COMMIT.number));
     usDevices = devices.forUsers(['ann', 'bob', 'cay'], RETRIES);
     euDevices = devices.forUsers(['ines', 'jan'], RETRIES);
-  }, 600_000);
+  });
 
   beforeEach(({ skip, onTestFailed }) => {
     skip(hasFailed, 'an earlier step failed');
@@ -366,7 +366,7 @@ describe.skipIf(isSkipped)('two regions on production hosts', { timeout: 400_000
   it('has failed no operation of the devices, and lost none of their writes', async () => {
     await usDevices.recorded.readAll('at the end', 'QUORUM');
     for (const { recorded, rejections } of [usDevices, euDevices]) {
-      expect([...recorded.givenUp, ...rejections]).toEqual([]);
+      expect.soft([...recorded.givenUp, ...rejections]).toEqual([]);
       expect(checkHistory(recorded.operations)).toEqual([]);
     }
   });
