@@ -1,8 +1,12 @@
+import { defaultExclude } from 'vitest/config';
+import { filesOfOtherTurns } from './test/support/rotation.js';
 import { testConfig } from './vitest.config.base.js';
 
 /** The long tests. Part of `npm run test:long`; they need the build. */
 export default testConfig({
   include: ['{apps,libs,test,bench}/**/*.long-spec.ts'],
+  // Only the whole suite rotates, so that a file that is run by name always runs.
+  exclude: [...defaultExclude, ...(process.env.TRIPTYCH_ROTATE === '1' ? filesOfOtherTurns() : [])],
   // These tests start hundreds of processes. drain.e2e-spec.ts and test/overload cover the warm-up.
   env: { TRIPTYCH_WARM_UP: 'off' },
   fileParallelism: false,

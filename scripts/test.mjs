@@ -140,6 +140,7 @@ const format = check('format', 'oxfmt', '--check');
 const LONG = ['--config', 'vitest.config.long.ts'];
 /** Long tests that are purely computational, so load cannot change their result. */
 const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
+const NOT_COMPUTING = COMPUTING.map((prefix) => `--exclude=${prefix}*{,/**}`);
 
 /**
  * After the build, a suite's lanes run in parallel, and each lane's stages run in order. Background lanes use the CPU time that
@@ -153,7 +154,7 @@ const SUITES = {
     { stages: [lint, format], isBackground: true },
   ],
   long: [
-    { stages: [tests('long tests with real processes', [...LONG, ...COMPUTING.map((prefix) => `--exclude=${prefix}*{,/**}`)])] },
+    { stages: [tests('long tests with real processes', [...LONG, ...NOT_COMPUTING], { TRIPTYCH_ROTATE: '1' })] },
     {
       stages: [
         tests('properties, more runs', PROPERTY_FOLDERS, { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),

@@ -4,7 +4,6 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { isSelected } from '../support/rotation.js';
 import { lacks } from '../support/capability.js';
 import { DebianRoot } from '../support/debian-root.js';
 
@@ -18,7 +17,6 @@ const suite = /^docker\.io\/library\/node:\d+-([a-z]+)-slim$/.exec(argumentsOf('
 let root: DebianRoot | null = null;
 let packed = '';
 beforeAll(async () => {
-  if (!isSelected('test/deploy/container.long-spec.ts')) return;
   root = await DebianRoot.make(suite).catch((error: Error) => {
     lacks('debian', `an empty one cannot be made: ${error.message.slice(0, 500)}`);
     return null;
@@ -31,41 +29,37 @@ afterAll(() => {
   if (packed !== '') rmSync(packed, { recursive: true, force: true });
 });
 
-it.runIf(isSelected('test/deploy/container.long-spec.ts'))(
-  'the image is built by its steps, and runs without a network and without root',
-  async ({ skip }) => {
-    if (root === null) return skip();
-    execFileSync('npm', ['pack', '--pack-destination', packed, '--loglevel=error'], { stdio: 'ignore' });
-    // How this machine reaches the registry of npm.
-    const network: Record<string, string> = {
-      npm_config_registry: execFileSync('npm', ['config', 'get', 'registry'], { encoding: 'utf8' }).trim(),
-    };
-    const authorities = process.env['NODE_EXTRA_CA_CERTS'];
-    if (authorities !== undefined) {
-      root.copy(authorities, '/etc/extra-authorities.pem');
-      network['NODE_EXTRA_CA_CERTS'] = '/etc/extra-authorities.pem';
-    }
-    const image = { environment: {} as Record<string, string>, directory: '/', user: '0:0' };
-    for (const [step, words] of steps) {
-      if (step === 'RUN') await root.run(words, { ...image, environment: { ...network, ...image.environment } });
-      else if (step === 'WORKDIR') await root.run(`mkdir -p ${(image.directory = words)}`);
-      else if (step === 'USER') image.user = words;
-      else if (step === 'ENV') {
-        const [name, value] = words.split('=') as [string, string];
-        image.environment[name] = value;
-      } else if (step === 'COPY') {
-        const [from, to] = words.split(' ') as [string, string];
-        const files = readdirSync(packed).filter((file) => path.matchesGlob(file, from));
-        expect(files).toHaveLength(1);
-        root.copy(path.join(packed, files[0]!), path.join(image.directory, to));
-      } else expect(['FROM', 'ENTRYPOINT', 'CMD']).toContain(step);
-    }
-    const [program] = JSON.parse(argumentsOf('ENTRYPOINT')) as [string];
-    const start = (words: string): Promise<string> => root!.run(`${program} ${words}`, { ...image, isOffline: true });
-    expect(await start((JSON.parse(argumentsOf('CMD')) as string[]).join(' '))).toContain('triptych COMMAND');
-    expect(await start('store --help')).toContain('Runs one store node');
-    expect(await start('serve --help')).toContain('--advertise');
-    expect(await start('gateway || true')).toContain('TRIPTYCH_NODE_ID is not set');
-  },
-  300_000,
-);
+it('the image is built by its steps, and runs without a network and without root', async ({ skip }) => {
+  if (root === null) return skip();
+  execFileSync('npm', ['pack', '--pack-destination', packed, '--loglevel=error'], { stdio: 'ignore' });
+  // How this machine reaches the registry of npm.
+  const network: Record<string, string> = {
+    npm_config_registry: execFileSync('npm', ['config', 'get', 'registry'], { encoding: 'utf8' }).trim(),
+  };
+  const authorities = process.env['NODE_EXTRA_CA_CERTS'];
+  if (authorities !== undefined) {
+    root.copy(authorities, '/etc/extra-authorities.pem');
+    network['NODE_EXTRA_CA_CERTS'] = '/etc/extra-authorities.pem';
+  }
+  const image = { environment: {} as Record<string, string>, directory: '/', user: '0:0' };
+  for (const [step, words] of steps) {
+    if (step === 'RUN') await root.run(words, { ...image, environment: { ...network, ...image.environment } });
+    else if (step === 'WORKDIR') await root.run(`mkdir -p ${(image.directory = words)}`);
+    else if (step === 'USER') image.user = words;
+    else if (step === 'ENV') {
+      const [name, value] = words.split('=') as [string, string];
+      image.environment[name] = value;
+    } else if (step === 'COPY') {
+      const [from, to] = words.split(' ') as [string, string];
+      const files = readdirSync(packed).filter((file) => path.matchesGlob(file, from));
+      expect(files).toHaveLength(1);
+      root.copy(path.join(packed, files[0]!), path.join(image.directory, to));
+    } else expect(['FROM', 'ENTRYPOINT', 'CMD']).toContain(step);
+  }
+  const [program] = JSON.parse(argumentsOf('ENTRYPOINT')) as [string];
+  const start = (words: string): Promise<string> => root!.run(`${program} ${words}`, { ...image, isOffline: true });
+  expect(await start((JSON.parse(argumentsOf('CMD')) as string[]).join(' '))).toContain('triptych COMMAND');
+  expect(await start('store --help')).toContain('Runs one store node');
+  expect(await start('serve --help')).toContain('--advertise');
+  expect(await start('gateway || true')).toContain('TRIPTYCH_NODE_ID is not set');
+}, 300_000);

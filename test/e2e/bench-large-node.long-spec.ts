@@ -4,12 +4,11 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { whyNoCounters } from '../../bench/system-counters.js';
-import { isSelected } from '../support/rotation.js';
 
 const RUN_MAX_MS = 600_000;
 const program = path.resolve(import.meta.dirname, '../../dist/apps/bench/run.js');
 
-it.runIf(whyNoCounters() === null && isSelected('test/e2e/bench-large-node.long-spec.ts'))(
+it.runIf(whyNoCounters() === null)(
   'the benchmark of large nodes has a figure for each of its goals',
   async () => {
     const args = [program, '--small', '--only', 'large-node'];

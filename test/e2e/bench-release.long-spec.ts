@@ -6,7 +6,6 @@ import { describe, expect, it } from 'vitest';
 import { whyNoCounters } from '../../bench/system-counters.js';
 import { lacks } from '../support/capability.js';
 import { whyNoRelease } from '../support/former-release.js';
-import { isSelected } from '../support/rotation.js';
 
 const RUN_MAX_MS = 300_000;
 const program = path.resolve(import.meta.dirname, '../../dist/apps/bench/run.js');
@@ -18,7 +17,7 @@ const compare = (environment: NodeJS.ProcessEnv = {}) =>
   });
 
 describe.skipIf(whyNoCounters() !== null)('the comparison with release 8aafa1c', () => {
-  it.runIf(isSelected('test/e2e/bench-release.long-spec.ts') && !lacks('release', whyNoRelease('8aafa1c')))(
+  it.skipIf(lacks('release', whyNoRelease('8aafa1c')))(
     'measures the CPU and the startup times of both builds',
     async () => {
       const { stdout } = await compare();

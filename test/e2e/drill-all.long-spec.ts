@@ -10,7 +10,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isSelected } from '../support/rotation.js';
+import { hasTurn } from '../support/rotation.js';
 
 const ALWAYS = ['zone-kill', 'zone-partition'];
 const IN_TURN = [
@@ -26,7 +26,7 @@ const IN_TURN = [
   'lossy-link',
   'overload',
 ];
-const DRILLS = [...ALWAYS, ...IN_TURN.filter((_, index) => isSelected('test/e2e/drill-all.long-spec.ts', index))];
+const DRILLS = [...ALWAYS, ...IN_TURN.filter((_, index) => hasTurn(index))];
 /** The measurements that do not depend on the machine's speed. */
 const PROMISES = /^(promises\.|divergence\.|undo\.)/;
 

@@ -6,14 +6,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
-import { isSelected } from '../support/rotation.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-drill-regions-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-for (const [turn, drill] of ['region-loss', 'region-partition'].entries()) {
-  const isDue = isSelected('test/e2e/drill-regions.long-spec.ts', turn);
-  it.runIf(isDue)(`${drill} keeps every guarantee, and the regions catch up`, { timeout: 480_000 }, async () => {
+for (const drill of ['region-loss', 'region-partition']) {
+  it(`${drill} keeps every guarantee, and the regions catch up`, { timeout: 480_000 }, async () => {
     const flags = `--brief --nodes-per-zone 1 --rate 50 --users 40 --list-size 5 --patience 3000 --report ${directory}`.split(
       ' ',
     );

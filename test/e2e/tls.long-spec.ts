@@ -7,7 +7,6 @@ import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
-import { isSelected } from '../support/rotation.js';
 import { COMMIT } from '../support/commit-under-test.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { RecordedDevices } from '../support/recorded-devices.js';
@@ -16,7 +15,7 @@ const ZONES = ['a', 'b', 'c'];
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  if (isSelected('test/e2e/tls.long-spec.ts')) cluster = await localCluster({ nodesPerZone: 1 });
+  cluster = await localCluster({ nodesPerZone: 1 });
 });
 afterAll(() => cluster?.end());
 
@@ -70,48 +69,45 @@ function strangerAt(port: number): Promise<number> {
   });
 }
 
-it.runIf(isSelected('test/e2e/tls.long-spec.ts'))(
-  'TLS is turned on, the keys are rotated, and TLS is turned off while the cluster serves: no request of a device that tries a second gateway fails, and connections without it are refused',
-  async () => {
-    const seed = COMMIT.number;
-    const devices = new RecordedDevices({
-      gateways: ZONES.map((zone) => cluster.gateway(zone)),
-      users: ['ann', 'bob'],
-      films: ['alien-1979', 'brazil-1985', 'contact-1997'],
-      devices: [
-        { level: 'QUORUM', keepsToken: false },
-        { level: 'SESSION', keepsToken: true },
-      ],
-      random: new SeededRandom(seed),
-      attempts: 2,
-    });
-    expect(await tlsStates()).toEqual(Array(6).fill(null));
-    expect(await ringOver(tcpNetwork())).toMatchObject({ members: expect.any(Array) });
-    devices.start();
-    await devices.answered(20);
+it('TLS is turned on, the keys are rotated, and TLS is turned off while the cluster serves: no request of a device that tries a second gateway fails, and connections without it are refused', async () => {
+  const seed = COMMIT.number;
+  const devices = new RecordedDevices({
+    gateways: ZONES.map((zone) => cluster.gateway(zone)),
+    users: ['ann', 'bob'],
+    films: ['alien-1979', 'brazil-1985', 'contact-1997'],
+    devices: [
+      { level: 'QUORUM', keepsToken: false },
+      { level: 'SESSION', keepsToken: true },
+    ],
+    random: new SeededRandom(seed),
+    attempts: 2,
+  });
+  expect(await tlsStates()).toEqual(Array(6).fill(null));
+  expect(await ringOver(tcpNetwork())).toMatchObject({ members: expect.any(Array) });
+  devices.start();
+  await devices.answered(20);
 
-    const program = clientOver(tcpNetwork());
-    program.connect();
-    await expect(turnTls('required')).rejects.toThrow(/^a1 has 1 connection without TLS/);
-    program.close();
-    expect(await turnTls('required')).toBe('done: TLS between processes is required');
-    expect(await tlsStates()).toEqual(Array(6).fill(expect.objectContaining({ mode: 'required', unprotectedConnections: 0 })));
-    await devices.answered(20);
-    await expect(ringOver(tcpNetwork())).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'tls' } });
-    expect(await ringOver(cluster.connection.network())).toMatchObject({ members: expect.any(Array) });
-    expect(await strangerAt(cluster.processes.find(({ name }) => name === 'b1')!.port)).toBeLessThan(5_000);
+  const program = clientOver(tcpNetwork());
+  program.connect();
+  await expect(turnTls('required')).rejects.toThrow(/^a1 has 1 connection without TLS/);
+  program.close();
+  expect(await turnTls('required')).toBe('done: TLS between processes is required');
+  expect(await tlsStates()).toEqual(Array(6).fill(expect.objectContaining({ mode: 'required', unprotectedConnections: 0 })));
+  await devices.answered(20);
+  await expect(ringOver(tcpNetwork())).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'tls' } });
+  expect(await ringOver(cluster.connection.network())).toMatchObject({ members: expect.any(Array) });
+  expect(await strangerAt(cluster.processes.find(({ name }) => name === 'b1')!.port)).toBeLessThan(5_000);
 
-    const issuers = async (): Promise<string[]> => ((await tlsStates()) as TlsState[]).map(({ issuer }) => issuer!);
-    const [oldIssuer] = await issuers();
-    expect(await runOn(cluster.dataDirectory, ['rotate', 'all'], () => {})).toBe(0);
-    expect(await issuers()).not.toContain(oldIssuer);
-    await devices.answered(20);
-    expect(await ringOver(cluster.connection.network())).toMatchObject({ members: expect.any(Array) });
+  const issuers = async (): Promise<string[]> => ((await tlsStates()) as TlsState[]).map(({ issuer }) => issuer!);
+  const [oldIssuer] = await issuers();
+  expect(await runOn(cluster.dataDirectory, ['rotate', 'all'], () => {})).toBe(0);
+  expect(await issuers()).not.toContain(oldIssuer);
+  await devices.answered(20);
+  expect(await ringOver(cluster.connection.network())).toMatchObject({ members: expect.any(Array) });
 
-    expect(await turnTls('off')).toBe('done: TLS between processes is off');
-    expect(await tlsStates()).toEqual(Array(6).fill(null));
-    await devices.answered(20);
-    await devices.stop();
-    expect(devices.givenUp, `seed ${seed}`).toEqual([]);
-  },
-);
+  expect(await turnTls('off')).toBe('done: TLS between processes is off');
+  expect(await tlsStates()).toEqual(Array(6).fill(null));
+  await devices.answered(20);
+  await devices.stop();
+  expect(devices.givenUp, `seed ${seed}`).toEqual([]);
+});

@@ -1,14 +1,13 @@
 import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings.js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openCqlSession } from '../../libs/cassandra-driver/src/driver.js';
-import { isSelected } from '../support/rotation.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra } from '../support/cassandra.js';
 import { eventually } from '../support/local-cluster.js';
 
 const isMissing = lacks('cassandra', NO_CASSANDRA);
 
-describe.runIf(isSelected('test/engines/nearest-replicas.long-spec.ts') && !isMissing)('a session with Cassandra', () => {
+describe.skipIf(isMissing)('a session with Cassandra', () => {
   let cassandra: Awaited<ReturnType<typeof runCassandra>>;
   beforeAll(async () => {
     cassandra = await runCassandra({ nodeCount: 2, startCount: 1 });

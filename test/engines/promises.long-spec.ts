@@ -12,7 +12,6 @@ import { systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openCqlSession } from '../../libs/cassandra-driver/src/driver.js';
-import { isSelected } from '../support/rotation.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra } from '../support/cassandra.js';
 import { concurrently, eventually, localCluster } from '../support/local-cluster.js';
@@ -122,7 +121,7 @@ async function untilReadable(store: ListStore, started: 'last' | 'others'): Prom
   );
 }
 
-describe.runIf(isSelected('test/engines/promises.long-spec.ts')).each([
+describe.each([
   { name: 'the own engine', open: triptych, isCassandra: false },
   { name: 'Cassandra', open: cassandra, isCassandra: true },
 ])('with $name', ({ open, isCassandra }) => {

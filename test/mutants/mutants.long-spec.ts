@@ -7,7 +7,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { COMMIT } from '../support/commit-under-test.js';
-import { isDue } from '../support/rotation.js';
+import { hasTurn } from '../support/rotation.js';
 import { BROKEN_RULES } from './broken-rules.js';
 import { MutantRunner, type MutantRun } from './mutant-runner.js';
 import { SEEDS, type Mutant } from './mutant.js';
@@ -22,7 +22,7 @@ const coveredBy = ({ name, file, foundBy }: Mutant): string[] => [
   foundBy,
   ...definitions.filter(({ text }) => text.includes(`'${name}'`)).map((definition) => definition.file),
 ];
-const SELECTED = MUTANTS.filter((mutant, index) => plantsAll === '1' || isDue(COMMIT, coveredBy(mutant), index));
+const SELECTED = MUTANTS.filter((mutant, index) => plantsAll === '1' || hasTurn(index) || COMMIT.hasChanged(coveredBy(mutant)));
 
 const runners = Array.from({ length: RUNNERS }, () => new MutantRunner());
 const idle = [...runners];

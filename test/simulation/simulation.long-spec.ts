@@ -3,14 +3,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { COMMIT } from '../support/commit-under-test.js';
-import { TURNS } from '../support/rotation.js';
+import { RUNS_ALL_TURNS } from '../support/rotation.js';
 
-/** Every commit runs a third of the seeds 1,001 to 3,001, chosen by its hash. TRIPTYCH_ALL_DRILLS=1 runs all of them. */
-const THIRD = 667;
-const ROTATING =
-  process.env['TRIPTYCH_ALL_DRILLS'] === '1'
-    ? { from: 1_001, count: THIRD * TURNS }
-    : { from: 1_001 + THIRD * (COMMIT.number % TURNS), count: THIRD };
+/** Every commit runs a tenth of the seeds 1,001 to 3,000, chosen by its hash. TRIPTYCH_ALL_DRILLS=1 runs all of them. */
+const ROTATING = RUNS_ALL_TURNS ? { from: 1_001, count: 2_000 } : { from: 1_001 + 200 * (COMMIT.number % 10), count: 200 };
 
 it.each([
   // test/mutants plants bugs in the first seeds, and relies on their passing without one.

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { readCommit, type CommitUnderTest } from './commit-under-test.js';
-import { coveredBy, isDue, ROTATING_TESTS } from './rotation.js';
+import { readCommit } from './commit-under-test.js';
+import { filesOfOtherTurns, ROTATING_FILES, RUNS_ALL_TURNS } from './rotation.js';
 
 describe('the commit under test', () => {
   const FILES = ['a/one.ts', 'a/one.spec.ts', 'b/two.ts', 'b/image.cfg'];
@@ -89,26 +89,18 @@ describe('the commit under test', () => {
   });
 });
 
-describe('a rotating test', () => {
-  const commitsThatRun = (turn: number, changed: string): number[] =>
-    [0, 1, 2, 3, 4, 5].filter((number) => {
-      const commit: CommitUnderTest = { number, base: 'abc', hasChanged: (paths) => paths.includes(changed) };
-      return isDue(commit, ['covered.ts'], turn);
+describe.skipIf(RUNS_ALL_TURNS)('a rotating file', () => {
+  const files = ROTATING_FILES.flat();
+
+  it('runs on exactly one of any three consecutive commit numbers', () => {
+    const run = [7, 8, 9].flatMap((number) => {
+      const omitted = filesOfOtherTurns({ number, base: null, hasChanged: () => true });
+      return files.filter((file) => !omitted.includes(file));
     });
-
-  it('runs on a third of the commits that do not change what it covers', () => {
-    expect([0, 1, 5].map((turn) => commitsThatRun(turn, 'other.ts'))).toEqual([
-      [0, 3],
-      [1, 4],
-      [2, 5],
-    ]);
+    expect(run.toSorted()).toEqual([...new Set(files)].toSorted());
   });
 
-  it('runs on every commit that changes what it covers', () => {
-    expect(commitsThatRun(1, 'covered.ts')).toEqual([0, 1, 2, 3, 4, 5]);
-  });
-
-  it('covers only paths that exist, so that moving code cannot silently deselect it', () => {
-    expect(ROTATING_TESTS.flatMap(coveredBy).filter((covered) => !existsSync(covered))).toEqual([]);
+  it('exists', () => {
+    expect(files.filter((file) => !existsSync(file))).toEqual([]);
   });
 });

@@ -1,66 +1,46 @@
 /**
- * The slowest long tests rotate. Each runs whenever the code that it covers has changed, and otherwise on a third of all commits, chosen
- * by the commit hash. TRIPTYCH_ALL_DRILLS=1 runs all of them. Planted bugs rotate by the same rule; see mutants.long-spec.ts.
+ * The slowest long tests take turns, so that `npm run test:long` takes about the same time on every commit. The commit hash selects the
+ * turn. TRIPTYCH_ALL_DRILLS=1 runs all turns.
  */
 import { COMMIT, type CommitUnderTest } from './commit-under-test.js';
 
-export const TURNS = 3;
-
-const libs = (...names: string[]): string[] => names.map((name) => `libs/${name}/`);
-
-const EVERY_TEST = ['package-lock.json', 'test/support/'];
-const STORE = libs('store', 'store-client', 'list-store', 'wire', 'time', 'contracts');
-const CLUSTER = [
-  ...STORE,
-  ...libs(
-    'admin-api',
-    'circuit',
-    'cluster-admin',
-    'engines',
-    'environment',
-    'files',
-    'films',
-    'http',
-    'local-cluster',
-    'logging',
-    'metrics',
-    'runtime',
-    'services',
-    'settings',
-    'terminal',
-  ),
-  'apps/cli/',
-  'apps/round-robin/',
-  'apps/favorites-service/',
-  'apps/gateway/',
-  'apps/server/',
+/** The files of each turn. The turns take about equally long, and each has a production deployment, Cassandra, regions and a benchmark. */
+export const ROTATING_FILES: readonly (readonly string[])[] = [
+  [
+    'test/deploy/container.long-spec.ts',
+    'test/e2e/bench-release.long-spec.ts',
+    'test/e2e/drill-deployment.long-spec.ts',
+    'test/e2e/local-regions.long-spec.ts',
+    'test/e2e/tls.long-spec.ts',
+    'test/engines/migrate.long-spec.ts',
+    'test/repository/nest-build.long-spec.ts',
+  ],
+  [
+    'test/deploy/kubernetes.long-spec.ts',
+    'test/e2e/bench.long-spec.ts',
+    'test/e2e/nest-applications.long-spec.ts',
+    'test/e2e/regions-on-hosts.long-spec.ts',
+    'test/e2e/upgrade.long-spec.ts',
+    'test/engines/promises.long-spec.ts',
+  ],
+  [
+    'test/e2e/bench-large-node.long-spec.ts',
+    'test/e2e/drill-regions.long-spec.ts',
+    'test/e2e/operators-year.long-spec.ts',
+    'test/e2e/region-drain.long-spec.ts',
+    'test/e2e/schemathesis.long-spec.ts',
+    'test/engines/datacenters.long-spec.ts',
+    'test/engines/nearest-replicas.long-spec.ts',
+  ],
 ];
-const CASSANDRA = libs('cassandra-store', 'cassandra-driver', 'local-cluster');
-const PACKAGE = ['package.json', 'rspack.config.mjs', 'scripts/', 'apps/cli/', 'libs/published/'];
 
-/** What each rotating test covers, besides its own file and EVERY_TEST. */
-const COVERED = {
-  'test/engines/migrate.long-spec.ts': [...CLUSTER, ...CASSANDRA, ...libs('migration', 'migration-control', 'history')],
-  'test/engines/promises.long-spec.ts': [...STORE, ...CASSANDRA, 'apps/favorites-service/'],
-  'test/engines/datacenters.long-spec.ts': CASSANDRA,
-  'test/engines/nearest-replicas.long-spec.ts': CASSANDRA,
-  'test/e2e/drill-all.long-spec.ts': [...CLUSTER, ...libs('client', 'history'), 'apps/drill/'],
-  'test/e2e/tls.long-spec.ts': [...CLUSTER, 'libs/certificates/', 'libs/cluster-admin/src/rotation/'],
-  'test/e2e/install.long-spec.ts': PACKAGE,
-  'test/deploy/container.long-spec.ts': [...PACKAGE, 'deploy/Containerfile', 'libs/environment/'],
-  'test/e2e/bench-large-node.long-spec.ts': ['bench/'],
-  'test/e2e/bench-release.long-spec.ts': ['bench/'],
-  'test/e2e/drill-regions.long-spec.ts': [...CLUSTER, ...libs('client', 'history'), 'apps/drill/'],
-};
+const TURNS = ROTATING_FILES.length;
 
-export type RotatingTest = keyof typeof COVERED;
-export const ROTATING_TESTS = Object.keys(COVERED) as RotatingTest[];
-export const coveredBy = (test: RotatingTest): string[] => [test, ...COVERED[test], ...EVERY_TEST];
+export const RUNS_ALL_TURNS = process.env['TRIPTYCH_ALL_DRILLS'] === '1';
 
-/** Returns whether a test that covers `paths` runs on the commit. Tests whose `turn` is equal modulo 3 run on the same commits. */
-export const isDue = (commit: CommitUnderTest, paths: readonly string[], turn: number): boolean =>
-  turn % TURNS === commit.number % TURNS || commit.hasChanged(paths);
+/** Returns whether the commit runs a turn. Numbers that are equal modulo 3 are the same turn. */
+export const hasTurn = (turn: number, commit: CommitUnderTest = COMMIT): boolean =>
+  RUNS_ALL_TURNS || turn % TURNS === commit.number % TURNS;
 
-/** @param part index of a part of the file that rotates separately, such as one drill */
-export const isSelected = (test: RotatingTest, part = 0): boolean =>
-  process.env['TRIPTYCH_ALL_DRILLS'] === '1' || isDue(COMMIT, coveredBy(test), ROTATING_TESTS.indexOf(test) + part);
+export const filesOfOtherTurns = (commit: CommitUnderTest = COMMIT): string[] =>
+  ROTATING_FILES.filter((_, turn) => !hasTurn(turn, commit)).flat();
