@@ -1,6 +1,6 @@
 /**
- * Collects what the history check needs across regions. It samples the watermarks, which say from when a write binds another
- * region. While a region is away, it also has every list read in another region, so that no missing write escapes the check.
+ * Collects what the history check needs across regions. It samples the watermarks, which say when a write is due in another
+ * region. While a region is down, it also reads every list in another region, so that no missing write escapes the check.
  */
 import { readRegions } from '@app/cluster-admin';
 import type { WatermarkSample } from '@app/history';

@@ -1,10 +1,10 @@
 /**
- * Serves sessions that move between data centres. A head's stamp proves nothing about another data centre's writes: a local write
- * can raise it while an earlier remote write is still on its way. A token therefore names its data centre.
+ * Serves sessions that move between datacenters. A head's stamp proves nothing about another datacenter's writes: a local write
+ * can raise it while an earlier remote write is still on its way. A token therefore names its datacenter.
  *
  * A request with any other token first reads the whole row at EACH_QUORUM, and Cassandra's read repair leaves the result on a local
  * quorum. If that read fails, the request is served from local data with `tokenAhead`. It is not repeated at ALL
- * (read-covering.ts), which would fail for as long as a data centre is down.
+ * (read-covering.ts), which would fail for as long as a datacenter is down.
  */
 import { hash } from 'node:crypto';
 import { type CallContext, FETCH_TIMEOUT_MS } from '@app/contracts';
@@ -20,13 +20,13 @@ import { within } from './within.js';
 export interface DatacenterOptions {
   readonly cells: Cells;
   readonly clock: Clock;
-  /** Returns the tag of the local data centre if the keyspace also has replicas in another one, and otherwise null. */
+  /** Returns the tag of the local datacenter if the keyspace also has replicas in another one, and otherwise null. */
   readonly datacenterTag?: () => number | null;
 }
 
 export const datacenterTagOf = (name: string): number => hash('md5', name, 'buffer').readUInt32BE(0);
 
-/** Calls `serve` with a session that the local data centre can honor, and makes the reply's session belong to it. */
+/** Calls `serve` with a session that the local datacenter can honor, and makes the reply's session belong to it. */
 export function inDatacenter<Request extends ListStoreRequest, Reply extends RowReply>(
   options: DatacenterOptions,
   request: Request,
@@ -48,7 +48,7 @@ export function inDatacenter<Request extends ListStoreRequest, Reply extends Row
   );
 }
 
-/** Emits whether a local quorum now has everything that any data centre has acknowledged, including the write with `stamp`. */
+/** Emits whether a local quorum now has everything that any datacenter has acknowledged, including the write with `stamp`. */
 function catchUp(
   { cells, clock }: DatacenterOptions,
   key: ListStoreRequest,

@@ -23,7 +23,7 @@ export interface WriteInputs {
    * and must not undo this write.
    */
   readonly overrides: number;
-  /** Whether an add rewrites an item that it finds, because an older removal may arrive from another data centre (G1). */
+  /** Whether an add rewrites an item that it finds, because an older removal may arrive from another datacenter (G1). */
   readonly rewritesFound: boolean;
   readonly nowMs: number;
   /** The date for a new item. A migration sets it to keep the original date. Default: now. */

@@ -3,16 +3,16 @@
  * the replicas are placed without regard to racks.
  */
 
-/** A keyspace's replication options: the strategy class, and the number of replicas in each data centre. */
+/** A keyspace's replication options: the strategy class, and the number of replicas in each datacenter. */
 export type Replication = Readonly<Record<string, string>>;
 
 const EVERYWHERE = 'replication_factor';
 
-/** Returns the number of replicas in the data centre, which may be 0. */
+/** Returns the number of replicas in the datacenter, which may be 0. */
 export const copiesIn = (replication: Replication, datacenter: string): number =>
   Number(replication[datacenter] ?? replication[EVERYWHERE] ?? 0);
 
-/** Returns whether the keyspace has replicas in a data centre other than the given one. */
+/** Returns whether the keyspace has replicas in a datacenter other than the given one. */
 export const copiesElsewhere = (replication: Replication, datacenter: string): boolean =>
   Object.entries(replication).some(([name, copies]) => name !== datacenter && name !== EVERYWHERE && Number(copies) > 0);
 

@@ -3,7 +3,7 @@
  * stamp is stale. The second is the highest stamp among the session's writes whose outcome is unknown. The session's next write
  * must override those writes.
  *
- * Encoding: each stamp is 8 big-endian bytes. The second stamp is omitted if it is 0. Four bytes for the data centre follow, if
+ * Encoding: each stamp is 8 big-endian bytes. The second stamp is omitted if it is 0. Four bytes for the datacenter follow, if
  * the keyspace spans several (datacenter-sessions.ts).
  */
 import { hash } from 'node:crypto';
@@ -13,7 +13,7 @@ export interface Seen {
   readonly stamp: number;
   /** 0 if no write has an unknown outcome. */
   readonly pending: number;
-  /** The tag of the data centre in which the session saw the row. */
+  /** The tag of the datacenter in which the session saw the row. */
   readonly datacenter?: number | undefined;
 }
 

@@ -8,7 +8,7 @@ import { type Plan, type Step, unsafeReason } from './routing-plan.js';
 export interface Waiting {
   readonly clock: Clock;
   readonly output: Output;
-  /** The limit of each wait. */
+  /** The timeout for each wait. */
   readonly timeoutMs: number;
 }
 
@@ -40,7 +40,7 @@ export async function waitUntil(
 }
 
 /**
- * @returns whether every provider has the change. One that fails is reported, and does not stop the others.
+ * @returns whether every provider has the change. A failed provider is reported, and does not stop the others.
  * @throws CommandError if the plan is unsafe or out of date, no provider accepts it, or a name server keeps the old records
  */
 export async function applyPlan(name: string, plan: Plan, waiting: Waiting): Promise<boolean> {
@@ -55,7 +55,7 @@ export async function applyPlan(name: string, plan: Plan, waiting: Waiting): Pro
     } catch (error) {
       if (!(error instanceof DnsError)) throw error;
       const message = `${step.provider.label}: ${error.message}${error.reason === 'uncertain' ? '; the change may have been applied' : ''}`;
-      // After a conflict, another operator is at work, and may be draining the region that this plan relies on.
+      // After a conflict, another operator may be draining the region that this plan relies on.
       if (error.reason === 'conflict' || (changes.length === 0 && step === plan.steps.at(-1))) throw new CommandError(message);
       warn(message);
     }
@@ -64,7 +64,7 @@ export async function applyPlan(name: string, plan: Plan, waiting: Waiting): Pro
   await waitUntil('waiting for the name servers', waiting, async () => {
     const servers = (await Promise.all(changes.map((change) => change.servers()))).flat();
     const named = (wanted: string): string[] => servers.filter(({ state }) => state === wanted).map(({ server }) => server);
-    // A silent server may be in the region that is being drained, and gives resolvers no old address either.
+    // An unreachable server may be in the drained region, and cannot serve stale addresses.
     silent = named('silent');
     if (named('stale').length > 0) return `the change is not served by ${named('stale').join(', ')}`;
     return silent.length === servers.length ? 'no name server responds' : null;
@@ -77,7 +77,7 @@ export async function applyPlan(name: string, plan: Plan, waiting: Waiting): Pro
   return changes.length === plan.steps.length && plan.failures.length === 0;
 }
 
-/** After a lost response, reads before it retries. If the change had arrived, writing it over itself yields a `Change` to follow. */
+/** After a lost response, reads before it retries. If the change was applied, rewriting it yields a `Change` to poll. */
 async function write(name: string, { provider, before, after }: Step): Promise<Change> {
   let expected = before;
   for (let attempt = 1; ; attempt++) {
@@ -85,7 +85,7 @@ async function write(name: string, { provider, before, after }: Step): Promise<C
       return await provider.replace(name, expected, after);
     } catch (error) {
       if (!(error instanceof DnsError) || attempt === ATTEMPTS) throw error;
-      // A conflict may be with an earlier attempt of this very change.
+      // A conflict may be with an earlier attempt of the same change.
       const isApplied = isDeepStrictEqual(await provider.read(name).catch(() => null), after);
       if (isApplied) expected = after;
       else if (error.reason !== 'uncertain') throw error;

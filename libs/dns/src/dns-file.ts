@@ -17,7 +17,7 @@ export interface ManagedName {
   readonly name: string;
   readonly owner: string;
   readonly ttlS: number;
-  /** The targets that the file asks for. None is drained. */
+  /** The targets listed in the file. None is drained. */
   readonly targets: readonly Target[];
   readonly providers: readonly DnsProvider[];
   /** Returns why a target must not get traffic, or null if it is healthy. Never rejects. */

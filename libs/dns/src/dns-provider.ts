@@ -25,8 +25,8 @@ export interface Change {
 }
 
 /**
- * Nothing was changed after `conflict` (the ownership record is not the expected one), `foreign` (the name has records that we
- * do not own) or `rejected`. After `uncertain`, the change may have been applied.
+ * Nothing was changed after `conflict` (the ownership record is not the expected one), `foreign` (the name has records that
+ * Triptych does not own) or `rejected`. After `uncertain`, the change may have been applied.
  */
 export class DnsError extends CommandError {
   constructor(

@@ -25,7 +25,7 @@ export interface Drain extends Waiting {
 }
 
 const RATE_WINDOW_MS = 3_000;
-/** Gateways apply a setting within a second or two, and the plan grows older meanwhile. */
+/** Gateways apply a setting within two seconds or so. A longer wait would let the plan become stale. */
 const HEALTHY_WITHIN_MS = 15_000;
 
 /**
@@ -61,7 +61,7 @@ export async function drainRegion(plan: Plan, drain: Drain): Promise<boolean> {
 }
 
 /**
- * A drained region fails its health check, so the gateways come first, and DNS only once they are healthy.
+ * A drained region fails its health check, so DNS changes only after the gateways are undrained and healthy.
  * @returns whether every provider has the change
  * @throws CommandError if the region does not become healthy, or a step fails
  */

@@ -22,7 +22,7 @@ export function planLines(name: string, { steps, failures, health }: Plan): stri
   return [
     ...steps.flatMap(stepLines),
     ...(isSplit ? ['the providers differ; this plan makes them equal'] : []),
-    ...failures.map((failure) => `left out: ${failure}`),
+    ...failures.map((failure) => `skipped: ${failure}`),
   ];
 }
 

@@ -1,4 +1,4 @@
-/** Works out what a command would change at each provider, and whether that is safe. Nothing is written here. */
+/** Computes what a command would change at each provider, and whether that is safe. Nothing is written here. */
 import { createHash } from 'node:crypto';
 import { CommandError, commandTo } from '@app/terminal';
 import type { ManagedName } from './dns-file.js';
@@ -18,14 +18,14 @@ export interface Plan {
   /** The new generation and a checksum of the steps, such as `4-9f2c1a`. */
   readonly id: string;
   readonly steps: readonly Step[];
-  /** A line for each provider that is left out. */
+  /** A line for each skipped provider. */
   readonly failures: readonly string[];
   /** For each address, why it is unhealthy, or null. */
   readonly health: ReadonlyMap<string, string | null>;
 }
 
 /**
- * A provider that cannot be read is left out, so that one vendor's outage does not prevent a drain at the other.
+ * A provider that cannot be read is skipped, so that one vendor's outage does not prevent a drain at the other.
  * @throws CommandError if no provider can be changed, or the name has another owner
  */
 export async function makePlan(managed: ManagedName, goal: Goal): Promise<Plan> {

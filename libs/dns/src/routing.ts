@@ -17,7 +17,7 @@ export interface Target {
 
 export interface Routing {
   readonly owner: string;
-  /** Grows with each change. */
+  /** Incremented by each change. */
   readonly generation: number;
   readonly ttlS: number;
   readonly targets: readonly Target[];

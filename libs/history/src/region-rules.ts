@@ -1,7 +1,7 @@
 /**
- * Checks the guarantees of a store with several regions. A write binds its own region from its acknowledgement, and another region
- * from the time that region's watermark covers it. Each check delays the writes accordingly, and then applies the single-region
- * rule. A watermark that claims too much therefore appears as a lost add or as a removed film that came back.
+ * Checks the guarantees of a store with several regions. A write must be visible in its own region once acknowledged, and in
+ * another region once that region's watermark covers it. Each check delays the writes accordingly, then applies the single-region
+ * rule. A premature watermark therefore appears as a lost add or as a removed film that came back.
  */
 import { Arrivals, type WatermarkSample } from './arrivals.js';
 import { addsLost, fromNowhere, quorumReadsOf, readsWentBack, removedCameBack, shownTwice } from './checkers.js';
@@ -13,7 +13,7 @@ import type { Violation } from './violation.js';
 /**
  * Runs all checks that apply across regions. Linearizability is not one of them.
  * @param history operations that each have their `regions`
- * @param watermarks the watermarks observed during the run; a write that none covers binds only its own region
+ * @param watermarks the watermarks observed during the run; an uncovered write is checked only in its own region
  */
 export function checkRegionHistory(history: readonly Operation[], watermarks: readonly WatermarkSample[]): Violation[] {
   const arrivals = new Arrivals(watermarks);

@@ -24,7 +24,7 @@ export interface ClusterOptions extends ClusterLayout {
   readonly fresh?: boolean;
   /** The region of a new cluster. Default: `local`. */
   readonly region?: string;
-  /** Creates a new cluster as a further region of this store. The region serves only after it has been linked. */
+  /** Creates a new cluster as an additional region of this store. The region serves only after it has been linked. */
   readonly storeId?: string;
   /** The regions that run together with this one, if there are any. */
   readonly group?: RegionGroup;

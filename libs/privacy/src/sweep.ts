@@ -38,7 +38,7 @@ const CALLS_AT_ONCE = 8;
 
 const sum = reduce((total: number, count: number) => total + count, 0);
 
-/** Another region may hold an add, or even a declared list, that has not crossed yet. */
+/** Another region may hold an add, or even a declared list, that has not replicated yet. */
 const inEveryRegion = (reader: RowReader): RowReader => ({
   list: (request, context) => reader.list({ ...request, everyRegion: true }, context),
 });

@@ -17,7 +17,7 @@ export const newGateway = (): GatewayRecord => ({ failures: 0, avoidedUntilMs: -
 
 /**
  * Returns gateway indexes in the order to try them, with recently failed gateways last. The regions take turns, two gateways at a
- * time: a failed zone does not send the device abroad, and a silent region costs two timeouts however many gateways it has.
+ * time: a failed zone causes no region failover, and an unreachable region costs two timeouts regardless of its size.
  * @param first where the rotation through each region's gateways begins
  * @param regions the gateway indexes of each region, the preferred region first
  */

@@ -12,7 +12,7 @@ interface Region {
 
 /**
  * Links every pair of the regions. Then waits until each joining region has a watermark for all others (G9), and lets it serve.
- * @throws CommandError with the reason. If the regions do not fit together, nothing has been changed.
+ * @throws CommandError with the reason. If the regions are incompatible, nothing has been changed.
  */
 export async function linkRegions(clusters: readonly RegionConnection[], output: Output, signal?: AbortSignal): Promise<void> {
   const regions = await Promise.all(clusters.map(describe));
@@ -20,9 +20,9 @@ export async function linkRegions(clusters: readonly RegionConnection[], output:
   if (problem !== null) throw new CommandError(problem);
   const pairs = regions.flatMap((own) => regions.flatMap((other) => (other === own ? [] : [{ own, other }])));
   for (const { own, other } of pairs) await trust(own, other);
-  // The keys come first, so that a blocked port is found before the link ends the option to roll back.
+  // Exchange keys first, so that a blocked port is detected before the link makes rollback impossible.
   for (const region of regions) await shareKeys(region);
-  // A serving region is the likelier one to reject the link, because it may have members that have not been upgraded.
+  // A serving region is more likely to reject the link, because it may have members that have not been upgraded.
   for (const { own, other } of pairs.toSorted((a, b) => Number(isJoining(a.own)) - Number(isJoining(b.own)))) {
     const { name, clusterId, storeId, contacts } = other.view;
     await changeRegion(own.cluster, own.view, 'link', { name, clusterId, storeId, contacts });
@@ -74,7 +74,7 @@ function linkProblem(regions: readonly Region[]): string | null {
       return `TLS is required between regions, but ${name} has TRIPTYCH_TLS=${description.tls}`;
     if (cluster.dataDirectory === null && !description.managesCertificates)
       return `regions need managed certificates, but ${name} has certificate files: see "Managed certificates" in docs/operate/tls.md`;
-    // Writes are never shipped onward, so every region needs a link to every other.
+    // Writes are never forwarded, so every region needs a link to every other.
     const missing = links.find((link) => !views.some((other) => other.clusterId === link.clusterId));
     if (missing !== undefined)
       return (

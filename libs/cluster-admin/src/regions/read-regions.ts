@@ -15,7 +15,7 @@ export interface LinkView {
   readonly progress: number;
   /** How long this region's writes take to be acknowledged by the other region, on the slowest node. Null if unknown. */
   readonly delayMs: number | null;
-  /** The writes that all nodes are waiting to ship. */
+  /** The total size of all nodes' outboxes. */
   readonly outboxBytes: number;
   readonly problem: string | null;
 }
@@ -74,7 +74,7 @@ function combined(links: readonly LinkView[]): LinkView {
   };
 }
 
-/** Describes a region and its links. Returns no lines for a region that is serving on its own. */
+/** Describes a region and its links. Returns no lines for a serving region without links. */
 export function regionLines({ name, state, links, nowMs }: RegionsView): string[] {
   if (links.length === 0)
     return state === 'serving'

@@ -1,4 +1,4 @@
-/** The steps that the commands for regions share. */
+/** Steps shared by the region commands. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { UnreachedRegion } from '@app/cluster-agent';
 import { CommandError, type Output, type Progress } from '@app/terminal';
@@ -12,7 +12,7 @@ export const CALL_TIMEOUT_MS = 30_000;
 const POLL_MS = 500;
 const RETRY_FOR_MS = 20_000;
 
-/** Repeats `attempt` for a while, as long as it fails with an error that `isTemporary` accepts. */
+/** Retries `attempt` for up to RETRY_FOR_MS while it fails with an error that `isTemporary` accepts. */
 export async function retried<T>(attempt: () => Promise<T>, isTemporary: (error: Error) => boolean): Promise<T> {
   for (const deadlineMs = performance.now() + RETRY_FOR_MS; ; await delay(POLL_MS)) {
     try {

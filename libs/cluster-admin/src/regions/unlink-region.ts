@@ -77,7 +77,7 @@ export async function unlinkGoneRegion(
 const linkIn = ({ links }: RegionsView, { clusterId }: RegionsView): LinkView | undefined =>
   links.find((link) => link.clusterId === clusterId);
 
-/** Writes cross only while both regions have the link. */
+/** Writes replicate only while both regions have the link. */
 function requireLink(from: RegionsView, to: RegionsView): LinkView {
   const link = linkIn(from, to);
   if (link !== undefined) return link;

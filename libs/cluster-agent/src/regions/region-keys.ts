@@ -1,4 +1,4 @@
-/** What a cluster knows about the keys of other regions, and what it tells them about its own. */
+/** The keys that a cluster exchanges with other regions. */
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { type CertifiedName, ID_PATTERN } from '@app/contracts';

@@ -1,4 +1,4 @@
-/** Admin calls with which regions come to trust each other, and exchange their keys (regions/region-trust.ts). */
+/** Admin calls that establish trust between regions, and exchange their keys (regions/region-trust.ts). */
 import { z } from 'zod';
 import { adminRoute, type AdminRoute, type Caller } from '@app/admin-api';
 import { ID_PATTERN, TriptychError } from '@app/contracts';

@@ -13,7 +13,7 @@ export interface SignedRequest {
   readonly mac: Buffer;
 }
 
-/** The largest difference between the two clocks that is accepted. */
+/** The maximum accepted clock skew. */
 const FUDGE_S = 300;
 const ADDITIONAL_COUNT_OFFSET = 10;
 const ERRORS: Readonly<Record<number, string>> = {
@@ -38,7 +38,7 @@ export function signRequest(message: Buffer, key: TsigKey, nowMs: number): Signe
 }
 
 /**
- * Returns why a response is not a valid one to `request`, or null. The signature covers the request's, so an old response cannot
+ * Returns why a response to `request` is invalid, or null. The signature covers the request's MAC, so an old response cannot
  * be replayed.
  * @throws RangeError if the signature record is truncated
  */

@@ -37,7 +37,7 @@ export interface UpdateOptions {
   readonly zone: string;
   /** The primary server, which accepts updates. */
   readonly server: Address;
-  /** The servers that resolvers ask. */
+  /** The servers that resolvers query. */
   readonly nameServers: readonly Address[];
   readonly key: TsigKey;
   readonly timeoutMs?: number;

@@ -2,7 +2,7 @@
  * Changes a name in Route 53, with one weighted record set for each published address. A batch is atomic, and a deletion must
  * match exactly, so deleting the old ownership record makes the batch conditional.
  *
- * A drained address has no record set. Weight 0 would not do, because Route 53 uses such sets when the others are unhealthy.
+ * A drained address has no record set. Weight 0 is not enough, because Route 53 uses such sets when the others are unhealthy.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { type Change, conflictAt, DnsError, type DnsProvider, foreignAt } from '../dns-provider.js';

@@ -33,7 +33,7 @@ export class ClusterTls {
     clearInterval(this.#renewal);
   }
 
-  /** Has another region issue, and from then on renew, the certificate with which this region's store nodes call it. */
+  /** Makes another region issue and renew the certificate that this region's store nodes present to it. */
   certifyFor({ store }: ClusterTls): void {
     if (this.mode === 'off') return;
     const own = { role: 'region', name: this.store.clusterId };

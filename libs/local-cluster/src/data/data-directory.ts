@@ -13,7 +13,7 @@
  *     engines.json          during and after a migration: which engine receives the writes
  *     certificates          TLS certificates, and the key that signs them
  *     builds                copies of the builds that the processes run
- *     region-2, region-3    the data directories of further regions
+ *     region-2, region-3    the data directories of additional regions
  *     <name>/log            the output of a process; a large log is renamed to log.1 at the next start
  *     <name>/cluster        the key of a process, and its copy of the cluster state
  *     <name>/data           the data of a store node

@@ -2,7 +2,7 @@ import { type ClusterConnection, linkRegions, readRegions } from '@app/cluster-a
 import type { Output } from '@app/terminal';
 
 /**
- * Links the new regions, and waits until they serve. The existing links of the first region are repeated, which tells both sides
+ * Links the new regions, and waits until they serve. The first region's existing links are reapplied, which gives both sides
  * the ports of this run. A link that an operator has removed stays removed.
  * @param regions whose store nodes are listening
  * @throws CommandError if a new region cannot be linked. Any other failure is only a warning.

@@ -74,7 +74,7 @@ export async function openRegions(options: RegionOptions): Promise<LocalRegions>
     else await planRegions(options, output, regions);
     for (const region of regions) await region.listen();
   });
-  // The gateways of a further region start only after all regions are linked, which needs the store nodes of all of them.
+  // The gateways of an additional region start only after all regions are linked, which needs the store nodes of all of them.
   const launchFrom = async (index: number): Promise<void> =>
     regions[index]?.launch((_, signal) =>
       index + 1 < regions.length

@@ -1,4 +1,4 @@
-/** What a store node is created with: its ports, its identity and its settings. */
+/** A store node's ports, identity and settings. */
 import type { NodeId } from '@app/contracts';
 import type { Clock, Random, TokenBucketPolicy } from '@app/time';
 import type { Membership } from '../core/membership/membership.js';

@@ -72,7 +72,7 @@ export interface StorageEngine {
   closeSegment(closed: (name: string) => void): void;
   /**
    * Synchronously and durably marks the directory, so that releases without feature support (features.ts) cannot open it.
-   * @param format a later format than that of features, which more releases reject (data-directory.ts)
+   * @param format a format newer than the one for features, so more releases reject it (data-directory.ts)
    * @throws a system error if the write fails
    */
   raiseFormat(format?: number): void;

@@ -2,8 +2,8 @@
  * The protocol by which a node finds the Merkle leaves in which a replica in another region may have more. The node sends short
  * hashes of ranges of leaves, the source responds with one bit per range, and each range that differs is split into four.
  *
- * Between regions, every write differs for a whole crossing. merkle-diff.ts would follow each such write down to its leaf, for up
- * to 1 kB. Here a step costs 36 bytes per differing range, and by the next step the write has usually arrived.
+ * Between regions, every write is a difference while in transit. merkle-diff.ts would follow each such write down to its leaf,
+ * for up to 1 kB. Here a step costs 36 bytes per differing range, and by the next step the write has usually arrived.
  *
  * A range that was equal once needs no further attention: the node then had everything that the source had in it.
  */

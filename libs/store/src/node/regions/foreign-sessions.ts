@@ -4,11 +4,11 @@
  * fetched from the token's region and read again. The token then belongs to this region.
  *
  * If the fetch fails, the request is served from local data with `tokenAhead`. Failing instead would make the session unusable for
- * as long as its old region is down, which is exactly when devices come here. More local replicas are not asked, because they are
- * no likelier to have the data, and one of them may be down.
+ * as long as its old region is down, which is exactly when devices fail over. Other local replicas are not queried: they are
+ * no more likely to have the data, and one of them may be down.
  *
  * A token that names no region may come from any of them, including this one. It was issued before the first link, has evicted the
- * row, or has retried a write in a second region. All other regions are asked, and then the local rules apply (F19).
+ * row, or has retried a write in a second region. All other regions are queried, and then the local rules apply (F19).
  */
 import { catchError, defaultIfEmpty, forkJoin, map, of } from 'rxjs';
 import { FETCH_TIMEOUT_MS, type CallContext, type RowKey } from '@app/contracts';
@@ -30,7 +30,7 @@ export interface ForeignSessionsPorts {
 
 type Use<T> = (answer: QuorumAnswer<T>) => void;
 
-/** Raises a read of any level to at least a quorum, and demands nothing else. */
+/** Raises a read of any level to at least a quorum, and requires nothing else. */
 const ANY_QUORUM: SeenRow = { ...NOTHING_SEEN, forgotten: 'on-quorum' };
 /** The time that a fetch leaves for the rest of the request, or half of what remains if that is less. */
 const RESERVE_MS = 150;

@@ -1,6 +1,6 @@
 /**
  * One node's knowledge of a linked region: its ring, the tables that it uses, and which of its nodes respond. This knowledge is
- * kept in memory only, and is learnt again from the link's contacts after a restart.
+ * kept in memory only, and is rebuilt from the link's contacts after a restart.
  *
  * Calls bypass PeerCalls, because local epochs, clocks and failure verdicts must not depend on another region (G8).
  */

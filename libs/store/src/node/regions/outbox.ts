@@ -171,6 +171,6 @@ export class Outbox {
 
 const sizeOf = (bytes: Uint8Array): number => bytes.length + ENTRY_BYTES;
 
-/** Follows the freshest write, so that one write that keeps failing does not slow the others. */
+/** Uses the write with the fewest failures, so that one failing write does not slow the others. */
 const backoffOf = (entries: readonly Entry[], max = Infinity): number =>
   Math.min(max, 2 ** Math.min(...entries.map(({ failures }) => failures)));

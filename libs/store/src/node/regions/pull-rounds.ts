@@ -3,8 +3,8 @@
  * region, in one epoch of that region, and pulls what is missing. Rounds repair whatever shipping has lost, and only a complete
  * round advances the node's round time (G7).
  *
- * When much may be missing, a round begins with the slots whose first replica this node is. The local replicas thereby divide
- * the work, and pass the rows to each other.
+ * When much may be missing, a round begins with the slots for which this node is the first replica. The local replicas thereby
+ * divide the work, and pass the rows to each other.
  *
  * Pulling never restores a vote. A node that lacks one waits for the sync from its own region (G8), which is also much closer.
  */
@@ -176,7 +176,7 @@ export class PullRounds {
     );
   }
 
-  /** Each local node starts at another source, which spreads the load. Sources that seem to be down come last. */
+  /** Each local node starts at a different source, which spreads the load. Sources that seem to be down come last. */
   #inOrder(nodes: readonly NodeId[]): NodeId[] {
     const { self, peers } = this.ports.view;
     const sources = [...new Set(nodes)];

@@ -44,7 +44,7 @@ const MASK_NAME_KEY = Buffer.from('triptych/a-mask!');
 /** Returns the short name by which later requests refer to a packed mask of slots. */
 export const maskName = (bits: Uint8Array): string => Buffer.from(sipHash128(MASK_NAME_KEY, bits)).toString('base64', 0, 9);
 
-/** Returns the hashes of the rows that cross regions, in the given slots. */
+/** Returns the hashes of the non-regional rows in the given slots. */
 export function crossingHashes({ tree, links }: Pick<PullSourcePorts, 'tree' | 'links'>, slots: Uint8Array): RangeHash {
   const regional = links.regionalRows.map((key) => namesOf(key)).filter(({ slot }) => slots[slot] === 1);
   const omitted = regional.map((key) => ({ leaf: key.leaf, hash: tree.hashOf(key) }));

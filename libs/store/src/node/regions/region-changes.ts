@@ -1,4 +1,4 @@
-/** Carries out an administrator's request to link a region, unlink it or start serving, by deciding a local epoch. */
+/** Executes an administrator's request to link a region, unlink it or start serving, by deciding a local epoch. */
 import type { NodeId } from '@app/contracts';
 import { repeat, type Cancel, type Clock } from '@app/time';
 import { REGIONS_FEATURE } from '../../core/membership/features.js';

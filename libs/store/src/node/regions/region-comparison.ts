@@ -1,7 +1,7 @@
 /**
  * One comparison with one replica in another region. It finds the differing leaves (range-diff.ts), lists their rows, and pulls
- * the rows that differ, many to a message. It never pushes across regions, because the other region runs its own rounds. Each
- * pulled difference is passed on to the row's local replicas, so that it normally crosses once.
+ * the rows that differ, in batches. It never pushes across regions, because the other region runs its own rounds. Each
+ * pulled difference is forwarded to the row's local replicas, so it is normally transferred once.
  */
 import { concatMap, defer, EMPTY, expand, forkJoin, from, last, map, mergeMap, Observable, of, reduce, tap } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
@@ -55,12 +55,12 @@ export interface Comparison {
 
 type Reply<Kind> = Extract<PullReplyBody, { kind: Kind }>;
 
-/** Writes in flight have arrived after this time, and so do not cost a listing. */
+/** Lets in-flight writes arrive, so that they do not cause a listing. */
 const ARRIVAL_PAUSE_MS = 1_000;
 const LISTINGS_AT_ONCE = 4;
 const ANSWER_TIMEOUT_MS = 10_000;
 const PUSH_TIMEOUT_MS = 2_000;
-/** What a pulled row counts against the rate in addition to its bytes, because writing small rows is limited by CPU. */
+/** A pulled row's rate limit cost in addition to its bytes, because writing small rows is CPU-bound. */
 const ROW_COST_BYTES = 1_024;
 
 export class RegionComparison {
@@ -204,7 +204,7 @@ export class RegionComparison {
     );
   }
 
-  /** Waits for the rate, and then builds the request in a new turn, because the tree must not be read in an engine callback. */
+  /** Waits for the rate limit, then builds the request in a new turn, because the tree must not be read in an engine callback. */
   #ask<Kind extends PullReplyBody['kind']>(expected: Kind, request: () => PullRequestBody): Observable<Reply<Kind>> {
     const { clock } = this.ports;
     const { region, source, epoch, pace } = this.terms;

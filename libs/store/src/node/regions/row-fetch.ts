@@ -36,7 +36,7 @@ export interface FetchTerms {
   /** A session's state. The region queries more than a quorum if it needs to, as it would for the session itself. */
   readonly seen?: SeenRow;
   readonly level?: 'QUORUM' | 'ALL';
-  /** Data for the region to put on a quorum first. */
+  /** Data that the region must first write to a quorum. */
   readonly difference?: RowDifference | null;
 }
 
@@ -50,7 +50,7 @@ interface FetchedPart extends RemoteRow {
   readonly isPartial: boolean;
 }
 
-/** How long to wait for one replica before also asking the next: two usual round trips. */
+/** How long to wait for one replica before also asking the next: two typical round trips. */
 const HEDGE_AFTER_MS = 200;
 
 export class RowFetch {

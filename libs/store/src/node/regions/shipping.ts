@@ -1,7 +1,7 @@
 /**
  * Ships each write to the linked regions, and commits the writes that they ship here. The coordinator of a client's COMMIT puts
  * the write in an outbox for each region. The receiver commits it at QUORUM, with its own hints for replicas that are down, and
- * never ships it onward. A write therefore crosses once for each region.
+ * never forwards it. A write is therefore sent once to each region.
  *
  * The receiver applies no limit to the length of a list, because the write has already been acknowledged.
  */
@@ -57,7 +57,7 @@ export class Shipping {
     for (const outbox of this.#outboxes.values()) outbox.add({ table, row }, bytes, lane);
   }
 
-  /** Waits until the outboxes of all reachable regions are empty, or for two seconds. For a clean stop. */
+  /** Waits until the outboxes of all reachable regions are empty, or for two seconds. For graceful shutdown. */
   flush(done: () => void, leftMs = FLUSH_TIMEOUT_MS): void {
     if (leftMs <= 0 || ![...this.#outboxes.values()].some(({ isBusy }) => isBusy)) return done();
     this.ports.clock.after(FLUSH_CHECK_MS, () => this.flush(done, leftMs - FLUSH_CHECK_MS));

@@ -1,4 +1,4 @@
-/** What the parts of the coordinator need from their node, and what they derive from it in the same way. */
+/** The ports and helpers shared by the coordinator's components. */
 import {
   TriptychError,
   type Achieved,

@@ -160,8 +160,8 @@ export class Coordinator {
     };
     // Adding a new item depends on no existing state, unless it is placed relative to another item, so the add is prepared
     // without a read. There are three exceptions. A write that must be ordered after all earlier writes needs the read, and so
-    // does a session from another region (G3) or EACH_QUORUM (G6). The read also runs if too few replicas appear to be up, so that the write is
-    // rejected now, before it has had any effect.
+    // does a session from another region (G3) or EACH_QUORUM (G6). The read also runs if too few replicas appear to be up,
+    // so that the write is rejected now, before it has had any effect.
     const sessions = this.ports.sessions();
     const latest =
       operation.kind === 'add' && !isRelative(operation.placement)
