@@ -50,8 +50,12 @@ export function region(context: Context): Command {
         if (!yes) await confirm({ question: `${risk}.`, risk, declined: `${other} is still linked` });
       });
     });
-  subcommand('serve', 'let a restored region serve clients, if no other region is left to link it to').action(async (choice) =>
-    serveRegion(await connect(choice, context), output),
-  );
+  subcommand('serve', 'let a restored region serve clients, if no other region is left to link it to')
+    .option('--yes', 'do not ask for confirmation')
+    .action(async ({ yes, ...choice }) =>
+      serveRegion(await connect(choice, context), output, async (risk) => {
+        if (!yes) await confirm({ question: `${risk}.`, risk, declined: 'the region is still joining' });
+      }),
+    );
   return group.addCommand(dns(context)).addCommand(drain(context));
 }

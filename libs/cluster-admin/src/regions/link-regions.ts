@@ -28,14 +28,27 @@ export async function linkRegions(clusters: readonly RegionConnection[], output:
     await changeRegion(own.cluster, own.view, 'link', { name, clusterId, storeId, contacts });
   }
   output.print(`Linked the regions ${regions.map(({ view }) => view.name).join(', ')}.`);
-  for (const { cluster } of regions.filter(isJoining)) await serveRegion(cluster, output, signal, regions.length - 1);
+  for (const { cluster } of regions.filter(isJoining)) await serveAfterCopy(cluster, output, regions.length - 1, signal);
 }
 
 /**
- * Waits until a joining region has a watermark for each of its links, and then lets it serve clients.
- * @param linkCount how many links the region must have
+ * Lets a joining region serve clients: after it has copied its linked regions, or at once if it has no links.
+ * @param confirm called before a region without links is changed; rejects to cancel
  */
-export async function serveRegion(cluster: RegionConnection, output: Output, signal?: AbortSignal, linkCount = 0): Promise<void> {
+export async function serveRegion(
+  cluster: RegionConnection,
+  output: Output,
+  confirm: (risk: string) => Promise<void>,
+): Promise<void> {
+  const view = await requireRegions(cluster);
+  if (view.state !== 'joining' || view.links.length > 0) return serveAfterCopy(cluster, output, 1);
+  await confirm(`${view.name} has copied no other region, so films that users remove there may return if you link it later`);
+  await changeRegion(cluster, view, 'serve', { force: true });
+  output.print(`The region ${view.name} is serving.`);
+}
+
+/** Waits until a joining region has `linkCount` links and a watermark for each, and then lets it serve clients. */
+async function serveAfterCopy(cluster: RegionConnection, output: Output, linkCount: number, signal?: AbortSignal): Promise<void> {
   const { name, state } = await requireRegions(cluster);
   if (state === 'joining') {
     const view = await waitForRegion(cluster, `copying rows to ${name}`, { output, signal }, ({ links }, progress) => {

@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
-import { linkRegions } from './link-regions.js';
+import { linkRegions, serveRegion } from './link-regions.js';
 import type { RegionConnection } from './region-steps.js';
 import { unlinkRegion } from './unlink-region.js';
 
 const HOUR_MS = 3_600_000;
 const output = plainOutput(() => {});
+
+type Call = { method: string; path: string; body?: { force?: boolean } };
 
 interface Options {
   readonly clusterId?: string;
@@ -31,10 +33,10 @@ function region(name: string, options: Options = {}): RegionConnection & { reado
   const stores = clocksMs.map((nowMs, at) => ({ name: `a${at}`, role: 'store', state: 'running', nowMs }));
   const changes: string[] = [];
   let pollCount = 0;
-  const respond = async (store: (typeof stores)[0] | null, { method, path }: { method: string; path: string }) => {
+  const respond = async (store: (typeof stores)[0] | null, { method, path, body }: Call) => {
     if (path === 'regions' && store === stores[0]) pollCount++;
     const watermarkMs = watermarksMs[Math.min(pollCount, watermarksMs.length) - 1];
-    if (method !== 'GET') return changes.push(`${path} at ${watermarkMs}`);
+    if (method !== 'GET') return changes.push(`${path} at ${watermarkMs}${body?.force ? ', forced' : ''}`);
     const links = linkedTo && watermarkMs !== null ? [{ name: linkedTo, clusterId: linkedTo, watermarkMs }] : [];
     return {
       regions: { name, clusterId, storeId: 'us', state, epoch: 1, contacts: [], links, nowMs: store?.nowMs },
@@ -48,7 +50,7 @@ function region(name: string, options: Options = {}): RegionConnection & { reado
     dataDirectory: null,
     status: async () => ({ clusterId, processes }),
     admin: respond,
-    call: (call: { method: string; path: string }) => respond(null, call),
+    call: (call: Call) => respond(null, call),
   };
   return { ...(connection as unknown as RegionConnection), changes };
 }
@@ -91,5 +93,23 @@ describe('linkRegions', () => {
     const regions = [region('us'), region(name, { state: 'joining', ...options })];
     await expect(linkRegions(regions, output)).rejects.toThrow(message);
     expect(regions.flatMap(({ changes }) => changes)).toEqual([]);
+  });
+});
+
+describe('serveRegion', () => {
+  const decline = () => Promise.reject(new Error('declined'));
+
+  it('forces a region without links to serve, but only after confirmation', async () => {
+    const eu = region('eu', { state: 'joining' });
+    await expect(serveRegion(eu, output, decline)).rejects.toThrow('declined');
+    expect(eu.changes).toEqual([]);
+    await serveRegion(eu, output, async () => {});
+    expect(eu.changes).toEqual(['regions/serve at 0, forced']);
+  });
+
+  it('never forces a linked region', async () => {
+    const eu = region('eu', { state: 'joining', linkedTo: 'us' });
+    await serveRegion(eu, output, decline);
+    expect(eu.changes).toEqual(['regions/serve at 0']);
   });
 });
