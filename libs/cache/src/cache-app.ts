@@ -1,5 +1,5 @@
 /** A named set of keys with one codec and one default TTL. EVCache calls this an application. */
-import { defaultIfEmpty, defer, forkJoin, map, Observable, type ObservableInput, throwIfEmpty } from 'rxjs';
+import { defaultIfEmpty, defer, forkJoin, from, isObservable, map, Observable, throwIfEmpty } from 'rxjs';
 import { withDeadline } from '@app/circuit';
 import { assert } from '@app/contracts';
 import type { CacheStatus, ReadCounts, ReadResult } from './cache-status.js';
@@ -25,6 +25,9 @@ export interface CacheAppOptions<T> {
   /** Default: `jsonCodec`. */
   readonly codec?: Codec<T>;
 }
+
+/** Loads a value. Only the first value of an Observable is used. */
+type Source<T> = () => Observable<T> | PromiseLike<T>;
 
 export interface FetchOptions<T> {
   /** The source is cancelled after this many ms, and the fetch fails with DEADLINE_EXCEEDED. Default: 2,000. */
@@ -67,7 +70,7 @@ export class CacheApp<T> {
     private readonly topology: Topology,
     { name, ttlMs, staleMs = 0, quarantineMs = 0, codec = jsonCodec }: CacheAppOptions<T>,
   ) {
-    assert(NAME_PATTERN.test(name), `the name of the cache application ${JSON.stringify(name)} must match ${NAME_PATTERN}`);
+    assert(NAME_PATTERN.test(name ?? ''), `the name of the cache application ${JSON.stringify(name)} must match ${NAME_PATTERN}`);
     assert(staleMs >= 0, `staleMs of the cache application ${name} must not be negative`);
     assert(quarantineMs >= 0, `quarantineMs of the cache application ${name} must not be negative`);
     this.name = name;
@@ -131,6 +134,7 @@ export class CacheApp<T> {
   set(key: string, value: T, ttlMs = this.#ttlMs): Observable<Written> {
     return defer(() => {
       const stored = this.#keyOf(key);
+      assert(value !== undefined, 'undefined cannot be stored, because it means a miss');
       const entry = entryOf(stored, value, this.#codec);
       if (entry !== null) return this.#write(stored, setCommand(stored, entry, this.#lifetimeOf(ttlMs)), entry.bytes);
       return this.delete(key).pipe(map(({ confirmed, failed }) => ({ confirmed: [], failed: [...confirmed, ...failed] })));
@@ -149,7 +153,7 @@ export class CacheApp<T> {
    * Reads a key, and on a miss calls `source` and stores its first value in all zones. Concurrent misses in a zone share one call,
    * even across processes, so the call continues when a caller unsubscribes. Fails only if the source fails or `when` throws.
    */
-  fetch(key: string, source: () => ObservableInput<T>, options: FetchOptions<T> = {}): Observable<Fetched<T>> {
+  fetch(key: string, source: Source<T>, options: FetchOptions<T> = {}): Observable<Fetched<T>> {
     return defer(() => {
       const stored = this.#keyOf(key);
       const { timeoutMs = SOURCE_TIMEOUT_MS, waitMs = timeoutMs, when } = options;
@@ -231,10 +235,12 @@ export class CacheApp<T> {
     );
   }
 
-  #startFlight(key: string, source: () => ObservableInput<T>, timeoutMs: number, when: FetchOptions<T>['when']): ReadThrough<T> {
+  #startFlight(key: string, source: Source<T>, timeoutMs: number, when: FetchOptions<T>['when']): ReadThrough<T> {
     const { clock } = this.topology.ports;
     assert(timeoutMs > 0 && timeoutMs <= 3_600_000, `timeoutMs must be positive and at most one hour, not ${timeoutMs} ms`);
-    const source$ = defer(() => defer(source).pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs), throwIfEmpty()));
+    const source$ = defer(() =>
+      defer(() => call(source)).pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs), throwIfEmpty()),
+    );
     const terms = {
       ...this.#fillOf(key, timeoutMs, (value: T) => (when?.(value) === false ? undefined : value)),
       staleSeconds: this.#staleSeconds,
@@ -272,4 +278,12 @@ function accepts<T>(accept: (value: T) => boolean, value: T): boolean {
   } catch {
     return false;
   }
+}
+
+/** RxJS would also accept a string or an array, whose first element would then be stored. */
+function call<T>(source: Source<T>): Observable<T> {
+  const result = typeof source === 'function' ? source() : undefined;
+  if (isObservable(result)) return result;
+  assert(typeof result?.then === 'function', 'the source of a fetch must be a function that returns an Observable or a Promise');
+  return from(result);
 }

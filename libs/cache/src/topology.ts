@@ -38,6 +38,8 @@ export class Topology {
   /** The local zone comes first. The others follow in a different order in each zone, which spreads the fallback reads. */
   zones: readonly CacheZone[] = [];
   keyPrefix = '';
+  /** As configured, so it can name zones that have no nodes. */
+  writeOnly: readonly string[] = [];
   readonly ports: NodePorts;
   #nodes = new Map<string, CacheNode>();
   #timeoutMs = TIMEOUT_MS;
@@ -47,16 +49,19 @@ export class Topology {
     private readonly ownZone: string,
     ports: Omit<NodePorts, 'timeoutMs'>,
   ) {
+    assert(typeof ownZone === 'string', 'the zone of the cache is missing');
     this.ports = { ...ports, timeoutMs: () => this.#timeoutMs };
   }
 
   /** Nodes that remain keep their connections. */
   configure({ nodes: given, writeOnly = [], timeoutMs = TIMEOUT_MS, namespace }: CacheConfiguration): void {
-    const addresses = readCacheNodes(typeof given === 'string' ? given : writeCacheNodes(given));
+    const text: unknown = Array.isArray(given) ? writeCacheNodes(given) : given;
+    const addresses = typeof text === 'string' ? readCacheNodes(text) : undefined;
     assert(addresses !== undefined, `invalid cache nodes ${JSON.stringify(given)}: expected ${CACHE_NODES_EXPECTED}`);
     assert(timeoutMs > 0, `the cache timeout must be a positive number of ms, not ${timeoutMs}`);
     assert(namespace === undefined || NAME_PATTERN.test(namespace), `the cache namespace must match ${NAME_PATTERN}`);
     this.#timeoutMs = timeoutMs;
+    this.writeOnly = writeOnly;
     this.keyPrefix = namespace === undefined ? '' : `${namespace}/`;
 
     const before = this.#nodes;

@@ -86,6 +86,20 @@ describe('zones', () => {
     expect(a.items.size).toBe(0);
   });
 
+  it.each([() => 'hello', () => [1, 2], of('v')])('stores nothing if the source returns no Observable or Promise', (source) => {
+    const { app, run, a } = scene();
+    expect(String(run(app.fetch('k', source as never)) as unknown)).toContain('returns an Observable or a Promise');
+    expect(a.items.size).toBe(0);
+  });
+
+  it('names what is missing in a call from JavaScript', () => {
+    const { app, cache, run, process } = scene();
+    expect(() => process(undefined as never)).toThrow('the zone of the cache');
+    expect(() => cache.configure({} as never)).toThrow('expected ZONE=');
+    expect(() => cache.app({ ttlMs: 1_000 } as never)).toThrow('must match');
+    expect(String(run(app.set('k', undefined as never)) as unknown)).toContain('undefined cannot be stored');
+  });
+
   it('keeps namespaces apart, rejects invalid options, and leaves no timer after close', () => {
     const { app, cache, run, clock } = scene();
     run(app.set('k', 'v'));

@@ -11,6 +11,8 @@ import { type CacheConfiguration, Topology } from './topology.js';
 
 export interface CacheState {
   readonly zones: readonly CacheZoneState[];
+  /** The zones that are configured as write-only, including any that have no nodes. */
+  readonly writeOnly: readonly string[];
   readonly apps: readonly { readonly app: string; readonly reads: Readonly<ReadCounts> }[];
 }
 
@@ -46,6 +48,7 @@ export class ZonedCache {
   state(): CacheState {
     return {
       zones: this.#topology.zones.map((zone) => zone.state()),
+      writeOnly: this.#topology.writeOnly,
       apps: [...this.#apps].map(([app, { reads }]) => ({ app, reads: { ...reads } })),
     };
   }

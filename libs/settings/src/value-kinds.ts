@@ -30,7 +30,7 @@ const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 }
 export function duration(leastMs: number, mostMs: number): ValueKind<number> {
   const write = (ms: number): string => (ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`);
   return {
-    expected: `a duration from ${write(leastMs)} to ${write(mostMs)}, such as 1500ms or 2s`,
+    expected: `a duration from ${write(leastMs)} to ${write(mostMs)}, such as ${mostMs < 2_000 ? '50ms' : '1500ms or 2s'}`,
     read(text) {
       const [, count = '', unit = ''] = /^(\d+(?:\.\d+)?) ?(ms|s|m)$/i.exec(text) ?? [];
       const ms = Math.round(Number(count) * (UNIT_MS[unit.toLowerCase()] ?? NaN));

@@ -99,6 +99,7 @@ describe('the command line', () => {
     ['settings read-level=quorum, one', '"one" has no value: expected NAME=VALUE, in quotes if there are spaces'],
     ['settings read-level one', '"read-level" has no value'],
     ['settings a=1 --unset b,a', 'a is named twice'],
+    ['settings a=1 --unset a --unset b', 'a is named twice'],
     ['settings --at yesterday', '"yesterday" is not a date and time'],
     ['start --zones three', '--zones is "three": expected a whole number from 1 to 9'],
     ['start --zoens 3', "unknown option '--zoens'"],

@@ -10,7 +10,11 @@ export const settings = (context: Context) =>
     .summary('show or change runtime settings')
     .description('Shows or changes the settings that all gateways share. A change takes effect immediately, without a restart.')
     .argument('[settings...]', 'NAME to show one setting, or NAME=VALUE to change it')
-    .option('--unset <names>', 'reset these settings, separated by commas, to the values that each gateway started with')
+    .option(
+      '--unset <names>',
+      'reset these settings, separated by commas, to the values that each gateway started with',
+      (names, earlier: string | undefined) => (earlier === undefined ? names : `${earlier},${names}`),
+    )
     .option('--reason <text>', 'why the change is made; recorded in the history')
     .option('--at <time>', 'show the settings that were in effect at this time', readAt)
     .addOption(new Option('--history', 'list all changes').conflicts('at'))

@@ -37,8 +37,8 @@ it('adds up the recent lookups of all gateways, and names the gateways that cann
     zone('b', hits, misses, { isWriteOnly: true, nodes: [node('b:1'), node('b:2', circuit)] });
   const { zones } = cacheStatusOf(
     surveyOf({
-      b: { cache: { zones: [warming(1, 3, 'closed'), zone('c', 0, 0), zone('a', 7, 3)] } },
-      a: { cache: { zones: [zone('a', 90, 0), warming(0, 0, 'half-open'), zone('c', 0, 0)] } },
+      b: { cache: { zones: [warming(1, 3, 'closed'), zone('c', 0, 0), zone('a', 7, 3)], writeOnly: ['b', 'e'] } },
+      a: { cache: { zones: [zone('a', 90, 0), warming(0, 0, 'half-open'), zone('c', 0, 0)], writeOnly: ['b'] } },
       d: { cache: null },
     }),
   )!;
@@ -48,6 +48,7 @@ it('adds up the recent lookups of all gateways, and names the gateways that cann
     '  b:2 is down for gateway-a: timed out',
     'cache in c: no recent lookups, 1 of 1 node up',
     'cache in d: no nodes, so the gateways there read from other zones',
+    'cache in e: write-only, but no nodes; check the name in cache-write-only',
   ]);
   expect(zones[1]).toEqual({
     zone: 'b',

@@ -10,7 +10,7 @@ export interface CacheZoneStatus {
   readonly lookups: number;
   /** From 0 to 1, or null without lookups. */
   readonly hitRate: number | null;
-  /** Empty for a zone that has gateways but no cache. */
+  /** Empty for a zone that has gateways or is write-only, but has no cache. */
   readonly nodes: readonly CacheNodeStatus[];
 }
 
@@ -27,7 +27,9 @@ export function cacheStatusOf({ record, gateways }: Survey): { readonly zones: r
   const reports = [...gateways].flatMap(([gateway, { cache }]) => cache?.zones.map((zone) => ({ gateway, ...zone })) ?? []);
   if (reports.length === 0) return null;
   const gatewayZones = record.processes.flatMap(({ role, zone }) => (role === 'gateway' ? (zone ?? []) : []));
-  const zones = [...new Set([...reports.map(({ zone }) => zone), ...gatewayZones])].sort().map((zone): CacheZoneStatus => {
+  const writeOnly = [...gateways.values()].flatMap(({ cache }) => cache?.writeOnly ?? []);
+  const names = new Set([...reports.map(({ zone }) => zone), ...gatewayZones, ...writeOnly]);
+  const zones = [...names].sort().map((zone): CacheZoneStatus => {
     const own = reports.filter((report) => report.zone === zone);
     const hits = own.reduce((sum, { recent }) => sum + recent.hits, 0);
     const lookups = own.reduce((sum, { recent }) => sum + recent.misses, hits);
@@ -36,13 +38,15 @@ export function cacheStatusOf({ record, gateways }: Survey): { readonly zones: r
       const down = views.filter(({ circuit }) => circuit !== 'closed');
       return { address, downFor: down.map(({ gateway }) => gateway), failure: down[0]?.lastFailure ?? null };
     });
-    const isWriteOnly = own.some((report) => report.isWriteOnly);
+    const isWriteOnly = writeOnly.includes(zone);
     return { zone, isWriteOnly, lookups, hitRate: lookups === 0 ? null : hits / lookups, nodes };
   });
   return { zones };
 }
 
 export function cacheLines({ zone, isWriteOnly, lookups, hitRate, nodes }: CacheZoneStatus): string[] {
+  if (nodes.length === 0 && isWriteOnly)
+    return [`cache in ${zone}: write-only, but no nodes; check the name in cache-write-only`];
   if (nodes.length === 0) return [`cache in ${zone}: no nodes, so the gateways there read from other zones`];
   const down = nodes.filter(({ downFor }) => downFor.length > 0);
   const facts = [
