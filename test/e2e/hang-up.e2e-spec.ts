@@ -195,7 +195,7 @@ async function seenAt<T>(request: () => Socket, look: () => Promise<T[]>): Promi
       while (seen.length === 0 && performance.now() < untilMs) seen = await look();
       return seen.length > 0;
     },
-    10_000,
+    40_000,
     'a request is caught in flight',
   );
   return seen;

@@ -116,7 +116,8 @@ export class Leavers {
     this.#stores = this.scene.clients.map(({ store }) => store);
     this.scene.cluster.advance(1_000);
     const records = this.#result(listErasures(this.#stores[0]!, () => this.scene.context()));
-    if (records !== null && this.#check(this.#stores[0]!, 'QUORUM', records, true)) this.scene.count('erasure: checked after a restore');
+    if (records !== null && this.#check(this.#stores[0]!, 'QUORUM', records, true))
+      this.scene.count('erasure: checked after a restore');
   }
 
   get #everywhere(): ListStore[] {
@@ -205,7 +206,8 @@ export class Leavers {
       next: (erasure) => {
         scene.count('erasure: acknowledged');
         this.#erasures.push(erasure);
-        for (const add of earlier) add.erasure ??= { ...erasure, wasAcknowledged: add.acknowledgedMs !== undefined && !add.isAbroad };
+        for (const add of earlier)
+          add.erasure ??= { ...erasure, wasAcknowledged: add.acknowledgedMs !== undefined && !add.isAbroad };
         this.#readBack(user, earlier);
       },
       error: () => {

@@ -282,8 +282,9 @@ function accepts<T>(accept: (value: T) => boolean, value: T): boolean {
 
 /** RxJS would also accept a string or an array, whose first element would then be stored. */
 function call<T>(source: Source<T>): Observable<T> {
-  const result = typeof source === 'function' ? source() : undefined;
-  if (isObservable(result)) return result;
-  assert(typeof result?.then === 'function', 'the source of a fetch must be a function that returns an Observable or a Promise');
+  const expected = 'the source of a fetch must be a function that returns an Observable or a Promise';
+  assert(typeof source === 'function', expected);
+  const result = source();
+  assert(isObservable(result) || 'then' in Object(result), expected);
   return from(result);
 }

@@ -93,8 +93,8 @@ describe('zones', () => {
   });
 
   it('names what is missing in a call from JavaScript', () => {
-    const { app, cache, run, process } = scene();
-    expect(() => process(undefined as never)).toThrow('the zone of the cache');
+    const { app, cache, run } = scene();
+    expect(() => simCaches().process(undefined as never)).toThrow('the zone of the cache');
     expect(() => cache.configure({} as never)).toThrow('expected ZONE=');
     expect(() => cache.app({ ttlMs: 1_000 } as never)).toThrow('must match');
     expect(String(run(app.set('k', undefined as never)) as unknown)).toContain('undefined cannot be stored');

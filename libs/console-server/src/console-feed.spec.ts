@@ -108,7 +108,7 @@ describe('the feed of the console', () => {
     const scene = new Scene();
     const browser = new Browser();
     scene.feed.watch(browser, null);
-    for (const cache of [null, { zones: [], apps: [] }, null]) {
+    for (const cache of [null, { zones: [], writeOnly: [], apps: [] }, null]) {
       scene.cache = cache;
       await scene.pass(2 * POLL_EVERY_MS);
     }

@@ -84,7 +84,8 @@ it('meets the deadline if the timeout of the cache is longer', () => {
 
 it("does not share a drill's failing call with other requests", () => {
   const { client, as, all, registry } = scene();
-  registry.faults.add({ service: 'offers', share: 1, fail: true, requests: { tracePrefix: 'drill' } });
+  const { faults } = registry;
+  faults.add({ service: 'offers', share: 1, fail: true, requests: { tracePrefix: 'drill' } });
   const replies = all(client.general(heat, { ...as('ann'), traceId: 'drill-1' }), client.general(heat, as('bob')));
   expect(replies).toMatchObject([{ code: 'SERVICE_UNREACHABLE' }, { caller: 'gateway-a' }]);
 });
