@@ -5,7 +5,6 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ClusterRecord } from '../../libs/cluster-admin/src/cluster-file.js';
-import { hasTurn } from '../support/rotation.js';
 import { lacksNode20, NODE_20 } from '../support/node-20.js';
 import { compileAsUser, installPackage, type InstalledPackage } from '../support/installed-package.js';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
@@ -100,7 +99,7 @@ it.each([
   expect(await compileAsUser(installed, '--noEmit', '--module', module, '--moduleResolution', resolution, file)).toBe('');
 });
 
-it.runIf(hasTurn(1))('installs the same from a git URL', async () => {
+it('installs the same from a git URL', async () => {
   const fromGit = await installPackage('git');
   try {
     const files = (from: InstalledPackage) =>

@@ -17,6 +17,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
   ],
   [
     'test/deploy/kubernetes.long-spec.ts',
+    'test/e2e/because-you-liked.long-spec.ts',
     'test/e2e/bench.long-spec.ts',
     'test/e2e/nest-applications.long-spec.ts',
     'test/e2e/regions-on-hosts.long-spec.ts',
@@ -26,6 +27,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
   [
     'test/e2e/bench-large-node.long-spec.ts',
     'test/e2e/drill-regions.long-spec.ts',
+    'test/e2e/install.long-spec.ts',
     'test/e2e/operators-year.long-spec.ts',
     'test/e2e/region-drain.long-spec.ts',
     'test/e2e/schemathesis.long-spec.ts',
