@@ -88,6 +88,20 @@ describe('many adds at once', () => {
     for (const node of ['a1', 'b1', 'c1']) expect(cluster.locally(node, 'ann')).toEqual(['x']);
   });
 
+  it('keep their order when another add of one of them is on its way to the coordinator’s disk', () => {
+    const cluster = testCluster();
+    const other = ended(cluster, cluster.prepare('ann', 'y', addOf(), { via: 'b1' }));
+    cluster.advance(50);
+    cluster.disk('a1').stall();
+    cluster.commit('ann', other.delta!, { via: 'b1' });
+    cluster.advance(5);
+    const prepared = prepare(cluster, itemsOf(['x', 'y', 'z']), 'ONE');
+    cluster.disk('a1').resume();
+    commit(cluster, prepared);
+    cluster.advance(1_000);
+    for (const node of ['a1', 'b1', 'c1']) expect(cluster.locally(node, 'ann')).toEqual(['x', 'y', 'z']);
+  });
+
   it('are refused only when the list has no room for the new ones', () => {
     const cluster = testCluster({ settings: { tables: TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 })) } });
     // Each add was prepared on a replica whose copy of the list still had room.
