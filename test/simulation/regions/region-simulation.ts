@@ -235,8 +235,7 @@ class RegionSimulation {
       if (fresh.length < (live.length - 1) * region.cluster.membership.members.length)
         return `a watermark of ${region.name} has not advanced: ${JSON.stringify(this.#world.status(region.name).links)}`;
     }
-    if (live.some(({ cluster }) => cluster.nodes.some((node) => cluster.node(node).stats().damagedRows > 0)))
-      return 'rows are damaged';
+    if (!live.every(({ cluster, limits }) => cluster.nodes.every((node) => limits.isWhole(node)))) return 'rows are damaged';
     const states = live.map(({ name, checks }) => ({ name, lists: checks.replicaStates() }));
     const copiesOf = (user: string) =>
       new Map(states.flatMap(({ name, lists }) => [...lists.get(user)!].map(([node, copy]) => [`${name}/${node}`, copy])));
