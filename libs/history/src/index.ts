@@ -4,7 +4,7 @@ export { checkConvergence } from './convergence.js';
 export { HistoryRecorder } from './history-recorder.js';
 export { isQuorum, lastEffectMs, type Level, type Operation, type ReadOperation, type WriteOperation } from './history.js';
 export { findNonLinearizable, HistoryTooLarge, type NotLinearizable } from './linearizability.js';
-export { checkRegionHistory } from './region-rules.js';
+export { checkRegionHistory, type Unlink } from './region-rules.js';
 export type { WatermarkSample } from './arrivals.js';
 export { staleReads, type Staleness } from './stale-reads.js';
 export type { Rule, Violation } from './violation.js';

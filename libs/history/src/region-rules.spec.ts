@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import type { WatermarkSample } from './arrivals.js';
 import type { Operation } from './history.js';
-import { checkRegionHistory } from './region-rules.js';
+import { checkRegionHistory, type Unlink } from './region-rules.js';
 import { each, read, write } from './testing/histories.js';
 
 const [us, eu] = [{ regions: ['us'] }, { regions: ['eu'] }];
 const everywhere = { level: 'EACH_QUORUM' } as const;
 const euHasUs = (atMs: number, watermarkMs: number) => ({ region: 'eu', from: 'us', atMs, watermarkMs });
 const usHasEu = (atMs: number, watermarkMs: number) => ({ region: 'us', from: 'eu', atMs, watermarkMs });
-const broken = (history: Operation[], watermarks: WatermarkSample[] = []) => [
-  ...new Set(checkRegionHistory(history, watermarks).map(({ rule }) => rule)),
+const broken = (history: Operation[], watermarks: WatermarkSample[] = [], unlinks: Unlink[] = []) => [
+  ...new Set(checkRegionHistory(history, watermarks, unlinks).map(({ rule }) => rule)),
 ];
 
 describe('a history with several regions', () => {
@@ -40,6 +40,28 @@ describe('a history with several regions', () => {
     expect(broken([write('add', 0, 1, us), read(2, 3, [], { ...eu, ...everywhere })])).toEqual(['add-lost']);
     const removed = [write('add', 0, 1, us), write('remove', 2, 3, { ...eu, ...everywhere }), read(4, 5, ['x'], us)];
     expect(broken(removed)).toEqual(['removed-came-back']);
+  });
+
+  describe('after a region is unlinked', () => {
+    const euDropsUs = { region: 'eu', from: 'us', atMs: 8 };
+    const emptyRead = read(10, 11, [], { ...eu, ...everywhere });
+    const added = write('add', 0, 1, us);
+
+    it('lets an EACH_QUORUM read miss its unreplicated adds and removes', () => {
+      expect(broken([added, emptyRead], [], [euDropsUs])).toEqual([]);
+      const removed = [added, write('remove', 2, 3, us), read(10, 11, ['x'], { ...eu, ...everywhere })];
+      expect(broken(removed)).toEqual(['removed-came-back']);
+      expect(broken(removed, [], [euDropsUs])).toEqual([]);
+    });
+
+    it('still requires the writes that had replicated', () => {
+      expect(broken([added, emptyRead], [euHasUs(5, 2)], [euDropsUs])).toEqual(['add-lost']);
+      expect(broken([write('add', 0, 1, { ...us, ...everywhere }), emptyRead], [], [euDropsUs])).toEqual(['add-lost']);
+    });
+
+    it.each([{ atMs: 12 }, { region: 'asia' }, { from: 'asia' }])('excuses no read if the unlink has %o', (other) => {
+      expect(broken([added, emptyRead], [], [{ ...euDropsUs, ...other }])).toEqual(['add-lost']);
+    });
   });
 
   it('counts a remove that was retried in another region as made in both', () => {

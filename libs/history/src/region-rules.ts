@@ -10,12 +10,24 @@ import { checkRegisters } from './register-rules.js';
 import { checkSessions } from './session-rules.js';
 import type { Violation } from './violation.js';
 
+/** At `atMs`, on the recorder's clock, `region` was asked to remove its link to `from`. */
+export interface Unlink {
+  readonly region: string;
+  readonly from: string;
+  readonly atMs: number;
+}
+
 /**
  * Runs all checks that apply across regions. Linearizability is not one of them.
  * @param history operations that each have their `regions`
  * @param watermarks the watermarks observed during the run; an uncovered write is checked only in its own region
+ * @param unlinks the requests to remove a link; links are assumed not to be restored afterwards
  */
-export function checkRegionHistory(history: readonly Operation[], watermarks: readonly WatermarkSample[]): Violation[] {
+export function checkRegionHistory(
+  history: readonly Operation[],
+  watermarks: readonly WatermarkSample[],
+  unlinks: readonly Unlink[] = [],
+): Violation[] {
   const arrivals = new Arrivals(watermarks);
   const regions = [...new Set(history.flatMap((operation) => operation.regions ?? []))];
   return [...Map.groupBy(history, ({ user }) => user).values()].flatMap((operations) => {
@@ -27,7 +39,7 @@ export function checkRegionHistory(history: readonly Operation[], watermarks: re
       ...checkSessions(operations, (other, write) =>
         other.kind === 'add' ? knownToRemoveMs(arrivals, other, write) : lastEffectMs(other),
       ),
-      ...regions.flatMap((region) => checkRegion(region, regions, arrivals, reads, writes)),
+      ...regions.flatMap((region) => checkRegion(region, regions, arrivals, unlinks, reads, writes)),
     ];
   });
 }
@@ -36,6 +48,7 @@ function checkRegion(
   region: string,
   regions: readonly string[],
   arrivals: Arrivals,
+  unlinks: readonly Unlink[],
   allReads: readonly ReadOperation[],
   writes: readonly WriteOperation[],
 ): Violation[] {
@@ -47,8 +60,12 @@ function checkRegion(
   // A remove can cancel an add that has yet to arrive from any region. That add still hides the versions that it replaced.
   const settledRemoves = removes.map((remove) => endingAt(remove, arrivals.arrivedMs(remove, [region], regions)));
   const removesByOrigin = Map.groupBy(removes, (remove) => `${remove.level === 'EACH_QUORUM'} ${remove.regions?.join()}`);
-  // An EACH_QUORUM read in another region must reflect this region's writes too.
-  const bound = quorumReadsOf(allReads.filter((read) => read.regions?.at(-1) === region || read.level === 'EACH_QUORUM'));
+  // An EACH_QUORUM read in another region must reflect this region's writes too, until that region unlinks this one.
+  const isLinked = (read: ReadOperation): boolean =>
+    !unlinks.some((unlink) => unlink.from === region && unlink.region === read.regions?.at(-1) && unlink.atMs < read.endMs!);
+  const bound = quorumReadsOf(
+    allReads.filter((read) => read.regions?.at(-1) === region || (read.level === 'EACH_QUORUM' && isLinked(read))),
+  );
   const isOwn = ({ regions: origins }: WriteOperation): boolean => origins?.length === 1 && origins[0] === region;
   return [
     // However late a remove arrives, it cannot undo an add that began after the remove was acknowledged.

@@ -2,6 +2,7 @@
  * An administrator who links and unlinks regions while faults occur. Once a second, the operator requests a missing change in each
  * region through any running member, so changes fail, are repeated and overlap with membership changes.
  */
+import type { Unlink } from '@app/history';
 import type { RegionChange } from '../../../libs/store/src/core/regions/region-change.js';
 import type { RegionScene } from './region-scene.js';
 
@@ -10,6 +11,8 @@ const TIMEOUT_MS = 3_000;
 export class RegionOperator {
   /** Destroyed regions that the operator has given up on. */
   readonly gone = new Set<string>();
+  /** Every request to unlink. A request that reports a failure may still take effect. */
+  readonly unlinks: Unlink[] = [];
   readonly #busyUntilMs = new Map<RegionScene, number>();
 
   constructor(private readonly regions: readonly RegionScene[]) {}
@@ -26,6 +29,7 @@ export class RegionOperator {
       const change = this.#nextChange(region);
       if (change === null || up.length === 0 || nowMs < (this.#busyUntilMs.get(region) ?? 0)) continue;
       this.#busyUntilMs.set(region, nowMs + TIMEOUT_MS);
+      if (change.kind === 'unlink') this.unlinks.push({ region: region.name, from: change.name, atMs: nowMs });
       cluster.node(random.pick(up).node).regions.changes.change(change, 'sim', TIMEOUT_MS, ({ ok }) => {
         this.#busyUntilMs.delete(region);
         region.count(`region ${change.kind}: ${ok ? 'done' : 'rejected'}${region.isHarming ? ' during faults' : ''}`);

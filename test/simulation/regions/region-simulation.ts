@@ -205,7 +205,7 @@ class RegionSimulation {
     const isConverged = this.#converge();
     if (!live.every(({ checks }) => checks.checkRecovery()) || !isConverged) return;
     const reads = live.flatMap(({ checks, name }) => checks.readBack(`final-${name}`));
-    violations.push(...checkRegionHistory([...history.operations, ...reads], this.#watermarks));
+    violations.push(...checkRegionHistory([...history.operations, ...reads], this.#watermarks, this.#operator.unlinks));
     for (const { checks } of live) checks.checkWrites();
     this.#isOver = true;
     for (const { checks } of this.#regions) checks.stop();
