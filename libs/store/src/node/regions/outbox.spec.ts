@@ -62,6 +62,20 @@ describe('an outbox', () => {
     expect(outbox.stats()).toMatchObject({ outboxWrites: 0, outboxBytes: 0, shippedWrites: 3, shippedBytes: 300, delayMs: 180 });
   });
 
+  it('stops reporting the delay of an old write', () => {
+    const { clock, sent, outbox, add } = scripted();
+    add(1);
+    clock.advance(500);
+    sent[0]!.reply([]);
+    clock.advance(29_999);
+    expect(outbox.stats().delayMs).toBe(500);
+    clock.advance(1);
+    expect(outbox.stats().delayMs).toBeNull();
+    add(1);
+    clock.advance(10);
+    expect(outbox.stats().delayMs).toBe(10);
+  });
+
   it('waits longer for each attempt, and finally leaves the write to pull rounds', () => {
     const { clock, sent, outbox, add } = scripted();
     add(1);

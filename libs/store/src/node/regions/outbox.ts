@@ -17,7 +17,7 @@ export interface OutboxStats {
   readonly outboxBytes: number;
   /**
    * The time from the latest shipped write's COMMIT to its acknowledgement, or the age of the next write in the queue if that is
-   * greater. Null before the first write.
+   * greater. Null if the queue is empty and no write has been acknowledged in the last 30 seconds.
    */
   readonly delayMs: number | null;
   /** Totals since the node started. Dropped writes are left to pull rounds. */
@@ -50,6 +50,8 @@ const BATCHES_IN_FLIGHT = 8;
 const TIMEOUT_MS = 1_000;
 const RETRY_AFTER_MS = 50;
 const ATTEMPTS = 8;
+/** Without this limit, an idle node would report the delay of an outage long after it has ended. */
+const DELAY_VALID_MS = 30_000;
 
 export class Outbox {
   readonly #queue: Entry[] = [];
@@ -57,7 +59,8 @@ export class Outbox {
   readonly #counts = { outboxWrites: 0, outboxBytes: 0, shippedWrites: 0, shippedBytes: 0, droppedWrites: 0 };
   #cancelLinger: Cancel | null = null;
   #batchesInFlight = 0;
-  #delayMs: number | null = null;
+  #delayMs = 0;
+  #acknowledgedAtMs = -Infinity;
 
   constructor(
     private readonly region: OutboxRegion,
@@ -85,7 +88,9 @@ export class Outbox {
 
   stats(): OutboxStats {
     const [next] = this.#queue;
-    const delayMs = next === undefined ? this.#delayMs : Math.max(this.#delayMs ?? 0, this.clock.monotonicMs() - next.queuedAtMs);
+    const nowMs = this.clock.monotonicMs();
+    const latestMs = nowMs - this.#acknowledgedAtMs < DELAY_VALID_MS ? this.#delayMs : null;
+    const delayMs = next === undefined ? latestMs : Math.max(latestMs ?? 0, nowMs - next.queuedAtMs);
     return { ...this.#counts, delayMs: delayMs && Math.round(delayMs) };
   }
 
@@ -146,7 +151,8 @@ export class Outbox {
   #acknowledged(entry: Entry): void {
     this.#counts.shippedWrites++;
     this.#counts.shippedBytes += entry.bytes.length;
-    this.#delayMs = this.clock.monotonicMs() - entry.queuedAtMs;
+    this.#acknowledgedAtMs = this.clock.monotonicMs();
+    this.#delayMs = this.#acknowledgedAtMs - entry.queuedAtMs;
     this.#remove(entry);
   }
 
