@@ -51,10 +51,10 @@ export const drain = (context: Context) =>
       const { output } = context;
       const timeoutMs = readDuration('--timeout', options.timeout);
       const managed = readDnsFile(options.dns);
+      const plan = await makePlan(managed, { kind: options.undo ? 'undo' : 'drain', region });
       const { gateways, lines } = options.dnsOnly
         ? { gateways: null, lines: [] }
         : await reachRegion(await connect(options, context), region, clock, output);
-      const plan = await makePlan(managed, { kind: options.undo ? 'undo' : 'drain', region });
       // A drained region is unhealthy until the undo has begun, so an undo is checked when it is applied.
       if (!review(context, managed, plan, options, lines, options.undo ? null : unsafeReason(plan))) return;
       const run = options.undo ? undoDrain : drainRegion;
