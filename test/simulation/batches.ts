@@ -20,6 +20,8 @@ export interface BatchWorld {
   readonly clients: readonly Gateway[];
   readonly history: HistoryRecorder;
   readonly isHarming: boolean;
+  /** The names of the regions that have been destroyed. */
+  readonly lostRegions?: readonly string[];
   after(delayMs: number, task: () => void): void;
   context(timeoutMs: number): CallContext;
   count(what: string): void;
@@ -92,8 +94,10 @@ export class DeviceBatches {
     if ((random.fraction() < RETRY_SHARE || isLinearizable) && this.retry()) return;
     if (this.#repeatable.length > 0 && random.fraction() < REPEAT_SHARE) {
       const batch = random.pick(this.#repeatable);
-      this.world.count(`${nameOf(batch)} repeated after its acknowledgement`);
-      return this.#send(batch);
+      if (!this.#mayBeginAnew(batch)) {
+        this.world.count(`${nameOf(batch)} repeated after its acknowledgement`);
+        return this.#send(batch);
+      }
     }
     // A value that is never removed is checked as a register, which is stricter.
     const removable = profile.habits.removes === 'never' ? [] : profile.isSet ? profile.films.slice(0, 1) : profile.films;
@@ -152,11 +156,17 @@ export class DeviceBatches {
     });
   }
 
+  /** A token whose basis was lost with a region starts a new operation each time it is sent (G5). A clear never does. */
+  #mayBeginAnew({ request, operations }: Batch): boolean {
+    const { lostRegions = [] } = this.world;
+    return request.add !== undefined && lostRegions.some((region) => operations[0]!.regions?.includes(region));
+  }
+
   /** Delivers a delayed attempt. The device never learns of it. */
   #commitLate(gateway: Gateway, batch: Batch): void {
     const { world } = this;
     world.after(between(world.random, LATE_COMMIT_MS), () => {
-      if (!world.isHarming) return;
+      if (!world.isHarming || this.#mayBeginAnew(batch)) return;
       world.count(`${nameOf(batch)} arrived late`);
       call(gateway, batch.request, world.context(2_000)).subscribe({ error: () => undefined });
     });

@@ -145,7 +145,8 @@ class RegionSimulation {
   /** A device uses the gateways of one region, and may move to another whenever it looks for a gateway. */
   #worldOfDevice(devices: readonly Device[]): DeviceWorld {
     const [random, record, profile] = [this.#random, this.#record, this.#profile];
-    let region = random.pick(this.#regions);
+    const regions = this.#regions;
+    let region = random.pick(regions);
     const travel = (): RegionScene =>
       region.isDestroyed || random.fraction() < profile.travels ? (region = random.pick(this.#live)) : region;
     return {
@@ -155,6 +156,9 @@ class RegionSimulation {
       history: record.history,
       get clients() {
         return travel().clients;
+      },
+      get lostRegions() {
+        return regions.filter(({ isDestroyed }) => isDestroyed).map(({ name }) => name);
       },
       get isHarming() {
         return record.isHarming;
