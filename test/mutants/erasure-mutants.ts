@@ -72,6 +72,14 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     foundBy: ERASE_SPEC,
   },
   {
+    name: 'sweep-misses-import-abroad',
+    breaks: 'a sweep removes nothing after any region has closed the erasure',
+    file: 'libs/privacy/src/sweep.ts',
+    find: 'readList(inEveryRegion(store), openRowOf',
+    replace: 'readList(store, openRowOf',
+    foundBy: 'libs/privacy/src/across-regions.spec.ts',
+  },
+  {
     name: 'erase-leaves-clocks-behind',
     breaks: "an erase passes its time to the replicas of the user's rows",
     file: 'libs/privacy/src/erase-user.ts',

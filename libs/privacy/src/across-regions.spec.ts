@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { type TestCluster, testRegions } from '@app/store/testing';
 import { clientOf } from '../../store-client/src/testing/client-of-cluster.js';
 import { openErasures } from './erasure-records.js';
-import { TestUser } from './testing/test-user.js';
+import { sweepEngine, sweepErasure } from './sweep.js';
+import { FAVORITES, TestUser } from './testing/test-user.js';
 
 function userInTwoRegions() {
   const world = testRegions({ regions: ['us', 'eu'] });
@@ -47,5 +48,39 @@ describe('an erasure in a store with two regions', () => {
     inUs.erase();
     inUs.sweep();
     expect(openCount()).toBe(1);
+  });
+});
+
+describe('an import that closed an erasure in one region, while the other region still has it open', () => {
+  function importedInUs() {
+    const { world, inUs, inEu } = userInTwoRegions();
+    inUs.erase();
+    world.advance(500);
+    world.wan.onDelivery = ({ kind }) => kind !== 'ship';
+    for (const film of ['x', 'y']) inUs.add(film, { writtenAtMs: 1_000 });
+    inEu.run(inEu.store.list({ ...FAVORITES, level: 'EACH_QUORUM', limit: 1 }, inEu.context()));
+    const open = inEu.run(openErasures(inEu.store, inEu.context));
+    expect(open).toHaveLength(1);
+    return { world, inEu, stores: { store: inEu.store }, erasure: open[0]! };
+  }
+
+  it('is kept by a sweep of the other region', () => {
+    const { inEu, stores, erasure } = importedInUs();
+    inEu.run(sweepErasure(stores, erasure, inEu.context));
+    expect(inEu.items()).toEqual(['x', 'y']);
+  });
+
+  it('is kept by a sweep at QUORUM during a cut', () => {
+    const { world, inEu, stores, erasure } = importedInUs();
+    world.cut('us', 'eu');
+    expect(() => inEu.run(sweepEngine(stores, inEu.store, erasure, 'QUORUM', inEu.context))).toThrow(/region/);
+    expect(inEu.items()).toEqual(['x', 'y']);
+  });
+
+  it('is kept if the user adds one of its films again during a cut', () => {
+    const { world, inEu } = importedInUs();
+    world.cut('us', 'eu');
+    inEu.add('x');
+    expect(inEu.items().toSorted()).toEqual(['x', 'y']);
   });
 });

@@ -1,12 +1,12 @@
 /**
  * An add writes nothing if the list already has the item. If that item is left over from before an erasure, a sweep would remove
- * it, and with it the acknowledged add. Such an add is therefore repeated after the user's rows have been swept.
+ * it, and with it the acknowledged add. Such an add is therefore repeated after the old item has been removed.
  */
 import { catchError, concatMap, from, map, type Observable, of, throwError, toArray } from 'rxjs';
 import { type CallContext, type Item, ownerOfRow, type RowKey, TriptychError } from '@app/contracts';
 import type { WriteAllReply, WriteAllRequest, WriteReply, WriteRequest } from '@app/list-store';
 import { erasedAt, openErasures } from './erasure-records.js';
-import { sweepEngine } from './sweep.js';
+import { removeErased } from './sweep.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
 /** A reply does not say whether its item is new, so a recent item counts as new. The margin keeps skew from slowing every add. */
@@ -51,21 +51,27 @@ export function completeBatch(
   );
 }
 
-/** Emits the items that are dated before the user's erasure. If there are any, first sweeps the user's rows at QUORUM. */
+/**
+ * Emits the items that are dated before the user's erasure, and first removes them at QUORUM. It leaves the user's other items to
+ * the sweep, because only the other regions can tell whether those have been imported since.
+ */
 function sweepIfErased(stores: UserStores, key: RowKey, items: readonly Item[], context: CallContext): Observable<Item[]> {
   const user = ownerOfRow(key);
   if (user === null) return of([]);
   const next = (): CallContext => context;
-  const sweep$ = openErasures(stores.store, next, user).pipe(
-    concatMap((open) => open),
-    concatMap((erasure) =>
-      from(enginesOf(stores)).pipe(concatMap((engine) => sweepEngine(stores, engine, erasure, 'QUORUM', next))),
-    ),
-    toArray(),
-  );
+  const remove = (old: readonly Item[]) =>
+    openErasures(stores.store, next, user).pipe(
+      concatMap((open) => open),
+      concatMap((erasure) =>
+        from(enginesOf(stores)).pipe(
+          concatMap((engine) => removeErased(stores, engine, erasure, { key, items: old, level: 'QUORUM' }, next)),
+        ),
+      ),
+      toArray(),
+    );
   return erasedAt(stores.store, user, next, { level: 'QUORUM', fallback: 'ONE' }).pipe(
     map((erasedAtMs) => items.filter(({ writtenAtMs }) => writtenAtMs < (erasedAtMs ?? 0))),
-    concatMap((old) => (old.length === 0 ? of(old) : sweep$.pipe(map(() => old)))),
+    concatMap((old) => (old.length === 0 ? of(old) : remove(old).pipe(map(() => old)))),
   );
 }
 

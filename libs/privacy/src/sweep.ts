@@ -22,11 +22,11 @@ import {
   throwError,
 } from 'rxjs';
 import { pause } from '@app/circuit';
-import { type CallContext, type RowKey, serviceContext } from '@app/contracts';
+import { type CallContext, type Item, type RowKey, serviceContext } from '@app/contracts';
 import { type ListStore, readList } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { closeErasure, isOpen, openErasures, recordErasure } from './erasure-records.js';
-import type { OpenErasure } from './erasure-rows.js';
+import { type OpenErasure, openRowOf } from './erasure-rows.js';
 import { rowsOfUser } from './list-registry.js';
 import type { NextContext, RowReader } from './read-row.js';
 import { enginesOf, type UserStores } from './user-stores.js';
@@ -43,29 +43,48 @@ const inEveryRegion = (reader: RowReader): RowReader => ({
   list: (request, context) => reader.list({ ...request, everyRegion: true }, context),
 });
 
+/** Removes the versions of the items that are dated before the erasure, while it is open. Emits the number of removals. */
+export function removeErased(
+  { store }: UserStores,
+  engine: ListStore,
+  erasure: OpenErasure,
+  { key, items, level }: { readonly key: RowKey; readonly items: readonly Item[]; readonly level: 'QUORUM' | 'ALL' },
+  context: NextContext,
+): Observable<number> {
+  const removal = { operation: { kind: 'remove' }, writtenBeforeMs: erasure.erasedAtMs, level } as const;
+  // Check before each removal, because an import may close the erasure during a long sweep, and write the item with an old date.
+  const remove = ({ item }: Item): Observable<number> =>
+    isOpen(store, erasure, context).pipe(
+      concatMap((is) => (is ? engine.write({ table: key.table, row: key.row, item, ...removal }, context()) : EMPTY)),
+      map(() => 1),
+    );
+  return from(items).pipe(mergeMap(remove, CALLS_AT_ONCE), sum);
+}
+
 /**
  * Removes the user's items from before the erasure in one engine, and then records the erasure there. Emits the number of items.
- * Fails with the errors of the stores.
+ * Fails with the errors of the stores. At either level, it removes nothing unless a quorum of every region responds.
  */
 export function sweepEngine(
-  { store }: UserStores,
+  stores: UserStores,
   engine: ListStore,
   erasure: OpenErasure,
   level: 'QUORUM' | 'ALL',
   context: NextContext,
 ): Observable<number> {
-  const removal = { operation: { kind: 'remove' }, writtenBeforeMs: erasure.erasedAtMs, level } as const;
-  // Check before each removal, because an import may close the erasure during a long sweep, and write the item with an old date.
-  const remove = (key: RowKey, item: string): Observable<number> =>
-    isOpen(store, erasure, context).pipe(
-      concatMap((is) => (is ? engine.write({ ...key, item, ...removal }, context()) : EMPTY)),
-      map(() => 1),
+  const { store } = stores;
+  // An import in another region may have written the items, and they can arrive here before its closing of the erasure does.
+  const ifOpenEverywhere = (remove$: Observable<number>): Observable<number> =>
+    readList(inEveryRegion(store), openRowOf(erasure.user), context, level).pipe(
+      concatMap((open) => (open.some(({ item }) => item === erasure.id) ? remove$ : EMPTY)),
     );
   const reach = (reader: RowReader): RowReader => (level === 'ALL' ? inEveryRegion(reader) : reader);
   const sweepRow = (key: RowKey): Observable<number> =>
     readList(reach(engine), key, context, level).pipe(
-      concatMap((items) => items.filter(({ writtenAtMs }) => writtenAtMs < erasure.erasedAtMs)),
-      mergeMap(({ item }) => remove(key, item), CALLS_AT_ONCE),
+      map((items) => items.filter(({ writtenAtMs }) => writtenAtMs < erasure.erasedAtMs)),
+      concatMap((items) =>
+        items.length === 0 ? EMPTY : ifOpenEverywhere(removeErased(stores, engine, erasure, { key, items, level }, context)),
+      ),
     );
   return rowsOfUser(reach(store), erasure.user, context).pipe(
     concatMap((keys) => keys),
