@@ -7,6 +7,7 @@ import { readAddresses } from '@app/environment';
 import { UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { DnsProvider } from './dns-provider.js';
+import { parseJson } from './parse-json.js';
 import { probeRegion } from './probe-region.js';
 import { readTsigKey } from './rfc2136/tsig.js';
 import { UpdateProvider } from './rfc2136/update-provider.js';
@@ -71,7 +72,7 @@ const DnsFile = z.strictObject({
 /** @throws UsageError that names the invalid field, or the file that cannot be read */
 export function readDnsFile(file: string): ManagedName {
   const invalid = (problem: string): UsageError => new UsageError(`${file}: ${problem}`);
-  const parsed = DnsFile.safeParse(readFile(file, JSON.parse));
+  const parsed = DnsFile.safeParse(readFile(file, parseJson));
   if (!parsed.success)
     throw invalid(
       parsed.error.issues.map(({ path: at, message }) => [at.join('.'), message].filter(Boolean).join(': ')).join('; '),
@@ -108,9 +109,6 @@ function readFile<T>(file: string, parse: (text: string) => T): T {
   try {
     return parse(readFileSync(file, 'utf8'));
   } catch (error) {
-    // A JSON error quotes the text, which is a secret if a key file was passed by mistake.
-    throw new UsageError(
-      `cannot read ${file}: ${error instanceof SyntaxError ? 'it is not valid JSON' : (error as Error).message}`,
-    );
+    throw new UsageError(`cannot read ${file}: ${(error as Error).message}`);
   }
 }

@@ -9,6 +9,7 @@ import fc from 'fast-check';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '@app/time';
 import { readDnsFile } from './dns-file.js';
+import { parseJson } from './parse-json.js';
 import { probeRegion } from './probe-region.js';
 import { encodeRequest, parseResponse, sized, TYPE } from './rfc2136/dns-message.js';
 import { readTsigKey, signatureProblem, signRequest } from './rfc2136/tsig.js';
@@ -71,7 +72,26 @@ describe('the file', () => {
     [{ providers: [{ ...provider, keyFile: 'dns.json' }] }, 'must hold one line'],
     [{ providers: [{ ...provider, keyFile: 'none' }] }, 'ENOENT'],
   ])('is rejected with %j', (fields, message) => expect(() => read(fields)).toThrow(message));
+
+  it.each([
+    ['{\n  "name": "a"\n  "ttl": 5\n}', 'line 3, column 3'],
+    ['{\n  "a": [1.5e3, true, "\\u00e9",]\n}', 'line 2, column 31'],
+    ['{ "a": {', 'line 1, column 9'],
+    [KEY, 'line 1, column 1'],
+  ])('is rejected with the position of a syntax error, but without its text: %j', (text, position) => {
+    const file = path.join(directory, 'broken.json');
+    writeFileSync(file, text);
+    expect(() => readDnsFile(file)).toThrow(new RegExp(`broken.json: it is not valid JSON at ${position}$`));
+  });
 });
+
+it('a stray character anywhere in a JSON text is located', () =>
+  fc.assert(
+    fc.property(fc.json(), fc.nat(), (text, draw) => {
+      const at = draw % (text.length + 1);
+      expect(() => parseJson(`${text.slice(0, at)}\0${text.slice(at)}`)).toThrow(new RegExp(`line 1, column ${at + 1}$`));
+    }),
+  ));
 
 it('a damaged ownership record is rejected, or read exactly as it is', () => {
   const text = encodeRouting(routing(7, US, target('eu', '2001:db8::1', { isDrained: true }))).join('|');

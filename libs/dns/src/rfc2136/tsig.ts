@@ -17,7 +17,7 @@ export interface SignedRequest {
 const FUDGE_S = 300;
 const ADDITIONAL_COUNT_OFFSET = 10;
 const ERRORS: Readonly<Record<number, string>> = {
-  16: 'BADSIG: the secret of the key is wrong',
+  16: "BADSIG: the key's secret or algorithm differs from the server's",
   17: 'BADKEY: the server does not know the key, or does not allow it to do this',
   18: 'BADTIME: the clocks of this machine and the server differ by more than five minutes',
 };

@@ -33,7 +33,6 @@ describe.skipIf(lacks('dns', NO_DNS_SERVERS)).each([
   }));
 
   it.each<[string, Partial<UpdateOptions>, number]>([
-    ['a wrong secret', { key: { ...key, secret: Buffer.alloc(32) } }, 0],
     ['an unknown key', { key: { ...key, name: 'other' } }, 0],
     ['a wrong zone', { zone: 'other.test' }, 0],
     ['a clock that is ten minutes ahead', {}, 600_000],
@@ -44,6 +43,27 @@ describe.skipIf(lacks('dns', NO_DNS_SERVERS)).each([
     });
     expect(await providerWith().read('bad.example.test')).toBeNull();
   });
+
+  it.each([
+    ['secret', { secret: Buffer.alloc(32) }],
+    ['algorithm', { algorithm: 'hmac-sha512' }],
+  ])('reports a wrong %s, and changes nothing', async (__, wrong) => {
+    await expect(providerWith({ key: { ...key, ...wrong } }).replace('bad.example.test', null, FIRST)).rejects.toMatchObject({
+      reason: 'rejected',
+      message: expect.stringContaining('compare the secret and algorithm'),
+    });
+    expect(await providerWith().read('bad.example.test')).toBeNull();
+  });
+
+  it.each([
+    ['api.example.test', 'test'],
+    ['api.eu.example.test', 'eu.example.test'],
+    ['alias.example.test', 'alias.example.test'],
+  ])('does not read %s with the zone %s, and names the right zone', (name, zone) =>
+    expect(providerWith({ zone }).read(name)).rejects.toThrow(
+      `"zone" is ${zone}, but the server has ${name} in the zone example.test`,
+    ),
+  );
 
   it('tells a name server that lags from one that is down', async () => {
     const other = await startKnot();

@@ -59,8 +59,23 @@ export class UpdateProvider implements DnsProvider {
 
   async read(name: string): Promise<Routing | null> {
     const response = await this.#sendSigned(queryOf(ownerRecordOf(name), TYPE.TXT));
-    if (response.isAuthoritative && ['NOERROR', 'NXDOMAIN'].includes(response.rcode)) return routingIn(response);
-    throw new DnsError('rejected', `the server is not authoritative for ${name} (${response.rcode})`);
+    if (!response.isAuthoritative || !['NOERROR', 'NXDOMAIN'].includes(response.rcode))
+      throw new DnsError('rejected', `the server is not authoritative for ${name} (${response.rcode})`);
+    await this.#requireZone(name);
+    return routingIn(response);
+  }
+
+  /** A query names no zone, so only an update would otherwise reveal a wrong one. The zone is the closest name with an SOA record. */
+  async #requireZone(name: string): Promise<void> {
+    const { zone } = this.options;
+    for (const labels = name.split('.'); labels.length > 0; labels.shift()) {
+      const candidate = labels.join('.');
+      // After a CNAME, an SOA record belongs to the alias's target.
+      if ((await this.#sendSigned(queryOf(candidate, TYPE.SOA))).answers[0]?.type !== TYPE.SOA) continue;
+      if (candidate === zone) return;
+      throw new DnsError('rejected', `"zone" is ${zone}, but the server has ${name} in the zone ${candidate}`);
+    }
+    throw new DnsError('rejected', `"zone" is ${zone}, but the server has no SOA record for it`);
   }
 
   async replace(name: string, before: Routing | null, after: Routing): Promise<Change> {
@@ -124,7 +139,10 @@ export class UpdateProvider implements DnsProvider {
     }
     if (problem === null) return response;
     if (response.rcode === 'NOERROR') throw new DnsError('uncertain', problem);
-    throw new DnsError('rejected', `the server rejected the request (${response.rcode}; ${problem}): ${this.#advice}`);
+    // Only BADSIG is specific. Servers also report a wrong secret or algorithm as BADKEY, or with an unsigned response.
+    const compare = `compare the secret and algorithm in the key file with those of the server's key ${key.name}`;
+    const advice = problem.startsWith('BADSIG') ? compare : `${compare}; also ${this.#advice}`;
+    throw new DnsError('rejected', `the server rejected the request (${response.rcode}; ${problem}): ${advice}`);
   }
 
   get #advice(): string {
