@@ -108,6 +108,13 @@ describe('three hosts', () => {
     await expect(open('a', { role: 'gateway' })).rejects.toThrow('another process is already running the gateway');
   });
 
+  it('cannot share their ports with a host on another loopback address, which says why', async () => {
+    await triptych(['init', ...hostFlags('a'), '--no-auth', '--advertise=127.0.0.2', `--data=${at('twin')}`]);
+    await expect(open('twin')).rejects.toThrow(
+      `port ${ports.a! + 2} is in use on 127.0.0.1, where every host also opens its admin`,
+    );
+  });
+
   it('do not lose a token to an invalid flag or directory, and a rejected token leaves nothing behind', async () => {
     const token = await invite();
     for (const flag of ['--port=x', '--advertise=b example', `--data=${at('a')}`, `--data=${at('keys.json', 'b')}`])

@@ -1,4 +1,5 @@
 /** Prepares a host's data directory for `triptych serve`. */
+import { ADMIN_HOST } from '@app/admin-api';
 import { type AgentIdentity, type ClusterState, openState, readIdentity } from '@app/cluster-agent';
 import { type Environment, gatewayConfiguration, hostAddress, storeConfiguration } from '@app/environment';
 import { tryLock } from '@app/files';
@@ -46,9 +47,12 @@ export async function openHost(
     return { ...(await untilStartable(host, identities, directory, ports)), unlock };
   } catch (error) {
     unlock();
-    const { code, port } = error as NodeJS.ErrnoException & { readonly port?: number };
+    const { code, address: bound, port } = error as NodeJS.ErrnoException & { readonly address?: string; readonly port?: number };
     if (code !== 'EADDRINUSE') throw error;
-    throw new CommandError(`port ${port} is in use: stop the program that uses it, or change TRIPTYCH_PORT in ${files.settings}`);
+    const note = bound === ADMIN_HOST && address.host !== bound ? ', where every host also opens its admin ports' : '';
+    throw new CommandError(
+      `port ${port} is in use on ${bound}${note}: stop the program that uses it, or change TRIPTYCH_PORT in ${files.settings}`,
+    );
   }
 }
 
