@@ -46,7 +46,7 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   STORE_NOT_SYNCED: { status: 503, title: 'The replica is being synced' },
   STORE_READ_ONLY: { status: 503, title: 'The node is read-only' },
   STORE_FAILED: { status: 503, title: 'The store failed' },
-  STORE_DRAINING: { status: 503, title: 'Shutting down' },
+  STORE_DRAINING: { status: 503, title: 'Draining' },
   WATCH_LIMIT: { status: 503, title: 'Too many subscribers' },
   MEMBERSHIP_REFUSED: { status: 409, title: 'Membership change rejected' },
   WIRE_UNREACHABLE: { status: 503, title: 'The store is not reachable' },

@@ -39,7 +39,12 @@ it('a drained region fails its health check, but remains ready and serves reques
     return [status, headers['connection'], headers['served-by']!.split('; ').filter((part) => part === 'drained=yes').length];
   };
   await setDrained('on');
-  expect((await gateway.ask('GET', '/health/region')).body).toMatchObject({ status: 503, detail: 'this region is drained' });
+  expect((await gateway.ask('GET', '/health/region')).body).toMatchObject({
+    status: 503,
+    code: 'STORE_DRAINING',
+    title: 'Draining',
+    detail: 'this region is drained',
+  });
   expect([await statusOf('/health/ready'), await add()]).toEqual([200, [200, 'close', 1]]);
   await setDrained(null);
   expect([await statusOf('/health/region'), await add()]).toEqual([200, [200, 'keep-alive', 0]]);
