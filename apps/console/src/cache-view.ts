@@ -32,10 +32,10 @@ function table(label: string, columns: readonly string[], lines: JSX.Element[]):
 }
 
 function zoneLine({ zone, isWriteOnly, hitRate, nodes }: ConsoleCache['zones'][number]): JSX.Element {
-  const items = nodes.map(({ address, openAt, failure }) =>
-    openAt.length === 0
+  const items = nodes.map(({ address, downFor, failure }) =>
+    downFor.length === 0
       ? h('li', { key: address }, `${address} up`)
-      : h('li', { key: address, class: 'bad' }, `${address} circuit open at ${openAt.join(', ')}: ${failure}`),
+      : h('li', { key: address, class: 'bad' }, `${address} circuit open at ${downFor.join(', ')}: ${failure}`),
   );
   return h('tr', { key: zone }, [
     h('th', { scope: 'row' }, zone),

@@ -52,12 +52,19 @@ export {
   rotateTokenSecret,
 } from './rotation/rotate-keys.js';
 export { linkRegions, serveRegion } from './regions/link-regions.js';
-export { type LinkView, readRegions, regionLines, type RegionsView, requireRegions } from './regions/read-regions.js';
+export {
+  type LinkView,
+  readRegions,
+  readRegionStatus,
+  regionLines,
+  regionStatusOf,
+  type RegionsView,
+} from './regions/read-regions.js';
 export { setDrained, unlinkGoneRegion, unlinkRegion } from './regions/unlink-region.js';
 export { replaceAdminToken } from './rotation/admin-token.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
-export { cacheLines, cacheStatusOf } from './status/cache-status.js';
+export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.js';
 export { healthOf, lastBackupLine, lastBackupOf, localLines, productionLines } from './status/process-table.js';
 export { surveyCluster } from './status/survey.js';
 export { stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';

@@ -13,9 +13,9 @@ it('sums the reads of all gateways, and names those that cannot use a node', () 
   const gateways = Object.fromEntries(caches.map((cache, at) => [`g${at}`, { cache: cache.state() }]));
   expect(cacheSummaryOf({ ...gateways, old: {} })).toMatchObject({
     zones: [
-      { zone: 'a', isWriteOnly: false, hitRate: 0.5, nodes: [{ address: 'a:1', openAt: [], failure: null }] },
+      { zone: 'a', isWriteOnly: false, hitRate: 0.5, nodes: [{ address: 'a:1', downFor: [], failure: null }] },
       { zone: 'b', isWriteOnly: true, hitRate: 1 },
-      { zone: 'c', nodes: [{ openAt: ['g0', 'g1', 'g2'], failure: 'reset' }] },
+      { zone: 'c', nodes: [{ downFor: ['g0', 'g1', 'g2'], failure: 'reset' }] },
     ],
     apps: [{ app: 'films', reads: { hit: 1, fallback: 1, miss: 1, stale: 0 } }],
   });

@@ -121,8 +121,8 @@ export interface ConsoleCache {
     readonly isWriteOnly: boolean;
     /** 0 to 1, over the last 30 to 40 seconds. Null without lookups. */
     readonly hitRate: number | null;
-    /** `openAt` lists the gateways whose circuit for the node is not closed, and `failure` is the reason that the first one gives. */
-    readonly nodes: readonly { readonly address: string; readonly openAt: readonly string[]; readonly failure: string | null }[];
+    /** `downFor` lists the gateways whose circuit for the node is not closed, and `failure` is the reason that the first one gives. */
+    readonly nodes: readonly { readonly address: string; readonly downFor: readonly string[]; readonly failure: string | null }[];
   }[];
   /** The number of reads since the gateways started, by result. */
   readonly apps: readonly { readonly app: string; readonly reads: Readonly<Record<string, number>> }[];

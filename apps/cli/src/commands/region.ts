@@ -3,8 +3,8 @@ import {
   type ClusterConnection,
   linkRegions,
   openCluster,
+  readRegionStatus,
   regionLines,
-  requireRegions,
   serveRegion,
   unlinkGoneRegion,
   unlinkRegion,
@@ -25,10 +25,10 @@ export function region(context: Context): Command {
   const open = (other: string): Promise<ClusterConnection> =>
     openCluster(other.includes('/') ? { data: other } : { context: other }, environment);
 
-  subcommand('status', 'show the links of this region, and their watermarks')
+  subcommand('status', 'show whether this region is drained, and its links and their watermarks')
     .addOption(jsonOption())
     .action(async ({ json, ...choice }) => {
-      const view = await requireRegions(await connect(choice, context));
+      const view = await readRegionStatus(await connect(choice, context));
       const lines = regionLines(view);
       const identity = `cluster ${view.clusterId}, store id ${view.storeId}`;
       report(context, json, view, [

@@ -17,6 +17,7 @@ import {
   readMembers,
   readRegions,
   regionLines,
+  regionStatusOf,
   stopVerdict,
   surveyCluster,
   survivalVerdict,
@@ -81,7 +82,7 @@ async function checkCluster<T extends { readonly verdict: Verdict }>(
 
 /** Sends all requests at once, so that a zone that drops packets costs only one timeout. */
 async function readStatus(cluster: ClusterConnection) {
-  const [survey, members, regions] = await Promise.all([
+  const [survey, members, view] = await Promise.all([
     surveyCluster(cluster),
     readMembers(cluster).catch(() => null),
     readRegions(cluster),
@@ -90,6 +91,7 @@ async function readStatus(cluster: ClusterConnection) {
   const problems = problemsOf(survey);
   const lastBackupMs = lastBackupOf(survey);
   const backups = cluster.dataDirectory === null ? {} : readReport(cluster.dataDirectory);
+  const regions = view && regionStatusOf(view, survey.gateways.values());
   const regionSummary = regions === null ? [] : regionLines(regions);
   const cache = cacheStatusOf(survey);
   const result = {

@@ -1,8 +1,10 @@
 /** Reads a region's links from the admin ports of its store nodes. */
 import { CommandError, commandTo } from '@app/terminal';
 import type { AdminConnection } from '../cluster-connection.js';
+import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 import { ageText } from '../status/process-table.js';
+import type { GatewayReport, StoreReport } from '../status/survey.js';
 
 export interface LinkView {
   readonly name: string;
@@ -32,28 +34,77 @@ export interface RegionsView {
   readonly links: readonly LinkView[];
 }
 
+export interface RegionStatus extends RegionsView {
+  /** The runtime setting `drained`. Null if no gateway reports it. */
+  readonly drained: boolean | null;
+}
+
 /** For a poll whose failure ends the command, because a busy cluster can exceed the usual timeout. */
 export const SLOW_POLL_TIMEOUT_MS = 10_000;
 
 /** Combines the responses of all store nodes. Returns null if none responds, or if their release has no regions. */
-export async function readRegions(cluster: AdminConnection, timeoutMs?: number): Promise<RegionsView | null> {
-  const responses = await pollProcesses<RegionsView>(cluster, await runningProcesses(cluster, 'store'), 'regions', timeoutMs);
+export async function readRegions(cluster: AdminConnection): Promise<RegionsView | null> {
+  return combinedViews(await pollProcesses<RegionsView>(cluster, await runningProcesses(cluster, 'store'), 'regions'));
+}
+
+/** @throws CommandError with the cause, instead of returning null */
+export async function requireRegions(cluster: AdminConnection): Promise<RegionsView> {
+  const quick = await readRegions(cluster);
+  if (quick !== null) return quick;
+  const { clusterId, processes } = await cluster.status();
+  const stores = processes.filter(({ role }) => role === 'store');
+  if (stores.length === 0)
+    throw new CommandError(`the cluster ${clusterId} has no store nodes: regions need the built-in engine`);
+
+  const running = stores.filter(({ state }) => state === 'running');
+  const withoutRoute: ProcessRecord[] = [];
+  let failure = 'no store node is running';
+  const ask = (store: ProcessRecord): Promise<RegionsView | null> =>
+    cluster
+      .admin<RegionsView>(store, { method: 'GET', path: 'regions', timeoutMs: SLOW_POLL_TIMEOUT_MS })
+      .catch((error: Error) => {
+        if ((error.cause as { status?: number } | undefined)?.status === 404) withoutRoute.push(store);
+        else failure = `${store.name}: ${error.message}`;
+        return null;
+      });
+  const view = combinedViews(await Promise.all(running.map(ask)));
+  if (view !== null) return view;
+  if (withoutRoute.length === 0)
+    throw new CommandError(
+      `the cluster ${clusterId} is unreachable (${failure}): run ${commandTo('status')} with the --data or --context of that cluster`,
+    );
+  // A host that is waiting for the initial members lacks the route too, but its state has no `store`.
+  const reports = await pollProcesses<StoreReport>(cluster, withoutRoute, 'state', SLOW_POLL_TIMEOUT_MS);
+  const waiting = reports.find((report) => report?.notReadyReason && report.store === undefined);
+  throw new CommandError(
+    waiting
+      ? `the cluster ${clusterId} has not formed yet: ${waiting.notReadyReason}`
+      : `the cluster ${clusterId} runs a release without regions: upgrade it first`,
+  );
+}
+
+/** Like `requireRegions`, but also asks the gateways whether the region is drained. */
+export async function readRegionStatus(cluster: AdminConnection): Promise<RegionStatus> {
+  const gateways = await runningProcesses(cluster, 'gateway');
+  const [view, reports] = await Promise.all([requireRegions(cluster), pollProcesses<GatewayReport>(cluster, gateways, 'state')]);
+  return regionStatusOf(view, reports);
+}
+
+/** The gateway with the latest settings decides, because an isolated gateway may have missed a change. */
+export function regionStatusOf(view: RegionsView, gateways: Iterable<GatewayReport | null>): RegionStatus {
+  const [latest] = [...gateways]
+    .flatMap((report) => (report?.drained === undefined ? [] : report))
+    .sort((a, b) => (b.settingsVersion ?? -1) - (a.settingsVersion ?? -1));
+  return { ...view, drained: latest?.drained ?? null };
+}
+
+function combinedViews(responses: readonly (RegionsView | null)[]): RegionsView | null {
   const views = responses.filter((view) => view !== null).toSorted((a, b) => b.epoch - a.epoch);
   const [latest] = views;
   if (latest === undefined) return null;
   const current = views.filter(({ epoch }) => epoch === latest.epoch).flatMap(({ links }) => links);
   const byRegion = Map.groupBy(current, ({ clusterId }) => clusterId);
   return { ...latest, nowMs: Math.max(...views.map(({ nowMs }) => nowMs)), links: [...byRegion.values()].map(combined) };
-}
-
-/** @throws CommandError instead of returning null */
-export async function requireRegions(cluster: AdminConnection): Promise<RegionsView> {
-  const view = (await readRegions(cluster)) ?? (await readRegions(cluster, SLOW_POLL_TIMEOUT_MS));
-  if (view !== null) return view;
-  const { clusterId } = await cluster.status();
-  throw new CommandError(
-    `no store node of ${clusterId} reports its region: check with ${commandTo('status')} that the cluster is serving and has been upgraded`,
-  );
 }
 
 /** Every node computes the region's watermark from its peers' reports, so the latest value is valid. */
@@ -74,14 +125,13 @@ function combined(links: readonly LinkView[]): LinkView {
   };
 }
 
-/** Describes a region and its links. Returns no lines for a serving region without links. */
-export function regionLines({ name, state, links, nowMs }: RegionsView): string[] {
-  if (links.length === 0)
-    return state === 'serving'
-      ? []
-      : [`region ${name} is joining, and serves no lists until you run ${commandTo('region', 'link', 'OTHER')}`];
+/** Describes a region and its links. Returns no lines for a serving region that has no links and is not drained. */
+export function regionLines({ name, state, links, nowMs, drained }: RegionsView & Partial<RegionStatus>): string[] {
+  if (links.length === 0 && state === 'joining')
+    return [`region ${name} is joining, and serves no lists until you run ${commandTo('region', 'link', 'OTHER')}`];
+  if (links.length === 0 && !drained) return [];
   return [
-    `region ${name} is ${state}`,
+    `region ${name} is ${state}${drained ? ', but drained: its gateways send devices to other regions' : ''}`,
     ...links.flatMap((link) => [
       `link to ${link.name}: ${linkText(link)}`,
       `  ${watermarkText(name, link, nowMs)}`,

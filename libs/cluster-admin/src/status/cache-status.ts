@@ -1,6 +1,6 @@
 /** Combines what the gateways report about the cache. `triptych status` does not contact the cache nodes. */
 import { counted } from '@app/terminal';
-import type { Survey } from './survey.js';
+import type { GatewayReport, Survey } from './survey.js';
 
 export interface CacheZoneStatus {
   readonly zone: string;
@@ -22,26 +22,39 @@ export interface CacheNodeStatus {
   readonly failure: string | null;
 }
 
-/** Returns the zones in order of name, or null if no gateway has cache nodes. */
+/** Returns null if no gateway has cache nodes. */
 export function cacheStatusOf({ record, gateways }: Survey): { readonly zones: readonly CacheZoneStatus[] } | null {
-  const reports = [...gateways].flatMap(([gateway, { cache }]) => cache?.zones.map((zone) => ({ gateway, ...zone })) ?? []);
-  if (reports.length === 0) return null;
   const gatewayZones = record.processes.flatMap(({ role, zone }) => (role === 'gateway' ? (zone ?? []) : []));
-  const writeOnly = [...gateways.values()].flatMap(({ cache }) => cache?.writeOnly ?? []);
-  const names = new Set([...reports.map(({ zone }) => zone), ...gatewayZones, ...writeOnly]);
-  const zones = [...names].sort().map((zone): CacheZoneStatus => {
+  const zones = cacheZonesOf([...gateways], gatewayZones);
+  return zones.some(({ nodes }) => nodes.length > 0) ? { zones } : null;
+}
+
+/**
+ * Returns the zones in order of name.
+ * @param gateways the name and the report of each gateway
+ * @param moreZones zones to include even if no report mentions them
+ */
+export function cacheZonesOf(
+  gateways: readonly (readonly [string, Pick<GatewayReport, 'cache'>])[],
+  moreZones: readonly string[] = [],
+): CacheZoneStatus[] {
+  const reports = gateways.flatMap(([gateway, { cache }]) => cache?.zones.map((zone) => ({ gateway, ...zone })) ?? []);
+  const writeOnly = gateways.flatMap(([, { cache }]) => cache?.writeOnly ?? []);
+  const names = new Set([...reports.map(({ zone }) => zone), ...moreZones, ...writeOnly]);
+  return [...names].sort().map((zone): CacheZoneStatus => {
     const own = reports.filter((report) => report.zone === zone);
     const hits = own.reduce((sum, { recent }) => sum + recent.hits, 0);
     const lookups = own.reduce((sum, { recent }) => sum + recent.misses, hits);
     const circuits = own.flatMap(({ gateway, nodes }) => nodes.map((node) => ({ gateway, ...node })));
-    const nodes = [...Map.groupBy(circuits, ({ address }) => address)].map(([address, views]) => {
-      const down = views.filter(({ circuit }) => circuit !== 'closed');
-      return { address, downFor: down.map(({ gateway }) => gateway), failure: down[0]?.lastFailure ?? null };
-    });
+    const nodes = [...Map.groupBy(circuits, ({ address }) => address)]
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([address, views]) => {
+        const down = views.filter(({ circuit }) => circuit !== 'closed');
+        return { address, downFor: down.map(({ gateway }) => gateway).sort(), failure: down[0]?.lastFailure ?? null };
+      });
     const isWriteOnly = writeOnly.includes(zone);
     return { zone, isWriteOnly, lookups, hitRate: lookups === 0 ? null : hits / lookups, nodes };
   });
-  return { zones };
 }
 
 export function cacheLines({ zone, isWriteOnly, lookups, hitRate, nodes }: CacheZoneStatus): string[] {

@@ -51,6 +51,7 @@ export interface GatewayReport extends ProcessReport {
   /** The code of the error with which the gateway rejects requests. */
   readonly obstacle?: string | null;
   readonly settingsVersion?: number | null;
+  readonly drained?: boolean;
   readonly cache?: Pick<CacheState, 'zones' | 'writeOnly'> | null;
   readonly store?: { readonly nodes?: readonly { readonly node: string; readonly connection: string }[] };
 }

@@ -1,0 +1,43 @@
+import { expect, it } from 'vitest';
+import { CommandError } from '@app/terminal';
+import type { AdminConnection } from '../cluster-connection.js';
+import { readRegionStatus, regionLines, requireRegions } from './read-regions.js';
+
+const UNKNOWN_CALL = new CommandError('unknown admin call', { cause: { status: 404 } });
+const STORE = { regions: { name: 'eu', state: 'serving', epoch: 1, nowMs: 0, links: [] } };
+
+/** Takes the response of each process by path. A process with null has exited. */
+function clusterOf(responses: Readonly<Record<string, Readonly<Record<string, object>> | null>>): AdminConnection {
+  const processes = Object.entries(responses).map(([name, paths]) => ({
+    name,
+    role: name.startsWith('gateway') ? 'gateway' : 'store',
+    state: paths === null ? 'exited' : 'running',
+  }));
+  const admin = async ({ name }: { name: string }, { path }: { path: string }): Promise<object> => {
+    const response = responses[name]![path] ?? UNKNOWN_CALL;
+    if (response instanceof Error) throw response;
+    return response;
+  };
+  return { status: async () => ({ clusterId: 'c1', processes }), admin } as unknown as AdminConnection;
+}
+
+it.each([
+  [/c1 is unreachable \(no store node is running\).*--data or --context/, { a1: null }],
+  [/c1 is unreachable \(a1: timed out\)/, { a1: { regions: new Error('timed out') } }],
+  [/c1 has not formed yet: waiting for 2 more zones$/, { a1: { state: { notReadyReason: 'waiting for 2 more zones' } } }],
+  [/c1 runs a release without regions/, { a1: { state: { notReadyReason: 'syncing', store: {} } }, b1: null }],
+  [/c1 has no store nodes/, { gateway: {} }],
+])('names the cause if no store node reports its region: %s', (message, responses) =>
+  expect(requireRegions(clusterOf(responses))).rejects.toThrow(message),
+);
+
+it('a region is drained if the gateway with the latest settings says so', async () => {
+  const statusWith = (...states: object[]) =>
+    readRegionStatus(clusterOf({ a1: STORE, ...Object.fromEntries(states.map((state, at) => [`gateway${at}`, { state }])) }));
+  const drained = { drained: true, settingsVersion: 2 };
+  expect(regionLines(await statusWith({ drained: false, settingsVersion: 1 }, new Error('timed out'), drained))).toEqual([
+    'region eu is serving, but drained: its gateways send devices to other regions',
+  ]);
+  expect(regionLines(await statusWith(drained, { drained: false, settingsVersion: 3 }))).toEqual([]);
+  expect(await statusWith(new Error('timed out'))).toMatchObject({ drained: null });
+});
