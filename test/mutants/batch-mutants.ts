@@ -45,8 +45,8 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
     name: 'batch-order-lost',
     breaks: 'the adds of a batch are appended in the order given',
     file: PREPARATION,
-    find: 'return shown?.position ?? lastPosition(reading, dot);',
-    replace: 'return shown?.position ?? lastPosition(reading - 2 * (dot.counter % 5), dot);',
+    find: "if (placement === 'last') return lastPosition(reading, dot);",
+    replace: "if (placement === 'last') return lastPosition(reading - 2 * (dot.counter % 5), dot);",
     foundBy: BATCH_SEEDS,
   },
   {
