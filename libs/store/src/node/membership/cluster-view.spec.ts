@@ -5,6 +5,7 @@ import {
   electorates,
   endChange,
   initialMembership,
+  withEntry,
   type MemberChange,
   type Membership,
 } from '../../core/membership/membership.js';
@@ -115,6 +116,15 @@ describe('[M27] the slots that a node must sync', () => {
     expect(slotsGained(nodeId('b2'), SIX, back)).toHaveLength(viewOf('b2', back).ownSlots.filter((slot) => slot === 1).length);
     expect(slotsGained(nodeId('b2'), done, back).length).toBeGreaterThan(500);
     expect(slotsGained(nodeId('a1'), null, SIX).length).toBeGreaterThan(SLOT_COUNT / 3);
+  });
+
+  it('do not include more after it missed epochs that kept the members', () => {
+    const amended = (now: Membership): Membership => withEntry(now, 'a region is linked', 'ann', 3);
+    expect(slotsGained(B1, SIX, amended(amended(amended(SIX))))).toEqual([]);
+    expect(slotsGained(B1, heavier, amended(done))).toEqual([]);
+    expect(slotsGained(B1, SIX, amended(done))).toEqual(slotsGained(B1, SIX, done));
+    const back = amended(endChange(begin(amended(done), weigh('b1', 1)), 'done', 4));
+    expect(slotsGained(nodeId('b2'), SIX, back)).toEqual(slotsGained(nodeId('b2'), null, back));
   });
 
   it('include those of a cancelled change, though it had begun to fetch them', () => {

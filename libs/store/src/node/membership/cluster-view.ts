@@ -245,7 +245,7 @@ export class ClusterView {
  * its slots.
  */
 export function slotsGained(node: NodeId, from: Membership | null, to: Membership): number[] {
-  const hasMissed = from === null || stableEpoch(to) - stableEpoch(from) > 2;
+  const hasMissed = from === null || changesEnded(from, to) > 1;
   const before = hasMissed ? [] : ringsOf(from);
   const after = ringsOf(to);
   const [held, wasHeld, isKept] = [slotsHeld(after, node), slotsHeld(before, node), slotsHeld(after.slice(0, 1), node)];
@@ -283,8 +283,12 @@ function slotsWhere(holds: (slot: number) => boolean): number[] {
   return slots;
 }
 
-/** Returns the number of the latest stable (non-joint) epoch. */
-const stableEpoch = ({ epoch, next }: Membership): number => (next === null ? epoch : epoch - 1);
+/**
+ * Returns how many membership changes ended after `from`, up to `to`. Every epoch adds a history entry, except one that ends a
+ * change. If the history no longer reaches back to `from`, the result is too high, which only causes a needless sync.
+ */
+const changesEnded = (from: Membership, to: Membership): number =>
+  to.epoch - from.epoch - to.history.filter(({ epoch }) => epoch > from.epoch).length;
 
 /** Returns the ring, followed by the new ring during a membership change. */
 export const ringsOf = ({ members, next, replicationFactor }: Membership): TokenRing[] =>
