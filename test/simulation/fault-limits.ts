@@ -55,18 +55,21 @@ export class FaultLimits implements Pick<FaultScene, 'mayLoseDataAt' | 'mayLoseP
     return mayChange;
   }
 
-  /**
-   * Returns whether the node has recovered everything that it may have lost. Reads all of its rows, to expose undetected damage.
-   */
+  /** Returns whether the node has recovered everything that it may have lost. */
   isWhole(name: string): boolean {
+    // Once all peers have accepted its log position, an outdated disk would have been detected.
+    return this.isUndamaged(name) && isWitnessed(this.run.cluster, name);
+  }
+
+  /** Returns whether the node is up, and has no rows to rebuild or sync. Reads all of its rows, to expose undetected damage. */
+  isUndamaged(name: string): boolean {
     const { cluster, users } = this.run;
     if (!cluster.isUp(name)) return false;
     for (const user of users) cluster.touch(name, user);
     // Headers are cached in memory, so only the scrubber detects a corrupt header on disk.
     if (users.some((user) => cluster.hasDamagedRecord(name, user))) return false;
     const { damagedRows, slotSync } = cluster.node(name).stats();
-    // Once all peers have accepted its log position, an outdated disk would have been detected.
-    return isWitnessed(cluster, name) && damagedRows === 0 && slotSync.waitingSlots === 0;
+    return damagedRows === 0 && slotSync.waitingSlots === 0;
   }
 
   #clearIfWhole(): void {

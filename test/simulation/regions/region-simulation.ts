@@ -239,7 +239,9 @@ class RegionSimulation {
       if (fresh.length < (live.length - 1) * region.cluster.membership.members.length)
         return `a watermark of ${region.name} has not advanced: ${JSON.stringify(this.#world.status(region.name).links)}`;
     }
-    if (!live.every(({ cluster, limits }) => cluster.nodes.every((node) => limits.isWhole(node)))) return 'rows are damaged';
+    // Every pull round moves a node's log position, so there may be no moment when all witnesses in all regions know the latest.
+    if (!live.every(({ cluster, limits }) => cluster.membership.members.every(({ node }) => limits.isUndamaged(node))))
+      return 'rows are damaged';
     const states = live.map(({ name, checks }) => ({ name, lists: checks.replicaStates() }));
     const copiesOf = (user: string) =>
       new Map(states.flatMap(({ name, lists }) => [...lists.get(user)!].map(([node, copy]) => [`${name}/${node}`, copy])));
