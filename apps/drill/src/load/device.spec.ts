@@ -218,6 +218,15 @@ describe('the recorded history', () => {
     expect(ahead.recorder.operations[0]).toMatchObject({ keptToken: false });
   });
 
+  it('starts a new session after a token was not honoured', () => {
+    const ahead = { headers: { 'session-token': 's2', 'consistency-achieved': 'session; token-ahead=yes' } };
+    const responses = [given, given, ahead, given, given];
+    const { perform, recorder } = scene(() => answer(200, responses.shift()), { keepsToken: true });
+    while (responses.length > 0) perform({ kind: 'list' });
+    const sessions = Map.groupBy(recorder.operations, ({ session }) => session);
+    expect([...sessions.values()].map(({ length }) => length)).toEqual([3, 2]);
+  });
+
   it('gives a read the level that it fell back to', () => {
     const fell = {
       headers: { 'consistency-achieved': 'one; replicas=1/3; zones=zone-a; fallback=yes; token-ahead=no' },

@@ -66,6 +66,8 @@ const FILM_ID = /"filmId":"([^"]+)"/g;
 export class Device {
   /** The session token. Null until the first one arrives, and in a session that does not use tokens. */
   token: string | null = null;
+  /** How often a response has reported `token-ahead=yes`. Its token forgets what the session had seen, so a new session begins. */
+  restarts = 0;
   readonly gateways: readonly GatewayRecord[];
   /** The gateways of each region, the preferred region first. */
   readonly #regions: number[][] | undefined;
@@ -187,7 +189,9 @@ class OperationRun {
     const achieved = headers['consistency-achieved'] ?? '';
     const given = headers['session-token'];
     if (profile.keepsToken && given !== undefined) this.device.token = given;
-    const keptToken = profile.keepsToken && given !== undefined && !achieved.includes('token-ahead=yes');
+    const isAhead = achieved.includes('token-ahead=yes');
+    if (isAhead) this.device.restarts++;
+    const keptToken = profile.keepsToken && given !== undefined && !isAhead;
     const record = this.#record;
     if (record?.kind === 'read') {
       record.films = filmsIn(body);
@@ -249,10 +253,10 @@ class OperationRun {
   }
 
   #beginRecord(): Operation | null {
-    const { profile } = this.device;
+    const { profile, restarts } = this.device;
     const { action } = this;
     if ('route' in action || action.kind === 'home') return null;
-    const base = { session: profile.name, user: profile.user };
+    const base = { session: restarts === 0 ? profile.name : `${profile.name}+${restarts}`, user: profile.user };
     if (!('film' in action)) return this.#recorder.beginRead({ ...base, level: profile.readLevel });
     return this.#recorder.beginWrite({ ...base, level: profile.writeLevel, kind: action.kind, film: action.film });
   }
