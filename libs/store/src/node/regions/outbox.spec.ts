@@ -95,16 +95,24 @@ describe('an outbox', () => {
     expect(sent).toHaveLength(1);
   });
 
-  it('stays within its size while the region is down, and then sends a limited number of batches at a time', () => {
-    const { clock, sent, region, outbox, add } = scripted(8_192);
+  it('keeps one batch while the region is down, and leaves the other writes to pull rounds', () => {
+    const { clock, sent, region, outbox, add } = scripted();
     region.isDown = true;
     add(3_000);
     clock.advance(60_000);
-    const { outboxBytes, outboxWrites, droppedWrites } = outbox.stats();
-    expect(outboxBytes / OUTBOX_BYTES).toSatisfy((share: number) => share > 0.99 && share <= 1);
-    expect([sent.length, outboxWrites + droppedWrites]).toEqual([0, 3_000]);
+    expect(outbox.stats()).toMatchObject({ outboxWrites: 128, droppedWrites: 2_872 });
     region.isDown = false;
     clock.advance(500);
+    expect(sent.map(({ writeCount }) => writeCount)).toEqual([128]);
+  });
+
+  it('stays within its size while the region is slow, and sends a limited number of batches at a time', () => {
+    const { clock, sent, outbox, add } = scripted(8_192);
+    add(3_000);
+    clock.advance(500);
+    const { outboxBytes, outboxWrites, droppedWrites } = outbox.stats();
+    expect(outboxBytes / OUTBOX_BYTES).toSatisfy((share: number) => share > 0.99 && share <= 1);
+    expect(outboxWrites + droppedWrites).toBe(3_000);
     expect(sent.map(({ writeCount }) => writeCount)).toEqual(Array(8).fill(32));
     for (let count = 0; clock.runUntil(() => sent.length > count, 1_000); count++) sent[count]!.reply([]);
     expect(outbox.stats()).toMatchObject({ outboxWrites: 0, shippedWrites: outboxWrites });

@@ -3,7 +3,8 @@
  * to another replica after a failure or a timeout.
  *
  * The outbox is kept in memory, and drops the writes that do not fit or keep failing. Pull rounds find those writes, so an empty
- * outbox proves nothing (G7). Hints on disk would fill up early in a long outage, and would not make pull rounds unnecessary.
+ * outbox proves nothing (G7). While the region is down, the outbox keeps only one batch. Shipping a longer backlog would compete
+ * with the region's clients when it returns, and would repeat the work of the pull round that starts at the same time.
  */
 import { Subscription } from 'rxjs';
 import type { NodeId, RowKey } from '@app/contracts';
@@ -44,7 +45,7 @@ const LINGER_MS = 80;
 /** The limits of a batch. A full batch does not linger. */
 const BATCH_WRITES = 128;
 const BATCH_BYTES = 256 * 1024;
-/** Limits the burst that the region receives when it returns from an outage. */
+/** Limits the work that a slow region receives. */
 const BATCHES_IN_FLIGHT = 8;
 /** These two double with each failure, so that a slow or restarting region is not flooded with copies. */
 const TIMEOUT_MS = 1_000;
@@ -107,7 +108,8 @@ export class Outbox {
   #pump(): void {
     this.#cancelLinger?.();
     this.#cancelLinger = null;
-    while (this.#queue.length > 0 && this.#batchesInFlight < BATCHES_IN_FLIGHT && !this.region.isDown) this.#sendBatch();
+    if (this.region.isDown) this.#drop(this.#queue.splice(BATCH_WRITES));
+    else while (this.#queue.length > 0 && this.#batchesInFlight < BATCHES_IN_FLIGHT) this.#sendBatch();
     if (this.#queue.length > 0) this.#linger();
   }
 
@@ -158,8 +160,7 @@ export class Outbox {
 
   #retry(failed: readonly Entry[]): void {
     const entries = failed.filter((entry) => ++entry.failures < ATTEMPTS);
-    for (const entry of failed) if (entry.failures === ATTEMPTS) this.#remove(entry);
-    this.#counts.droppedWrites += failed.length - entries.length;
+    this.#drop(failed.filter(({ failures }) => failures === ATTEMPTS));
     if (entries.length === 0) return;
     const cancel = this.clock.after(RETRY_AFTER_MS * backoffOf(entries), () => {
       this.#work.remove(cancel);
@@ -167,6 +168,11 @@ export class Outbox {
       this.#pump();
     });
     this.#work.add(cancel);
+  }
+
+  #drop(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#remove(entry);
+    this.#counts.droppedWrites += entries.length;
   }
 
   #remove({ bytes }: Entry): void {

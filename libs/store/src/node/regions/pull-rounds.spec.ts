@@ -67,6 +67,22 @@ describe('pull rounds', () => {
     expect(asia.list('ann')).toEqual(['x']);
   });
 
+  it('store a few rows at a time, so that a backlog does not flood the local replicas', () => {
+    const world = new WithoutShipping();
+    const { us, eu } = world;
+    world.cut('us', 'eu');
+    for (const user of users(1_000)) us.add(user, 'x');
+    const pushesByInstant = new Map<string, number>();
+    eu.network.onDelivery = ({ kind, from, to }) => {
+      const key = `${from} ${to} ${Math.floor(eu.clock.monotonicMs())}`;
+      if (kind === 'push') pushesByInstant.set(key, (pushesByInstant.get(key) ?? 0) + 1);
+    };
+    world.heal();
+    world.catchUp();
+    expect(rowsPulled(eu)).toBeGreaterThanOrEqual(1_000);
+    expect(Math.max(...pushesByInstant.values())).toSatisfy((count: number) => count > 0 && count <= 32);
+  });
+
   it('pull a row that exceeds one message', () => {
     const world = new WithoutShipping();
     world.cut('us', 'eu');

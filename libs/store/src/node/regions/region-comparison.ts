@@ -3,7 +3,7 @@
  * the rows that differ, in batches. It never pushes across regions, because the other region runs its own rounds. Each
  * pulled difference is forwarded to the row's local replicas, so it is normally transferred once.
  */
-import { concatMap, defer, EMPTY, expand, forkJoin, from, last, map, mergeMap, Observable, of, reduce, tap } from 'rxjs';
+import { concatMap, defer, EMPTY, expand, forkJoin, from, last, map, mergeMap, Observable, of, reduce, tap, toArray } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
@@ -58,6 +58,8 @@ type Reply<Kind> = Extract<PullReplyBody, { kind: Kind }>;
 /** Lets in-flight writes arrive, so that they do not cause a listing. */
 const ARRIVAL_PAUSE_MS = 1_000;
 const LISTINGS_AT_ONCE = 4;
+/** The rows of one listing that are stored concurrently. Clients' requests queue behind them, on this node and on its peers. */
+const ROWS_AT_ONCE = 8;
 const ANSWER_TIMEOUT_MS = 10_000;
 const PUSH_TIMEOUT_MS = 2_000;
 /** A pulled row's rate limit cost in addition to its bytes, because writing small rows is CPU-bound. */
@@ -73,7 +75,7 @@ export class RegionComparison {
 
   /**
    * Emits null once this node durably has everything that the source had in the slots. Emits a reason if some rows had to be
-   * omitted, and fails if a call or a write fails. Unsubscribing stops the comparison; rows already received are still stored.
+   * omitted, and fails if a call or a write fails. Unsubscribing stops the comparison; pending writes still complete.
    */
   run(): Observable<string | null> {
     return this.#differingLeaves(firstRanges(this.terms.slots)).pipe(
@@ -167,10 +169,18 @@ export class RegionComparison {
     })).pipe(
       concatMap(({ differences }) => {
         if (differences.length === 0 || differences.length > asked.length) throw this.#malformed();
-        return forkJoin(differences.map((bytes, place) => (bytes === null ? of([]) : this.#take(asked[place]!, bytes))));
+        return from(differences).pipe(
+          mergeMap((bytes, place) => (bytes === null ? EMPTY : this.#takeLater(asked[place]!, bytes)), ROWS_AT_ONCE),
+          toArray(),
+          map((unfinished) => [...unfinished.flat(), ...keys.slice(differences.length)]),
+        );
       }),
-      map((unfinished) => [...unfinished.flat(), ...keys.slice(unfinished.length)]),
     );
+  }
+
+  /** Uses a new turn, because the previous row may have ended in an engine callback. */
+  #takeLater(key: RowKey, bytes: Uint8Array): Observable<RowKey[]> {
+    return pause(this.ports.clock, 0).pipe(concatMap(() => this.#take(key, bytes)));
   }
 
   /** Stores a difference. Emits the row's key if more of the row remains to be pulled. */
