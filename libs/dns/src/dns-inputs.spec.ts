@@ -85,7 +85,7 @@ describe('the file', () => {
   });
 });
 
-it('a stray character anywhere in a JSON text is located', () =>
+it('parseJson reports the position of a stray character anywhere in the text', () =>
   fc.assert(
     fc.property(fc.json(), fc.nat(), (text, draw) => {
       const at = draw % (text.length + 1);

@@ -1,13 +1,13 @@
 /**
- * Parses JSON, and reports an error by position only. The errors of `JSON.parse` often lack the position, and quote the text, which
- * is a secret if a key file was passed by mistake.
- * @throws SyntaxError with the line and column, both from 1
+ * Parses JSON, and reports only the position of a syntax error. `JSON.parse` errors often omit the position. They also quote the
+ * input, which would leak a secret if a key file was passed by mistake.
+ * @throws SyntaxError with the 1-based line and column
  */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // The error follows the longest prefix that could still become valid.
+    // Binary search for the longest prefix of valid JSON. The error is at the next character.
     let [valid, invalid] = [0, text.length + 1];
     while (invalid - valid > 1) {
       const middle = Math.floor((valid + invalid) / 2);

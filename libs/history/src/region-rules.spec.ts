@@ -59,7 +59,7 @@ describe('a history with several regions', () => {
       expect(broken([write('add', 0, 1, { ...us, ...everywhere }), emptyRead], [], [euDropsUs])).toEqual(['add-lost']);
     });
 
-    it.each([{ atMs: 12 }, { region: 'asia' }, { from: 'asia' }])('excuses no read if the unlink has %o', (other) => {
+    it.each([{ atMs: 12 }, { region: 'asia' }, { from: 'asia' }])('still reports the lost add if the unlink has %o', (other) => {
       expect(broken([added, emptyRead], [], [{ ...euDropsUs, ...other }])).toEqual(['add-lost']);
     });
   });

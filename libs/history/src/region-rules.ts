@@ -10,7 +10,7 @@ import { checkRegisters } from './register-rules.js';
 import { checkSessions } from './session-rules.js';
 import type { Violation } from './violation.js';
 
-/** At `atMs`, on the recorder's clock, `region` was asked to remove its link to `from`. */
+/** A request that `region` remove its link to `from`. `atMs` is the time of the request on the recorder's clock. */
 export interface Unlink {
   readonly region: string;
   readonly from: string;

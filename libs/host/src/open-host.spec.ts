@@ -108,10 +108,10 @@ describe('three hosts', () => {
     await expect(open('a', { role: 'gateway' })).rejects.toThrow('another process is already running the gateway');
   });
 
-  it('cannot share their ports with a host on another loopback address, which says why', async () => {
+  it('cannot share their ports with a host on another loopback address, and the error explains why', async () => {
     await triptych(['init', ...hostFlags('a'), '--no-auth', '--advertise=127.0.0.2', `--data=${at('twin')}`]);
     await expect(open('twin')).rejects.toThrow(
-      `port ${ports.a! + 2} is in use on 127.0.0.1, where every host also opens its admin`,
+      `port ${ports.a! + 2} is in use on 127.0.0.1, where every host also binds its admin`,
     );
   });
 

@@ -49,7 +49,7 @@ export async function openHost(
     unlock();
     const { code, address: bound, port } = error as NodeJS.ErrnoException & { readonly address?: string; readonly port?: number };
     if (code !== 'EADDRINUSE') throw error;
-    const note = bound === ADMIN_HOST && address.host !== bound ? ', where every host also opens its admin ports' : '';
+    const note = bound === ADMIN_HOST && address.host !== bound ? ', where every host also binds its admin ports' : '';
     throw new CommandError(
       `port ${port} is in use on ${bound}${note}: stop the program that uses it, or change TRIPTYCH_PORT in ${files.settings}`,
     );

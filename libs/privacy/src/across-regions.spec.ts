@@ -64,20 +64,20 @@ describe('an import that closed an erasure in one region, while the other region
     return { world, inEu, stores: { store: inEu.store }, erasure: open[0]! };
   }
 
-  it('is kept by a sweep of the other region', () => {
+  it('survives a sweep in the other region', () => {
     const { inEu, stores, erasure } = importedInUs();
     inEu.run(sweepErasure(stores, erasure, inEu.context));
     expect(inEu.items()).toEqual(['x', 'y']);
   });
 
-  it('is kept by a sweep at QUORUM during a cut', () => {
+  it('survives a sweep at QUORUM during a partition', () => {
     const { world, inEu, stores, erasure } = importedInUs();
     world.cut('us', 'eu');
     expect(() => inEu.run(sweepEngine(stores, inEu.store, erasure, 'QUORUM', inEu.context))).toThrow(/region/);
     expect(inEu.items()).toEqual(['x', 'y']);
   });
 
-  it('is kept if the user adds one of its films again during a cut', () => {
+  it('survives if the user adds an imported film again during a partition', () => {
     const { world, inEu } = importedInUs();
     world.cut('us', 'eu');
     inEu.add('x');

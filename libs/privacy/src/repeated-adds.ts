@@ -52,8 +52,8 @@ export function completeBatch(
 }
 
 /**
- * Emits the items that are dated before the user's erasure, and first removes them at QUORUM. It leaves the user's other items to
- * the sweep, because only the other regions can tell whether those have been imported since.
+ * Removes, at QUORUM, the given items that are dated before the user's erasure, and then emits them. Leaves the user's other items
+ * to the sweep, because another region may have imported them since the erasure, and only the sweep checks every region.
  */
 function sweepIfErased(stores: UserStores, key: RowKey, items: readonly Item[], context: CallContext): Observable<Item[]> {
   const user = ownerOfRow(key);

@@ -43,7 +43,7 @@ const inEveryRegion = (reader: RowReader): RowReader => ({
   list: (request, context) => reader.list({ ...request, everyRegion: true }, context),
 });
 
-/** Removes the versions of the items that are dated before the erasure, while it is open. Emits the number of removals. */
+/** Removes the items' versions from before the erasure, as long as the erasure is open. Emits the number of removals. */
 export function removeErased(
   { store }: UserStores,
   engine: ListStore,
@@ -73,7 +73,7 @@ export function sweepEngine(
   context: NextContext,
 ): Observable<number> {
   const { store } = stores;
-  // An import in another region may have written the items, and they can arrive here before its closing of the erasure does.
+  // An import in another region may have closed the erasure and written these items, which can replicate before the closure.
   const ifOpenEverywhere = (remove$: Observable<number>): Observable<number> =>
     readList(inEveryRegion(store), openRowOf(erasure.user), context, level).pipe(
       concatMap((open) => (open.some(({ item }) => item === erasure.id) ? remove$ : EMPTY)),

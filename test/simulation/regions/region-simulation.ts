@@ -239,7 +239,8 @@ class RegionSimulation {
       if (fresh.length < (live.length - 1) * region.cluster.membership.members.length)
         return `a watermark of ${region.name} has not advanced: ${JSON.stringify(this.#world.status(region.name).links)}`;
     }
-    // Every pull round moves a node's log position, so there may be no moment when all witnesses in all regions know the latest.
+    // `isWhole` is too strict here: every pull round advances a node's log position, so the witnesses in all regions may never
+    // be up to date at the same time.
     if (!live.every(({ cluster, limits }) => cluster.membership.members.every(({ node }) => limits.isUndamaged(node))))
       return 'rows are damaged';
     const states = live.map(({ name, checks }) => ({ name, lists: checks.replicaStates() }));

@@ -25,7 +25,7 @@ export function region(context: Context): Command {
   const open = (other: string): Promise<ClusterConnection> =>
     openCluster(other.includes('/') ? { data: other } : { context: other }, environment);
 
-  subcommand('status', 'show whether this region is drained, and its links and their watermarks')
+  subcommand('status', 'show the drain status, links and watermarks of this region')
     .addOption(jsonOption())
     .action(async ({ json, ...choice }) => {
       const view = await readRegionStatus(await connect(choice, context));

@@ -218,7 +218,7 @@ describe('the recorded history', () => {
     expect(ahead.recorder.operations[0]).toMatchObject({ keptToken: false });
   });
 
-  it('starts a new session after a token was not honoured', () => {
+  it('starts a new session after a response with token-ahead=yes', () => {
     const ahead = { headers: { 'session-token': 's2', 'consistency-achieved': 'session; token-ahead=yes' } };
     const responses = [given, given, ahead, given, given];
     const { perform, recorder } = scene(() => answer(200, responses.shift()), { keepsToken: true });

@@ -66,7 +66,7 @@ const FILM_ID = /"filmId":"([^"]+)"/g;
 export class Device {
   /** The session token. Null until the first one arrives, and in a session that does not use tokens. */
   token: string | null = null;
-  /** How often a response has reported `token-ahead=yes`. Its token forgets what the session had seen, so a new session begins. */
+  /** The number of responses with `token-ahead=yes`. Each starts a new session, because its token omits the earlier history. */
   restarts = 0;
   readonly gateways: readonly GatewayRecord[];
   /** The gateways of each region, the preferred region first. */

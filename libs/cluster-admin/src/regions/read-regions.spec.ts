@@ -6,7 +6,7 @@ import { readRegionStatus, regionLines, requireRegions } from './read-regions.js
 const UNKNOWN_CALL = new CommandError('unknown admin call', { cause: { status: 404 } });
 const STORE = { regions: { name: 'eu', state: 'serving', epoch: 1, nowMs: 0, links: [] } };
 
-/** Takes the response of each process by path. A process with null has exited. */
+/** `responses` maps each process to its responses by path, or to null if the process has exited. */
 function clusterOf(responses: Readonly<Record<string, Readonly<Record<string, object>> | null>>): AdminConnection {
   const processes = Object.entries(responses).map(([name, paths]) => ({
     name,
@@ -24,14 +24,17 @@ function clusterOf(responses: Readonly<Record<string, Readonly<Record<string, ob
 it.each([
   [/c1 is unreachable \(no store node is running\).*--data or --context/, { a1: null }],
   [/c1 is unreachable \(a1: timed out\)/, { a1: { regions: new Error('timed out') } }],
-  [/c1 has not formed yet: waiting for 2 more zones$/, { a1: { state: { notReadyReason: 'waiting for 2 more zones' } } }],
-  [/c1 runs a release without regions/, { a1: { state: { notReadyReason: 'syncing', store: {} } }, b1: null }],
+  [
+    /c1 has not been bootstrapped yet: waiting for 2 more zones$/,
+    { a1: { state: { notReadyReason: 'waiting for 2 more zones' } } },
+  ],
+  [/c1 runs a release that does not support regions/, { a1: { state: { notReadyReason: 'syncing', store: {} } }, b1: null }],
   [/c1 has no store nodes/, { gateway: {} }],
 ])('names the cause if no store node reports its region: %s', (message, responses) =>
   expect(requireRegions(clusterOf(responses))).rejects.toThrow(message),
 );
 
-it('a region is drained if the gateway with the latest settings says so', async () => {
+it('takes the drain status from the gateway with the latest settings', async () => {
   const statusWith = (...states: object[]) =>
     readRegionStatus(clusterOf({ a1: STORE, ...Object.fromEntries(states.map((state, at) => [`gateway${at}`, { state }])) }));
   const drained = { drained: true, settingsVersion: 2 };

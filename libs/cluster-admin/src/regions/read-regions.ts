@@ -54,7 +54,7 @@ export async function requireRegions(cluster: AdminConnection): Promise<RegionsV
   const { clusterId, processes } = await cluster.status();
   const stores = processes.filter(({ role }) => role === 'store');
   if (stores.length === 0)
-    throw new CommandError(`the cluster ${clusterId} has no store nodes: regions need the built-in engine`);
+    throw new CommandError(`the cluster ${clusterId} has no store nodes: regions require the built-in engine`);
 
   const running = stores.filter(({ state }) => state === 'running');
   const withoutRoute: ProcessRecord[] = [];
@@ -73,13 +73,13 @@ export async function requireRegions(cluster: AdminConnection): Promise<RegionsV
     throw new CommandError(
       `the cluster ${clusterId} is unreachable (${failure}): run ${commandTo('status')} with the --data or --context of that cluster`,
     );
-  // A host that is waiting for the initial members lacks the route too, but its state has no `store`.
+  // A host that is waiting for the initial members also responds with 404. Unlike an older release, it reports no `store`.
   const reports = await pollProcesses<StoreReport>(cluster, withoutRoute, 'state', SLOW_POLL_TIMEOUT_MS);
   const waiting = reports.find((report) => report?.notReadyReason && report.store === undefined);
   throw new CommandError(
     waiting
-      ? `the cluster ${clusterId} has not formed yet: ${waiting.notReadyReason}`
-      : `the cluster ${clusterId} runs a release without regions: upgrade it first`,
+      ? `the cluster ${clusterId} has not been bootstrapped yet: ${waiting.notReadyReason}`
+      : `the cluster ${clusterId} runs a release that does not support regions: upgrade it first`,
   );
 }
 
@@ -90,7 +90,7 @@ export async function readRegionStatus(cluster: AdminConnection): Promise<Region
   return regionStatusOf(view, reports);
 }
 
-/** The gateway with the latest settings decides, because an isolated gateway may have missed a change. */
+/** Takes `drained` from the gateway with the latest settings, because an isolated gateway may have missed a change. */
 export function regionStatusOf(view: RegionsView, gateways: Iterable<GatewayReport | null>): RegionStatus {
   const [latest] = [...gateways]
     .flatMap((report) => (report?.drained === undefined ? [] : report))

@@ -59,7 +59,7 @@ describe.skipIf(lacks('dns', NO_DNS_SERVERS)).each([
     ['api.example.test', 'test'],
     ['api.eu.example.test', 'eu.example.test'],
     ['alias.example.test', 'alias.example.test'],
-  ])('does not read %s with the zone %s, and names the right zone', (name, zone) =>
+  ])('fails to read %s if the configured zone is %s, and reports the correct zone', (name, zone) =>
     expect(providerWith({ zone }).read(name)).rejects.toThrow(
       `"zone" is ${zone}, but the server has ${name} in the zone example.test`,
     ),

@@ -65,12 +65,15 @@ export class UpdateProvider implements DnsProvider {
     return routingIn(response);
   }
 
-  /** A query names no zone, so only an update would otherwise reveal a wrong one. The zone is the closest name with an SOA record. */
+  /**
+   * Checks that the configured zone is the closest enclosing name with an SOA record. Queries do not specify a zone, so a wrong
+   * zone would otherwise go undetected until the first update.
+   */
   async #requireZone(name: string): Promise<void> {
     const { zone } = this.options;
     for (const labels = name.split('.'); labels.length > 0; labels.shift()) {
       const candidate = labels.join('.');
-      // After a CNAME, an SOA record belongs to the alias's target.
+      // Check only the first record, because an SOA record that follows a CNAME belongs to the CNAME's target.
       if ((await this.#sendSigned(queryOf(candidate, TYPE.SOA))).answers[0]?.type !== TYPE.SOA) continue;
       if (candidate === zone) return;
       throw new DnsError('rejected', `"zone" is ${zone}, but the server has ${name} in the zone ${candidate}`);
@@ -139,7 +142,7 @@ export class UpdateProvider implements DnsProvider {
     }
     if (problem === null) return response;
     if (response.rcode === 'NOERROR') throw new DnsError('uncertain', problem);
-    // Only BADSIG is specific. Servers also report a wrong secret or algorithm as BADKEY, or with an unsigned response.
+    // Only BADSIG identifies the cause. A wrong secret or algorithm can also result in BADKEY or an unsigned response.
     const compare = `compare the secret and algorithm in the key file with those of the server's key ${key.name}`;
     const advice = problem.startsWith('BADSIG') ? compare : `${compare}; also ${this.#advice}`;
     throw new DnsError('rejected', `the server rejected the request (${response.rcode}; ${problem}): ${advice}`);

@@ -118,7 +118,7 @@ describe('[M27] the slots that a node must sync', () => {
     expect(slotsGained(nodeId('a1'), null, SIX).length).toBeGreaterThan(SLOT_COUNT / 3);
   });
 
-  it('do not include more after it missed epochs that kept the members', () => {
+  it('are unaffected by missed epochs that did not change the members', () => {
     const amended = (now: Membership): Membership => withEntry(now, 'a region is linked', 'ann', 3);
     expect(slotsGained(B1, SIX, amended(amended(amended(SIX))))).toEqual([]);
     expect(slotsGained(B1, heavier, amended(done))).toEqual([]);

@@ -285,7 +285,7 @@ function slotsWhere(holds: (slot: number) => boolean): number[] {
 
 /**
  * Returns how many membership changes ended after `from`, up to `to`. Every epoch adds a history entry, except one that ends a
- * change. If the history no longer reaches back to `from`, the result is too high, which only causes a needless sync.
+ * change. If entries after `from` have been truncated, the result is too high, which only causes an unnecessary sync.
  */
 const changesEnded = (from: Membership, to: Membership): number =>
   to.epoch - from.epoch - to.history.filter(({ epoch }) => epoch > from.epoch).length;

@@ -62,7 +62,7 @@ describe('an outbox', () => {
     expect(outbox.stats()).toMatchObject({ outboxWrites: 0, outboxBytes: 0, shippedWrites: 3, shippedBytes: 300, delayMs: 180 });
   });
 
-  it('stops reporting the delay of an old write', () => {
+  it('stops reporting a delay 30 seconds after the last acknowledgement', () => {
     const { clock, sent, outbox, add } = scripted();
     add(1);
     clock.advance(500);

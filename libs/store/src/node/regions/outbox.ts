@@ -4,7 +4,7 @@
  *
  * The outbox is kept in memory, and drops the writes that do not fit or keep failing. Pull rounds find those writes, so an empty
  * outbox proves nothing (G7). While the region is down, the outbox keeps only one batch. Shipping a longer backlog would compete
- * with the region's clients when it returns, and would repeat the work of the pull round that starts at the same time.
+ * with client requests when the region recovers, and would duplicate the work of the pull round that starts at the same time.
  */
 import { Subscription } from 'rxjs';
 import type { NodeId, RowKey } from '@app/contracts';
@@ -45,13 +45,13 @@ const LINGER_MS = 80;
 /** The limits of a batch. A full batch does not linger. */
 const BATCH_WRITES = 128;
 const BATCH_BYTES = 256 * 1024;
-/** Limits the work that a slow region receives. */
+/** Limits the load on a slow region. */
 const BATCHES_IN_FLIGHT = 8;
 /** These two double with each failure, so that a slow or restarting region is not flooded with copies. */
 const TIMEOUT_MS = 1_000;
 const RETRY_AFTER_MS = 50;
 const ATTEMPTS = 8;
-/** Without this limit, an idle node would report the delay of an outage long after it has ended. */
+/** How long a measured delay is reported. Otherwise, an idle node would report an outage's delay long after the outage. */
 const DELAY_VALID_MS = 30_000;
 
 export class Outbox {

@@ -58,7 +58,7 @@ type Reply<Kind> = Extract<PullReplyBody, { kind: Kind }>;
 /** Lets in-flight writes arrive, so that they do not cause a listing. */
 const ARRIVAL_PAUSE_MS = 1_000;
 const LISTINGS_AT_ONCE = 4;
-/** The rows of one listing that are stored concurrently. Clients' requests queue behind them, on this node and on its peers. */
+/** Limits concurrent row writes per listing, because client requests queue behind them on this node and on its peers. */
 const ROWS_AT_ONCE = 8;
 const ANSWER_TIMEOUT_MS = 10_000;
 const PUSH_TIMEOUT_MS = 2_000;
@@ -178,7 +178,7 @@ export class RegionComparison {
     );
   }
 
-  /** Uses a new turn, because the previous row may have ended in an engine callback. */
+  /** Defers `#take` to a new event loop turn, because the previous row's write may have completed in an engine callback. */
   #takeLater(key: RowKey, bytes: Uint8Array): Observable<RowKey[]> {
     return pause(this.ports.clock, 0).pipe(concatMap(() => this.#take(key, bytes)));
   }

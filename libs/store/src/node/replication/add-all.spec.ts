@@ -88,7 +88,7 @@ describe('many adds at once', () => {
     for (const node of ['a1', 'b1', 'c1']) expect(cluster.locally(node, 'ann')).toEqual(['x']);
   });
 
-  it('keep their order when another add of one of them is on its way to the coordinator’s disk', () => {
+  it('keep their order while the coordinator is writing a concurrent add of one of the items', () => {
     const cluster = testCluster();
     const other = ended(cluster, cluster.prepare('ann', 'y', addOf(), { via: 'b1' }));
     cluster.advance(50);

@@ -57,7 +57,7 @@ export class BatchPreparation {
       if (error !== null) return { outcome: { result: 'rejected', error }, delta: null };
       // If a removal of the item is being written here, add the item again, even if the other replicas still show it.
       const found = isHeld[at] ? foundAt(at) : { item: null, dots: [], row: read.row };
-      // A new item takes its place in the batch, even if a concurrent add of it has arrived since the read.
+      // Append a new item in batch order, even if a concurrent add of it has arrived since the read.
       const placement = found.item === null ? 'last' : undefined;
       const write: PrepareRequest = { table, row, item, writtenAtMs, operation: { kind: 'add', value, placement } };
       const prepared = single.prepare(write, terms, pendingOf(write, seen), found, latest[at], true);
