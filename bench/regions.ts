@@ -1,6 +1,8 @@
 /** Measures what a second region costs: the bytes between the regions, the time until a write is visible, and local latency. */
 import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { Agent } from 'node:http';
+import { constants, setPriority } from 'node:os';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { build, type Histogram } from 'hdr-histogram-js';
@@ -33,7 +35,9 @@ const FAILED_MAX = 0.01;
 
 export async function regions({ programs, directory, log, size }: Bench): Promise<Finding> {
   const { seconds, rounds, warmSeconds, addsPerSecond, ownZones: zones, users } = size;
-  const [healthySeconds, turnSeconds, localRate] = [5 * seconds, 0.75 * seconds, addsPerSecond / 2];
+  const [healthySeconds, turnSeconds] = [5 * seconds, 0.75 * seconds];
+  // Each add is written in both regions, so half of the usual rate is the same load.
+  const [highRate, lowRate, localRate] = [addsPerSecond / 2, addsPerSecond / 10, addsPerSecond / 5];
   const clusters: Pick<ClusterHandle, 'stop'>[] = [];
   try {
     log('starting two linked regions');
@@ -50,23 +54,24 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
     clusters.push(...linked);
     const [home, other] = linked as [ClusterHandle, ClusterHandle];
     const adds = new Adds(home, users);
-    await adds.warmUp(addsPerSecond, warmSeconds / 4);
-    await measureHealthy(adds, home, other, addsPerSecond / 10, warmSeconds / 20);
-    const high = await measureHealthy(adds, home, other, addsPerSecond, healthySeconds);
-    const low = await measureHealthy(adds, home, other, addsPerSecond / 10, healthySeconds);
+    await adds.warmUp(highRate, warmSeconds / 2);
+    await measureHealthy(adds, home, other, lowRate, warmSeconds / 20);
+    const high = await measureHealthy(adds, home, other, highRate, healthySeconds);
+    const low = await measureHealthy(adds, home, other, lowRate, healthySeconds);
 
     log('starting a cluster with one region');
     const { cluster } = await startTriptych({ programs, directory, name: 'One region', zones, nodesPerZone: 1 });
     clusters.push(cluster);
     const loneAdds = new Adds(cluster, users);
     // Give both clusters the same number of adds, so that their code is equally warm and their lists are equally long.
-    await loneAdds.warmUp(2 * addsPerSecond, adds.count / (2 * addsPerSecond));
+    await loneAdds.warmUp(addsPerSecond, adds.count / addsPerSecond);
     const compare = async (): Promise<number[]> => {
       const sides = await pairedRounds([loneAdds, adds], rounds, (side) => side.run(localRate, turnSeconds));
       return sides.map((turns) => msAt(99, sumOf(turns)));
     };
     const fault = { peer: other.clusterId, fault: { delayMs: SLOW_DELAY_MS } };
     for (const store of storesOf(home)) await injectFault(home.connection, store, fault);
+    for (const { pid } of other.status().processes) yieldCores(pid!);
     const slow = await compare();
     await home.kill(other.plan.region);
     const gone = await compare();
@@ -82,7 +87,7 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
         `The bytes are the TCP payload of all connections between the regions, in both directions, including repair and heartbeats. One copy is the`,
         `table, row and delta of an add (${Math.round(adds.bytes / adds.count)} bytes). Visibility runs from an add's response until a QUORUM read in the other region, repeated every ${POLL_EVERY_MS} ms, returns the film.`,
         `Local latency is measured at ${localRate} adds per second, in ${rounds} rounds of ${turnSeconds} s that alternate with a cluster of one region. The other region is first`,
-        `slowed by ${SLOW_DELAY_MS} ms, and then killed. While it runs, it competes for the same cores and disk.`,
+        `slowed by ${SLOW_DELAY_MS} ms, and then killed. While it is slow, it runs at the lowest CPU priority, but shares the disk.`,
       ].join('\n'),
       goals: [
         {
@@ -213,6 +218,16 @@ function bytesBetween(one: ClusterHandle, other: ClusterHandle): number {
   ]);
   if (counters.length === 0) throw new Error('ss shows no connection between the regions');
   return counters.reduce((sum, [, bytes]) => sum + Number(bytes), 0);
+}
+
+/**
+ * A real region has its own machines, so it must not take the cores from the region that is measured. Linux schedules each session
+ * as a group if autogroups are enabled, and each thread separately otherwise.
+ */
+function yieldCores(pid: number): void {
+  const { PRIORITY_LOW } = constants.priority;
+  for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), PRIORITY_LOW);
+  if (existsSync(`/proc/${pid}/autogroup`)) writeFileSync(`/proc/${pid}/autogroup`, String(PRIORITY_LOW));
 }
 
 const storesOf = (cluster: ClusterHandle) => cluster.status().processes.filter(({ role }) => role === 'store');
