@@ -69,17 +69,15 @@ export async function requireRegions(cluster: AdminConnection): Promise<RegionsV
       });
   const view = combinedViews(await Promise.all(running.map(ask)));
   if (view !== null) return view;
-  if (withoutRoute.length === 0)
-    throw new CommandError(
-      `the cluster ${clusterId} is unreachable (${failure}): run ${commandTo('status')} with the --data or --context of that cluster`,
-    );
   // A host that is waiting for the initial members also responds with 404. Unlike an older release, it reports no `store`.
   const reports = await pollProcesses<StoreReport>(cluster, withoutRoute, 'state', SLOW_POLL_TIMEOUT_MS);
   const waiting = reports.find((report) => report?.notReadyReason && report.store === undefined);
+  if (waiting) throw new CommandError(`the cluster ${clusterId} has not been bootstrapped yet: ${waiting.notReadyReason}`);
+  if (reports.some((report) => report !== null))
+    throw new CommandError(`the cluster ${clusterId} runs a release that does not support regions: upgrade it first`);
+  if (withoutRoute[0] !== undefined) failure = `${withoutRoute[0].name} did not report its state`;
   throw new CommandError(
-    waiting
-      ? `the cluster ${clusterId} has not been bootstrapped yet: ${waiting.notReadyReason}`
-      : `the cluster ${clusterId} runs a release that does not support regions: upgrade it first`,
+    `the cluster ${clusterId} is unreachable (${failure}): run ${commandTo('status')} with the --data or --context of that cluster`,
   );
 }
 
