@@ -36,7 +36,7 @@ const FAILED_MAX = 0.01;
 export async function regions({ programs, directory, log, size }: Bench): Promise<Finding> {
   const { seconds, rounds, warmSeconds, addsPerSecond, ownZones: zones, users } = size;
   const [healthySeconds, turnSeconds] = [5 * seconds, 0.75 * seconds];
-  // Each add is written in both regions, so half of the usual rate is the same load.
+  // Each add is written in both regions, so half the usual rate produces the same total load.
   const [highRate, lowRate, localRate] = [addsPerSecond / 2, addsPerSecond / 10, addsPerSecond / 5];
   const clusters: Pick<ClusterHandle, 'stop'>[] = [];
   try {
@@ -83,11 +83,11 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
     return {
       name: 'Regions',
       how: [
-        `Two regions of ${zones} store nodes each are ${ROUND_TRIP_MS} ms apart by round trip. One receives single adds at QUORUM in an open loop, for ${healthySeconds} s at each rate.`,
-        `The bytes are the TCP payload of all connections between the regions, in both directions, including repair and heartbeats. One copy is the`,
-        `table, row and delta of an add (${Math.round(adds.bytes / adds.count)} bytes). Visibility runs from an add's response until a QUORUM read in the other region, repeated every ${POLL_EVERY_MS} ms, returns the film.`,
-        `Local latency is measured at ${localRate} adds per second, in ${rounds} rounds of ${turnSeconds} s that alternate with a cluster of one region. The other region is first`,
-        `slowed by ${SLOW_DELAY_MS} ms, and then killed. While it is slow, it runs at the lowest CPU priority, but shares the disk.`,
+        `Two regions of ${zones} store nodes each have a round-trip time of ${ROUND_TRIP_MS} ms. One region receives single adds at QUORUM in an open loop, for ${healthySeconds} s at each rate.`,
+        `The byte counts are the TCP payload of all connections between the regions, in both directions, including repair and heartbeats. One copy is the`,
+        `table, row and delta of an add (${Math.round(adds.bytes / adds.count)} bytes). Visibility is the time from an add's response until a QUORUM read in the other region, repeated every ${POLL_EVERY_MS} ms, returns the film.`,
+        `Local latency is measured at ${localRate} adds per second, in ${rounds} rounds of ${turnSeconds} s, interleaved with rounds on a single-region cluster. In the slow case, requests to the`,
+        `other region are delayed by an additional ${SLOW_DELAY_MS} ms, and that region runs at the lowest CPU priority but shares the disk. In the gone case, its processes have been killed.`,
       ].join('\n'),
       goals: [
         {
@@ -221,8 +221,8 @@ function bytesBetween(one: ClusterHandle, other: ClusterHandle): number {
 }
 
 /**
- * A real region has its own machines, so it must not take the cores from the region that is measured. Linux schedules each session
- * as a group if autogroups are enabled, and each thread separately otherwise.
+ * Gives a process the lowest CPU priority. In production, each region has its own machines and does not compete for another's cores.
+ * Linux schedules by session if autogroups are enabled, and by thread otherwise, so this sets both priorities.
  */
 function yieldCores(pid: number): void {
   const { PRIORITY_LOW } = constants.priority;

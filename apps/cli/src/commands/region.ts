@@ -50,7 +50,7 @@ export function region(context: Context): Command {
         if (!yes) await confirm({ question: `${risk}.`, risk, declined: `${other} is still linked` });
       });
     });
-  subcommand('serve', 'let a joining region serve clients, if no other region is left to link it to')
+  subcommand('serve', 'let a joining region serve clients when no other region remains to link to')
     .option('--yes', 'do not ask for confirmation')
     .action(async ({ yes, ...choice }) =>
       serveRegion(await connect(choice, context), output, async (risk) => {
