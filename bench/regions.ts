@@ -86,6 +86,7 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
         `Two regions of ${zones} store nodes each have a round-trip time of ${ROUND_TRIP_MS} ms. One region receives single adds at QUORUM in an open loop, for ${healthySeconds} s at each rate.`,
         `The byte counts are the TCP payload of all connections between the regions, in both directions, including repair and heartbeats. One copy is the`,
         `table, row and delta of an add (${Math.round(adds.bytes / adds.count)} bytes). Visibility is the time from an add's response until a QUORUM read in the other region, repeated every ${POLL_EVERY_MS} ms, returns the film.`,
+        `Visibility is sampled for one add every ${PROBE_EVERY_MS} ms, and the first read is sent ${ROUND_TRIP_MS / 2} ms after the response.`,
         `Local latency is measured at ${localRate} adds per second, in ${rounds} rounds of ${turnSeconds} s, interleaved with rounds on a single-region cluster. In the slow case, requests to the`,
         `other region are delayed by an additional ${SLOW_DELAY_MS} ms, and that region runs at the lowest CPU priority but shares the disk. In the gone case, its processes have been killed.`,
       ].join('\n'),
