@@ -398,6 +398,54 @@ describe('[G5] a retry token in another region', () => {
     tv.remove(b, 'x', { pending, seen: undefined });
     expect([b.store.stats().begunAnew, tv.list(b)]).toEqual([1, []]);
   });
+
+  describe('after its region was destroyed, with an earlier write that never left it', () => {
+    /** Region a has w, which b never receives. Every later write is shipped. */
+    function doomed() {
+      const { world, a, b } = regions();
+      world.wan.hold = ({ kind, isReply }) => !isReply && !['ping', 'ring', 'ship'].includes(kind);
+      world.wan.onDelivery = ({ kind }) => kind !== 'ship';
+      const tv = new Device();
+      tv.add(a, 'w');
+      world.advance(120_000);
+      world.wan.onDelivery = null;
+      const destroy = (): void => {
+        world.advance(1_000);
+        world.cut('a', 'b');
+        world.unlink('b', 'a');
+      };
+      return { a, b, tv, destroy };
+    }
+
+    it('does not repeat an add that arrived and was removed', () => {
+      const { a, b, tv, destroy } = doomed();
+      const { pending } = tv.unanswered(a, UncertainWrite, () => tv.add(a, 'w'));
+      destroy();
+      expect(new Device().list(b)).toEqual(['w']);
+      new Device().remove(b, 'w');
+      tv.add(b, 'w', { pending });
+      expect(tv.list(b)).toEqual([]);
+    });
+
+    it('does not repeat a batch of adds that arrived', () => {
+      const { a, b, tv, destroy } = doomed();
+      const { pending } = tv.unanswered(a, UncertainBatch, () => tv.writeAll(a, { add: items('x', 'y') }));
+      destroy();
+      new Device().remove(b, 'x');
+      tv.writeAll(b, { add: items('x', 'y'), pending });
+      expect(tv.list(b)).toEqual(['y']);
+    });
+
+    it('starts a removal over although it arrived, because it missed the version that survived', () => {
+      const { a, b, tv, destroy } = doomed();
+      new Device().add(b, 'w');
+      const { pending } = tv.unanswered(a, UncertainWrite, () => tv.remove(a, 'w'));
+      destroy();
+      expect(new Device().list(b)).toEqual(['w']);
+      tv.remove(b, 'w', { pending });
+      expect(tv.list(b)).toEqual([]);
+    });
+  });
 });
 
 describe('[G3] an event stream that resumes in another region', () => {

@@ -2,7 +2,7 @@
  * `writeAll` for the built-in engine. Every item is prepared before the first COMMIT is sent, and from then on the deltas never
  * change. A retry commits the same deltas, so each item remains one operation (row model, "One operation, many attempts").
  *
- * As with a single write, a retry starts over if a restore has lost the state from which the deltas were prepared.
+ * As with a single write, a retry can start over if the store has lost its basis (must-start-over.ts).
  */
 import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
@@ -18,6 +18,7 @@ import {
 } from '@app/store';
 import { type BatchCalls, BatchRun, decoded } from './batch-run.js';
 import { type BatchState, decodeBatchState, encodeBatchState } from './batch-state.js';
+import { mustStartOver } from './must-start-over.js';
 import { prepareBatch } from './prepare-batch.js';
 
 interface KnownBatch extends Pick<BatchState, 'basis' | 'readAtFallback'> {
@@ -38,13 +39,17 @@ export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context:
       );
     };
     const resume = (batch: KnownBatch): Observable<KnownBatch> =>
-      isBasisLost(run, batch, names[0]!).pipe(
-        concatMap((isLost) => {
-          if (isLost) calls.count('begunAnew');
+      mustStartOver(
+        encodeSeen(batch.basis),
+        () => batch.items.map(({ delta }) => delta),
+        (state) => isLost(run, state, names[0]!),
+      ).pipe(
+        concatMap((startsOver) => {
+          if (startsOver) calls.count('begunAnew');
           else run.fellBackTo = batch.readAtFallback;
           // The session may come from another region, and the commits below give it writes of this one.
-          if (!isLost) run.seen = { ...run.seen, region: undefined };
-          return isLost ? begin() : of(batch);
+          if (!startsOver) run.seen = { ...run.seen, region: undefined };
+          return startsOver ? begin() : of(batch);
         }),
       );
     return (earlier === undefined ? begin() : resume(earlier)).pipe(
@@ -81,13 +86,9 @@ function resumedBatch(request: WriteAllRequest, names: readonly string[]): Known
   });
 }
 
-/** Queries one replica, and the others only if that replica lacks the basis. */
-function isBasisLost(
-  { calls, request: { table, row }, context }: BatchRun,
-  { basis }: KnownBatch,
-  item: string,
-): Observable<boolean> {
+/** Queries one replica, and the others only if that replica lacks the state. */
+function isLost({ calls, request: { table, row }, context }: BatchRun, state: Uint8Array, item: string): Observable<boolean> {
   return calls
-    .get({ table, row, items: [item], level: 'ONE', seen: encodeSeen(basis), isBasis: true }, context)
+    .get({ table, row, items: [item], level: 'ONE', seen: state, isBasis: true }, context)
     .pipe(map(({ achieved }) => achieved.tokenAhead));
 }

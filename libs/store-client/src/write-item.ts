@@ -8,10 +8,8 @@
  * taken effect, a failed write reports a plain error. Otherwise, it reports an UncertainWrite that carries the delta.
  *
  * A request never prepares a second delta. A second delta would be a separate operation, which could arrive after a remove and
- * bring the item back (a 33-step counterexample in the model). There is one exception. After a restore from a backup, the delta
- * of a remove may refer to versions that no longer exist, and so miss the current versions. A retried write therefore starts over
- * if no replica in any region has its basis, which is the state from which the delta was prepared. While a region does not
- * respond, the basis does not count as lost (G5).
+ * bring the item back (a 33-step counterexample in the model). The one exception is a retry whose basis the store has lost
+ * (must-start-over.ts).
  */
 import { deferThen } from '@app/circuit';
 import {
@@ -29,10 +27,11 @@ import {
   TriptychError,
 } from '@app/contracts';
 import { type PendingWrite, sameOperation, type WriteRequest } from '@app/list-store';
-import { decodeSeen, encodeSeen, seenStillAhead } from '@app/store';
+import { decodeDelta, decodeSeen, encodeSeen, seenStillAhead } from '@app/store';
 import { type Observable, of, throwError } from 'rxjs';
 import { uncertainFailure } from './attempt-failure.js';
 import type { AttemptsFailed } from './attempt-run.js';
+import { mustStartOver } from './must-start-over.js';
 import type { ReplicaCalls } from './replica-calls.js';
 
 /** Like the port's WriteReply, but with every field of `achieved` present. */
@@ -97,10 +96,15 @@ export function writeItem(
     // Skip the basis check at level ANY, because that level guarantees nothing and there may be no reachable replica to ask.
     if (isChecked || level === 'ANY') return commitDelta(calls, earlier, terms, until);
     return deferThen(
-      () => isBasisLost(calls, earlier, until),
-      (isLost) => {
+      () =>
+        mustStartOver(
+          earlier.pending.basis!,
+          () => [decodeDelta(earlier.pending.delta)],
+          (state) => isLost(calls, earlier, state, until),
+        ),
+      (startsOver) => {
         isChecked = true;
-        if (!isLost) return commitDelta(calls, earlier, terms, until);
+        if (!startsOver) return commitDelta(calls, earlier, terms, until);
         known = null;
         calls.stats.begunAnew++;
         return begin();
@@ -110,12 +114,17 @@ export function writeItem(
 }
 
 /**
- * Checks whether the store has lost the state from which the delta was prepared. One replica is queried first, and the others
- * only if that replica lacks the state. If too few replicas respond, the write's outcome remains unknown.
+ * Checks whether the store has lost a state of the row. One replica is queried first, and the others only if that replica lacks
+ * the state. If too few replicas respond, the write's outcome remains unknown.
  */
-function isBasisLost(calls: ReplicaCalls, { pending, seen }: KnownWrite, context: CallContext): Observable<boolean> {
-  const { table, row, item, basis } = pending;
-  const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: basis, isBasis: true };
+function isLost(
+  calls: ReplicaCalls,
+  { pending, seen }: KnownWrite,
+  state: Uint8Array,
+  context: CallContext,
+): Observable<boolean> {
+  const { table, row, item } = pending;
+  const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: state, isBasis: true };
   const answer = ({ achieved }: GetReply): boolean => achieved.tokenAhead;
   const failure = (failed: AttemptsFailed): TriptychError => uncertainFailure(failed, pending, seen);
   return calls.run(calls.phases.get, payload, context, { effect: 'none', answer, failure });

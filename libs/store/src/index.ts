@@ -20,7 +20,7 @@ export {
 } from './core/causality/seen-batch.js';
 export { ByteReader } from './core/codec/byte-reader.js';
 export { ByteWriter } from './core/codec/byte-writer.js';
-export { decodeDelta, type Delta, encodeDelta } from './core/row/delta.js';
+export { decodeDelta, type Delta, encodeDelta, isCell } from './core/row/delta.js';
 export { decodeBatch, deltasOf, encodeBatch, type PreparedItem } from './core/row/prepared-batch.js';
 export { parseLevel, replicasRequired } from './core/quorum/consistency-level.js';
 export { Silence } from './core/snitch/silence.js';
