@@ -400,7 +400,7 @@ describe('[G5] a retry token in another region', () => {
   });
 
   describe('after its region was destroyed, with an earlier write that never left it', () => {
-    /** Region a has w, which b never receives. Every later write is shipped. */
+    /** Adds w in region a. Region b never receives that add, but receives every later write. */
     function doomed() {
       const { world, a, b } = regions();
       world.wan.hold = ({ kind, isReply }) => !isReply && !['ping', 'ring', 'ship'].includes(kind);

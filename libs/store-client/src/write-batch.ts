@@ -2,7 +2,7 @@
  * `writeAll` for the built-in engine. Every item is prepared before the first COMMIT is sent, and from then on the deltas never
  * change. A retry commits the same deltas, so each item remains one operation (row model, "One operation, many attempts").
  *
- * As with a single write, a retry can start over if the store has lost its basis (must-start-over.ts).
+ * As with a single write, a retry can start over if the store has lost the batch's basis (must-start-over.ts).
  */
 import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
@@ -86,7 +86,7 @@ function resumedBatch(request: WriteAllRequest, names: readonly string[]): Known
   });
 }
 
-/** Queries one replica, and the others only if that replica lacks the state. */
+/** Checks whether the store has lost `state`. Queries one replica first, and the others only if that replica lacks `state`. */
 function isLost({ calls, request: { table, row }, context }: BatchRun, state: Uint8Array, item: string): Observable<boolean> {
   return calls
     .get({ table, row, items: [item], level: 'ONE', seen: state, isBasis: true }, context)

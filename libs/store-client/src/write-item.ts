@@ -8,8 +8,8 @@
  * taken effect, a failed write reports a plain error. Otherwise, it reports an UncertainWrite that carries the delta.
  *
  * A request never prepares a second delta. A second delta would be a separate operation, which could arrive after a remove and
- * bring the item back (a 33-step counterexample in the model). The one exception is a retry whose basis the store has lost
- * (must-start-over.ts).
+ * bring the item back (a 33-step counterexample in the model). The only exception is that a retry can start over if the store
+ * has lost the write's basis, which is the state from which the delta was prepared (must-start-over.ts).
  */
 import { deferThen } from '@app/circuit';
 import {
@@ -114,8 +114,8 @@ export function writeItem(
 }
 
 /**
- * Checks whether the store has lost a state of the row. One replica is queried first, and the others only if that replica lacks
- * the state. If too few replicas respond, the write's outcome remains unknown.
+ * Checks whether the store has lost `state`, an encoded `SeenRow`. Queries one replica first, and the others only if that replica
+ * lacks `state`. If too few replicas respond, the write's outcome remains unknown.
  */
 function isLost(
   calls: ReplicaCalls,
