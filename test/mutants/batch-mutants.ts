@@ -109,7 +109,7 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
     name: 'batch-ignores-a-restore',
     breaks: 'a batch whose basis was lost in a restore is prepared again',
     file: WRITE_BATCH,
-    find: 'return isLost ? begin() : of(batch);',
+    find: 'return startsOver ? begin() : of(batch);',
     replace: 'return of(batch);',
     foundBy: BATCHES_SPEC,
   },
