@@ -100,9 +100,9 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'lost-basis-ignored',
     breaks: 'B6: a removal that is sent again after a restore is not acknowledged while the film stays',
-    file: 'libs/store-client/src/write-item.ts',
-    find: 'const answer = ({ achieved }: GetReply): boolean => achieved.tokenAhead;',
-    replace: 'const answer = ({ achieved }: GetReply): boolean => achieved.versions < 0;',
+    file: 'libs/store-client/src/must-start-over.ts',
+    find: 'if (!achieved.tokenAhead) return false;',
+    replace: 'if (achieved.versions >= 0) return false;',
     foundBy: 'test/simulation/repeated-after-restore.spec.ts',
   },
   {

@@ -5,27 +5,15 @@
  * A write does not start over if it has an add delta for every item and the store has already applied all of those deltas. The
  * adds took effect without their basis, and a second operation could bring back an item that has since been removed.
  */
-import { deferThen } from '@app/circuit';
-import { CausalContext, type Delta, encodeSeen, isCell, NOTHING_SEEN } from '@app/store';
-import { type Observable, of } from 'rxjs';
+import type { GetReply } from '@app/contracts';
+import { decodeSeen, type Delta, isCell } from '@app/store';
 
 /**
- * @param basis an encoded `SeenRow`
- * @param deltas returns each item's delta, or null for an item that was skipped or rejected
- * @param isLost emits true if every replica in every region has responded and none covers `seen`, an encoded `SeenRow`
+ * @param reply the response to a read with `isBasis`. If the basis is lost, its `seen` is the row's state on all replicas.
+ * @param deltas each item's delta, or null for an item that the basis made it unnecessary to write
  */
-export function mustStartOver(
-  basis: Uint8Array,
-  deltas: () => readonly (Delta | null)[],
-  isLost: (seen: Uint8Array) => Observable<boolean>,
-): Observable<boolean> {
-  return deferThen(
-    () => isLost(basis),
-    (isBasisLost) => {
-      if (!isBasisLost) return of(false);
-      const written = deltas();
-      if (!written.every((delta) => delta !== null && isCell(delta))) return of(true);
-      return isLost(encodeSeen({ ...NOTHING_SEEN, context: CausalContext.of(written.map(({ dot }) => dot)), isOnQuorum: false }));
-    },
-  );
+export function mustStartOver({ achieved, seen }: GetReply, deltas: () => readonly (Delta | null)[]): boolean {
+  if (!achieved.tokenAhead) return false;
+  const { context } = decodeSeen(seen);
+  return !deltas().every((delta) => delta !== null && isCell(delta) && context.has(delta.dot));
 }

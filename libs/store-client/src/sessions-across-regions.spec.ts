@@ -427,12 +427,13 @@ describe('[G5] a retry token in another region', () => {
       expect(tv.list(b)).toEqual([]);
     });
 
-    it('does not repeat a batch of adds that arrived', () => {
+    it.each([0, 1])('does not repeat a batch of adds that arrived, with %i rejected', (rejectedCount) => {
       const { a, b, tv, destroy } = doomed();
-      const { pending } = tv.unanswered(a, UncertainBatch, () => tv.writeAll(a, { add: items('x', 'y') }));
+      const add = [...items('x', 'y'), { item: 'big', value: new Uint8Array(70_000) }].slice(0, 2 + rejectedCount);
+      const { pending } = tv.unanswered(a, UncertainBatch, () => tv.writeAll(a, { add }));
       destroy();
       new Device().remove(b, 'x');
-      tv.writeAll(b, { add: items('x', 'y'), pending });
+      tv.writeAll(b, { add, pending });
       expect(tv.list(b)).toEqual(['y']);
     });
 

@@ -9,6 +9,7 @@ import { type CallContext, TriptychError } from '@app/contracts';
 import { batchItems, resumedState, type WriteAllReply, type WriteAllRequest } from '@app/list-store';
 import {
   decodeBatch,
+  type Delta,
   deltasOf,
   encodeBatch,
   encodeSeen,
@@ -39,11 +40,7 @@ export function writeBatch(calls: BatchCalls, request: WriteAllRequest, context:
       );
     };
     const resume = (batch: KnownBatch): Observable<KnownBatch> =>
-      mustStartOver(
-        encodeSeen(batch.basis),
-        () => batch.items.map(({ delta }) => delta),
-        (state) => isLost(run, state, names[0]!),
-      ).pipe(
+      checkBasis(run, batch, names[0]!).pipe(
         concatMap((startsOver) => {
           if (startsOver) calls.count('begunAnew');
           else run.fellBackTo = batch.readAtFallback;
@@ -86,9 +83,14 @@ function resumedBatch(request: WriteAllRequest, names: readonly string[]): Known
   });
 }
 
-/** Checks whether the store has lost `state`. Queries one replica first, and the others only if that replica lacks `state`. */
-function isLost({ calls, request: { table, row }, context }: BatchRun, state: Uint8Array, item: string): Observable<boolean> {
+/** Emits whether the batch must start over. Queries one replica, and the others only if that replica lacks the basis. */
+function checkBasis(
+  { calls, request: { table, row }, context }: BatchRun,
+  { basis, items }: KnownBatch,
+  item: string,
+): Observable<boolean> {
+  const deltas = (): (Delta | null)[] => items.filter(({ outcome }) => outcome.result !== 'rejected').map(({ delta }) => delta);
   return calls
-    .get({ table, row, items: [item], level: 'ONE', seen: state, isBasis: true }, context)
-    .pipe(map(({ achieved }) => achieved.tokenAhead));
+    .get({ table, row, items: [item], level: 'ONE', seen: encodeSeen(basis), isBasis: true }, context)
+    .pipe(map((reply) => mustStartOver(reply, deltas)));
 }

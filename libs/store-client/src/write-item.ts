@@ -8,8 +8,9 @@
  * taken effect, a failed write reports a plain error. Otherwise, it reports an UncertainWrite that carries the delta.
  *
  * A request never prepares a second delta. A second delta would be a separate operation, which could arrive after a remove and
- * bring the item back (a 33-step counterexample in the model). The only exception is that a retry can start over if the store
- * has lost the write's basis, which is the state from which the delta was prepared (must-start-over.ts).
+ * bring the item back (a 33-step counterexample in the model). The only exception is that a retry can start over if no replica
+ * in any region has the write's basis, which is the state from which the delta was prepared (must-start-over.ts). While a region
+ * does not respond, the basis does not count as lost (G5).
  */
 import { deferThen } from '@app/circuit';
 import {
@@ -27,10 +28,11 @@ import {
   TriptychError,
 } from '@app/contracts';
 import { type PendingWrite, sameOperation, type WriteRequest } from '@app/list-store';
-import { decodeDelta, decodeSeen, encodeSeen, seenStillAhead } from '@app/store';
+import { decodeDelta, decodeSeen, type Delta, encodeSeen, seenStillAhead } from '@app/store';
 import { type Observable, of, throwError } from 'rxjs';
 import { uncertainFailure } from './attempt-failure.js';
 import type { AttemptsFailed } from './attempt-run.js';
+import { decoded } from './batch-run.js';
 import { mustStartOver } from './must-start-over.js';
 import type { ReplicaCalls } from './replica-calls.js';
 
@@ -96,15 +98,11 @@ export function writeItem(
     // Skip the basis check at level ANY, because that level guarantees nothing and there may be no reachable replica to ask.
     if (isChecked || level === 'ANY') return commitDelta(calls, earlier, terms, until);
     return deferThen(
-      () =>
-        mustStartOver(
-          earlier.pending.basis!,
-          () => [decodeDelta(earlier.pending.delta)],
-          (state) => isLost(calls, earlier, state, until),
-        ),
-      (startsOver) => {
+      () => readBasis(calls, earlier, until),
+      (reply) => {
         isChecked = true;
-        if (!startsOver) return commitDelta(calls, earlier, terms, until);
+        const deltas = (): Delta[] => [decoded('REQUEST_INVALID', 'the pending write', () => decodeDelta(earlier.pending.delta))];
+        if (!mustStartOver(reply, deltas)) return commitDelta(calls, earlier, terms, until);
         known = null;
         calls.stats.begunAnew++;
         return begin();
@@ -114,18 +112,13 @@ export function writeItem(
 }
 
 /**
- * Checks whether the store has lost `state`, an encoded `SeenRow`. Queries one replica first, and the others only if that replica
- * lacks `state`. If too few replicas respond, the write's outcome remains unknown.
+ * Looks for the state from which the delta was prepared. One replica is queried first, and the others
+ * only if that replica lacks the state. If too few replicas respond, the write's outcome remains unknown.
  */
-function isLost(
-  calls: ReplicaCalls,
-  { pending, seen }: KnownWrite,
-  state: Uint8Array,
-  context: CallContext,
-): Observable<boolean> {
-  const { table, row, item } = pending;
-  const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: state, isBasis: true };
-  const answer = ({ achieved }: GetReply): boolean => achieved.tokenAhead;
+function readBasis(calls: ReplicaCalls, { pending, seen }: KnownWrite, context: CallContext): Observable<GetReply> {
+  const { table, row, item, basis } = pending;
+  const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: basis, isBasis: true };
+  const answer = (reply: GetReply): GetReply => reply;
   const failure = (failed: AttemptsFailed): TriptychError => uncertainFailure(failed, pending, seen);
   return calls.run(calls.phases.get, payload, context, { effect: 'none', answer, failure });
 }
