@@ -83,7 +83,7 @@ function resumedBatch(request: WriteAllRequest, names: readonly string[]): Known
   });
 }
 
-/** Emits whether the batch must start over. Queries one replica, and the others only if that replica lacks the basis. */
+/** Emits whether the batch must start over. Queries one replica first, and the others only if that replica lacks the basis. */
 function checkBasis(
   { calls, request: { table, row }, context }: BatchRun,
   { basis, items }: KnownBatch,

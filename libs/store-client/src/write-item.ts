@@ -10,7 +10,7 @@
  * A request never prepares a second delta. A second delta would be a separate operation, which could arrive after a remove and
  * bring the item back (a 33-step counterexample in the model). The only exception is that a retry can start over if no replica
  * in any region has the write's basis, which is the state from which the delta was prepared (must-start-over.ts). While a region
- * does not respond, the basis does not count as lost (G5).
+ * is unreachable, the basis is not considered lost (G5).
  */
 import { deferThen } from '@app/circuit';
 import {
@@ -112,8 +112,8 @@ export function writeItem(
 }
 
 /**
- * Looks for the state from which the delta was prepared. One replica is queried first, and the others
- * only if that replica lacks the state. If too few replicas respond, the write's outcome remains unknown.
+ * Reads the row to check whether the store still has the write's basis. Queries one replica first, and the others only if that
+ * replica lacks the basis. If too few replicas respond, the write's outcome remains unknown.
  */
 function readBasis(calls: ReplicaCalls, { pending, seen }: KnownWrite, context: CallContext): Observable<GetReply> {
   const { table, row, item, basis } = pending;
