@@ -1,7 +1,7 @@
 /** Queries and polls the admin API of a cluster's processes. */
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { adminCall } from '../libs/cluster-admin/src/admin-call.js';
+import { adminCall } from '../libs/cluster/cluster-admin/admin-call.js';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 import type { StoreNodeStats } from '../libs/store/src/node/store-node-stats.js';
 

@@ -50,7 +50,7 @@ const PROGRESS_EVERY_MS = { terminal: 200, log: 5_000 };
 
 /** Returns `TRIPTYCH_CACHE`, or `triptych` in the user's cache directory. @param {NodeJS.ProcessEnv} environment */
 export function cacheDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }) {
-  // A simplified copy of libs/environment/src/locations.ts, which cannot be imported without the pinned Node.
+  // A simplified copy of libs/platform/environment/locations.ts, which cannot be imported without the pinned Node.
   if (TRIPTYCH_CACHE && /^([^/]*:|~[^/]|[$\s])/.test(TRIPTYCH_CACHE)) {
     throw new SetupError(`TRIPTYCH_CACHE is ${JSON.stringify(TRIPTYCH_CACHE)}: expected a local path.`);
   }

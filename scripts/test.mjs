@@ -125,8 +125,8 @@ const tests = (name, args, variables = {}) => ({
 const PROPERTY_FOLDERS = [
   'libs/store/src/core',
   'libs/store/src/node',
-  'libs/list-store/src',
-  'libs/store-client/src',
+  'libs/contracts/list-store',
+  'libs/store/store-client',
   'libs/circuit/src',
   'libs/wire/src/frame',
 ];

@@ -1,7 +1,7 @@
 /** The membership record keeps the initial addresses. Changing TRIPTYCH_MEMBERS must be enough to stop using them (docs/operate/membership.md). */
 import fs from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { WireCluster } from '../../libs/backup/src/testing/wire-cluster.js';
+import { WireCluster } from '../../libs/data-tools/backup/testing/wire-cluster.js';
 
 it('store nodes and their clients use the configured addresses, not those that the cluster was founded with', async () => {
   const before = await WireCluster.start();

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { runCommand } from '../../apps/cli/src/program.js';
 import { memberRoutes } from '../../apps/favorites-service/src/admin/member-routes.js';
 import { SelfJoin } from '../../apps/favorites-service/src/membership/self-join.js';
-import { agentCluster, freePort, type TestProcess } from '../../libs/cluster-agent/src/testing/agent-cluster.js';
+import { agentCluster, freePort, type TestProcess } from '../../libs/cluster/cluster-agent/testing/agent-cluster.js';
 
 async function deployment() {
   const stores = testCluster();

@@ -4,8 +4,8 @@ import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { S3Server } from '../../libs/backup/src/testing/s3-server.js';
-import { CLUSTER_ID, WireCluster } from '../../libs/backup/src/testing/wire-cluster.js';
+import { S3Server } from '../../libs/data-tools/backup/testing/s3-server.js';
+import { CLUSTER_ID, WireCluster } from '../../libs/data-tools/backup/testing/wire-cluster.js';
 
 let cluster: WireCluster;
 let server: S3Server;

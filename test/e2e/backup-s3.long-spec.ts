@@ -7,10 +7,10 @@ import { createServer, type AddressInfo } from 'node:net';
 import { homedir, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { BucketStorage } from '../../libs/backup/src/storage/bucket-storage.js';
-import { SdkBucket } from '../../libs/backup/src/storage/s3/sdk-bucket.js';
-import { WireCluster } from '../../libs/backup/src/testing/wire-cluster.js';
-import { isolatedAwsEnvironment } from '../../libs/backup/src/testing/s3-server.js';
+import { BucketStorage } from '../../libs/data-tools/backup/storage/bucket-storage.js';
+import { SdkBucket } from '../../libs/data-tools/backup/storage/s3/sdk-bucket.js';
+import { WireCluster } from '../../libs/data-tools/backup/testing/wire-cluster.js';
+import { isolatedAwsEnvironment } from '../../libs/data-tools/backup/testing/s3-server.js';
 import { lacks } from '../support/capability.js';
 import { eventually } from '../support/local-cluster.js';
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import type { ScheduleReport } from '@app/cluster-agent';
-import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
+import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { triptych } from '../../apps/cli/src/testing/triptych.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CLUSTER_FILE, readClusterFile } from '../../libs/cluster-admin/src/cluster-file.js';
+import { CLUSTER_FILE, readClusterFile } from '../../libs/cluster/cluster-admin/cluster-file.js';
 import { eventually, isAlive } from '../../libs/local-cluster/src/testing/condition.js';
 import type { BenchReport } from '../../bench/report.js';
 import { whyNoCounters } from '../../bench/system-counters.js';

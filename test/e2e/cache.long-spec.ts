@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
-import type { CacheZoneStatus } from '../../libs/cluster-admin/src/status/cache-status.js';
+import type { CacheZoneStatus } from '../../libs/cluster/cluster-admin/status/cache-status.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { lacksMemcached, startMemcached } from '../support/memcached.js';
 

@@ -13,7 +13,7 @@ import { createClient, type Client } from '@app/client';
 import { type Conflict, createOfflineClient } from '@app/client/offline';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ZoneFaults } from '../../libs/console-server/src/zone-faults.js';
+import { ZoneFaults } from '../../libs/local-cluster/console-server/zone-faults.js';
 import { lacks } from '../support/capability.js';
 import { eventually, type LocalCluster } from '../support/local-cluster.js';
 import { sharedCluster } from '../support/shared-cluster.js';

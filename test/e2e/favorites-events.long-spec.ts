@@ -2,8 +2,8 @@
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { adminToken } from '@app/admin-api';
-import { ZoneFaults } from '../../libs/console-server/src/zone-faults.js';
-import { notServingReason } from '../../libs/cluster-admin/src/process-health.js';
+import { ZoneFaults } from '../../libs/local-cluster/console-server/zone-faults.js';
+import { notServingReason } from '../../libs/cluster/cluster-admin/process-health.js';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 

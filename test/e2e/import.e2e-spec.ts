@@ -6,7 +6,7 @@ import path from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { triptych } from '../../apps/cli/src/testing/triptych.js';
-import { NO_REDIS, startRedis } from '../../libs/import/src/testing/redis-server.js';
+import { NO_REDIS, startRedis } from '../../libs/data-tools/import/testing/redis-server.js';
 import { lacks } from '../support/capability.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 

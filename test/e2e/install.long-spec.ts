@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ClusterRecord } from '../../libs/cluster-admin/src/cluster-file.js';
+import type { ClusterRecord } from '../../libs/cluster/cluster-admin/cluster-file.js';
 import { lacksNode20, NODE_20 } from '../support/node-20.js';
 import { compileAsUser, installPackage, type InstalledPackage } from '../support/installed-package.js';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';

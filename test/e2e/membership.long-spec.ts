@@ -3,8 +3,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readMembers } from '@app/cluster-admin';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
-import type { MembersState } from '../../libs/cluster-admin/src/membership/read-members.js';
-import { pollProcesses, runningProcesses } from '../../libs/cluster-admin/src/poll-processes.js';
+import type { MembersState } from '../../libs/cluster/cluster-admin/membership/read-members.js';
+import { pollProcesses, runningProcesses } from '../../libs/cluster/cluster-admin/poll-processes.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const USERS = 8;

@@ -9,7 +9,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import supertest from 'supertest';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ClusterRecord } from '../../libs/cluster-admin/src/cluster-file.js';
+import type { ClusterRecord } from '../../libs/cluster/cluster-admin/cluster-file.js';
 import { compileAsUser, type InstalledPackage, installProject, packInto } from '../support/installed-package.js';
 import { eventually, type LocalCluster, localCluster } from '../support/local-cluster.js';
 import { lacksNode20, NODE_20 } from '../support/node-20.js';

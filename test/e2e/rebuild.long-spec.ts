@@ -12,7 +12,7 @@ import { connectListStore, whenReady } from '@app/store-client';
 import { systemClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
+import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { environmentOf } from '../../libs/local-cluster/src/plan/child-environment.js';
 import { planOnPorts } from '../../libs/local-cluster/src/plan/plan-on-ports.js';
 import { type Entries, entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';

@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { callbackify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { FakeRoute53 } from '../../libs/dns/src/testing/fake-route53.js';
+import { FakeRoute53 } from '../../libs/cluster/dns/testing/fake-route53.js';
 import { lacks } from '../support/capability.js';
 import { NO_DNS_SERVERS, startKnot, startUnbound, TSIG_KEY } from '../support/dns-servers.js';
 import { eventually, type LocalCluster, localRegions } from '../support/local-cluster.js';

@@ -15,7 +15,7 @@ import { SeededRandom, systemClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import supertest from 'supertest';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
+import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { environmentOf, type ClusterIdentity } from '../../libs/local-cluster/src/plan/child-environment.js';
 import type { ClusterPlan } from '../../libs/local-cluster/src/plan/cluster-plan.js';
 import type { PlannedProcess } from '@app/cluster-admin';

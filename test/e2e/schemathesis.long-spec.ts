@@ -4,7 +4,7 @@
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { plainOutput } from '@app/terminal';
-import { loadCatalog } from '../../libs/cluster-admin/src/catalog-loader.js';
+import { loadCatalog } from '../../libs/cluster/cluster-admin/catalog-loader.js';
 import { lacks } from '../support/capability.js';
 import { localCluster } from '../support/local-cluster.js';
 import { NO_SCHEMATHESIS, runSchemathesis } from '../support/schemathesis.js';

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { PATTERNS } from '@app/contracts';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
+import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { eventually, type LocalCluster } from '../support/local-cluster.js';
 import { sharedCluster } from '../support/shared-cluster.js';

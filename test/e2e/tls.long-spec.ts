@@ -5,7 +5,7 @@ import { SeededRandom, systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, type TlsState, WireClient, type WireNetwork } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
+import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { COMMIT } from '../support/commit-under-test.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { checkHistory } from '@app/history';
 import { SeededRandom } from '@app/time';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
+import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { COMMIT } from '../support/commit-under-test.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';

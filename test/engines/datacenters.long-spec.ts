@@ -5,7 +5,7 @@ import { openCqlSession } from '@app/cassandra-driver';
 import { type CassandraConnection, connectCassandraStore } from '@app/cassandra-store';
 import { type ConsistencyLevel, FILM_TABLES, type Operation, serviceContext } from '@app/contracts';
 import { systemClock } from '@app/time';
-import { schemaStatements } from '../../libs/cassandra-store/src/schema.js';
+import { schemaStatements } from '../../libs/engines/cassandra-store/schema.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../support/cassandra.js';
 import { eventually } from '../support/local-cluster.js';

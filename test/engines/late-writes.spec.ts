@@ -8,7 +8,7 @@ import { TestCluster } from '@app/store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
-import { clientOf } from '../../libs/store-client/src/testing/client-of-cluster.js';
+import { clientOf } from '../../libs/store/store-client/testing/client-of-cluster.js';
 
 const HOUR_MS = 3_600_000;
 const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };

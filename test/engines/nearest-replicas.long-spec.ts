@@ -1,6 +1,6 @@
 import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings.js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openCqlSession } from '../../libs/cassandra-driver/src/driver.js';
+import { openCqlSession } from '../../libs/engines/cassandra-driver/driver.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra } from '../support/cassandra.js';
 import { eventually } from '../support/local-cluster.js';

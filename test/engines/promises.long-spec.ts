@@ -11,7 +11,7 @@ import { connectListStore, whenReady } from '@app/store-client';
 import { systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openCqlSession } from '../../libs/cassandra-driver/src/driver.js';
+import { openCqlSession } from '../../libs/engines/cassandra-driver/driver.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra } from '../support/cassandra.js';
 import { concurrently, eventually, localCluster } from '../support/local-cluster.js';

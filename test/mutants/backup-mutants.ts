@@ -100,7 +100,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   {
     name: 'lost-basis-ignored',
     breaks: 'B6: a removal that is sent again after a restore is not acknowledged while the film stays',
-    file: 'libs/store-client/src/must-start-over.ts',
+    file: 'libs/store/store-client/must-start-over.ts',
     find: 'if (!achieved.tokenAhead) return false;',
     replace: 'if (achieved.versions >= 0) return false;',
     foundBy: 'test/simulation/repeated-after-restore.spec.ts',
@@ -119,7 +119,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'libs/store/src/core/backup/lost-writes.ts',
     find: 'if (!dots.every((dot) => hasSeen(this.backup, dot))) return NOTHING;',
     replace: 'if (!dots.some((dot) => hasSeen(this.backup, dot))) return NOTHING;',
-    foundBy: 'libs/backup/src/restore/restore-lists.spec.ts',
+    foundBy: 'libs/data-tools/backup/restore/restore-lists.spec.ts',
   },
   {
     name: 'clock-of-a-node-trusted',

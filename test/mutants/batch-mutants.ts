@@ -1,12 +1,12 @@
 /** Bugs in batches and clears. */
 import { COORDINATOR, PREPARATION, type Mutant } from './mutant.js';
 
-const WRITE_BATCH = 'libs/store-client/src/write-batch.ts';
-const CLEAR = 'libs/store-client/src/clear-row.ts';
+const WRITE_BATCH = 'libs/store/store-client/write-batch.ts';
+const CLEAR = 'libs/store/store-client/clear-row.ts';
 const SEEN_BATCH = 'libs/store/src/core/causality/seen-batch.ts';
 const BATCH_SEEDS = 'test/mutants/batch-seeds.ts';
-const BATCHES_SPEC = 'libs/store-client/src/batches.spec.ts';
-const CONTRACT = 'libs/store-client/src/list-store-over-cluster.spec.ts';
+const BATCHES_SPEC = 'libs/store/store-client/batches.spec.ts';
+const CONTRACT = 'libs/store/store-client/list-store-over-cluster.spec.ts';
 
 export const BATCH_MUTANTS: readonly Mutant[] = [
   {
@@ -100,7 +100,7 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'half-a-batch-said-to-have-failed',
     breaks: 'a batch that is reported as not applied has no effect',
-    file: 'libs/store-client/src/batch-run.ts',
+    file: 'libs/store/store-client/batch-run.ts',
     find: '          this.isSent = true;\n',
     replace: '',
     foundBy: BATCHES_SPEC,
@@ -132,15 +132,15 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'only-if-new-unconfirmed',
     breaks: 'the client commits an add with onlyIfNew only if the node has checked the condition',
-    file: 'libs/store-client/src/add-all.ts',
+    file: 'libs/store/store-client/add-all.ts',
     find: 'areNew !== true',
     replace: 'areNew !== true && deltas.length === 0',
-    foundBy: 'libs/import/src/copy-file.spec.ts',
+    foundBy: 'libs/data-tools/import/copy-file.spec.ts',
   },
   {
     name: 'skipped-add-said-to-be-written',
     breaks: 'an add with onlyIfNew that is not reported as skipped is durable',
-    file: 'libs/store-client/src/add-all.ts',
+    file: 'libs/store/store-client/add-all.ts',
     find: 'of({ achieved, isSkipped: true })',
     replace: 'of({ achieved })',
     foundBy: 'test/mutants/many-adds-seeds.ts',
@@ -148,17 +148,17 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'skipped-add-reaches-other-store',
     breaks: 'during a migration, the serving store alone decides whether items are new',
-    file: 'libs/migration/src/two-stores.ts',
+    file: 'libs/engines/migration/two-stores.ts',
     find: 'if (reply.isSkipped === true) return of(reply);',
     replace: '',
-    foundBy: 'libs/migration/src/dual-batch.spec.ts',
+    foundBy: 'libs/engines/migration/dual-batch.spec.ts',
   },
   {
     name: 'import-round-repeats-copied-lists',
     breaks: 'a later round of a file import does not bring back a film that was removed from a copied list',
-    file: 'libs/import/src/copy-file.ts',
+    file: 'libs/data-tools/import/copy-file.ts',
     find: 'before?.left ?? lists.keys()',
     replace: 'lists.keys()',
-    foundBy: 'libs/import/src/copy-file.spec.ts',
+    foundBy: 'libs/data-tools/import/copy-file.spec.ts',
   },
 ];

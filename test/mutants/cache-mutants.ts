@@ -2,8 +2,8 @@
 import type { Mutant } from './mutant.js';
 
 const ZONES = 'libs/cache/src/zoned-cache.spec.ts';
-const LISTS = 'libs/cassandra-store/src/list-cache.spec.ts';
-const LIST_CACHE = 'libs/cassandra-store/src/list-cache.ts';
+const LISTS = 'libs/engines/cassandra-store/list-cache.spec.ts';
+const LIST_CACHE = 'libs/engines/cassandra-store/list-cache.ts';
 const CACHED_METHOD = 'libs/services/src/client/cached-method.ts';
 const SERVICES = 'libs/services/src/client/cached-method.spec.ts';
 
@@ -115,7 +115,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a merge of tokens keeps a digest',
     breaks: 'Cache: parallel reads do not bring back an older list',
-    file: 'libs/cassandra-store/src/seen.ts',
+    file: 'libs/engines/cassandra-store/seen.ts',
     find: ' && Buffer.compare(one, other) === 0',
     replace: '',
     foundBy: LISTS,

@@ -230,18 +230,18 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'second-delta-for-one-operation',
     breaks: 'a retry sends the same delta again, so it stays the same operation',
-    file: 'libs/store-client/src/write-item.ts',
+    file: 'libs/store/store-client/write-item.ts',
     find: 'const isResumed = pending !== undefined && sameOperation(pending.operation, operation);',
     replace: 'const isResumed = false;',
-    foundBy: 'libs/store-client/src/list-store-over-cluster.spec.ts',
+    foundBy: 'libs/store/store-client/list-store-over-cluster.spec.ts',
   },
   {
     name: 'uncertain-write-said-to-have-failed',
     breaks: 'a write that is reported as not applied never takes effect',
-    file: 'libs/store-client/src/write-item.ts',
+    file: 'libs/store/store-client/write-item.ts',
     find: 'if (!failed.uncertain) return calls.plain(failed, terms);',
     replace: 'if (failed.attempts.length > 0) return calls.plain(failed, terms);',
-    foundBy: 'libs/store-client/src/list-store-over-cluster.spec.ts',
+    foundBy: 'libs/store/store-client/list-store-over-cluster.spec.ts',
   },
   {
     name: 'remove-leaves-what-was-superseded-on-the-way-to-disk',

@@ -4,10 +4,10 @@ import type { Mutant } from './mutant.js';
 const mutant = (name: string, breaks: string, file: string, find: string, replace: string, spec = 'drain-region'): Mutant => ({
   name,
   breaks: `DNS: ${breaks}`,
-  file: `libs/dns/src/${file}.ts`,
+  file: `libs/cluster/dns/${file}.ts`,
   find,
   replace,
-  foundBy: `libs/dns/src/${spec}.spec.ts`,
+  foundBy: `libs/cluster/dns/${spec}.spec.ts`,
 });
 
 export const DNS_MUTANTS: readonly Mutant[] = [

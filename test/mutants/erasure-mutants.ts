@@ -1,16 +1,16 @@
 /** Bugs in the erasure of users. The rules are those of docs/internals/erasure.md. */
 import type { Mutant } from './mutant.js';
 
-const ERASE_SPEC = 'libs/privacy/src/erase-user.spec.ts';
-const MIGRATION_SPEC = 'libs/privacy/src/during-migration.spec.ts';
-const BACKUP_SPEC = 'libs/backup/src/restore/backup-erasures.spec.ts';
+const ERASE_SPEC = 'libs/services/privacy/erase-user.spec.ts';
+const MIGRATION_SPEC = 'libs/services/privacy/during-migration.spec.ts';
+const BACKUP_SPEC = 'libs/data-tools/backup/restore/backup-erasures.spec.ts';
 const SEEDS = 'test/mutants/erasure-seeds.ts';
 
 export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'record-after-the-clear',
     breaks: 'an erasure is recorded before anything is removed',
-    file: 'libs/privacy/src/erase-user.ts',
+    file: 'libs/services/privacy/erase-user.ts',
     find: '      record(ports, erasure, context).pipe(',
     replace: '      rowsOfUser(store, user, context).pipe(concatMap(clear), concatMap(() => record(ports, erasure, context)),',
     foundBy: ERASE_SPEC,
@@ -18,7 +18,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'erase-skips-a-table',
     breaks: "an erasure clears all of the user's rows",
-    file: 'libs/privacy/src/list-registry.ts',
+    file: 'libs/services/privacy/list-registry.ts',
     find: '...BUILT_IN_LIST_TABLES.map(',
     replace: '...BUILT_IN_LIST_TABLES.slice(0, -1).map(',
     foundBy: SEEDS,
@@ -26,7 +26,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'list-not-registered',
     breaks: 'a declared list is registered before its first write',
-    file: 'libs/privacy/src/list-registry.ts',
+    file: 'libs/services/privacy/list-registry.ts',
     find: 'return name !== null && !this.#registered.has(name);',
     replace: 'return false;',
     foundBy: ERASE_SPEC,
@@ -34,7 +34,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'sweep-at-quorum',
     breaks: 'an erasure stays open until all replicas have been swept',
-    file: 'libs/privacy/src/sweep.ts',
+    file: 'libs/services/privacy/sweep.ts',
     find: "erasure, 'ALL', context)",
     replace: "erasure, 'QUORUM', context)",
     foundBy: ERASE_SPEC,
@@ -42,7 +42,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'sweep-removes-nothing',
     breaks: 'a sweep finishes an interrupted erasure',
-    file: 'libs/privacy/src/sweep.ts',
+    file: 'libs/services/privacy/sweep.ts',
     find: 'writtenAtMs < erasure.erasedAtMs',
     replace: 'writtenAtMs < 0',
     foundBy: SEEDS,
@@ -58,7 +58,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'sweep-skips-the-standby',
     breaks: 'a sweep covers both stores of a migration',
-    file: 'libs/privacy/src/user-stores.ts',
+    file: 'libs/services/privacy/user-stores.ts',
     find: '[migration.sides.old.store, migration.sides.new.store]',
     replace: '[store]',
     foundBy: MIGRATION_SPEC,
@@ -66,7 +66,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'import-leaves-erasure-open',
     breaks: 'an add with its own date closes the erasure first',
-    file: 'libs/privacy/src/guarded-store.ts',
+    file: 'libs/services/privacy/guarded-store.ts',
     find: 'concatMap(() => closeErasure(stores.store, erasure, next)),',
     replace: '',
     foundBy: ERASE_SPEC,
@@ -74,15 +74,15 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'sweep-misses-import-abroad',
     breaks: 'a sweep removes nothing after any region has closed the erasure',
-    file: 'libs/privacy/src/sweep.ts',
+    file: 'libs/services/privacy/sweep.ts',
     find: 'readList(inEveryRegion(store), openRowOf',
     replace: 'readList(store, openRowOf',
-    foundBy: 'libs/privacy/src/across-regions.spec.ts',
+    foundBy: 'libs/services/privacy/across-regions.spec.ts',
   },
   {
     name: 'erase-leaves-clocks-behind',
     breaks: "an erase passes its time to the replicas of the user's rows",
-    file: 'libs/privacy/src/erase-user.ts',
+    file: 'libs/services/privacy/erase-user.ts',
     find: 'advanceClocks(engine, erasure, keys, briefly)',
     replace: 'advanceClocks(engine, erasure, [], briefly)',
     foundBy: ERASE_SPEC,
@@ -90,7 +90,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'add-trusts-erased-item',
     breaks: 'an add that finds an item from before an erasure is repeated',
-    file: 'libs/privacy/src/repeated-adds.ts',
+    file: 'libs/services/privacy/repeated-adds.ts',
     find: 'writtenAtMs < (erasedAtMs ?? 0)',
     replace: 'writtenAtMs < 0',
     foundBy: ERASE_SPEC,
@@ -98,7 +98,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'retry-after-erasure',
     breaks: 'a retry token from before an erasure is rejected',
-    file: 'libs/privacy/src/guarded-store.ts',
+    file: 'libs/services/privacy/guarded-store.ts',
     find: 'erasedAtMs === null || beganMs >',
     replace: 'erasedAtMs !== 0 || beganMs >',
     foundBy: ERASE_SPEC,
@@ -106,7 +106,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restore-ignores-records',
     breaks: 'a restore leaves out erased users',
-    file: 'libs/privacy/src/erased-in-backup.ts',
+    file: 'libs/services/privacy/erased-in-backup.ts',
     find: 'yield { key, removeBeforeMs };',
     replace: 'yield { key };',
     foundBy: SEEDS,
@@ -114,7 +114,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restore-drops-records',
     breaks: 'a restored cluster keeps the erasure records',
-    file: 'libs/privacy/src/erased-in-backup.ts',
+    file: 'libs/services/privacy/erased-in-backup.ts',
     find: 'unrecorded.push({ user, erasedAtMs })',
     replace: 'unrecorded.length = 0',
     foundBy: SEEDS,
@@ -122,7 +122,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restore-drops-new-data',
     breaks: 'a restore keeps what was written after a closed erasure',
-    file: 'libs/privacy/src/erased-in-backup.ts',
+    file: 'libs/services/privacy/erased-in-backup.ts',
     find: 'return openMs;',
     replace: 'return erasedAtMs;',
     foundBy: BACKUP_SPEC,
@@ -130,7 +130,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'undo-ignores-erasure',
     breaks: '--undo-removals does not undo an erasure',
-    file: 'libs/privacy/src/erased-in-backup.ts',
+    file: 'libs/services/privacy/erased-in-backup.ts',
     find: 'user === null || this.cutoffOf(user) === 0',
     replace: 'user === null || this.cutoffOf(user) >= 0',
     foundBy: BACKUP_SPEC,
@@ -138,17 +138,17 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
   {
     name: 'import-keeps-old-read-of-erasures',
     breaks: 'an import sees an erasure within a second',
-    file: 'libs/privacy/src/recent-erasures.ts',
+    file: 'libs/services/privacy/recent-erasures.ts',
     find: ' || nowMs - read.beganMs >= READ_SHARED_FOR_MS',
     replace: '',
-    foundBy: 'libs/privacy/src/recent-erasures.spec.ts',
+    foundBy: 'libs/services/privacy/recent-erasures.spec.ts',
   },
   {
     name: 'gateway-shares-reads-of-erasures',
     breaks: 'a dated write through a gateway closes every erasure from before the write',
-    file: 'libs/privacy/src/guarded-store.ts',
+    file: 'libs/services/privacy/guarded-store.ts',
     find: 'sharesErasureReads ? new RecentErasures(store, clock) : null',
     replace: 'new RecentErasures(store, clock)',
-    foundBy: 'libs/privacy/src/recent-erasures.spec.ts',
+    foundBy: 'libs/services/privacy/recent-erasures.spec.ts',
   },
 ];

@@ -12,7 +12,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     file: 'libs/store/src/adapters/restore-nodes.ts',
     find: 'RestoredRows.open({ ...merge, storeId,',
     replace: 'RestoredRows.open({ ...merge, storeId: clusterId,',
-    foundBy: 'libs/backup/src/restore/restore-store.spec.ts',
+    foundBy: 'libs/data-tools/backup/restore/restore-store.spec.ts',
     test: 'is restored as a joining region',
   },
   {
@@ -67,7 +67,7 @@ export const LINK_MUTANTS: readonly Mutant[] = [
     find: 'if (!links.isJoining || links.isRegional(key)) return null;',
     replace:
       'const isOld = this.status().links.some(({ watermarkMs }) => this.ports.clock.wallMs() - (watermarkMs ?? Infinity) > 300_000);\n    if (!(links.isJoining || isOld) || links.isRegional(key)) return null;',
-    foundBy: 'libs/store-client/src/first-reads.spec.ts',
+    foundBy: 'libs/store/store-client/first-reads.spec.ts',
     test: 'its watermark is old',
   },
   {

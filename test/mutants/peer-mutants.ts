@@ -152,7 +152,7 @@ export const PEER_MUTANTS: readonly Mutant[] = [
     file: 'libs/store/src/core/snitch/silence.ts',
     find: 'Math.max(SILENT_MIN_MS, TIMES_USUAL * usualMs)',
     replace: 'Math.max(SILENT_MIN_MS, 0 * usualMs)',
-    foundBy: 'libs/store-client/src/cut-off.spec.ts',
+    foundBy: 'libs/store/store-client/cut-off.spec.ts',
   },
   {
     name: 'a-late-look-judges',
@@ -173,9 +173,9 @@ export const PEER_MUTANTS: readonly Mutant[] = [
   {
     name: 'one-refusal-is-never-believed',
     breaks: 'D: a client that is cut off ends its requests in time',
-    file: 'libs/store-client/src/attempt-plan.ts',
+    file: 'libs/store/store-client/attempt-plan.ts',
     find: "  return isHopeless ? { kind: 'give-up', why: 'exhausted' } : null;",
     replace: '  return isHopeless ? null : null;',
-    foundBy: 'libs/store-client/src/cut-off.spec.ts',
+    foundBy: 'libs/store/store-client/cut-off.spec.ts',
   },
 ];

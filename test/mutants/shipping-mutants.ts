@@ -101,10 +101,10 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
   {
     name: 'sweep-stays-in-its-region',
     breaks: 'an erasure stays open until every region has been swept',
-    file: 'libs/privacy/src/sweep.ts',
+    file: 'libs/services/privacy/sweep.ts',
     find: "(level === 'ALL' ? inEveryRegion(reader) : reader)",
     replace: 'reader',
-    foundBy: 'libs/privacy/src/across-regions.spec.ts',
+    foundBy: 'libs/services/privacy/across-regions.spec.ts',
   },
   {
     name: 'unlinked-add-writes-nothing',

@@ -4,8 +4,8 @@ import { COORDINATOR, PREPARATION, type Mutant } from './mutant.js';
 const SESSIONS = 'libs/store/src/node/regions/foreign-sessions.ts';
 const FETCH = 'libs/store/src/node/regions/row-fetch.ts';
 const SEEN = 'libs/store/src/core/causality/seen-row.ts';
-const SPEC = 'libs/store-client/src/sessions-across-regions.spec.ts';
-const CASSANDRA_SPEC = 'libs/cassandra-store/src/datacenter-sessions.spec.ts';
+const SPEC = 'libs/store/store-client/sessions-across-regions.spec.ts';
+const CASSANDRA_SPEC = 'libs/engines/cassandra-store/datacenter-sessions.spec.ts';
 
 export const TOKEN_MUTANTS: readonly Mutant[] = [
   {
@@ -119,7 +119,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'applied-add-starts-over',
     breaks: 'G5: the retry of an add that the store has applied does not start over',
-    file: 'libs/store-client/src/must-start-over.ts',
+    file: 'libs/store/store-client/must-start-over.ts',
     find: 'context.has(delta.dot)',
     replace: 'context.isEmpty',
     foundBy: SPEC,
@@ -128,7 +128,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'applied-removal-never-starts-over',
     breaks: 'B6: the retry of a removal starts over if its basis is lost, even if the store has applied it',
-    file: 'libs/store-client/src/must-start-over.ts',
+    file: 'libs/store/store-client/must-start-over.ts',
     find: 'delta !== null && isCell(delta)',
     replace: 'delta !== null',
     foundBy: SPEC,
@@ -146,7 +146,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'resumed-batch-keeps-old-region',
     breaks: 'G3: a token that has writes of two regions names neither',
-    file: 'libs/store-client/src/write-batch.ts',
+    file: 'libs/store/store-client/write-batch.ts',
     find: 'if (!startsOver) run.seen = { ...run.seen, region: undefined };',
     replace: '',
     foundBy: SPEC,
@@ -155,7 +155,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'cassandra-trusts-foreign-stamp',
     breaks: "G3: a head's stamp proves nothing about another data centre",
-    file: 'libs/cassandra-store/src/datacenter-sessions.ts',
+    file: 'libs/engines/cassandra-store/datacenter-sessions.ts',
     find: "{ consistency: 'EACH_QUORUM', timeoutMs }",
     replace: "{ consistency: 'LOCAL_QUORUM', timeoutMs }",
     foundBy: CASSANDRA_SPEC,
@@ -163,7 +163,7 @@ export const TOKEN_MUTANTS: readonly Mutant[] = [
   {
     name: 'cassandra-add-skipped-across-datacenters',
     breaks: 'G1: with several data centres, an add always writes',
-    file: 'libs/cassandra-store/src/plan-write.ts',
+    file: 'libs/engines/cassandra-store/plan-write.ts',
     find: "(operation.kind === 'add' && inputs.rewritesFound)",
     replace: 'false',
     foundBy: CASSANDRA_SPEC,

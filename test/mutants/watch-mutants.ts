@@ -83,9 +83,9 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'silent-replica-kept',
     breaks: 'a subscriber leaves a silent replica within two seconds',
-    file: 'libs/store-client/src/watch-run.ts',
+    file: 'libs/store/store-client/watch-run.ts',
     find: 'else this.#giveUp(null);',
     replace: 'else wait(policy.silenceMs);',
-    foundBy: 'libs/store-client/src/watch-run.spec.ts',
+    foundBy: 'libs/store/store-client/watch-run.spec.ts',
   },
 ];

@@ -37,7 +37,7 @@ const STORE = [
 const routesOf = (factories: readonly RouteFactory[]): AdminRoute[] =>
   factories.flatMap((factory) => factory(...Array.from({ length: factory.length }, () => ({}) as never))).filter(isForOperators);
 
-const sources = typescriptFiles('apps', 'libs/admin-api').filter(({ path }) => !/spec\.ts$|\/testing\//.test(path));
+const sources = typescriptFiles('apps', 'libs/cluster/admin-api').filter(({ path }) => !/spec\.ts$|\/testing\//.test(path));
 const factoryNames = new Set(
   sources.flatMap(({ text }) => [...text.matchAll(/^export function (\w+)\([^;]*?\): AdminRoute/gm)].map(([, name]) => name!)),
 );

@@ -1,10 +1,10 @@
 /** Renders docs/reference/configuration.md from the environment schemas and the definitions of the runtime settings. */
 import path from 'node:path';
 import type { z } from 'zod';
-import { clusterSchema, START_FLAGS } from '../../libs/environment/src/cluster-configuration.js';
-import { gatewaySchema, roundRobinSchema, storeSchema } from '../../libs/environment/src/process-configuration.js';
-import { VARIABLE_DESCRIPTIONS } from '../../libs/environment/src/testing/variable-descriptions.js';
-import { backupSchema, migrateSchema } from '../../libs/environment/src/tool-configuration.js';
+import { clusterSchema, START_FLAGS } from '../../libs/platform/environment/cluster-configuration.js';
+import { gatewaySchema, roundRobinSchema, storeSchema } from '../../libs/platform/environment/process-configuration.js';
+import { VARIABLE_DESCRIPTIONS } from '../../libs/platform/environment/testing/variable-descriptions.js';
+import { backupSchema, migrateSchema } from '../../libs/platform/environment/tool-configuration.js';
 import {
   DEFAULT_SETTINGS,
   definitionOf,
@@ -12,7 +12,7 @@ import {
   MIGRATION_DEFINITIONS,
   SERVICE_DEFINITIONS,
   ownTextOf,
-} from '../../libs/settings/src/definitions.js';
+} from '../../libs/services/settings/definitions.js';
 
 /** The variables that each program reads. */
 export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, z.ZodType>>>> = {
@@ -26,7 +26,7 @@ export const PROGRAMS: Readonly<Record<string, Readonly<Record<string, z.ZodType
 
 const INTRODUCTION = `# Configuration
 
-<!-- Generated from libs/environment and libs/settings by \`npm run docs\`. Do not edit. -->
+<!-- Generated from libs/platform/environment and libs/services/settings by \`npm run docs\`. Do not edit. -->
 
 Processes read environment variables at startup. [Runtime settings](#runtime-settings) can be changed while the cluster is running.
 An empty variable counts as unset. An invalid value stops the program with a message that names the variable.

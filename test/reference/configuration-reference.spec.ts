@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { VARIABLE_DESCRIPTIONS } from '../../libs/environment/src/testing/variable-descriptions.js';
+import { VARIABLE_DESCRIPTIONS } from '../../libs/platform/environment/testing/variable-descriptions.js';
 import { configurationPage, PROGRAMS } from './configuration-page.js';
 
 it('every variable has exactly one description, and every description has a variable', () => {

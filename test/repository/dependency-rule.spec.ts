@@ -55,10 +55,10 @@ describe('the import rules', () => {
     ['apps/gateway/src/main.ts', "import { SimDisk } from '@app/store/testing'", 'must not import testing/'],
     ['apps/gateway/src/main.ts', "import { runDrills } from '@app/drill'", 'only the command line'],
     ['apps/cli/src/main.ts', "import { GatewayModule } from '@app/gateway'", 'only the server'],
-    ['libs/store/src/index.ts', "export * from '../../compat/src/renamed/circuit.js'", 'by name, not by path'],
-    ['libs/circuit/src/circuit.ts', "export * from '../../compat/src/renamed/circuit.js'", 'by name, not by path'],
-    ['libs/compat/src/renamed/store.ts', "export { x } from '../../../circuit/src/circuit.js'", 'by name, not by path'],
-    ['libs/time/src/clock.ts', "import { NodeId } from '@app/contracts'", 'must not use this library'],
+    ['libs/store/src/index.ts', "export * from '../../published/compat/renamed/circuit.js'", 'by name, not by path'],
+    ['libs/circuit/src/circuit.ts', "export * from '../../published/compat/renamed/circuit.js'", 'by name, not by path'],
+    ['libs/published/compat/renamed/store.ts', "export { x } from '../../../circuit/src/circuit.js'", 'by name, not by path'],
+    ['libs/platform/time/clock.ts', "import { NodeId } from '@app/contracts'", 'must not use this library'],
     ['libs/wire/src/frame.ts', "import { Server } from '@nestjs/microservices'", 'only a few files'],
     ['libs/client/src/calls.ts', "import { map } from 'rxjs'", 'has no dependencies'],
     ['libs/client/src/calls.ts', "import type { ErrorCode } from '@app/contracts'", 'has no dependencies'],
@@ -92,7 +92,7 @@ describe('the import rules', () => {
     ['apps/favorites-service/src/main.ts', "import { openLmdbEngine } from '@app/store/adapters'"],
     ['libs/circuit/src/opossum-circuit.ts', "import CircuitBreaker from 'opossum'"],
     ['apps/gateway/src/main.ts', "import { Circuit } from '@app/circuit'; import fastify from 'fastify'"],
-    ['apps/gateway/src/testing/x.ts', "import { y } from '../../../../libs/store-client/src/testing/memory-list-store.js'"],
+    ['apps/gateway/src/testing/x.ts', "import { y } from '../../../../libs/store/store-client/testing/memory-list-store.js'"],
     ['libs/store/src/adapters/disk.long-spec.ts', "import { skipUnless } from '../../../../test/support/capability.js'"],
   ])('in %s, allow %s', (at, text) => {
     expect(faults(at, text)).toEqual([]);
@@ -119,7 +119,7 @@ describe('import cycles', () => {
       'x/sub/c.ts',
       'x/a.ts',
     ]);
-    const [index, clock] = ['libs/time/src/index.ts', 'libs/time/src/clock.ts'];
+    const [index, clock] = ['libs/platform/time/index.ts', 'libs/platform/time/clock.ts'];
     expect(cycleIn({ [index]: "export * from './clock.js';", [clock]: "let x: import('@app/time').Clock;" })).toEqual([
       index,
       clock,

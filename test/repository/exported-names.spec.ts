@@ -4,9 +4,9 @@ import { ENTRY_POINTS } from './import-rules.js';
 import { filesBelow, readSource, type SourceFile } from './source-tree.js';
 
 /** May use `export *`: a library that only defines types and constants, and the former name of another. */
-const WHOLESALE_ALLOWED = ['libs/contracts/src/index.ts', 'libs/compat/src/favorites-client/index.ts'];
+const WHOLESALE_ALLOWED = ['libs/contracts/src/index.ts', 'libs/published/compat/favorites-client/index.ts'];
 /** Returns the only module that any other entry point may re-export with `export *`. */
-const formerNamesOf = (index: string): string => `../../compat/src/renamed/${index.split('/')[1]}.js`;
+const formerNamesOf = (index: string): string => `../../published/compat/renamed/${index.split('/')[1]}.js`;
 
 const entryPoints = Object.values(ENTRY_POINTS)
   .filter((at) => !at.includes('/testing/'))

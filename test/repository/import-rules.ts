@@ -205,13 +205,13 @@ const TEST_FILE = /[.-](spec|bench)\.ts$|-contract\.ts$|\/testing\/|^(test|bench
 const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^(vitest|fast-check|supertest|@nestjs\/testing)$/, TEST_FILE],
   [/^@nestjs\//, /^(apps|examples)\/|\/nest\//],
-  [/^(fastify|@fastify\/.*)$/, /^apps\/|^libs\/(http|admin-api|console-server)\//],
+  [/^(fastify|@fastify\/.*)$/, /^apps\/|^libs\/(platform\/http|cluster\/admin-api|local-cluster\/console-server)\//],
   [/^opossum$/, /^libs\/circuit\/src\/opossum-circuit\.ts$/],
-  [/^@opentelemetry\//, /^libs\/tracing\/src\/opentelemetry\//],
-  [/^@(aws-sdk|smithy)\//, /^libs\/(backup\/src\/storage\/s3|dns\/src\/route53\/sdk)\//],
+  [/^@opentelemetry\//, /^libs\/observability\/tracing\/opentelemetry\//],
+  [/^@(aws-sdk|smithy)\//, /^libs\/(data-tools\/backup\/storage\/s3|cluster\/dns\/route53\/sdk)\//],
   [/^undici$/, /^libs\/services\/src\/transports\/adapters\//],
   [/^jose$/, /^apps\/gateway\/src\/access\/|^libs\/local-cluster\/src\/access\/local-issuer\.ts$/],
-  [/^cassandra-driver$/, /^libs\/cassandra-driver\//],
+  [/^cassandra-driver$/, /^libs\/engines\/cassandra-driver\//],
   [/^lmdb$/, /^libs\/store\/src\/adapters\//],
   [/^msgpackr$/, /^libs\/wire\/|^apps\//],
 ];
@@ -220,12 +220,12 @@ const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
 const CLIENT = 'libs/client/src/';
 
 const isTest = (at: string) => TEST_FILE.test(at);
-/** Returns the project of a path, such as `libs/store`, `apps/gateway` or `test`. */
-const packageOf = (at: string) => /^(libs|apps)\/[^/]+|^[^/]+/.exec(at)?.[0] ?? at;
+/** Returns the module or app of a path, such as `libs/store`, `libs/platform/time`, `apps/gateway` or `test`. */
+const packageOf = (at: string) => /^libs\/[^/]+\/(?!src\/)[^/]+(?=\/)|^(libs|apps)\/[^/]+|^[^/]+/.exec(at)?.[0] ?? at;
 const storeLayerOf = (at: string) => /^libs\/store\/src\/(\w+)\//.exec(at)?.[1] ?? null;
-/** Returns the library whose former names a file in libs/compat/src/renamed holds, such as `libs/store`, or null. */
+/** Returns the library whose former names a file in libs/published/compat/renamed holds, such as `libs/store`, or null. */
 const renamedIn = (at: string): string | null => {
-  const library = /^libs\/compat\/src\/renamed\/(circuit|services|store|wire)\.[jt]s$/.exec(at)?.[1];
+  const library = /^libs\/published\/compat\/renamed\/(circuit|services|store|wire)\.[jt]s$/.exec(at)?.[1];
   return library === undefined ? null : `libs/${library}`;
 };
 const libraryOf = (specifier: string) => specifier.split('/')[1] ?? '';
@@ -270,9 +270,10 @@ function faultOf(from: string, imported: Import): string | null {
     if (specifier === '@app/drill' && home !== 'apps/cli') return 'only the command line may import the drill';
     if (['@app/gateway', '@app/favorites-service'].includes(specifier) && home !== 'apps/server')
       return 'only the server may import a gateway or a store node';
-    if (ENTRY_POINTS[specifier]!.startsWith('libs/compat/') && !isTest(from)) return 'this alias exists only for released code';
+    if (ENTRY_POINTS[specifier]!.startsWith('libs/published/compat/') && !isTest(from))
+      return 'this alias exists only for released code';
     if (specifier.endsWith('/testing') && !isTest(from)) return 'production code must not import testing/';
-    const allowed = LIBRARIES[home.slice('libs/'.length)];
+    const allowed = LIBRARIES[path.posix.basename(home)];
     if (home.startsWith('libs/') && !isTest(from) && !allowed?.includes(library)) return `${home} must not use this library`;
   }
   return isTest(from) && storeLayerOf(from) !== 'testing' ? null : layerFaultOf(from, imported, target);

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { releaseIn } from '../../libs/runtime/src/release.js';
+import { releaseIn } from '../../libs/platform/runtime/release.js';
 import { releaseName } from '../../scripts/release-name.mjs';
 
 const HASH = '5f1c09a4e8'.padEnd(64, '0');

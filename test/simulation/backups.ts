@@ -5,7 +5,7 @@
 import { judgeMark, latestOf, markNode, type Mark, type MarkAnswer } from '@app/store';
 import type { TestCluster } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
-import { chooseRestorePoint } from '../../libs/backup/src/restore/choose-restore-point.js';
+import { chooseRestorePoint } from '../../libs/data-tools/backup/restore/choose-restore-point.js';
 import { MemoryArchive, MemoryCopier, replayed, type MemoryChain } from '../../libs/store/src/testing/test-backup.js';
 import { between, isPresent } from './fault.js';
 

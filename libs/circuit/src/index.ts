@@ -49,5 +49,5 @@ export { opossumCircuit } from './opossum-circuit.js';
 export { ownCircuit } from './own-circuit.js';
 export type { TimedCall } from './timeout-queue.js';
 export { TimeoutQueue } from './timeout-queue.js';
-export * from '../../compat/src/renamed/circuit.js';
+export * from '../../published/compat/renamed/circuit.js';
 export { observableOf } from './observable-of.js';

@@ -1,4 +1,4 @@
-/** The server side of the supervisor protocol, which libs/cluster-admin defines. */
+/** The server side of the supervisor protocol, which libs/cluster/cluster-admin defines. */
 import { once } from 'node:events';
 import { chmodSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';

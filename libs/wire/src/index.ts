@@ -14,4 +14,4 @@ export { sumOfAccounts, type CallAccount, type CallCounts, type CallInFlight, ty
 export { type ConnectionEvent, WireClient, type WireClientOptions, type WireState } from './wire-client.js';
 export { DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
 export { WireServer, type WireServerOptions } from './wire-server.js';
-export * from '../../compat/src/renamed/wire.js';
+export * from '../../published/compat/renamed/wire.js';

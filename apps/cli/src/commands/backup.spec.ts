@@ -4,8 +4,8 @@ import { readClusterFile } from '@app/cluster-admin';
 import type { Environment } from '@app/environment';
 import { plainOutput, type Output } from '@app/terminal';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { S3Server } from '../../../../libs/backup/src/testing/s3-server.js';
-import { WireCluster } from '../../../../libs/backup/src/testing/wire-cluster.js';
+import { S3Server } from '../../../../libs/data-tools/backup/testing/s3-server.js';
+import { WireCluster } from '../../../../libs/data-tools/backup/testing/wire-cluster.js';
 import { runCommand } from '../program.js';
 import { triptych } from '../testing/triptych.js';
 

@@ -1,7 +1,7 @@
 import { expect, test, type TestContext } from 'vitest';
 import { TOKEN_CALLER } from '@app/admin-api';
 import type { RegionsStatus } from '@app/store';
-import { WireCluster } from '../../../../libs/backup/src/testing/wire-cluster.js';
+import { WireCluster } from '../../../../libs/data-tools/backup/testing/wire-cluster.js';
 import { regionRoutes } from './region-routes.js';
 
 const EU = { name: 'eu', clusterId: 'eu-1', storeId: 'us-1', contacts: [{ node: 'a1', host: '127.0.0.1', port: 1 }] };

@@ -6,7 +6,7 @@ import { cancelRestore, restoreRunningCluster } from '@app/backup';
 import { type ClusterConnection, type ClusterRecord, connectCluster } from '@app/cluster-admin';
 import { type ClusterAgent, ClusterState, RESTORE_PENDING, type StateChanges } from '@app/cluster-agent';
 import { systemClock } from '@app/time';
-import { WireCluster } from '../../../../libs/backup/src/testing/wire-cluster.js';
+import { WireCluster } from '../../../../libs/data-tools/backup/testing/wire-cluster.js';
 import type { StoreNodeOptions } from '../store-node-options.js';
 import { RestoreGate } from './restore-gate.js';
 import { restoreRoutes } from './restore-routes.js';

@@ -1,4 +1,4 @@
-/** The admin calls with which `triptych restore` stops and resumes the serving of lists (restore-cluster.ts in libs/backup). */
+/** The admin calls with which `triptych restore` stops and resumes the serving of lists (restore-cluster.ts in libs/data-tools/backup). */
 import { z } from 'zod';
 import type { AdminRoute } from '@app/admin-api';
 import type { ClusterAgent, RestoreState } from '@app/cluster-agent';

@@ -80,7 +80,7 @@ function reportOf({ state, clock }: ClusterAgent): ScheduleReport {
 }
 
 /**
- * Checks the location on this node, and then on the others (probe-location.ts in libs/backup).
+ * Checks the location on this node, and then on the others (probe-location.ts in libs/data-tools/backup).
  * @returns the nodes that do not respond
  * @throws TriptychError REQUEST_INVALID with the reason of each node that cannot use the location
  */

@@ -1,5 +1,5 @@
 /**
- * Reports temporary failures to an EventSource as an `unavailable` event (libs/http/src/event-stream.ts). This applies to every
+ * Reports temporary failures to an EventSource as an `unavailable` event (libs/platform/http/event-stream.ts). This applies to every
  * 5xx error if the request accepts `text/event-stream`. Permanent errors such as 400 and 403 keep their status. Other clients
  * always get the real status, because a script or a probe would treat 200 as success.
  *

@@ -9,7 +9,7 @@
  *     Consistency-Achieved: quorum; replicas=2/3; zones=zone-a,zone-b; versions=1; repaired=no; hedged=no; fallback=no; token-ahead=no; sloppy=no
  *
  * `zone` is the gateway's zone. `node` is the coordinator, which may be in another zone. The level is the one that was achieved,
- * which may be the fallback. Only replicas that replied in time are counted. `Achieved` in libs/list-store describes the other
+ * which may be the fallback. Only replicas that replied in time are counted. `Achieved` in libs/contracts/list-store describes the other
  * fields. Fields that the store cannot determine are omitted.
  */
 import { type ConsistencyLevel, TriptychError } from '@app/contracts';

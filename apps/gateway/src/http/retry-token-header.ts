@@ -1,6 +1,6 @@
 /**
  * The `Retry-Token` header is returned when the outcome of a write is unknown. The client sends it with the retry, to any
- * gateway. If a request makes several writes, the header has one token for each, separated by commas. libs/list-store defines the
+ * gateway. If a request makes several writes, the header has one token for each, separated by commas. libs/contracts/list-store defines the
  * token.
  */
 import type { IncomingMessage } from 'node:http';

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { TriptychError } from '@app/contracts';
 import { defineList } from '@app/services';
 import { LiveSettings } from '@app/settings';
-import { SimulatedMigration } from '../../../../libs/migration/src/testing/simulated-migration.js';
+import { SimulatedMigration } from '../../../../libs/engines/migration/testing/simulated-migration.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { TriptychModule } from '../store/triptych.module.js';
 import { memoryConnection } from '../testing/create-test-gateway.js';

@@ -4,7 +4,7 @@
  * `Session-Token` is returned with every successful response, and when the outcome of a write is unknown. Any gateway accepts the
  * token. A client that sends it reads its own writes and never sees an older list, at any consistency level. The client's next
  * write also supersedes an earlier write whose outcome is unknown. If a client sends requests in parallel, the token from one
- * response does not cover the other requests (docs/use/consistency.md). libs/list-store defines the token.
+ * response does not cover the other requests (docs/use/consistency.md). libs/contracts/list-store defines the token.
  */
 import { Inject, Injectable } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';

@@ -10,7 +10,7 @@ import { gatewayConfiguration } from '@app/environment';
 import type { MemoryListStore } from '@app/list-store/testing';
 import { DEFAULT_SETTINGS } from '@app/settings';
 import { SeededRandom, SimClock } from '@app/time';
-import { recordedLog } from '../../../../libs/logging/src/testing/recorded-log.js';
+import { recordedLog } from '../../../../libs/observability/logging/testing/recorded-log.js';
 import { lacksMemcached, startMemcached } from '../../../../test/support/memcached.js';
 import { ENVIRONMENT } from '../testing/create-test-gateway.js';
 import { testGateway } from '../testing/test-gateway.js';

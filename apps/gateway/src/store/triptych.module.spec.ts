@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { Test } from '@nestjs/testing';
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
-import { recordedLog } from '../../../../libs/logging/src/testing/recorded-log.js';
+import { recordedLog } from '../../../../libs/observability/logging/testing/recorded-log.js';
 import { FavoritesService, TriptychModule, type TriptychModuleOptions } from '../nest.js';
 
 const compile = (options: TriptychModuleOptions) =>

@@ -19,7 +19,7 @@ import { openDataDirectory } from './data-directory.js';
 import { eventually } from '../testing/condition.js';
 import { Backup, exportTable, withBackup } from '@app/backup';
 import { restoreCluster } from './restore-cluster.js';
-import { memberOf } from '../../../backup/src/testing/members.js';
+import { memberOf } from '../../../data-tools/backup/testing/members.js';
 
 const HOUR_MS = 3_600_000;
 let scratch: string;

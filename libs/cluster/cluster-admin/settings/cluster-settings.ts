@@ -1,0 +1,154 @@
+/**
+ * Shows and changes the runtime settings of all gateways. The cluster stores the settings itself (libs/services/settings), so any gateway can
+ * accept a change.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ChangedSettings, DescribedChange, DescribedSetting } from '@app/settings';
+import { CommandError, commandTo, tableOf, userName } from '@app/terminal';
+import type { AdminCall } from '../admin-call.js';
+import type { AdminConnection } from '../cluster-connection.js';
+import { lagLines, type GatewayVersion, latestOf, readVersions } from './gateway-versions.js';
+
+/** The result of a command, as a value for `--json` and as text. */
+export interface Report {
+  readonly result: object;
+  readonly lines: readonly string[];
+}
+
+export interface SettingsChange {
+  /** The new values by name; null unsets a setting. */
+  readonly set: Readonly<Record<string, string | null>>;
+  readonly reason?: string | undefined;
+}
+
+const RESPONSE_TIMEOUT_MS = 8_000;
+/** Gateways apply a change within milliseconds. One that takes longer than this is reported as lagging. */
+const APPLY_TIMEOUT_MS = 3_000;
+const POLL_MS = 50;
+
+/**
+ * Reads all settings, or the named one, as they are now or were at `atMs` (Unix time).
+ * @throws CommandError if there is no such setting, or no gateway responds
+ */
+export async function readSettings(
+  cluster: AdminConnection,
+  { name, atMs }: { readonly name?: string | undefined; readonly atMs?: number | undefined },
+): Promise<Report> {
+  const versions = await readVersions(cluster);
+  const path = atMs === undefined ? 'settings' : `settings/at/${encodeURIComponent(new Date(atMs).toISOString())}`;
+  const all = await callAnyGateway<{ settings: DescribedSetting[] }>(cluster, versions, { method: 'GET', path });
+  const settings = all.settings.filter((setting) => name === undefined || setting.name === name);
+  if (settings.length === 0) {
+    if (name?.startsWith('service.'))
+      throw new CommandError(
+        `${JSON.stringify(name)} is not set; GET /admin/services on a gateway shows the policy of each service`,
+      );
+    const names = all.settings.map((setting) => setting.name).join(', ');
+    throw new CommandError(`there is no setting ${JSON.stringify(name)}: choose one of ${names}`);
+  }
+  const descriptions = name === undefined ? [] : settings.map(({ about, expected }) => `${about} Expects ${expected}.`);
+  return {
+    result: { ...all, settings, gateways: versionsByName(versions) },
+    lines: [...settingLines(settings), ...descriptions, ...lagLines(versions)],
+  };
+}
+
+/** @throws CommandError if no gateway responds */
+export async function readSettingsHistory(cluster: AdminConnection): Promise<Report> {
+  const call = { method: 'GET', path: 'settings/history' } as const;
+  const result = await callAnyGateway<{ history: DescribedChange[] }>(cluster, await readVersions(cluster), call);
+  return { result, lines: historyLines(result.history) };
+}
+
+/**
+ * Changes settings, and waits for the gateways to apply the change.
+ * @throws CommandError if a gateway rejects the change, or none responds
+ */
+export async function changeSettings(
+  cluster: AdminConnection,
+  { set, reason }: SettingsChange,
+  applyTimeoutMs: number = APPLY_TIMEOUT_MS,
+): Promise<Report> {
+  let versions = await readVersions(cluster);
+  const startedMs = performance.now();
+  const body = { set, by: userName(), ...(reason && { reason }) };
+  const change = await callAnyGateway<ChangedSettings>(cluster, versions, { method: 'POST', path: 'settings', body });
+  const isLagging = ({ version }: GatewayVersion): boolean =>
+    version === 'unread' || (typeof version === 'number' && version < change.version);
+  const deadlineMs = performance.now() + applyTimeoutMs;
+  while ((versions = await readVersions(cluster)).some(isLagging) && performance.now() <= deadlineMs) await delay(POLL_MS);
+  const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
+  return {
+    result: { ...change, gateways: versionsByName(versions) },
+    lines: [...changeLines(change), ...appliedLines(change, versions, seconds)],
+  };
+}
+
+/** Tries the gateway with the newest settings first, and then the others. Sending a change twice is safe: it is idempotent. */
+async function callAnyGateway<T>(
+  cluster: AdminConnection,
+  versions: readonly GatewayVersion[],
+  call: Omit<AdminCall, 'timeoutMs'>,
+): Promise<T> {
+  const rank = ({ version }: GatewayVersion): number => (typeof version === 'number' ? version : -1);
+  const usable = versions.filter(({ version }) => version !== 'older' && version !== 'silent');
+  let failure = versions.some(({ version }) => version === 'older')
+    ? 'all gateways run a release without runtime settings: upgrade them first'
+    : 'no gateway responds';
+  for (const { gateway } of usable.toSorted((a, b) => rank(b) - rank(a))) {
+    try {
+      return await cluster.admin<T>(gateway, { ...call, timeoutMs: RESPONSE_TIMEOUT_MS });
+    } catch (error) {
+      if (error instanceof CommandError) throw error;
+      failure = `the request failed on every gateway: ${(error as Error).message}`;
+      if (call.method === 'POST')
+        failure += `. The change may have been applied anyway: check with ${commandTo('settings', '--history')}`;
+    }
+  }
+  throw new CommandError(failure);
+}
+
+const versionsByName = (versions: readonly GatewayVersion[]) =>
+  Object.fromEntries(versions.map(({ gateway, version }) => [gateway.name, version]));
+
+const textOf = (value: string | null): string => value ?? 'unset';
+
+const changeLines = ({ changed }: ChangedSettings): string[] =>
+  changed.map(({ name, from, to }) => `${name}: ${textOf(from)} -> ${textOf(to)}`);
+
+function appliedLines({ version, changed }: ChangedSettings, versions: readonly GatewayVersion[], seconds: string): string[] {
+  if (changed.length === 0) return ['nothing to change', ...lagLines(versions, version)];
+  const applied = versions
+    .filter(({ version: current }) => typeof current === 'number' && current >= version)
+    .map(({ gateway }) => gateway.name);
+  const where =
+    applied.length === 0 ? [] : [`version ${version} of the settings is in effect on ${applied.join(', ')} after ${seconds} s`];
+  return [...where, ...lagLines(versions, Math.max(version, latestOf(versions)))];
+}
+
+function settingLines(settings: readonly DescribedSetting[]): string[] {
+  return tableOf([
+    ['name', 'value', 'from', 'since', 'by', 'reason'],
+    ...settings.map(({ name, value, from, changed }) => [
+      name,
+      value ?? `as ${name.replace(/\..*/, '')}`,
+      from,
+      changed?.at ?? '-',
+      changed?.by ?? '-',
+      changed?.reason ?? '',
+    ]),
+  ]);
+}
+
+function historyLines(history: readonly DescribedChange[]): string[] {
+  return tableOf([
+    ['version', 'at', 'by', 'what', 'reason'],
+    ...history.map(({ version, at, by, settings, reason }) => [
+      String(version),
+      at,
+      by,
+      settings.map(({ name, from, to }) => `${name}: ${textOf(from)} -> ${textOf(to)}`).join('; '),
+      reason ?? '',
+    ]),
+  ]);
+}

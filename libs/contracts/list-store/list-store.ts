@@ -1,0 +1,236 @@
+/**
+ * The storage interface that services use. The built-in engine (libs/store/store-client) and an in-memory store for tests implement it.
+ * Any other engine must pass the suite in testing/list-store-contract.ts.
+ *
+ * Every method returns a cold Observable, and each subscription is one operation. Except for `watch`, it emits one value and
+ * completes, or fails. Unsubscribing cancels a read. Unsubscribing from a write only stops waiting: it may still take effect.
+ */
+import type { Observable } from 'rxjs';
+import type {
+  AddAllRequest,
+  CallContext,
+  ConsistencyLevel,
+  CountRequest,
+  GetReply as StoredItems,
+  GetRequest,
+  Item,
+  ItemChange,
+  ListReply as StoredPage,
+  ListRequest,
+  NewItem,
+  NodeId,
+  Operation,
+  RowKey,
+  RowRequest,
+  TriptychError,
+  WatchRequest,
+  ZoneId,
+} from '@app/contracts';
+
+/** A request for one row. A level that the engine does not support fails with LEVEL_NOT_ALLOWED. */
+export interface ListStoreRequest extends RowRequest {
+  /** The level to use if too few replicas are reachable, or respond in time, for `level`. A write is still one operation. */
+  readonly fallback?: ConsistencyLevel;
+}
+
+export interface WriteRequest extends ListStoreRequest {
+  readonly item: string;
+  readonly operation: Operation;
+  /**
+   * An earlier write by this session to the same item, with an unknown outcome. If the operation is the same, this request
+   * retries it, and the two take effect only once. A different add or remove overrides the earlier write, even if that write
+   * arrives later. A move overrides only its position.
+   */
+  readonly pending?: PendingWrite;
+  /**
+   * Timestamp for a newly added item, as Unix time in ms, for data copied from elsewhere. The current time is used if this is
+   * omitted or more than a minute in the future.
+   */
+  readonly writtenAtMs?: number;
+  /**
+   * Limits a remove to the versions of the item that are dated before this time, in ms since 1970. Such a remove needs no
+   * `pending`, because repeating it is harmless. During a migration, send it to each of the two stores directly. Fails
+   * without any effect if it reaches a store node of an older release.
+   */
+  readonly writtenBeforeMs?: number;
+}
+
+/** Everything needed to retry a write, through any gateway and at any time. */
+export interface PendingWrite extends RowKey {
+  readonly item: string;
+  readonly operation: Operation;
+  /** Opaque data by which the engine recognizes a retry of the operation. */
+  readonly delta: Uint8Array;
+  /** The item after the write, or null for a remove. */
+  readonly result: Item | null;
+  /**
+   * Opaque row state in which the write was prepared, if the write depends on one. If the store has lost that state in a restore
+   * from a backup, a retry starts the write from scratch.
+   */
+  readonly basis?: Uint8Array;
+}
+
+export interface RowReply {
+  readonly achieved: Achieved;
+  /** Opaque record of what the session has seen of the row, to send with its next request. See SessionMemory. */
+  readonly seen: Uint8Array;
+}
+
+/** The consistency that a reply achieved. An engine omits the fields that it cannot know; it never guesses. */
+export interface Achieved {
+  /** The level whose guarantee the reply satisfies. */
+  readonly level: ConsistencyLevel;
+  /** Whether `level` is the fallback, because the requested level could not be achieved. */
+  readonly fallback: boolean;
+  readonly node?: NodeId;
+  readonly zone?: ZoneId;
+  /** The replicas that responded in time. `zones` lists their distinct zones. */
+  readonly replicas?: readonly NodeId[];
+  readonly zones?: readonly ZoneId[];
+  readonly replicationFactor?: number;
+  /** Number of distinct row states among those replicas: 1 if all agreed, 0 if none were compared. */
+  readonly versions?: number;
+  /** The replicas disagreed and were repaired before the reply. */
+  readonly repaired?: boolean;
+  /** A replica was slow, so the request was also sent to another one. */
+  readonly hedged?: boolean;
+  /** No replica still holds what the session has seen, so the reply may be older than earlier replies. */
+  readonly tokenAhead?: boolean;
+  /** A node that is not a replica of the row stood in for one, so the level's guarantee does not hold. */
+  readonly sloppy?: boolean;
+  /** How the cache of lists served a read, if it was used. See `ReadResult` in libs/cache. */
+  readonly cache?: 'hit' | 'fallback' | 'stale' | 'collapsed' | 'miss' | 'rejected' | 'unavailable';
+}
+
+export interface WriteReply extends RowReply {
+  /** The item after the write, or null for a remove. */
+  readonly item: Item | null;
+}
+
+export interface ClearRequest extends ListStoreRequest {
+  /** From the UncertainBatch of an earlier attempt of this request. The attempts together take effect only once. */
+  readonly pending?: PendingBatch;
+}
+
+/** Names 1 to BATCH_ITEMS_MAX distinct items, in `add` and `remove` together. */
+export interface WriteAllRequest extends ClearRequest {
+  /**
+   * New items are appended in this order, and existing items stay in place. A retry must name the same items in the same order,
+   * but its values may differ. An add that an earlier attempt prepared keeps the value from that attempt.
+   */
+  readonly add?: readonly NewItem[];
+  /** Applied before the adds, so that a removal makes room in a full list. */
+  readonly remove?: readonly string[];
+}
+
+export type ItemResult =
+  /**
+   * `item` is the item now in the row, or for `removed`, the item that was removed. `present` means that the row already had the
+   * item. In a table with `siblings: 'latest'`, its value is replaced nevertheless.
+   */
+  | { readonly result: 'added' | 'present' | 'removed'; readonly item: Item }
+  | { readonly result: 'absent' }
+  /** This add had no effect: LIST_FULL or STORE_VALUE_TOO_LARGE. The rest of the batch is not affected. */
+  | { readonly result: 'rejected'; readonly error: TriptychError };
+
+export interface WriteAllReply extends RowReply {
+  /** One result for each entry of `add`, and then one for each entry of `remove`. A retry reports the original results. */
+  readonly results: readonly ItemResult[];
+}
+
+export interface ClearReply extends RowReply {
+  /** The number of items that the row had when the first attempt began. */
+  readonly removed: number;
+}
+
+/** Everything needed to resume a batch or a clear, through any gateway and at any time, given the same request. */
+export interface PendingBatch {
+  /** Identifies the request: its row, and the names of its items. */
+  readonly requestHash: Uint8Array;
+  /** Opaque data from which the engine resumes the operations. */
+  readonly state: Uint8Array;
+}
+
+export interface AddAllReply {
+  readonly achieved: Achieved;
+  /** Set if `onlyIfNew` prevented the write: the row has one of the items, or the node's release does not support the option. */
+  readonly isSkipped?: true;
+}
+
+export interface ListReply extends RowReply, Omit<StoredPage, keyof RowReply> {}
+
+export interface GetReply extends RowReply, Omit<StoredItems, keyof RowReply> {}
+
+/** The error of a failed `write`. `pending` is set if and only if the write may have taken effect, or still may. */
+export interface WriteFailure extends TriptychError {
+  readonly pending?: PendingWrite;
+  /**
+   * Accompanies `pending`. Records the unknown outcome in the session, so that the session's next write to the item overrides
+   * this one. Absent if an earlier write was retried outside a session.
+   */
+  readonly seen?: Uint8Array | undefined;
+}
+
+/** A watcher can resume through any gateway by sending `seen` from its last event. */
+export type RowEvent =
+  /** The whole row. Sent at the start, and when the changes since `seen` are no longer available. */
+  | { readonly kind: 'full'; readonly items: readonly Item[]; readonly seen: Uint8Array }
+  /** Changes since the last event, at most one per item. Only the first event, which confirms the watch, can be empty. */
+  | { readonly kind: 'changes'; readonly changes: readonly ItemChange[]; readonly seen: Uint8Array };
+
+/** An eventually consistent count: each part of the table is counted on a single replica. */
+export interface ItemCount {
+  readonly count: number;
+  /** The fraction of the table that was counted, 0 to 1. */
+  readonly coverage: number;
+  /** The parts that were not counted, if the engine can identify them, each with its nodes and its size in slots. */
+  readonly missing: readonly { readonly nodes: readonly NodeId[]; readonly slots: number }[];
+}
+
+export interface ListStore {
+  /**
+   * Adds, moves or removes one item. Fails with ITEM_NOT_FOUND (when moving a missing item), NEIGHBOUR_NOT_FOUND, LIST_FULL,
+   * POSITION_EXHAUSTED, STORE_VALUE_TOO_LARGE or STORE_QUORUM_UNAVAILABLE (details: `needed`, `alive`). If the outcome is
+   * unknown, fails with STORE_WRITE_UNCERTAIN or DEADLINE_EXCEEDED, as a WriteFailure with `pending`.
+   */
+  write(request: WriteRequest, context: CallContext): Observable<WriteReply>;
+  /**
+   * Removes and adds up to BATCH_ITEMS_MAX items of one row, at the cost of a few writes. Each item has the guarantees of `write`,
+   * but the batch is not atomic. Fails with REQUEST_INVALID, RETRY_TOKEN_INVALID, STORE_QUORUM_UNAVAILABLE or STORE_READ_TIMEOUT
+   * if nothing was changed, and otherwise with an UncertainBatch. A retry with its `pending` resumes the same operations, so it
+   * neither brings back an item that was removed in the meantime nor removes one that was added again.
+   */
+  writeAll(request: WriteAllRequest, context: CallContext): Observable<WriteAllReply>;
+  /**
+   * Removes every item that a quorum had when the call began. It is not atomic, and fails like `writeAll`. A retry with `pending`
+   * never removes an item that was added after the first attempt had read the row.
+   */
+  clear(request: ClearRequest, context: CallContext): Observable<ClearReply>;
+  /**
+   * Adds a batch of items to a row at the cost of a few writes, outside any session. Intended for imports. Fails like `write`,
+   * but without `pending`: after an unknown outcome, some items may have been added or may still arrive. A retry is a new
+   * operation, so it can bring back an item that was removed in the meantime.
+   */
+  addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply>;
+  /** Returns a page of a row, ordered by (position, item). Fails with STORE_QUORUM_UNAVAILABLE or STORE_READ_TIMEOUT. */
+  list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply>;
+  /**
+   * Returns the named items, all from the same state of the row. Fails like `list`, or with REQUEST_INVALID if `items` is empty,
+   * contains a duplicate or has more than ITEMS_AT_ONCE_MAX entries.
+   */
+  get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply>;
+  /**
+   * Counts the rows of a table that contain an item. Fails with STORE_QUORUM_UNAVAILABLE if no node responds, or with
+   * REQUEST_INVALID if the table's items are not counted.
+   */
+  count(request: CountRequest, context: CallContext): Observable<ItemCount>;
+  /**
+   * Streams a row's changes since `seen`, each exactly once, even as replicas fail and recover. A change is durable on one
+   * replica when it is emitted, but may not have reached a quorum.
+   *
+   * Runs until unsubscribed or until the deadline (STORE_READ_TIMEOUT); pass `deadlineMs: Infinity` for no deadline. Fails with
+   * STORE_QUORUM_UNAVAILABLE if no replica responds for several seconds, although another gateway may still reach one. Can also
+   * fail with REQUEST_INVALID or WATCH_LIMIT.
+   */
+  watch(request: WatchRequest, context: CallContext): Observable<RowEvent>;
+}

@@ -1,0 +1,86 @@
+import { describe, expect, it } from 'vitest';
+import { type TestCluster, testRegions } from '@app/store/testing';
+import { clientOf } from '../../store/store-client/testing/client-of-cluster.js';
+import { openErasures } from './erasure-records.js';
+import { sweepEngine, sweepErasure } from './sweep.js';
+import { FAVORITES, TestUser } from './testing/test-user.js';
+
+function userInTwoRegions() {
+  const world = testRegions({ regions: ['us', 'eu'] });
+  const [inUs, inEu] = world.clusters.map((cluster: TestCluster) => new TestUser(clientOf(cluster), world.clock)) as [
+    TestUser,
+    TestUser,
+  ];
+  // The first request activates the tables of declared lists.
+  inUs.store.list({ table: 'user-sets', row: 'activation', limit: 1 }, inUs.context()).subscribe({ error: () => {} });
+  world.advance(10_000);
+  const openCount = (): number => inUs.run(openErasures(inUs.store, inUs.context)).length;
+  return { world, inUs, inEu, openCount };
+}
+
+describe('an erasure in a store with two regions', () => {
+  it('reaches the other region with its record', () => {
+    const { world, inUs, inEu } = userInTwoRegions();
+    inEu.fill('x');
+    world.advance(500);
+    const erasure = inUs.erase();
+    world.advance(500);
+    expect([inEu.items(), inEu.erasures()]).toEqual([[], [{ ...erasure, isOpen: true }]]);
+  });
+
+  it('stays open during a cut, and then removes the adds and lists that had not crossed, but no later add', () => {
+    const { world, inUs, inEu, openCount } = userInTwoRegions();
+    world.cut('us', 'eu');
+    inEu.fill('old');
+    inUs.erase();
+    inEu.add('new');
+    expect(inUs.sweep()).toBeGreaterThan(0);
+    expect(openCount()).toBe(1);
+    world.heal();
+    world.advance(1_000);
+    inUs.sweep();
+    expect([inUs.items(), inEu.items(), openCount()]).toEqual([['new'], ['new'], 0]);
+  });
+
+  it('stays open while a replica of the other region is down, which may hold an unacknowledged add', () => {
+    const { world, inUs, openCount } = userInTwoRegions();
+    world.region('eu').crash('c1');
+    inUs.erase();
+    inUs.sweep();
+    expect(openCount()).toBe(1);
+  });
+});
+
+describe('an import that closed an erasure in one region, while the other region still has it open', () => {
+  function importedInUs() {
+    const { world, inUs, inEu } = userInTwoRegions();
+    inUs.erase();
+    world.advance(500);
+    world.wan.onDelivery = ({ kind }) => kind !== 'ship';
+    for (const film of ['x', 'y']) inUs.add(film, { writtenAtMs: 1_000 });
+    inEu.run(inEu.store.list({ ...FAVORITES, level: 'EACH_QUORUM', limit: 1 }, inEu.context()));
+    const open = inEu.run(openErasures(inEu.store, inEu.context));
+    expect(open).toHaveLength(1);
+    return { world, inEu, stores: { store: inEu.store }, erasure: open[0]! };
+  }
+
+  it('survives a sweep in the other region', () => {
+    const { inEu, stores, erasure } = importedInUs();
+    inEu.run(sweepErasure(stores, erasure, inEu.context));
+    expect(inEu.items()).toEqual(['x', 'y']);
+  });
+
+  it('survives a sweep at QUORUM during a partition', () => {
+    const { world, inEu, stores, erasure } = importedInUs();
+    world.cut('us', 'eu');
+    expect(() => inEu.run(sweepEngine(stores, inEu.store, erasure, 'QUORUM', inEu.context))).toThrow(/region/);
+    expect(inEu.items()).toEqual(['x', 'y']);
+  });
+
+  it('survives if the user adds an imported film again during a partition', () => {
+    const { world, inEu } = importedInUs();
+    world.cut('us', 'eu');
+    inEu.add('x');
+    expect(inEu.items().toSorted()).toEqual(['x', 'y']);
+  });
+});

@@ -1,0 +1,264 @@
+import { throwError } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { CassandraListStore, MemoryCells } from '@app/cassandra-store/testing';
+import { TriptychError } from '@app/contracts';
+import { type ListStore, readList, type UncertainBatch, type WriteFailure } from '@app/list-store';
+import { MemoryListStore } from '@app/list-store/testing';
+import { addOf, testCluster } from '@app/store/testing';
+import { SeededRandom, SimClock } from '@app/time';
+import { clientOf } from '../../store/store-client/testing/client-of-cluster.js';
+import { ErasedInBackup } from './erased-in-backup.js';
+import { openErasures } from './erasure-records.js';
+import { FAVORITES, TestUser } from './testing/test-user.js';
+
+const UNAVAILABLE = () => throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no quorum'));
+const OLD_DATE = { writtenAtMs: 1_000 };
+
+function onCluster(nodesPerZone = 1) {
+  const cluster = testCluster({ seed: 1, zones: ['a', 'b', 'c'], nodesPerZone });
+  const { store, clock, transport } = clientOf(cluster);
+  const user = new TestUser({ store }, clock);
+  // The first request activates the tables of declared lists.
+  store.list({ table: 'user-sets', row: 'activation', limit: 1 }, user.context()).subscribe({ error: () => {} });
+  cluster.advance(5_000);
+  return { cluster, user, transport };
+}
+
+const cassandraOver = (cells: MemoryCells, clock: SimClock, skewMs = 0): ListStore =>
+  new CassandraListStore({
+    cells,
+    clock: {
+      wallMs: () => clock.wallMs() + skewMs,
+      monotonicMs: () => clock.monotonicMs(),
+      after: (ms, task) => clock.after(ms, task),
+    },
+    random: new SeededRandom(1 + Math.abs(skewMs)),
+  });
+
+function failureOf<Failure>(call: () => unknown): Failure {
+  try {
+    call();
+  } catch (error) {
+    return error as Failure;
+  }
+  throw new Error('the call succeeded');
+}
+
+describe.each<[string, () => TestUser]>([
+  ['the built-in engine', () => onCluster().user],
+  ['Cassandra', (clock = new SimClock()) => new TestUser({ store: cassandraOver(new MemoryCells(), clock) }, clock)],
+])('an erasure on %s', (_, open) => {
+  it("empties all of the user's rows and no others, and is recorded", () => {
+    const user = open();
+    user.fill('alien');
+    const others = [
+      { table: 'favorites', row: 'anna' },
+      { table: 'user-sets', row: 'anna:hidden' },
+    ];
+    for (const key of others) user.add('brazil', key);
+    expect(user.items()).toHaveLength(5);
+    const { erasedAtMs } = user.erase();
+    expect(user.items()).toEqual([]);
+    expect(others.flatMap((key) => user.run(readList(user.store, key, user.context)))).toHaveLength(2);
+    expect(user.erasures()).toEqual([{ user: 'ann', erasedAtMs, isOpen: true }]);
+    expect(user.sweep()).toBe(0);
+    expect(user.erasures()).toEqual([{ user: 'ann', erasedAtMs, isOpen: false }]);
+  });
+
+  it('is finished by a sweep after an interruption, and keeps what was added since', () => {
+    const user = open();
+    user.fill('alien');
+    expect(() => user.erase({ ...user.store, clear: UNAVAILABLE })).toThrow('no quorum');
+    user.add('brazil');
+    user.sweep();
+    expect(user.items()).toEqual(['brazil']);
+    expect(user.erasures()).toMatchObject([{ user: 'ann', isOpen: false }]);
+  });
+
+  it('removes nothing before it is recorded', () => {
+    const user = open();
+    user.fill('alien');
+    const write: ListStore['write'] = (request, context) =>
+      request.row.startsWith('erasures.') ? UNAVAILABLE() : user.store.write(request, context);
+    expect(() => user.erase({ ...user.store, write })).toThrow('no quorum');
+    expect(user.items()).toHaveLength(5);
+  });
+
+  it('keeps films that a batch found present after an interrupted erasure', () => {
+    const user = open();
+    user.add('alien');
+    user.add('brazil');
+    user.clock.advance(2_000);
+    expect(() => user.erase({ ...user.store, clear: UNAVAILABLE })).toThrow('no quorum');
+    const add = ['alien', 'contact'].map((item) => ({ item, value: Buffer.of() }));
+    const { results } = user.run(user.store.writeAll({ ...FAVORITES, add, remove: ['dune'] }, user.context()));
+    expect(results.map(({ result }) => result)).toEqual(['added', 'added', 'absent']);
+    user.sweep();
+    expect(user.items().toSorted()).toEqual(['alien', 'contact']);
+  });
+
+  it('keeps new data of the same id, even with an old date, until the next erasure', () => {
+    const user = open();
+    user.fill('alien');
+    user.erase();
+    user.add('alien');
+    user.add('brazil', OLD_DATE);
+    user.run(user.store.addAll({ ...FAVORITES, items: [{ item: 'contact', value: Buffer.of(), ...OLD_DATE }] }, user.context()));
+    user.sweep();
+    expect(user.items()).toEqual(['alien', 'brazil', 'contact']);
+    user.erase();
+    expect(user.items()).toEqual([]);
+  });
+});
+
+describe('an unacknowledged add in a cut-off zone', () => {
+  function erasedDuringPartition() {
+    const { cluster, user, transport } = onCluster();
+    user.add('alien');
+    const prepared = ['brazil', 'contact'].map((film) => cluster.prepare('ann', film, addOf(), { via: 'c1' }));
+    cluster.advance(10);
+    cluster.isolate('c1');
+    for (const { result } of prepared) cluster.commit('ann', result.delta!, { via: 'c1' });
+    cluster.advance(3_000);
+    expect(cluster.locally('c1', 'ann')).toEqual(['alien', 'brazil', 'contact']);
+    user.erase();
+    return { cluster, user, transport };
+  }
+
+  it('is removed once the zone is back, but a new add of the same film is not', () => {
+    const { cluster, user } = erasedDuringPartition();
+    user.add('contact');
+    expect(user.sweep()).toBeGreaterThan(0);
+    expect(user.erasures()).toMatchObject([{ isOpen: true }]);
+    cluster.heal();
+    user.sweep();
+    expect(cluster.nodes.map((node) => cluster.locally(node, 'ann'))).toEqual([['contact'], ['contact'], ['contact']]);
+    expect(user.erasures()).toMatchObject([{ isOpen: false }]);
+  });
+
+  it('is not removed if the user adds it again after it has surfaced', () => {
+    const { cluster, user } = erasedDuringPartition();
+    cluster.heal();
+    cluster.advance(10_000);
+    expect(user.run(readList(user.store, FAVORITES, user.context, 'ALL'))).toHaveLength(2);
+    user.add('brazil');
+    user.sweep();
+    expect(user.items()).toEqual(['brazil']);
+  });
+
+  it('stays until the sweep reaches a node that can keep a new add of the same film', () => {
+    const { cluster, user, transport } = erasedDuringPartition();
+    user.add('contact');
+    cluster.heal();
+    transport.isOlderRelease = () => true;
+    expect(user.sweep()).toBeGreaterThan(0);
+    expect(user.items()).toContain('contact');
+    transport.isOlderRelease = () => false;
+    user.sweep();
+    expect(user.items()).toEqual(['contact']);
+  });
+
+  it('does not keep more than the latest erasure of a user open', () => {
+    const { user } = erasedDuringPartition();
+    user.erase();
+    const { erasedAtMs } = user.erase();
+    user.sweep();
+    expect(user.run(openErasures(user.store, user.context))).toMatchObject([{ erasedAtMs }]);
+  });
+
+  it('makes an import for that user wait for the zone', () => {
+    const { cluster, user } = erasedDuringPartition();
+    expect(() => user.add('dune', OLD_DATE)).toThrow('ann was erased recently');
+    cluster.heal();
+    cluster.advance(10_000);
+    user.add('dune', OLD_DATE);
+    expect(user.items()).toEqual(['dune']);
+  });
+});
+
+describe('new data survives the sweep', () => {
+  it('if the erasure went through a node whose clock is a day ahead', () => {
+    const { cluster, user } = onCluster();
+    cluster.skew('a1', 86_400_000);
+    user.erase();
+    cluster.add('ann', 'alien', { via: 'b1' });
+    user.sweep();
+    expect(user.items()).toEqual(['alien']);
+  });
+
+  it('if it is added at once through any replica, and the nodes that dated the erasure are five seconds ahead', () => {
+    const { cluster, user } = onCluster(6);
+    const replicas = cluster.replicasOf('ann');
+    for (const node of cluster.nodes) if (!replicas.includes(node)) cluster.skew(node, 5_000);
+    user.erase();
+    for (const via of replicas) cluster.add('ann', `via-${via}`, { via });
+    user.sweep();
+    expect(user.items()).toHaveLength(3);
+  });
+
+  it('on Cassandra, if it is added through a gateway whose clock is behind', () => {
+    const [clock, cells] = [new SimClock(), new MemoryCells()];
+    const [user, behind] = [0, -5_000].map((skewMs) => new TestUser({ store: cassandraOver(cells, clock, skewMs) }, clock));
+    user!.add('alien');
+    user!.erase();
+    behind!.add('brazil');
+    user!.sweep();
+    expect(user!.items()).toEqual(['brazil']);
+  });
+});
+
+describe('a retry token', () => {
+  function inMemory() {
+    const store = new MemoryListStore(new SimClock());
+    return { store, user: new TestUser({ store }, store.clock as SimClock) };
+  }
+  const batch = { ...FAVORITES, add: [{ item: 'brazil', value: Buffer.of() }] };
+
+  it('from before an erasure is rejected, however late it comes', () => {
+    const { store, user } = inMemory();
+    store.loseNextReply(false);
+    const { pending } = failureOf<WriteFailure>(() => user.add('alien'));
+    store.loseNextReply(false);
+    const uncertain = failureOf<UncertainBatch>(() => user.run(user.store.writeAll(batch, user.context())));
+    user.erase();
+    user.sweep();
+    user.clock.advance(86_400_000);
+    expect(() => user.add('alien', { pending })).toThrow('the user was erased');
+    expect(() => user.run(user.store.writeAll({ ...batch, pending: uncertain.pending }, user.context()))).toThrow('was erased');
+    expect(user.items()).toEqual([]);
+  });
+
+  it('from well after an erasure works, and survives a failure of the check', () => {
+    const { store, user } = inMemory();
+    user.erase();
+    user.clock.advance(61_000);
+    store.loseNextReply(false);
+    const { pending } = failureOf<WriteFailure>(() => user.add('alien'));
+    store.failNext(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no quorum'));
+    expect(failureOf(() => user.add('alien', { pending }))).toMatchObject({ code: 'STORE_WRITE_UNCERTAIN', pending });
+    user.add('alien', { pending });
+    store.loseNextReply(false);
+    const uncertain = failureOf<UncertainBatch>(() => user.run(user.store.writeAll(batch, user.context())));
+    user.run(user.store.writeAll({ ...batch, pending: uncertain.pending }, user.context()));
+    expect(user.items()).toEqual(['alien', 'brazil']);
+  });
+});
+
+it('an erasure that cannot be recorded for lack of room is rejected, and is not swept later', () => {
+  const clock = new SimClock();
+  const user = new TestUser({ store: new MemoryListStore(clock) }, clock);
+  user.add('alien');
+  const write: ListStore['write'] = (request, context) =>
+    request.row.startsWith('erasures.')
+      ? throwError(() => new TriptychError('LIST_FULL', 'full'))
+      : user.store.write(request, context);
+  expect(() => user.erase({ ...user.store, write })).toThrow('no room to record another erasure');
+  user.sweep();
+  expect(user.items()).toEqual(['alien']);
+});
+
+it('a backup that is later than an erasure but lacks its record keeps the newer items', () => {
+  const cutoffAt = (atMs: number): number =>
+    new ErasedInBackup({ rowsOf: () => [], items: () => [] }, atMs, [{ user: 'ann', erasedAtMs: 1_000 }]).cutoffOf('ann');
+  expect([cutoffAt(500), cutoffAt(2_000), cutoffAt(600_000)]).toEqual([Infinity, Infinity, 1_000]);
+});
