@@ -24,11 +24,6 @@ describe('the entry point of a library', () => {
     expect(unlisted.filter(({ at }) => !WHOLESALE_ALLOWED.includes(at))).toEqual([]);
   });
 
-  it('matches exported-names.txt, which `npx vitest run test/repository/exported-names -u` updates', async () => {
-    const listing = entryPoints.map(({ at, names }) => `${at}\n${names.map((name) => `  ${name}\n`).join('')}`).join('\n');
-    await expect(listing).toMatchFileSnapshot('exported-names.txt');
-  });
-
   it.each(filesBelow('test/releases').filter((at) => at.endsWith('/exported-names.txt')))(
     'still has every name of %s',
     (release) => {

@@ -45,7 +45,7 @@ function declaredNames(statement: ts.Statement): string[] {
   return isNamed && statement.name ? [`${isType ? 'type ' : ''}${statement.name.text}`] : ['default'];
 }
 
-/** Reads exported-names.txt. Returns the exported names by the path of the index.ts. */
+/** Reads a release's exported-names.txt. Returns the exported names by the path of the index.ts. */
 export function readListing(text: string): ReadonlyMap<string, readonly string[]> {
   const entries = text
     .trim()
