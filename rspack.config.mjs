@@ -15,6 +15,7 @@ import { builtinModules } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rspack } from '@rspack/core';
+import { markOutdated } from './scripts/build-stamp.mjs';
 import { LAZY_IMPORTS } from './scripts/programs.mjs';
 
 export const root = path.dirname(fileURLToPath(import.meta.url));
@@ -218,7 +219,6 @@ export function tvConfigurationOf(outputPath = path.join(root, 'dist')) {
 export default function forNest(defaults) {
   const configuration = configurationOf({ [defaults.output.filename.replace(/\.js$/, '')]: defaults.entry });
   // Otherwise, `npm start` would run this build even after the sources have been changed back.
-  const markOutdated = async () => (await import('./scripts/build.mjs')).markOutdated();
-  configuration.plugins.push({ apply: ({ hooks }) => hooks.emit.tapPromise('mark-outdated', markOutdated) });
+  configuration.plugins.push({ apply: ({ hooks }) => hooks.emit.tap('mark-outdated', markOutdated) });
   return configuration;
 }

@@ -8,6 +8,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { builtGroups, writeStamp } from './build-stamp.mjs';
 import { PROGRAMS } from './programs.mjs';
 import { releaseName } from './release-name.mjs';
 import { reportSetupErrors, SetupError } from './setup-error.mjs';
@@ -15,8 +16,6 @@ import { environment, pinnedNode, root, setUp, setUpLock } from './setup.mjs';
 import { withLock } from './with-lock.mjs';
 
 const dist = path.join(root, 'dist');
-/** This file records the hash of the sources, and which groups were built from those sources. */
-const STAMP = 'stamp.json';
 
 const SOURCE = /\.(ts|mjs|css|html|woff2)$/;
 const SOURCE_FILES = ['package.json', 'package-lock.json', 'tsconfig.json', 'rspack.config.mjs'];
@@ -34,19 +33,6 @@ function hashOfSources() {
   for (const file of [...SOURCE_FILES, ...files.sort((a, b) => (a < b ? -1 : 1))])
     hash.update(`${file}\0`).update(readFileSync(path.join(root, file)));
   return hash.digest('hex');
-}
-
-/** Returns the groups in dist/. If `hash` is given and dist/ was built from other sources, returns an empty list. */
-export function builtGroups(hash) {
-  const file = path.join(dist, STAMP);
-  const stamp = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : null;
-  return stamp !== null && (hash === undefined || stamp.hash === hash) ? stamp.groups : [];
-}
-
-/** Makes the next `ensureBuilt` rebuild dist/, after another tool has written to it. */
-export function markOutdated() {
-  const groups = builtGroups();
-  if (groups.length > 0) writeFileSync(path.join(dist, STAMP), JSON.stringify({ hash: null, groups }));
 }
 
 async function compile(groups, output) {
@@ -91,7 +77,7 @@ async function build(groups) {
       renameSync(dist, old);
       renameSync(fresh, dist);
     }
-    writeFileSync(path.join(dist, STAMP), JSON.stringify({ hash, groups: [...kept, ...groups] }));
+    writeStamp(hash, [...kept, ...groups]);
   } finally {
     for (const folder of [fresh, old]) rmSync(folder, { recursive: true, force: true });
   }

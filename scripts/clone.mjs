@@ -1,6 +1,7 @@
 /** What `triptych` does in a clone before it runs a command. This file is not part of the package. */
 import { existsSync } from 'node:fs';
-import { builtGroups, ensureBuilt } from './build.mjs';
+import { builtGroups } from './build-stamp.mjs';
+import { ensureBuilt } from './build.mjs';
 import { cacheDirectory } from './pinned-node.mjs';
 import { environment, pinnedNode } from './setup.mjs';
 

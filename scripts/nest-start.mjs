@@ -6,7 +6,8 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { builtGroups, ensureBuilt } from './build.mjs';
+import { builtGroups } from './build-stamp.mjs';
+import { ensureBuilt } from './build.mjs';
 import { reportSetupErrors } from './setup-error.mjs';
 import { environment, pinnedNode, root } from './setup.mjs';
 
