@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { forbiddenImports, importCycle } from './import-rules.js';
-import { typescriptFiles } from './source-tree.js';
+import { forbiddenImports, importCycle, LIBRARIES } from './import-rules.js';
+import { filesBelow, readSource, typescriptFiles } from './source-tree.js';
 import { isSimulated, realTimeIn } from './virtual-time-rules.js';
 
 const files = typescriptFiles('apps', 'libs', 'test', 'bench', 'examples');
@@ -11,6 +11,13 @@ describe('the import rules', () => {
   it('hold for every file', () => {
     expect(files.length).toBeGreaterThan(50);
     expect(files.flatMap(forbiddenImports)).toEqual([]);
+  });
+
+  it('cover every library, in the order of the source layout page', () => {
+    const folders = new Set(filesBelow('libs').map((at) => at.split('/')[1]));
+    expect(folders).toEqual(new Set(LIBRARIES));
+    const page = readSource('docs/internals/source-layout.md').text;
+    expect(page.match(/(?<=^\| \*\*)[a-z-]+(?=\*\*)/gm)).toEqual(LIBRARIES);
   });
 
   it.each([
@@ -36,7 +43,7 @@ describe('the import rules', () => {
     ['node/replica.ts', "import { x } from '../testing/sim-disk.js'", 'production code must not import testing/'],
     ['adapters/lmdb-engine.ts', "import { StoreModule } from '../nest/store.module.js'", 'adapters/ must not import nest/'],
     ['testing/test-cluster.ts', "import { StoreModule } from '../nest/store.module.js'", 'testing/ must not import nest/'],
-    ['adapters/x.ts', "import { Clock } from '@app/circuit'", 'libs/store must not use this library'],
+    ['adapters/x.ts', "import { Clock } from '@app/circuit'", 'libs/store must not use this module'],
     ['node/replica.ts', "import { open } from 'lmdb'", 'only a few files may import this package'],
     ['node/replica.ts', "import { Injectable } from '@nestjs/common'", 'only a few files may import this package'],
     ['node/replica.ts', "import fc from 'fast-check'", 'only a few files may import this package'],
@@ -58,7 +65,12 @@ describe('the import rules', () => {
     ['libs/store/src/index.ts', "export * from '../../published/compat/renamed/circuit.js'", 'by name, not by path'],
     ['libs/circuit/src/circuit.ts', "export * from '../../published/compat/renamed/circuit.js'", 'by name, not by path'],
     ['libs/published/compat/renamed/store.ts', "export { x } from '../../../circuit/src/circuit.js'", 'by name, not by path'],
-    ['libs/platform/time/clock.ts', "import { NodeId } from '@app/contracts'", 'must not use this library'],
+    ['libs/platform/time/clock.ts', "import { NodeId } from '@app/contracts'", 'must not use this module'],
+    ['libs/platform/files/lock.ts', "import { Clock } from '@app/time'", 'must not use this module'],
+    ['libs/platform/http/hooks.ts', "import { Clock } from '../time/clock.js'", 'by name, not by path'],
+    ['libs/store/store-client/calls.ts', "import { Token } from '../src/core/ring/token.js'", 'by name, not by path'],
+    ['libs/store/src/server/x.ts', "import { ListStore } from '@app/store-client'", 'must not use this module'],
+    ['libs/wire/src/frame.ts', "import { ListStore } from '@app/store'", 'must not use a library above its own'],
     ['libs/wire/src/frame.ts', "import { Server } from '@nestjs/microservices'", 'only a few files'],
     ['libs/client/src/calls.ts', "import { map } from 'rxjs'", 'has no dependencies'],
     ['libs/client/src/calls.ts', "import type { ErrorCode } from '@app/contracts'", 'has no dependencies'],
@@ -105,6 +117,11 @@ describe('import cycles', () => {
 
   it('do not exist, type imports included', () => {
     expect(importCycle(files)).toBeNull();
+  });
+
+  it('do not exist between the build scripts', () => {
+    const scripts = ['rspack.config.mjs', ...filesBelow('scripts')].map(readSource);
+    expect(importCycle(scripts)).toBeNull();
   });
 
   it('are found through type imports, re-exports and entry points', () => {

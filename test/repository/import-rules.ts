@@ -13,8 +13,27 @@ interface Import {
   readonly names: readonly string[] | null;
 }
 
-/** Which libraries each library may use. Apps may use all of them, and nothing may use an app. */
-const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
+/** The folders of libs/, lowest first. A library may use only the libraries before it. */
+export const LIBRARIES: readonly string[] = [
+  'contracts',
+  'platform',
+  'history',
+  'wire',
+  'circuit',
+  'cache',
+  'client',
+  'store',
+  'services',
+  'engines',
+  'observability',
+  'cluster',
+  'data-tools',
+  'local-cluster',
+  'published',
+];
+
+/** Which modules each module may use, by their names in `@app/NAME`. Apps may use all of them, and nothing may use an app. */
+const MODULES: Readonly<Record<string, readonly string[]>> = {
   'admin-api': ['contracts', 'environment', 'http', 'time', 'wire'],
   backup: [
     'admin-api',
@@ -80,7 +99,6 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
     'time',
   ],
   environment: ['contracts', 'terminal'],
-  'favorites-client': [],
   files: [],
   films: ['circuit', 'contracts', 'list-store', 'time'],
   history: ['contracts'],
@@ -228,7 +246,8 @@ const renamedIn = (at: string): string | null => {
   const library = /^libs\/published\/compat\/renamed\/(circuit|services|store|wire)\.[jt]s$/.exec(at)?.[1];
   return library === undefined ? null : `libs/${library}`;
 };
-const libraryOf = (specifier: string) => specifier.split('/')[1] ?? '';
+const moduleOf = (specifier: string) => specifier.split('/')[1] ?? '';
+const levelOf = (at: string) => LIBRARIES.indexOf(at.split('/')[1] ?? '');
 
 /** Returns one line for each import of `file` that breaks a rule. */
 export function forbiddenImports(file: SourceFile): string[] {
@@ -265,7 +284,6 @@ function faultOf(from: string, imported: Import): string | null {
   }
 
   if (specifier.startsWith('@app/')) {
-    const library = libraryOf(specifier);
     if (!(specifier in ENTRY_POINTS)) return 'import a library through one of its entry points';
     if (specifier === '@app/drill' && home !== 'apps/cli') return 'only the command line may import the drill';
     if (['@app/gateway', '@app/favorites-service'].includes(specifier) && home !== 'apps/server')
@@ -273,8 +291,10 @@ function faultOf(from: string, imported: Import): string | null {
     if (ENTRY_POINTS[specifier]!.startsWith('libs/published/compat/') && !isTest(from))
       return 'this alias exists only for released code';
     if (specifier.endsWith('/testing') && !isTest(from)) return 'production code must not import testing/';
-    const allowed = LIBRARIES[path.posix.basename(home)];
-    if (home.startsWith('libs/') && !isTest(from) && !allowed?.includes(library)) return `${home} must not use this library`;
+    if (home.startsWith('libs/') && !isTest(from)) {
+      if (levelOf(ENTRY_POINTS[specifier]!) > levelOf(from)) return `${home} must not use a library above its own`;
+      if (!MODULES[path.posix.basename(home)]?.includes(moduleOf(specifier))) return `${home} must not use this module`;
+    }
   }
   return isTest(from) && storeLayerOf(from) !== 'testing' ? null : layerFaultOf(from, imported, target);
 }
