@@ -8,7 +8,7 @@ import type { ClusterOptions } from '../../libs/local-cluster/src/cluster-option
 import { startCluster, type ClusterHandle } from '../../libs/local-cluster/src/local-cluster.js';
 import { type RegionOptions, startRegions } from '../../libs/local-cluster/src/regions/local-regions.js';
 
-export { concurrently } from '../../apps/drill/src/concurrently.js';
+export { concurrently } from '@app/runtime';
 
 export interface LocalCluster extends ClusterHandle {
   /** Returns the URL of the gateway in zone a, b or c. */

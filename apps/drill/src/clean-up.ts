@@ -1,9 +1,8 @@
 /** Makes sure that the users of a drill are removed, by this process or by its guard process. */
-import { commandTo } from '@app/terminal';
+import { commandTo, shellQuoted } from '@app/terminal';
 import type { DrillOptions } from './drill-options.js';
 import { type DrillPorts, inPhase } from './drill-ports.js';
 import type { LoadPlan } from './load/load-plan.js';
-import { shellQuoted } from './shell-quoted.js';
 import { newUserPrefix } from './target/test-users.js';
 import type { TestedCluster } from './target/tested-cluster.js';
 

@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { HistoryRecorder, type Level, type Operation } from '@app/history';
+import { concurrently } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { SeededRandom } from '@app/time';
-import { concurrently } from './concurrently.js';
 import { PAGE } from './load/action.js';
 import { closedLoop } from './load/closed-loop.js';
 import { Device, type DeviceEnvironment, filmsIn } from './load/device.js';
@@ -138,12 +138,8 @@ class Generator implements GeneratorCalls {
     return lists;
   }
 
-  sweep(gateway: number): Promise<void> {
-    return concurrently(
-      ownUsers(this.#plan),
-      SWEEP_AT_ONCE,
-      async (user) => void (await this.#readList(user, gateway, 'QUORUM')),
-    );
+  async sweep(gateway: number): Promise<void> {
+    await concurrently(ownUsers(this.#plan), SWEEP_AT_ONCE, (user) => this.#readList(user, gateway, 'QUORUM'));
   }
 
   history(): Promise<readonly Operation[]> {

@@ -1,11 +1,11 @@
 /** Loads the sample films into a local cluster, or records that it gets none, with the same client that a gateway uses. */
-import { fromEvent, lastValueFrom, type Observable, takeUntil } from 'rxjs';
 import { connectCassandraStore } from '@app/cassandra-store';
 import { type CallContext, serviceContext } from '@app/contracts';
 import { openCassandra } from '@app/engines';
 import { migrateConfiguration } from '@app/environment';
 import { declineSampleFilms, type Film, offerSampleFilms, readFilms } from '@app/films';
 import type { ListStore } from '@app/list-store';
+import { lastUnlessAborted } from '@app/runtime';
 import { connectListStore, whenReady } from '@app/store-client';
 import type { Output } from '@app/terminal';
 import { systemClock } from '@app/time';
@@ -24,7 +24,7 @@ export async function loadCatalog(cluster: ClusterConnection, output: Output, si
 
 /** Records in the cluster that the sample films must never be loaded automatically. */
 export async function declineSamples(cluster: ClusterConnection, signal: AbortSignal): Promise<void> {
-  await withStore(cluster, signal, (store) => unlessAborted(declineSampleFilms(store, context), signal));
+  await withStore(cluster, signal, (store) => lastUnlessAborted(declineSampleFilms(store, context), signal));
 }
 
 /** Like `loadCatalog`, for a store that is already connected. */
@@ -38,7 +38,7 @@ export async function fillCatalog(
   const onProgress = (done: number, total: number): void =>
     (progress ??= output.progress({ label: 'loading the film catalog', total })).update({ done });
   try {
-    return (await unlessAborted(offerSampleFilms(store, { put: films, onProgress }, context), signal)) === null
+    return (await lastUnlessAborted(offerSampleFilms(store, { put: films, onProgress }, context), signal)) === null
       ? 0
       : films.length;
   } finally {
@@ -60,8 +60,5 @@ async function withStore<T>(cluster: ClusterConnection, signal: AbortSignal, wor
     connection.close();
   }
 }
-
-const unlessAborted = async <T>(work$: Observable<T>, signal: AbortSignal): Promise<T | null> =>
-  signal.aborted ? null : lastValueFrom(work$.pipe(takeUntil(fromEvent(signal, 'abort'))), { defaultValue: null });
 
 const context = (): CallContext => serviceContext(OWN_CALLS.name, systemClock.monotonicMs() + WRITE_TIMEOUT_MS);

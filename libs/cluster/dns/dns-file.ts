@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import path from 'node:path';
 import { z } from 'zod';
+import { jsonErrorPosition } from '@app/contracts';
 import { readAddresses } from '@app/environment';
 import { UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { DnsProvider } from './dns-provider.js';
-import { parseJson } from './parse-json.js';
 import { probeRegion } from './probe-region.js';
 import { readTsigKey } from './rfc2136/tsig.js';
 import { UpdateProvider } from './rfc2136/update-provider.js';
@@ -110,5 +110,15 @@ function readFile<T>(file: string, parse: (text: string) => T): T {
     return parse(readFileSync(file, 'utf8'));
   } catch (error) {
     throw new UsageError(`cannot read ${file}: ${(error as Error).message}`);
+  }
+}
+
+/** Reports only the position of an error. `JSON.parse` quotes the input, which would leak a key file that was passed by mistake. */
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    const { line, column } = jsonErrorPosition(text);
+    throw new SyntaxError(`it is not valid JSON at line ${line}, column ${column}`);
   }
 }

@@ -9,7 +9,6 @@ import fc from 'fast-check';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '@app/time';
 import { readDnsFile } from './dns-file.js';
-import { parseJson } from './parse-json.js';
 import { probeRegion } from './probe-region.js';
 import { encodeRequest, parseResponse, sized, TYPE } from './rfc2136/dns-message.js';
 import { readTsigKey, signatureProblem, signRequest } from './rfc2136/tsig.js';
@@ -84,14 +83,6 @@ describe('the file', () => {
     expect(() => readDnsFile(file)).toThrow(new RegExp(`broken.json: it is not valid JSON at ${position}$`));
   });
 });
-
-it('parseJson reports the position of a stray character anywhere in the text', () =>
-  fc.assert(
-    fc.property(fc.json(), fc.nat(), (text, draw) => {
-      const at = draw % (text.length + 1);
-      expect(() => parseJson(`${text.slice(0, at)}\0${text.slice(at)}`)).toThrow(new RegExp(`line 1, column ${at + 1}$`));
-    }),
-  ));
 
 it('a damaged ownership record is rejected, or read exactly as it is', () => {
   const text = encodeRouting(routing(7, US, target('eu', '2001:db8::1', { isDrained: true }))).join('|');

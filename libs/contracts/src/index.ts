@@ -5,7 +5,7 @@ export { certificateUri, type CertifiedName } from './certificate-uri.js';
 export * from './errors.js';
 export * from './film-tables.js';
 export * from './ids.js';
-export { parseJson } from './json-text.js';
+export { jsonErrorPosition, parseJson } from './json-text.js';
 export * from './store-messages.js';
 export { isSystemFile } from './system-files.js';
 export type * from './tracing.js';

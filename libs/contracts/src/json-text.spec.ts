@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseJson } from './json-text.js';
+import { jsonErrorPosition, parseJson } from './json-text.js';
 
 const refusal = (bytes: Uint8Array): string => {
   try {
@@ -43,3 +43,11 @@ describe('JSON as people save it', () => {
     );
   });
 });
+
+it('finds the position of a stray character anywhere in the text', () =>
+  fc.assert(
+    fc.property(fc.json(), fc.nat(), (text, draw) => {
+      const at = draw % (text.length + 1);
+      expect(jsonErrorPosition(`${text.slice(0, at)}\0${text.slice(at)}`)).toEqual({ line: 1, column: at + 1 });
+    }),
+  ));

@@ -42,24 +42,29 @@ function lineOfBadByte(bytes: Uint8Array, decoded: string): number | null {
 function withPlace(text: string, message: string): string {
   const [, cause] = /^(Unexpected token '.*?'), /su.exec(message) ?? [];
   if (cause === undefined) return message;
-  // Binary search for the longest prefix that could still become valid JSON.
-  let [good, bad] = [0, text.length];
-  while (bad - good > 1) {
-    const middle = Math.floor((good + bad) / 2);
-    if (isBeginning(text.slice(0, middle))) good = middle;
-    else bad = middle;
-  }
-  const lines = text.slice(0, good).split('\n');
-  return `${cause} (line ${lines.length} column ${lines.at(-1)!.length + 1})`;
+  const { line, column } = jsonErrorPosition(text);
+  return `${cause} (line ${line} column ${column})`;
 }
 
-function isBeginning(text: string): boolean {
+/** Returns the 1-based position of the first syntax error in text that is not valid JSON. */
+export function jsonErrorPosition(text: string): { readonly line: number; readonly column: number } {
+  // Binary search for the longest prefix that could still become valid JSON. The error is at the next character.
+  let [valid, tooLong] = [0, text.length + 1];
+  while (tooLong - valid > 1) {
+    const middle = Math.floor((valid + tooLong) / 2);
+    if (isJsonPrefix(text.slice(0, middle))) valid = middle;
+    else tooLong = middle;
+  }
+  const lines = text.slice(0, valid).split('\n');
+  return { line: lines.length, column: lines.at(-1)!.length + 1 };
+}
+
+function isJsonPrefix(text: string): boolean {
   try {
     JSON.parse(text);
     return true;
   } catch (error) {
-    const { message } = error as Error;
-    return message === 'Unexpected end of JSON input' || message.includes(`at position ${text.length} `);
+    return new RegExp(`^Unexpected end|JSON at position ${text.length}\\b`).test((error as Error).message);
   }
 }
 

@@ -1,5 +1,5 @@
-import { lastUnlessAborted } from '@app/migration-control';
 import type { Observable } from 'rxjs';
+import { lastUnlessAborted } from '@app/runtime';
 
 /**
  * Returns the last value of `work$`. Aborting unsubscribes, which stops any further writes.

@@ -1,17 +1,10 @@
 /** Compares every list in both stores, writes the differences to a report, and optionally repairs them. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { checkPart, type ComparedList, ComparedRows, repairLists } from '@app/migration';
+import { lastUnlessAborted } from '@app/runtime';
 import { counted } from '@app/terminal';
 import { from, mergeMap, tap, toArray } from 'rxjs';
-import {
-  type JobPorts,
-  lastUnlessAborted,
-  type ListSource,
-  type ListTarget,
-  MIGRATED_PARTS,
-  pacedPorts,
-  withoutLocalRows,
-} from './job.js';
+import { type JobPorts, type ListSource, type ListTarget, MIGRATED_PARTS, pacedPorts, withoutLocalRows } from './job.js';
 
 export interface CheckOptions {
   /** The file to which the differences are written, as one JSON object per list. */

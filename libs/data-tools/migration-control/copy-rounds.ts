@@ -1,9 +1,10 @@
 /** Copies lists in rounds. The first round is the backfill, and each later round copies the lists that have changed since. */
 import { pause } from '@app/circuit';
 import { type CopyCounts, type CopyPorts, copyRound, type CopyRound, isComplete, type TablePart } from '@app/migration';
+import { lastUnlessAborted } from '@app/runtime';
 import { counted } from '@app/terminal';
 import { type Observable, tap } from 'rxjs';
-import { type JobPorts, lastUnlessAborted, pacedPorts, withoutLocalRows } from './job.js';
+import { type JobPorts, pacedPorts, withoutLocalRows } from './job.js';
 import { ListsGone } from './lists-gone.js';
 
 export interface CopyJob extends Pick<CopyPorts, 'source' | 'target' | 'checkpoints'> {

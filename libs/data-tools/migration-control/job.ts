@@ -4,7 +4,7 @@ import type { ListStore, TableScan } from '@app/list-store';
 import { type CopyPorts, isCopied, partsOf, type TablePart } from '@app/migration';
 import type { Output } from '@app/terminal';
 import type { Clock } from '@app/time';
-import { fromEvent, lastValueFrom, map, type Observable, takeUntil } from 'rxjs';
+import { map } from 'rxjs';
 import { type Pace, turnsOf } from './pace.js';
 
 export interface JobPorts {
@@ -46,10 +46,3 @@ export const withoutLocalRows = (store: ListSource): ListSource => ({
       .scan(request, call)
       .pipe(map((page) => ({ ...page, rows: page.rows.filter(({ row }) => isCopied({ table: request.table, row })) }))),
 });
-
-/** Returns the last value of `work$`, or null if it has none or `signal` is aborted. Aborting unsubscribes. */
-export async function lastUnlessAborted<T>(work$: Observable<T>, signal: AbortSignal): Promise<T | null> {
-  if (signal.aborted) return null;
-  const last = await lastValueFrom(work$.pipe(takeUntil(fromEvent(signal, 'abort'))), { defaultValue: null });
-  return signal.aborted ? null : last;
-}

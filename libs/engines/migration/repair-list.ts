@@ -7,7 +7,7 @@
  * by users reach both stores.
  */
 import { type CallContext, type Item, ITEMS_AT_ONCE_MAX, type Operation, type RowKey, TriptychError } from '@app/contracts';
-import { type ListStore, readList } from '@app/list-store';
+import { chunksOf, type ListStore, readList } from '@app/list-store';
 import { catchError, concatMap, defer, EMPTY, from, map, type Observable, of, throwError, toArray } from 'rxjs';
 import { type ListDifference, listDifference, type ListStep } from './list-difference.js';
 import { writeUntilCertain } from './write-until-certain.js';
@@ -79,10 +79,8 @@ function commonItems(present: readonly Item[], wanted: readonly Item[]): Item[] 
 function applySteps(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference): Observable<unknown> {
   const appended = lastAdds(steps);
   const writes = steps.slice(0, steps.length - appended.length).map((step) => () => applyStep(ports, key, step));
-  for (let at = 0; at < appended.length; at += ITEMS_AT_ONCE_MAX) {
-    const items = appended
-      .slice(at, at + ITEMS_AT_ONCE_MAX)
-      .map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
+  for (const chunk of chunksOf(appended, ITEMS_AT_ONCE_MAX)) {
+    const items = chunk.map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
     writes.push(() => ports.target.addAll({ ...key, level: 'QUORUM', items }, ports.context()));
   }
   return from(writes).pipe(

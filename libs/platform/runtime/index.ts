@@ -1,6 +1,7 @@
+export { concurrently } from './concurrently.js';
 export { saveMemoryWhenIdle } from './idle-memory.js';
 export { nodeVersionProblem, requireRecentNode } from './node-version.js';
 export { releaseIn } from './release.js';
 export { onStopSignals, STOP_SIGNALS } from './stop-signals.js';
-export { unlessAborted } from './unless-aborted.js';
+export { lastUnlessAborted, unlessAborted } from './unless-aborted.js';
 export { disablePretenuring, tuneV8 } from './v8-tuning.js';

@@ -6,7 +6,7 @@ import { type ClusterChoice, openCluster } from '@app/cluster-admin';
 import { startConfiguration, storeConfiguration } from '@app/environment';
 import { restoreCluster } from '@app/local-cluster';
 import { IDENTITY_FILE } from '@app/store';
-import { commandTo, UsageError } from '@app/terminal';
+import { commandTo, shellQuoted, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { readUser, withClusterOptions } from '../options.js';
 import { atOption, clusterOf, fromOption, keyFileOf, keyFileOption, readTable, timeOf } from './backup-options.js';
@@ -69,8 +69,7 @@ export const restore = (context: Context) =>
       const { zones, nodesPerZone, isGiven } = startConfiguration(given, { TRIPTYCH_ZONES, TRIPTYCH_NODES_PER_ZONE });
       const layout = { ...(isGiven.zones && { zones }), ...(isGiven.nodesPerZone && { nodesPerZone }) };
       await restoreCluster({ ...source, dataDirectory, layout }, output);
-      const flags =
-        data === undefined ? [] : ['--data', /^[\w./-]+$/.test(data) ? data : `'${dataDirectory.replaceAll("'", "'\\''")}'`];
+      const flags = data === undefined ? [] : ['--data', shellQuoted(data) === data ? data : shellQuoted(dataDirectory)];
       output.print(`The cluster is restored. Start it with: ${commandTo('start', ...flags)}`);
     });
 

@@ -7,8 +7,8 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Socket } from 'node:net';
 import { stripVTControlCharacters } from 'node:util';
+import { shellQuoted } from '@app/terminal';
 import type { Command } from '../script/drill-script.js';
-import { shellQuoted } from '../shell-quoted.js';
 import { sendSignal } from './send-signal.js';
 
 export interface CommandOptions {

@@ -1,10 +1,9 @@
 /** The shell commands that repeat a run: they write its script and goals to files, and start the drill with the same options. */
 import path from 'node:path';
-import { commandTo } from '@app/terminal';
+import { commandTo, shellQuoted } from '@app/terminal';
 import { DEFAULT_OPTIONS, type DrillOptions, textOfMix } from '../drill-options.js';
 import { asUtf8, readUserFile } from '../json-file.js';
 import { readScript } from '../script/drill-script.js';
-import { shellQuoted } from '../shell-quoted.js';
 
 export interface Repeat {
   readonly command: string;

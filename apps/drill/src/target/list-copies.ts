@@ -1,8 +1,8 @@
 /** Reads each store node's copy of a list from its admin port. A gateway would hide a stale copy by using another replica. */
 import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import type { HeldRow } from '@app/contracts';
+import { concurrently } from '@app/runtime';
 import { CommandError } from '@app/terminal';
-import { concurrently } from '../concurrently.js';
 import { pace } from '../load/pace.js';
 import { tryAdmin } from './cluster-processes.js';
 

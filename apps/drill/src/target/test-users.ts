@@ -5,8 +5,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { codeIn, type HttpAnswer, type HttpRequest } from '@app/client/core';
+import { concurrently } from '@app/runtime';
 import { CommandError, counted } from '@app/terminal';
-import { concurrently } from '../concurrently.js';
 import { PAGE } from '../load/action.js';
 import { filmsIn } from '../load/device.js';
 import { type Access, type Gateways, NodeHttp } from '../load/node-http.js';

@@ -4,6 +4,7 @@
  */
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { chunksOf } from '@app/list-store';
 import type { ArchiveCipher } from '@app/store/adapters';
 import { orFail, type BackupReader } from '../storage/backup-storage.js';
 import { decodeRestorePoint, RestorePointDamaged, type ChainPart, type RestorePoint } from './restore-point.js';
@@ -58,9 +59,9 @@ export async function readNumbered(
 ): Promise<FoundPoints> {
   const all: NumberedPoint[] = [];
   const damaged: DamagedPoint[] = [];
-  for (let i = 0; i < numbers.length; i += READS_AT_ONCE) {
+  for (const chunk of chunksOf(numbers, READS_AT_ONCE)) {
     await nextTurn(); // Lets signal handlers run.
-    const some = numbers.slice(i, i + READS_AT_ONCE).map((number) => ({ number, file: `${backup.location}/${fileOf(number)}` }));
+    const some = chunk.map((number) => ({ number, file: `${backup.location}/${fileOf(number)}` }));
     const contents = await Promise.all(some.map(({ number, file }) => orFail(file, () => backup.read(fileOf(number)))));
     for (const [index, { number, file }] of some.entries()) {
       const bytes = contents[index];

@@ -3,6 +3,7 @@
  */
 import { serviceContext, TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
+import { concurrently } from '@app/runtime';
 import { counted, type Output } from '@app/terminal';
 import { type Clock, systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
@@ -55,27 +56,22 @@ export class ListChanges {
 
   /**
    * Changes several lists concurrently. Reports lists that are full, and continues with the others.
-   * @throws any other error from `change`
+   * @throws any other error from `change`, once all changes have finished, so that the caller can close the backup
    */
   async apply<Row extends { readonly key: RowKey }>(
     rows: Rows<Row>,
     change: (row: Row, options: ChangeOptions) => Promise<void>,
   ): Promise<void> {
-    const changeSome = async (): Promise<void> => {
-      for await (const row of rows) {
-        const options = { isDryRun: this.isDryRun, onChange: this.#counterOfOneList(), warn: this.output.warn };
-        try {
-          await this.#onceActive(() => change(row, options));
-        } catch (error) {
-          if (!(error instanceof TriptychError && HAS_NO_ROOM.has(error.code))) throw error;
-          this.fullLists++;
-          this.output.warn(`${row.key.table} of ${row.key.row}: could not restore all items: ${error.message}`);
-        }
+    await concurrently(rows, LISTS_AT_ONCE, async (row) => {
+      const options = { isDryRun: this.isDryRun, onChange: this.#counterOfOneList(), warn: this.output.warn };
+      try {
+        await this.#onceActive(() => change(row, options));
+      } catch (error) {
+        if (!(error instanceof TriptychError && HAS_NO_ROOM.has(error.code))) throw error;
+        this.fullLists++;
+        this.output.warn(`${row.key.table} of ${row.key.row}: could not restore all items: ${error.message}`);
       }
-    };
-    // All changes must finish before the caller closes the backup.
-    const outcomes = await Promise.allSettled(Array.from({ length: LISTS_AT_ONCE }, changeSome));
-    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+    });
   }
 
   /** Repeats the whole change, which resumes where it failed, because nodes learn of an activation at different times. */

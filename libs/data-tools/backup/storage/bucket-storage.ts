@@ -6,9 +6,9 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isSystemFile } from '@app/contracts';
+import { concurrently } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { BackupBusy, type BackupStorage } from './backup-storage.js';
-import { eachAtMost } from './each-at-most.js';
 import type { SdkBucket } from './s3/sdk-bucket.js';
 
 const LOCATION = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*))?$/;
@@ -60,7 +60,7 @@ export class BucketStorage implements BackupStorage {
 
   async remove(names: readonly string[]): Promise<void> {
     const bucket = await this.#bucket();
-    await eachAtMost(REQUESTS_AT_ONCE, names.length, (index) => bucket.remove(this.#prefix + names[index]!));
+    await concurrently(names, REQUESTS_AT_ONCE, (name) => bucket.remove(this.#prefix + name));
   }
 
   directoryOf(folder: string): string {
@@ -87,7 +87,7 @@ export class BucketStorage implements BackupStorage {
     const get = (name: string): Promise<void> =>
       bucket.download(`${this.#prefix}${folder}/${name}`, sizeOf(name), path.join(directory, name));
     const small = names.filter((name) => sizeOf(name) <= LARGE_BYTES);
-    await eachAtMost(REQUESTS_AT_ONCE, small.length, (index) => get(small[index]!));
+    await concurrently(small, REQUESTS_AT_ONCE, (file) => get(file));
     for (const name of names) if (sizeOf(name) > LARGE_BYTES) await get(name);
   }
 

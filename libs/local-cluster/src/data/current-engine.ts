@@ -10,9 +10,8 @@ import {
   textOfAddresses,
   writeEnginesFile,
 } from '@app/environment';
-import { commandTo } from '@app/terminal';
+import { commandTo, shellQuoted } from '@app/terminal';
 import type { ClusterRecord } from '@app/cluster-admin';
-import { shellQuoted } from '../shell-quoted.js';
 import type { ClusterOptions } from '../cluster-options.js';
 
 export type RequestedEngines = Pick<ClusterOptions, 'cassandra' | 'migration'>;

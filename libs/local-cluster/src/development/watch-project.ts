@@ -6,8 +6,7 @@
 import { existsSync } from 'node:fs';
 import { findPackageJSON } from 'node:module';
 import path from 'node:path';
-import { CommandError } from '@app/terminal';
-import { shellQuoted } from '../shell-quoted.js';
+import { CommandError, shellQuoted } from '@app/terminal';
 import type { ProjectTools } from './project-tools.js';
 
 const COMPILED = /^--enable-source-maps (.+?)(?:\.js)?$/;

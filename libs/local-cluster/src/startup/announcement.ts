@@ -1,9 +1,8 @@
 /** The summary that `triptych start` prints when the cluster is ready: processes, URLs, and commands to try. */
 import path from 'node:path';
-import { commandTo, tableOf } from '@app/terminal';
+import { commandTo, shellQuoted, tableOf } from '@app/terminal';
 import { cellsOf, type ProcessRecord } from '@app/cluster-admin';
 import type { LocalRegion } from '../regions/region-group.js';
-import { shellQuoted } from '../shell-quoted.js';
 
 const FILM = 'inception-2010';
 

@@ -5,6 +5,7 @@
 import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
+import { backoffMs, systemRandom } from '@app/time';
 import { BucketFailure, failureOf } from './bucket-failure.js';
 import type { BucketSettings } from './bucket-settings.js';
 import { rejectWebPages } from './reject-web-pages.js';
@@ -103,7 +104,7 @@ export class BucketConnection {
         this.#hasResponded ||= failure.details.status !== undefined;
         // The number of switches is limited, in case a server names a different region every time.
         if (tried.size <= 2 && this.#adapt(failure, tried)) continue;
-        const waitMs = Math.min(firstDelayMs * 2 ** failures++, maxDelayMs) * (0.5 + Math.random() / 2);
+        const waitMs = backoffMs(++failures, firstDelayMs, maxDelayMs, systemRandom.fraction());
         const limitMs = this.#hasResponded && !failure.isConflict ? giveUpAfterMs : giveUpEarlyMs;
         const isExhausted = (failure.isStall && ++stalls === STALLS_MAX) || performance.now() + waitMs - beganMs > limitMs;
         if (!failure.isTemporary || isExhausted) throw this.#explained(failure, what);

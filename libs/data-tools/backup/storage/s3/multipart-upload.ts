@@ -7,7 +7,7 @@ import {
   ListMultipartUploadsCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import { eachAtMost } from '../each-at-most.js';
+import { concurrently } from '@app/runtime';
 import { patienceFor, type BucketConnection } from './bucket-connection.js';
 import { notS3, unlessNotFound, type BucketFailure } from './bucket-failure.js';
 
@@ -37,7 +37,7 @@ export async function uploadParts(connection: BucketConnection, key: string, par
   const { UploadId } = await connection.send(`POST ${key}`, (client) => client.send(start));
   if (UploadId === undefined) throw notS3(`no upload id for ${key}`);
   try {
-    const uploaded = await eachAtMost(PARTS_AT_ONCE, parts.count, async (index) => {
+    const uploaded = await concurrently(Array(parts.count).keys(), PARTS_AT_ONCE, async (index) => {
       const [Body, PartNumber] = [await parts.read(index), index + 1];
       const command = new UploadPartCommand({ ...object, UploadId, PartNumber, Body, ContentMD5: contentMd5(Body) });
       const { ETag } = await connection.send(

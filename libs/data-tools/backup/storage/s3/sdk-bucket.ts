@@ -13,7 +13,7 @@ import {
   ListObjectsV2Command,
   PutObjectCommand,
 } from '@aws-sdk/client-s3';
-import { eachAtMost } from '../each-at-most.js';
+import { concurrently } from '@app/runtime';
 import { BucketConnection, patienceFor, RETRY_POLICY, type RetryPolicy } from './bucket-connection.js';
 import { BucketFailure, notS3, unlessNotFound } from './bucket-failure.js';
 import { bucketSettings } from './bucket-settings.js';
@@ -132,7 +132,7 @@ export class SdkBucket {
   async download(key: string, sizeBytes: number, file: string, partBytes: number = PART_BYTES): Promise<void> {
     const target = await open(file, 'w', 0o600);
     try {
-      await eachAtMost(PARTS_AT_ONCE, Math.ceil(sizeBytes / partBytes), async (index) => {
+      await concurrently(Array(Math.ceil(sizeBytes / partBytes)).keys(), PARTS_AT_ONCE, async (index) => {
         const from = index * partBytes;
         const length = Math.min(partBytes, sizeBytes - from);
         const bytes = await this.get(key, `bytes=${from}-${from + length - 1}`);

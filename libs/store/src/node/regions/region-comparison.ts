@@ -3,7 +3,7 @@
  * the rows that differ, in batches. It never pushes across regions, because the other region runs its own rounds. Each
  * pulled difference is forwarded to the row's local replicas, so it is normally transferred once.
  */
-import { concatMap, defer, EMPTY, expand, forkJoin, from, last, map, mergeMap, Observable, of, reduce, tap, toArray } from 'rxjs';
+import { bufferCount, concatMap, defer, EMPTY, expand, forkJoin, from, last, map, mergeMap, Observable, of, reduce, tap, toArray } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
@@ -108,16 +108,18 @@ export class RegionComparison {
           differing === null && mask !== bits ? compare(asked, bits) : of(readAnswer(asked, differing ?? NO_BYTES)),
         ),
       );
-    return from(chunks(indexes, RANGES_PER_QUESTION)).pipe(
+    return from(indexes).pipe(
+      bufferCount(RANGES_PER_QUESTION),
       concatMap((asked) => compare(asked, maskName(bits))),
       reduce((all, some) => all.concat(some), [] as number[]),
     );
   }
 
   #pullLeaves(leaves: readonly number[]): Observable<unknown> {
-    const listings = chunks(leaves, LEAVES_PER_LISTING);
+    const listingCount = Math.ceil(leaves.length / LEAVES_PER_LISTING);
     let doneCount = 0;
-    return from(listings).pipe(
+    return from(leaves).pipe(
+      bufferCount(LEAVES_PER_LISTING),
       mergeMap(
         (some) =>
           repeatWhile<RowKey | null>(
@@ -127,7 +129,7 @@ export class RegionComparison {
           ),
         LISTINGS_AT_ONCE,
       ),
-      tap(() => this.terms.onProgress(++doneCount / listings.length)),
+      tap(() => this.terms.onProgress(++doneCount / listingCount)),
       last(null, null),
     );
   }
@@ -255,7 +257,5 @@ const repeatWhile = <T>(first: T, step: (state: T) => Observable<T>, test: (stat
     last(),
   );
 
-const chunks = <T>(all: readonly T[], size: number): T[][] =>
-  Array.from({ length: Math.ceil(all.length / size) }, (_, index) => all.slice(index * size, (index + 1) * size));
 
 const NO_BYTES = new Uint8Array(0);

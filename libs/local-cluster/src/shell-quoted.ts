@@ -1,3 +1,0 @@
-/** Quotes an argument for a POSIX shell, if necessary. */
-export const shellQuoted = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
