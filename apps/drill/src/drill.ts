@@ -1,5 +1,5 @@
 /** Runs one drill: injects faults under load, waits for recovery, reads every list back, and returns the evidence. */
-import { unlessAborted } from '@app/runtime';
+import { unlessAborted, waitUntil } from '@app/runtime';
 import { addTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { type DrillPorts, inPhase } from './drill-ports.js';
@@ -20,7 +20,6 @@ import type { Load } from './plan-load.js';
 import { RegionWatch } from './region-watch.js';
 import { carryOutScript } from './script/carry-out-script.js';
 import type { DrillScript } from './script/drill-script.js';
-import { sleepUntil } from './sleep-until.js';
 import { copiesOf, type ListCopies, whyNoCopies } from './target/list-copies.js';
 import type { TestedCluster } from './target/tested-cluster.js';
 import { difference, volumesOf } from './target/volumes.js';
@@ -127,20 +126,20 @@ function shortened(script: DrillScript, plan: LoadPlan, { samples, startMs }: Ru
   return { script: { ...script, durationS: durationMs / 1_000 }, plan: { ...plan, durationMs } };
 }
 
-async function converged(
+function converged(
   copiesBefore: readonly ListCopies[],
   read: () => Promise<readonly ListsByGateway[]>,
   copiesNow: () => Promise<readonly ListCopies[]>,
   signal: AbortSignal,
 ): Promise<Pick<Evidence, 'lists' | 'copies' | 'convergedAfterMs'>> {
   const startMs = clock.monotonicMs();
-  for (;;) {
+  const check = async () => {
     // Reading many lists can outlast the timeout, so give up only after a round that started after the timeout.
     const isLast = clock.monotonicMs() - startMs > CONVERGE_WITHIN_MS;
     const [lists, copies] = await unlessAborted(Promise.all([read(), copiesNow()]), signal);
     const tookMs = clock.monotonicMs() - startMs;
     if (divergentLists({ lists, copies, copiesBefore }).size === 0) return { lists, copies, convergedAfterMs: tookMs };
-    if (isLast) return { lists, copies, convergedAfterMs: null };
-    await sleepUntil(clock.monotonicMs() + CONVERGE_POLL_MS, signal);
-  }
+    return isLast && { lists, copies, convergedAfterMs: null };
+  };
+  return waitUntil(check, { intervalMs: CONVERGE_POLL_MS, signal });
 }

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { HistoryRecorder, type Level, type Operation } from '@app/history';
-import { concurrently } from '@app/runtime';
+import { concurrently, waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { SeededRandom } from '@app/time';
 import { PAGE } from './load/action.js';
@@ -151,7 +151,11 @@ class Generator implements GeneratorCalls {
     const asked: Level = level === 'QUORUM' && linearizableUsers(this.#plan).includes(user) ? 'LINEARIZABLE' : level;
     await this.#pace();
     const untilMs = clock.monotonicMs() + READ_WITHIN_MS;
-    while (clock.monotonicMs() < untilMs) {
+    let attempts = 0;
+    const read = async (): Promise<string[] | null | false> => {
+      if (attempts++ > 0) await this.#pace();
+      // A read that has no time left would enter the history as rejected.
+      if (clock.monotonicMs() >= untilMs) return null;
       const record =
         level === 'QUORUM' ? this.#recorder.beginRead({ session: `afterwards-${gateway}`, user, level: asked }) : null;
       const region = this.#plan.regions?.[gateway];
@@ -175,11 +179,9 @@ class Generator implements GeneratorCalls {
         record.films = films ?? [];
         this.#recorder.ended(record, films === null ? 'refused' : 'acknowledged');
       }
-      if (films !== null) return films;
-      await new Promise((resolve) => setTimeout(resolve, READ_PAUSE_MS));
-      await this.#pace();
-    }
-    return null;
+      return films ?? false;
+    };
+    return waitUntil(read, { intervalMs: READ_PAUSE_MS });
   }
 
   /** The generators together keep AT_ONCE requests in flight while they fill or read the lists. */

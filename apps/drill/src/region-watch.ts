@@ -4,13 +4,13 @@
  */
 import { readRegions } from '@app/cluster-admin';
 import type { WatermarkSample } from '@app/history';
+import { sleep, waitUntil } from '@app/runtime';
 import type { FaultSpan } from './faults/fault-injector.js';
 import { caughtUpAtMs } from './judge/region-figures.js';
 import type { GeneratorCalls } from './load/generator-calls.js';
 import type { LoadPlan } from './load/load-plan.js';
 import { machineClock as clock } from './load/machine-clock.js';
 import { targetsRegion } from './script/drill-script.js';
-import { sleepUntil } from './sleep-until.js';
 import type { DrilledRegion } from './target/regions.js';
 
 const SAMPLE_EVERY_MS = 1_000;
@@ -38,8 +38,13 @@ export class RegionWatch {
   /** Resolves when every watermark has passed the present time, or after two minutes. The verdict reports the latter. */
   async untilCaughtUp(): Promise<void> {
     const nowMs = clock.monotonicMs();
-    while (caughtUpAtMs(this.samples, this.regions.length, nowMs) === null && clock.monotonicMs() < nowMs + CATCH_UP_WITHIN_MS)
-      if (!(await this.#pause())) return;
+    await waitUntil(() => caughtUpAtMs(this.samples, this.regions.length, nowMs) !== null, {
+      intervalMs: SAMPLE_EVERY_MS,
+      timeoutMs: CATCH_UP_WITHIN_MS,
+      onTimeout: () => {},
+      signal: this.#stopped.signal,
+      onAbort: () => {},
+    });
   }
 
   async #watch({ name: region, connection }: DrilledRegion): Promise<void> {
@@ -66,7 +71,7 @@ export class RegionWatch {
 
   /** Returns false once the watch has stopped. */
   #pause(): Promise<boolean> {
-    return sleepUntil(clock.monotonicMs() + SAMPLE_EVERY_MS, this.#stopped.signal).then(
+    return sleep(SAMPLE_EVERY_MS, { signal: this.#stopped.signal }).then(
       () => true,
       () => false,
     );

@@ -4,7 +4,7 @@
  */
 import { rmSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { waitUntil } from '@app/runtime';
 import { sendSignal } from './faults/send-signal.js';
 import { carryOutAll, type Undo } from './faults/undo.js';
 
@@ -32,8 +32,7 @@ for (const undo of undos.filter((one) => one.kind === 'clear'))
   );
 // Remove the directory of a temporary cluster once its supervisor has exited.
 for (const { pid, directory } of undos.filter((undo) => undo.kind === 'end')) {
-  const deadlineMs = performance.now() + EXIT_WITHIN_MS;
-  while (sendSignal(pid, 0) && performance.now() < deadlineMs) await sleep(100);
+  await waitUntil(() => !sendSignal(pid, 0), { intervalMs: 100, timeoutMs: EXIT_WITHIN_MS, onTimeout: () => {} });
   rmSync(directory, { recursive: true, force: true });
 }
 process.exit(0);

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { type CertifiedKey, fingerprintOf, newAuthority, newCredential } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
+import { retried } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { AdminClient, NoResponse } from './admin-client.js';
@@ -74,22 +75,17 @@ const RETRY_MS = 1_000;
  */
 export async function redeem(token: JoinToken, credential: CertifiedKey, applicant: Applicant): Promise<Enrolled> {
   const client = new AdminClient(credential);
-  const deadlineMs = systemClock.monotonicMs() + RETRY_FOR_MS;
   try {
-    for (;;) {
-      try {
-        return await enroll(client, token.address, token.secret, applicant);
-      } catch (error) {
-        const isTemporary =
-          error instanceof NoResponse ? error.kind !== 'untrusted' : (error as TriptychError).code === 'STORE_QUORUM_UNAVAILABLE';
-        if (!isTemporary || systemClock.monotonicMs() > deadlineMs) {
-          if (error instanceof TriptychError) throw new CommandError(error.message, { cause: error });
-          if (!(error instanceof NoResponse)) throw error;
-          throw new CommandError(`${error.message}. A token works only at the store node that issued it.`, { cause: error });
-        }
-        await new Promise<void>((resolve) => systemClock.after(RETRY_MS, resolve));
-      }
-    }
+    return await retried(() => enroll(client, token.address, token.secret, applicant), {
+      intervalMs: RETRY_MS,
+      timeoutMs: RETRY_FOR_MS,
+      isTemporary: (error) =>
+        error instanceof NoResponse ? error.kind !== 'untrusted' : (error as TriptychError).code === 'STORE_QUORUM_UNAVAILABLE',
+    });
+  } catch (error) {
+    if (error instanceof TriptychError) throw new CommandError(error.message, { cause: error });
+    if (!(error instanceof NoResponse)) throw error;
+    throw new CommandError(`${error.message}. A token works only at the store node that issued it.`, { cause: error });
   } finally {
     client.close();
   }

@@ -2,9 +2,9 @@
  * Replicates the cluster state. Every second, each process pulls from the next store node in turn, and reports its own address in
  * the same call. A store node also pushes its writes at once.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { TriptychError } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
+import { unlessAborted, waitUntil } from '@app/runtime';
 import { type AdminCall, type AdminClient, NoResponse } from './admin-client.js';
 import type { AgentLog, AgentOptions } from './agent-options.js';
 import type { ClusterState, StateEntries } from './cluster-state.js';
@@ -137,10 +137,10 @@ export class StateSync {
     const started = processesIn(this.state).filter((process): process is StartedProcess => process.address !== null);
     const lagging = new Set(started.map(({ name }) => name));
     const pushes = started.map(async (process) => {
-      while (!(await this.#push(process, this.state.entriesFor(process.role)))) await delay(PUSH_AGAIN_MS, null, { signal });
+      await waitUntil(() => this.#push(process, this.state.entriesFor(process.role)), { intervalMs: PUSH_AGAIN_MS, signal });
       lagging.delete(process.name);
     });
-    await Promise.race([Promise.allSettled(pushes), new Promise((resolve) => signal.addEventListener('abort', resolve))]);
+    await unlessAborted(Promise.allSettled(pushes), signal).catch(() => {});
     return [...lagging];
   }
 

@@ -1,5 +1,6 @@
 /** Writes a plan to each provider, and waits until the name servers have it. */
 import { isDeepStrictEqual } from 'node:util';
+import { retried, waitUntil } from '@app/runtime';
 import { CommandError, type Output } from '@app/terminal';
 import type { Clock } from '@app/time';
 import { type Change, DnsError } from './dns-provider.js';
@@ -15,28 +16,24 @@ export interface Waiting {
 const POLL_MS = 1_000;
 const ATTEMPTS = 3;
 
-export const sleep = (clock: Clock, delayMs: number): Promise<void> =>
-  new Promise((resolve) => void clock.after(delayMs, resolve));
-
 /**
  * Polls until `pending` returns null instead of a description of what is missing.
  * @throws CommandError with that description after the timeout
  */
-export async function waitUntil(
+export function waitForStep(
   label: string,
   { clock, output, timeoutMs }: Waiting,
   pending: () => Promise<string | null>,
-): Promise<void> {
-  const deadlineMs = clock.monotonicMs() + timeoutMs;
-  const progress = output.progress({ label });
-  try {
-    for (let detail; (detail = await pending()) !== null; await sleep(clock, POLL_MS)) {
-      if (clock.monotonicMs() >= deadlineMs) throw new CommandError(`timed out ${label}: ${detail}`);
-      progress.update({ detail });
-    }
-  } finally {
-    progress.end();
-  }
+): Promise<null> {
+  return waitUntil(pending, {
+    intervalMs: POLL_MS,
+    timeoutMs,
+    clock,
+    progress: output.progress({ label }),
+    onTimeout: (detail) => {
+      throw new CommandError(`timed out ${label}: ${detail}`);
+    },
+  });
 }
 
 /**
@@ -61,7 +58,7 @@ export async function applyPlan(name: string, plan: Plan, waiting: Waiting): Pro
     }
   }
   let silent: string[] = [];
-  await waitUntil('waiting for the name servers', waiting, async () => {
+  await waitForStep('waiting for the name servers', waiting, async () => {
     const servers = (await Promise.all(changes.map((change) => change.servers()))).flat();
     const named = (wanted: string): string[] => servers.filter(({ state }) => state === wanted).map(({ server }) => server);
     // An unreachable server may be in the drained region, and cannot serve stale addresses.
@@ -78,17 +75,14 @@ export async function applyPlan(name: string, plan: Plan, waiting: Waiting): Pro
 }
 
 /** After a lost response, reads before it retries. If the change was applied, rewriting it yields a `Change` to poll. */
-async function write(name: string, { provider, before, after }: Step): Promise<Change> {
+function write(name: string, { provider, before, after }: Step): Promise<Change> {
   let expected = before;
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await provider.replace(name, expected, after);
-    } catch (error) {
-      if (!(error instanceof DnsError) || attempt === ATTEMPTS) throw error;
-      // A conflict may be with an earlier attempt of the same change.
-      const isApplied = isDeepStrictEqual(await provider.read(name).catch(() => null), after);
-      if (isApplied) expected = after;
-      else if (error.reason !== 'uncertain') throw error;
-    }
-  }
+  const isTemporary = async (error: Error): Promise<boolean> => {
+    if (!(error instanceof DnsError)) return false;
+    // A conflict may be with an earlier attempt of the same change.
+    const isApplied = isDeepStrictEqual(await provider.read(name).catch(() => null), after);
+    if (isApplied) expected = after;
+    return isApplied || error.reason === 'uncertain';
+  };
+  return retried(() => provider.replace(name, expected, after), { intervalMs: 0, attemptsMax: ATTEMPTS, isTemporary });
 }

@@ -2,8 +2,9 @@
  * Moves devices away from a region, and back. DNS comes first, and needs nothing from that region. Connections are closed only
  * after the TTL, because a device that reconnects earlier would get the same address again.
  */
+import { sleep } from '@app/runtime';
 import { CommandError } from '@app/terminal';
-import { applyPlan, sleep, type Waiting, waitUntil } from './apply-plan.js';
+import { applyPlan, type Waiting, waitForStep } from './apply-plan.js';
 import type { ManagedName } from './dns-file.js';
 import { makePlan, type Plan, unsafeReason } from './routing-plan.js';
 
@@ -37,7 +38,7 @@ export async function drainRegion(plan: Plan, drain: Drain): Promise<boolean> {
   const isComplete = await applyPlan(managed.name, plan, drain);
   const ttlS = Math.max(...plan.steps.map(({ before }) => before!.ttlS));
   output.print(`waiting ${ttlS} s for resolvers to forget the addresses of ${region}`);
-  await sleep(clock, ttlS * 1_000);
+  await sleep(ttlS * 1_000, { clock });
   if (gateways === null) return isComplete;
 
   const now = await makePlan(managed, { kind: 'drain', region });
@@ -50,7 +51,7 @@ export async function drainRegion(plan: Plan, drain: Drain): Promise<boolean> {
   if (unsafe !== null) throw new CommandError(`the connections of ${region} were not closed: ${unsafe}`);
   await gateways.setDrained(true);
   output.print(`the gateways of ${region} are closing their streams and connections`);
-  await waitUntil(`waiting for traffic to leave ${region}`, drain, async () => {
+  await waitForStep(`waiting for traffic to leave ${region}`, drain, async () => {
     const rate = await requestRate(gateways, drain);
     if (rate === null) return 'no gateway reports its requests';
     if (rate > drain.maxRate) return `it still receives ${rate.toFixed(1)} requests per second`;
@@ -71,7 +72,7 @@ export async function undoDrain(plan: Plan, drain: Drain): Promise<boolean> {
   const health = new Map(plan.health);
   const own = plan.steps[0]!.after.targets.filter((target) => target.region === region);
   const waiting = { ...drain, timeoutMs: Math.min(drain.timeoutMs, HEALTHY_WITHIN_MS) };
-  await waitUntil(`waiting for ${region} to become healthy`, waiting, async () => {
+  await waitForStep(`waiting for ${region} to become healthy`, waiting, async () => {
     await Promise.all(own.map(async (target) => health.set(target.address, await managed.probe(target))));
     const problems = own.map(({ address }) => health.get(address));
     return problems.includes(null) ? null : `${[...new Set(problems)].join(', ')}; DNS was not changed`;
@@ -83,7 +84,7 @@ export async function undoDrain(plan: Plan, drain: Drain): Promise<boolean> {
 async function requestRate(gateways: RegionGateways, { clock }: Waiting): Promise<number | null> {
   const first = await gateways.requestCounts();
   const startedMs = clock.monotonicMs();
-  await sleep(clock, RATE_WINDOW_MS);
+  await sleep(RATE_WINDOW_MS, { clock });
   const seconds = (clock.monotonicMs() - startedMs) / 1_000;
   const counts = [...(await gateways.requestCounts())].filter(([gateway]) => first.has(gateway));
   // A count that has fallen belongs to a gateway that has restarted.

@@ -2,11 +2,11 @@
  * A host that cannot start its roles yet, for example because the cluster has no initial members. It runs
  * only the agents and their admin ports, so that other hosts can join.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { type AdminRoute, adminToken } from '@app/admin-api';
 import { agentOptionsOf, ClusterAgent, serveAdmin, storesIn } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
 import type { GatewayConfiguration, StoreConfiguration } from '@app/environment';
+import { waitUntil } from '@app/runtime';
 import { systemRandom } from '@app/time';
 import { initialMembers, isFirstHost } from './bootstrap.js';
 import { serveWaiting } from './waiting-ports.js';
@@ -31,7 +31,7 @@ const ANNOUNCE_MS = 5_000;
 /**
  * Resolves, with all its ports closed again, once no role has a reason to wait.
  * @param roles the store node comes first
- * @throws the system's error if a port is unavailable; an AbortError if the signal is aborted
+ * @throws the system's error if a port is unavailable; the reason of the signal if it is aborted
  */
 export async function waitForCluster(roles: readonly WaitingRole[], { release, signal }: WaitingPorts): Promise<void> {
   const agents: ClusterAgent[] = [];
@@ -58,11 +58,15 @@ export async function waitForCluster(roles: readonly WaitingRole[], { release, s
         (error: unknown) => log.warn({ reason: String(error) }, 'could not open the metrics port'),
       );
     }
-    for (let logged = '', current = reason(); current !== null; current = reason()) {
-      if (await bootstrapIfDue(agents[0]!)) continue;
+    let logged = '';
+    const check = async (): Promise<string | null> => {
+      const current = reason();
+      if (current === null) return null;
+      if (await bootstrapIfDue(agents[0]!)) return check();
       if (current !== logged) roles[0]!.log.info({ reason: (logged = current) }, 'not ready');
-      await delay(POLL_MS, null, { signal });
-    }
+      return current;
+    };
+    await waitUntil(check, { intervalMs: POLL_MS, signal });
   } finally {
     for (const close of closers.reverse()) await close();
   }

@@ -3,9 +3,9 @@
  * that is still running afterwards could overwrite changes that users make in the new store. Once its lease has lapsed, a copy
  * never writes again.
  */
-import { pause } from '@app/circuit';
 import type { ListStore } from '@app/list-store';
 import { GatewayReporter, type GatewayReport, type MigrationPlan, SILENT_MS } from '@app/migration';
+import { waitUntil } from '@app/runtime';
 import type { CommandError } from '@app/terminal';
 import type { Clock } from '@app/time';
 import { defer, firstValueFrom, lastValueFrom, type Observable, onErrorResumeNext } from 'rxjs';
@@ -67,15 +67,17 @@ export async function acquireCopyLease(
 }
 
 /** Returns whether a copy is renewing its lease. If a copy ended without releasing its lease, this check takes `SILENT_MS`. */
-export async function isCopying(reports: () => Observable<readonly GatewayReport[]>, clock: Clock): Promise<boolean> {
+export async function isCopying(
+  reports: () => Observable<readonly GatewayReport[]>,
+  clock: Clock,
+  signal?: AbortSignal,
+): Promise<boolean> {
   const heartbeats = async (): Promise<string> =>
     (await firstValueFrom(reports())).flatMap(({ gateway, at, beat }) => (gateway === COPYING ? `${at} ${beat}` : [])).join();
   const first = await heartbeats();
-  const deadlineMs = clock.monotonicMs() + SILENT_MS;
+  if (first === '') return false;
   let latest = first;
-  while (latest !== '' && latest === first && clock.monotonicMs() < deadlineMs) {
-    await firstValueFrom(pause(clock, POLL_INTERVAL_MS));
-    latest = await heartbeats();
-  }
+  const hasChanged = async (): Promise<boolean> => (latest = await heartbeats()) !== first;
+  await waitUntil(hasChanged, { intervalMs: POLL_INTERVAL_MS, timeoutMs: SILENT_MS, onTimeout: () => {}, clock, signal });
   return latest !== '' && latest !== first;
 }

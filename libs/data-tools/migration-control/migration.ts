@@ -210,7 +210,7 @@ export class Migration {
   }
 
   #isCopying(): Promise<boolean> {
-    return isCopying(() => this.#reports(), this.ports.clock);
+    return isCopying(() => this.#reports(), this.ports.clock, this.ports.signal);
   }
 
   #reports(): Observable<GatewayReport[]> {

@@ -5,3 +5,4 @@ export { releaseIn } from './release.js';
 export { onStopSignals, STOP_SIGNALS } from './stop-signals.js';
 export { lastUnlessAborted, unlessAborted } from './unless-aborted.js';
 export { disablePretenuring, tuneV8 } from './v8-tuning.js';
+export { retried, sleep, waitUntil } from './waiting.js';

@@ -1,7 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { Command, Option } from '@commander-js/extra-typings';
 import { type ClusterConnection, ClusterUnreachable } from '@app/cluster-admin';
 import { type CreatedInvitation, type Grant, NoResponse } from '@app/cluster-agent';
+import { retried } from '@app/runtime';
 import { commandTo, type Output, readDuration, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { connect, withClusterOptions } from '../options.js';
@@ -35,16 +35,12 @@ export const invite = (context: Context) =>
       context.output.print(token);
     });
 
-export async function createInvitation(cluster: ClusterConnection, body: object, { warn }: Output): Promise<CreatedInvitation> {
-  const deadlineMs = performance.now() + (cluster.origin.kind === 'host' ? STARTUP_MS : 0);
-  for (let isFirst = true; ; isFirst = false, await delay(RETRY_MS)) {
-    try {
-      return await cluster.call<CreatedInvitation>({ method: 'POST', path: 'invitations', body, timeoutMs: 5_000 });
-    } catch (error) {
-      // A host resets its admin connections when the cluster starts. A token that was lost on the way merely expires.
-      const isStarting = error instanceof ClusterUnreachable || (error as Error).cause instanceof NoResponse;
-      if (!isStarting || performance.now() >= deadlineMs) throw error;
-      if (isFirst) warn('waiting for triptych serve to start');
-    }
-  }
+export function createInvitation(cluster: ClusterConnection, body: object, { warn }: Output): Promise<CreatedInvitation> {
+  return retried(() => cluster.call<CreatedInvitation>({ method: 'POST', path: 'invitations', body, timeoutMs: 5_000 }), {
+    intervalMs: RETRY_MS,
+    timeoutMs: cluster.origin.kind === 'host' ? STARTUP_MS : 0,
+    // A host resets its admin connections when the cluster starts. A token that was lost on the way merely expires.
+    isTemporary: (error) => error instanceof ClusterUnreachable || error.cause instanceof NoResponse,
+    onFirstRetry: () => warn('waiting for triptych serve to start'),
+  });
 }

@@ -1,5 +1,5 @@
+import { sleep } from '@app/runtime';
 import { machineClock as clock } from '../load/machine-clock.js';
-import { sleepUntil } from '../sleep-until.js';
 import { tryAdmin } from '../target/cluster-processes.js';
 import type { TestedCluster } from '../target/tested-cluster.js';
 
@@ -31,7 +31,7 @@ export async function servedRateOf(
         };
       };
       const before = await read();
-      await sleepUntil(before.atMs + forMs, signal);
+      await sleep(forMs, { signal });
       const after = await read();
       return (1_000 * (after.count - before.count)) / (after.atMs - before.atMs);
     }),

@@ -3,7 +3,7 @@
  * an ineffective fault the search would report the capacity of the healthy cluster.
  */
 import { readAchieved } from '@app/history';
-import { unlessAborted } from '@app/runtime';
+import { unlessAborted, waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { type DrillPorts, inPhase } from '../drill-ports.js';
 import { affectedBy, harmedBy } from '../faults/fault-effects.js';
@@ -13,7 +13,6 @@ import { zoneIn } from '../load/node-http.js';
 import type { ClaimedAnswer } from '../load/sample.js';
 import { checkScript } from '../script/check-script.js';
 import type { DrillScript, Fault } from '../script/drill-script.js';
-import { sleepUntil } from '../sleep-until.js';
 import { requestOnce } from '../target/entrance.js';
 import { readyProcesses } from '../target/healthy-cluster.js';
 import { newUserPrefix } from '../target/test-users.js';
@@ -110,7 +109,8 @@ async function untilLost(
       PROBE_TIMEOUT_MS,
     ).catch(() => null);
   const startMs = clock.monotonicMs();
-  for (let seenMs = startMs; ; await sleepUntil(clock.monotonicMs() + PROBE_PAUSE_MS, signal)) {
+  let seenMs = startMs;
+  const isLost = async (): Promise<boolean> => {
     const probedMs = clock.monotonicMs();
     const responses = await unlessAborted(Promise.all(Array.from({ length: PROBES }, probe)), signal);
     const served = responses.flatMap((response) => (response?.status === 200 ? [response.headers] : []));
@@ -124,6 +124,9 @@ async function untilLost(
         throw new CommandError(
           `${zone} still serves requests ${withinS} s after the fault began: check the fault, or raise its forS`,
         );
-    } else if (served.length === PROBES || probedMs - seenMs > FAILOVER_WITHIN_MS) return;
-  }
+      return false;
+    }
+    return served.length === PROBES || probedMs - seenMs > FAILOVER_WITHIN_MS;
+  };
+  await waitUntil(isLost, { intervalMs: PROBE_PAUSE_MS, signal });
 }

@@ -7,10 +7,10 @@ import type { CacheState } from '@app/cache';
 import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
 import { assert } from '@app/contracts';
 import type { Absence } from '@app/history';
+import { sleep, waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
-import { sleepUntil } from '../sleep-until.js';
 import { isNode, nodeNameOf, processesNamed, tryAdmin, urlOf } from '../target/cluster-processes.js';
 import { homeOf, peerNameOf } from '../target/regions.js';
 import { affectedBy, describeFault, harmedBy } from './fault-effects.js';
@@ -125,7 +125,7 @@ export class FaultInjector {
       else await this.undoList.undo(undos);
       if (kind === 'kill' || kind === 'stop' || kind === 'disk-full') await this.#untilBack(processes);
       if (kind === 'exec' || kind === 'external') {
-        await sleepUntil(clock.monotonicMs() + 1_000 * fault.recoverS, this.signal);
+        await sleep(1_000 * fault.recoverS, { signal: this.signal });
         for (const zone of span.harmedZones) await this.#untilZoneBack(zone);
       }
     });
@@ -344,13 +344,14 @@ export class FaultInjector {
   }
 
   async #until(holds: () => Promise<boolean>, what: string, pollMs: number = POLL_MS): Promise<void> {
-    const deadlineMs = clock.monotonicMs() + RECOVER_WITHIN_MS;
-    while (!(await holds())) {
-      this.signal.throwIfAborted();
-      if (clock.monotonicMs() > deadlineMs)
+    await waitUntil(holds, {
+      intervalMs: pollMs,
+      timeoutMs: RECOVER_WITHIN_MS,
+      signal: this.signal,
+      onTimeout: () => {
         throw new Error(`timed out after ${RECOVER_WITHIN_MS / 1_000} s while waiting until ${what}`);
-      await new Promise((resolve) => setTimeout(resolve, pollMs));
-    }
+      },
+    });
   }
 
   #recordAbsence(processes: readonly ProcessRecord[], fromMs: number, toMs: number): void {

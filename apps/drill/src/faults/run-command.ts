@@ -4,9 +4,9 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Socket } from 'node:net';
 import { stripVTControlCharacters } from 'node:util';
+import { sleep, waitUntil } from '@app/runtime';
 import { shellQuoted } from '@app/terminal';
 import type { Command } from '../script/drill-script.js';
 import { sendSignal } from './send-signal.js';
@@ -87,8 +87,7 @@ export async function runCommand(
 /** Sends SIGTERM to a command's process group, followed by SIGKILL if the group does not exit in time. */
 export async function stopCommand(pid: number): Promise<void> {
   sendSignal(-pid, 'SIGTERM');
-  const deadlineMs = performance.now() + TERMINATE_WITHIN_MS;
-  while (sendSignal(-pid, 0) && performance.now() < deadlineMs) await sleep(POLL_MS);
+  await waitUntil(() => !sendSignal(-pid, 0), { intervalMs: POLL_MS, timeoutMs: TERMINATE_WITHIN_MS, onTimeout: () => {} });
   sendSignal(-pid, 'SIGKILL');
 }
 

@@ -1,5 +1,4 @@
 /** Describes how to undo a fault as data, so that either the drill or its guard can do it. Every undo is idempotent. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type Action,
   type ClusterConnection,
@@ -8,6 +7,7 @@ import {
   removeFault,
   supervisorOf,
 } from '@app/cluster-admin';
+import { retried } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import type { Command } from '../script/drill-script.js';
 import { isUnreachable } from '../target/cluster-processes.js';
@@ -81,8 +81,8 @@ async function lift({ directory, admin, process, id }: Extract<Undo, { kind: 'li
   });
 }
 
-async function runUndoCommand({ what, command, timeoutMs }: Extract<Undo, { kind: 'exec' }>, ports: UndoPorts): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
+function runUndoCommand({ what, command, timeoutMs }: Extract<Undo, { kind: 'exec' }>, ports: UndoPorts): Promise<void> {
+  const run = async (attempt: number): Promise<void> => {
     const failure = await runCommand(command, { timeoutMs, onStart: ports.onCommand });
     if (failure === null) return;
     ports.warn(`undo failed (attempt ${attempt} of ${UNDO_ATTEMPTS}): ${failure.reason}${failure.output}`);
@@ -90,10 +90,10 @@ async function runUndoCommand({ what, command, timeoutMs }: Extract<Undo, { kind
       ports.warn(
         `>>> THE FAULT MAY STILL BE ACTIVE: ${what}\n>>> To undo it, run this in ${process.cwd()}:\n    ${commandLineOf(command)}`,
       );
-      throw new CommandError(`the undo command failed: ${failure.reason}`);
     }
-    await sleep(UNDO_PAUSE_MS);
-  }
+    throw new CommandError(`the undo command failed: ${failure.reason}`);
+  };
+  return retried(run, { intervalMs: UNDO_PAUSE_MS, attemptsMax: UNDO_ATTEMPTS });
 }
 
 /** Carries out the undos in reverse order, and continues after a failure. Returns the error message of each failed undo. */

@@ -1,6 +1,6 @@
+import { sleep } from '@app/runtime';
 import type { FaultInjector } from '../faults/fault-injector.js';
 import { machineClock as clock } from '../load/machine-clock.js';
-import { sleepUntil } from '../sleep-until.js';
 import type { DrillScript, Step } from './drill-script.js';
 
 /**
@@ -17,16 +17,18 @@ export async function carryOutScript(
   const startMs = clock.monotonicMs();
   const failure = new AbortController();
   const stopped = AbortSignal.any([signal, failure.signal]);
-  const sleep = (untilS: number): Promise<void> =>
-    sleepUntil(startMs + 1_000 * untilS, AbortSignal.any([stopped, early])).catch(() => stopped.throwIfAborted());
+  const sleepUntil = (untilS: number): Promise<void> =>
+    sleep(startMs + 1_000 * untilS - clock.monotonicMs(), { signal: AbortSignal.any([stopped, early]) }).catch(() =>
+      stopped.throwIfAborted(),
+    );
   const carryOut = async ({ atS, forS, fault }: Step, earlier: readonly Promise<void>[]): Promise<void> => {
-    await sleep(atS);
+    await sleepUntil(atS);
     await Promise.all(earlier);
     if (!early.aborted) await injector.untilSafeToBegin();
     stopped.throwIfAborted();
     if (early.aborted) return;
     const activeFault = await injector.begin(fault, tracePrefix);
-    await sleep(atS + forS);
+    await sleepUntil(atS + forS);
     await injector.end(activeFault);
   };
   const scheduled: { readonly step: Step; readonly ended: Promise<void> }[] = [];

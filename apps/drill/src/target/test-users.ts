@@ -3,9 +3,8 @@
  * cleared rather than erased, because a cluster keeps the record of an erasure forever and can store only a limited number.
  */
 import { randomBytes } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { codeIn, type HttpAnswer, type HttpRequest } from '@app/client/core';
-import { concurrently } from '@app/runtime';
+import { concurrently, waitUntil } from '@app/runtime';
 import { CommandError, counted } from '@app/terminal';
 import { PAGE } from '../load/action.js';
 import { filmsIn } from '../load/device.js';
@@ -58,10 +57,11 @@ export async function clearTestUsers(testUsers: TestUsers, { pauseMs, retryForMs
       problem = (error as Error).message;
     }
   };
-  for (; ; await sleep(pauseMs)) {
+  const clearAll = async (): Promise<boolean> => {
     await concurrently([...left], AT_ONCE, clear);
-    if (left.size === 0 || isGivenUp()) break;
-  }
+    return left.size === 0 || isGivenUp();
+  };
+  await waitUntil(clearAll, { intervalMs: pauseMs });
   cleaner.http.close();
   if (left.size > 0) throw new CommandError(`${counted(left.size, 'test user')} may still have data: ${problem}`);
 }

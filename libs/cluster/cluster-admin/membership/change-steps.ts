@@ -1,6 +1,6 @@
 /** The steps that membership commands share: starting a change, and waiting for it and for the hints of a node that has left. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { type NodeId, nodeId, type RingMember } from '@app/contracts';
+import { retried, waitUntil } from '@app/runtime';
 import type { MemberChange } from '@app/store';
 import { CommandError, counted, type Output, userName } from '@app/terminal';
 import type { AdminCall } from '../admin-call.js';
@@ -43,25 +43,19 @@ export const RETRYABLE = [
 export async function begin({ cluster, output, signal }: StepPorts, change: MemberChange): Promise<void> {
   const newNode = 'member' in change ? change.member.node : null;
   const skipped = change.kind === 'leave' || change.kind === 'replace' ? change.node : null;
-  const deadlineMs = performance.now() + BEGIN_TIMEOUT_MS;
-  for (;;) {
-    try {
-      await callAnyMember(cluster, skipped, { method: 'POST', path: 'members', body: { change, by: userName() } });
-      break;
-    } catch (error) {
-      const isRetryable = error instanceof CommandError && RETRYABLE.some((text) => error.message.includes(text));
-      if (isRetryable && performance.now() < deadlineMs && !signal?.aborted) {
-        await delay(POLL_MS);
-        continue;
-      }
-      if (newNode === null) throw error;
-      // The change may have begun despite the error. If the first node that was called died after the members agreed, the next
-      // node rejects the request as a duplicate.
-      const { latest } = await pollMembers(cluster);
-      if (includes(latest?.members, newNode) || includes(latest?.next, newNode)) break;
-      throw error;
-    }
-  }
+  await retried(() => callAnyMember(cluster, skipped, { method: 'POST', path: 'members', body: { change, by: userName() } }), {
+    intervalMs: POLL_MS,
+    timeoutMs: BEGIN_TIMEOUT_MS,
+    // When the cluster stops, the command reports why the members rejected the change.
+    isTemporary: (error) =>
+      !signal?.aborted && error instanceof CommandError && RETRYABLE.some((text) => error.message.includes(text)),
+  }).catch(async (error: unknown) => {
+    if (newNode === null) throw error;
+    // The change may have begun despite the error. If the first node that was called died after the members agreed, the next
+    // node rejects the request as a duplicate.
+    const { latest } = await pollMembers(cluster);
+    if (!includes(latest?.members, newNode) && !includes(latest?.next, newNode)) throw error;
+  });
   output.print('a majority of the members agreed');
 }
 
@@ -101,45 +95,50 @@ export async function callAnyMember(
  * Waits until every member that responds has adopted a stable membership, and returns the last poll.
  * @throws CommandError if the members do not satisfy `isAsRequested`
  */
-export async function waitUntilApplied(
+export function waitUntilApplied(
   { cluster, output, signal }: StepPorts,
   isAsRequested: (members: readonly RingMember[]) => boolean,
 ): Promise<MembersPoll> {
   const progress = output.progress({ label: 'moving rows', unit: 'slots' });
-  try {
-    for (let total = 0; ; await delay(POLL_MS)) {
-      if (signal?.aborted) throw new CommandError('the cluster is stopping; the change continues after the next start');
-      const poll = await pollMembers(cluster).catch(() => null);
-      if (poll?.latest === undefined) continue;
-      const { phase, members, adopted, slotsLeft } = poll.latest;
-      const isAdopted = poll.responding.every(({ name }) => adopted.includes(name) || !includes(members, name));
-      if (phase === 'stable' && poll.hasMajority && isAdopted) {
-        if (isAsRequested(members)) return poll;
-        throw new CommandError('the change was cancelled');
-      }
-      const fetching = Object.entries(slotsLeft).filter(([, slots]) => slots > 0);
-      const left = fetching.reduce((sum, [, slots]) => sum + slots, 0);
-      total = Math.max(total, left);
-      progress.update({
-        done: total - left,
-        total,
-        detail: fetching.map(([node, slots]) => `${node} needs ${slots}`).join(', '),
-      });
+  let total = 0;
+  const check = async (): Promise<MembersPoll | string | false> => {
+    const poll = await pollMembers(cluster).catch(() => null);
+    if (poll?.latest === undefined) return false;
+    const { phase, members, adopted, slotsLeft } = poll.latest;
+    const isAdopted = poll.responding.every(({ name }) => adopted.includes(name) || !includes(members, name));
+    if (phase === 'stable' && poll.hasMajority && isAdopted) {
+      if (isAsRequested(members)) return poll;
+      throw new CommandError('the change was cancelled');
     }
-  } finally {
-    progress.end();
-  }
+    const fetching = Object.entries(slotsLeft).filter(([, slots]) => slots > 0);
+    const left = fetching.reduce((sum, [, slots]) => sum + slots, 0);
+    total = Math.max(total, left);
+    progress.update({ done: total - left, total });
+    return fetching.map(([node, slots]) => `${node} needs ${slots}`).join(', ');
+  };
+  return waitUntil(check, {
+    intervalMs: POLL_MS,
+    progress,
+    signal,
+    onAbort: () => {
+      throw new CommandError('the cluster is stopping; the change continues after the next start');
+    },
+  });
 }
 
 /** Waits until a node that has left has delivered its hints, or no longer responds. */
 export async function waitForHints({ cluster, output, signal }: StepPorts, node: ProcessRecord): Promise<void> {
-  for (const deadlineMs = performance.now() + HANDOVER_TIMEOUT_MS; !signal?.aborted; await delay(POLL_MS)) {
+  const hintsLeft = async (): Promise<string | null> => {
     const [state] = await pollProcesses<MembersState>(cluster, [node], 'members', RESPONSE_TIMEOUT_MS);
-    if (!state?.waiting.hints) return;
-    if (performance.now() <= deadlineMs) continue;
-    const hints = counted(state.waiting.hints, 'hint');
-    return output.print(`${node.name} still has ${hints} for other nodes; anti-entropy will repair those rows`);
-  }
+    return state?.waiting.hints ? counted(state.waiting.hints, 'hint') : null;
+  };
+  await waitUntil(hintsLeft, {
+    intervalMs: POLL_MS,
+    timeoutMs: HANDOVER_TIMEOUT_MS,
+    onTimeout: (hints) => output.print(`${node.name} still has ${hints} for other nodes; anti-entropy will repair those rows`),
+    signal,
+    onAbort: () => {},
+  });
 }
 
 /** Revokes a process, and deletes it from the cluster state. Ignores an unknown process or a missing cluster state. */

@@ -2,12 +2,13 @@
  * In production, commands cannot start or stop processes. To add a host, the command creates an invitation, and the host adds
  * itself once the operator has started it. To remove a host, the command revokes its keys, and the operator stops it.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterDescription, CreatedInvitation, NamedProcess } from '@app/cluster-agent';
 import type { ProcessStatus } from '@app/metrics';
+import { waitUntil } from '@app/runtime';
 import { isInHistory } from '@app/store';
 import { CommandError, type Output } from '@app/terminal';
 import type { ClusterConnection } from '../cluster-connection.js';
+import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 import { rotateAuthority } from '../rotation/rotate-keys.js';
 import type { MemberCommand } from '../supervisor-protocol.js';
@@ -109,24 +110,30 @@ class HostNodes implements NodeLifecycle {
   /** Waits for a node that may still be starting, and adds it to the members. An invited node adds itself instead. */
   async #admitNamed(name: string, request: NewNode): Promise<string> {
     const { cluster, output } = this;
-    const deadlineMs = performance.now() + START_TIMEOUT_MS;
-    for (let isFirst = true; performance.now() < deadlineMs; isFirst = false, await delay(POLL_MS)) {
+    let isFirst = true;
+    const findNode = async (): Promise<{ readonly join: NonNullable<NamedProcess['join']> } | ProcessRecord | false> => {
       const join = (await this.#processes())?.find((process) => process.name === name)?.join;
-      if (join !== undefined) {
-        if (join.replaces !== request.replaces) throw new CommandError(`${name} was invited for a different change`);
-        await this.#untilBegun(name);
-        return name;
-      }
+      if (join !== undefined) return { join };
       const running = (await runningProcesses(cluster, 'store')).filter((store) => store.name === name);
       const [state] = await pollProcesses<MembersState>(cluster, running, 'members');
-      if (state?.region !== undefined) {
-        await beginJoin({ cluster, output }, { ...running[0]!, region: state.region }, request);
-        return name;
-      }
+      if (state?.region !== undefined) return { ...running[0]!, region: state.region };
       if (isFirst)
         output.print(`waiting for a store node ${name} to start. If ${name} is a new zone, use triptych invite instead`);
-    }
-    throw new CommandError(`there is no zone or running store node ${JSON.stringify(name)}`);
+      isFirst = false;
+      return false;
+    };
+    const found = await waitUntil(findNode, {
+      intervalMs: POLL_MS,
+      timeoutMs: START_TIMEOUT_MS,
+      onTimeout: () => {
+        throw new CommandError(`there is no zone or running store node ${JSON.stringify(name)}`);
+      },
+    });
+    if ('join' in found) {
+      if (found.join.replaces !== request.replaces) throw new CommandError(`${name} was invited for a different change`);
+      await this.#untilBegun(name);
+    } else await beginJoin({ cluster, output }, found, request);
+    return name;
   }
 
   /**
@@ -145,22 +152,26 @@ class HostNodes implements NodeLifecycle {
     output.print(`Run these commands on the new host before ${expiresAt}:`);
     output.print(`  triptych join ${token} --zone ${zone ?? 'ZONE'} --advertise HOST --data DIR`);
     output.print('  triptych serve --data DIR');
-    for (; Date.now() <= Date.parse(expiresAt); await delay(POLL_MS)) {
-      const joined = (await this.#processes())?.find((process) => process.role === 'store' && isWanted(process));
-      if (joined !== undefined) return joined;
-    }
-    throw new CommandError('the join token has expired: run the command again');
+    const findJoined = async (): Promise<NamedProcess | false> =>
+      (await this.#processes())?.find((process) => process.role === 'store' && isWanted(process)) ?? false;
+    return waitUntil(findJoined, {
+      intervalMs: POLL_MS,
+      timeoutMs: Date.parse(expiresAt) - Date.now(),
+      onTimeout: () => {
+        throw new CommandError('the join token has expired: run the command again');
+      },
+    });
   }
 
   /** Waits until an invited node has started its membership change. Prints the reason for the delay whenever it changes. */
   async #untilBegun(name: string): Promise<void> {
     const { cluster, output } = this;
-    for (let shown = ''; ; await delay(POLL_MS)) {
+    let shown = '';
+    const hasBegun = async (): Promise<boolean> => {
       const poll = await pollMembers(cluster).catch(() => null);
-      if (poll?.latest !== undefined && isInHistory(poll.latest.history, name))
-        return output.print('a majority of the members agreed');
+      if (poll?.latest !== undefined && isInHistory(poll.latest.history, name)) return true;
       const processes = await this.#processes();
-      if (processes === null) continue;
+      if (processes === null) return false;
       const process = processes.find((one) => one.name === name);
       if (process === undefined) throw new CommandError(`${name} was removed before it became a member`);
       const running = poll?.responding.filter((store) => store.name === name) ?? [];
@@ -168,7 +179,10 @@ class HostNodes implements NodeLifecycle {
       const reason =
         status?.notReadyReason ?? `it is not running: run triptych serve on its host, or triptych members remove ${name}`;
       if (status?.notReadyReason !== null && reason !== shown) output.print(`waiting for ${name}: ${(shown = reason)}`);
-    }
+      return false;
+    };
+    await waitUntil(hasBegun, { intervalMs: POLL_MS });
+    output.print('a majority of the members agreed');
   }
 
   /** Returns null while no store node responds. */

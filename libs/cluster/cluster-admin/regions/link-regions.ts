@@ -1,8 +1,16 @@
 /** Links regions to each other while they serve. Every step is idempotent, so an interrupted command can be run again. */
 import type { ClusterDescription } from '@app/cluster-agent';
+import { retried } from '@app/runtime';
 import { CommandError, commandTo, type Output } from '@app/terminal';
 import { type RegionsView, requireRegions } from './read-regions.js';
-import { announceKeys, CALL_TIMEOUT_MS, changeRegion, type RegionConnection, retried, waitForRegion } from './region-steps.js';
+import {
+  announceKeys,
+  CALL_TIMEOUT_MS,
+  changeRegion,
+  type RegionConnection,
+  RETRY_POLICY,
+  waitForRegion,
+} from './region-steps.js';
 
 interface Region {
   readonly cluster: RegionConnection;
@@ -118,5 +126,5 @@ function shareKeys({ cluster, view }: Region): Promise<void> {
       `${view.name} cannot exchange keys with ${failure.name}: ${failure.reason}. The store nodes of all regions must reach each other's wire and admin ports`,
     );
   };
-  return retried(attempt, () => true);
+  return retried(attempt, RETRY_POLICY);
 }

@@ -1,14 +1,13 @@
 /** Observes the keys of all gateways and store nodes, so that a rotation can wait until a stage has taken effect everywhere. */
 import type { ProcessKeys } from '@app/admin-api';
+import { waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
+import type { Clock } from '@app/time';
 import type { AdminConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { POLL_TIMEOUT_MS } from '../poll-processes.js';
 
-export interface WatchTime {
-  monotonicMs(): number;
-  sleep(ms: number): Promise<unknown>;
-}
+export type WatchClock = Pick<Clock, 'monotonicMs' | 'after'>;
 
 const POLL_EVERY_MS = 200;
 /** A process is skipped only after this long without a response, because a process that is merely slow still serves requests. */
@@ -23,7 +22,7 @@ export class KeyWatch {
 
   constructor(
     private readonly cluster: AdminConnection,
-    private readonly time: WatchTime,
+    private readonly clock: WatchClock,
   ) {}
 
   /** The processes that did not respond to the last poll. */
@@ -35,25 +34,30 @@ export class KeyWatch {
    * Polls until every reachable process has responded and `problemOf` returns null.
    * @throws CommandError with the last problem after 60 seconds, or if no process responds
    */
-  async until(problemOf: (keys: KeysByProcess) => string | null): Promise<KeysByProcess> {
-    const { time } = this;
-    const deadlineMs = time.monotonicMs() + STAGE_TIMEOUT_MS;
-    for (; ; await time.sleep(POLL_EVERY_MS)) {
+  until(problemOf: (keys: KeysByProcess) => string | null): Promise<KeysByProcess> {
+    const { clock } = this;
+    const check = async (): Promise<KeysByProcess | string> => {
       const keys = await this.#poll();
-      const nowMs = time.monotonicMs();
+      const nowMs = clock.monotonicMs();
       const slow = [...this.#silentSinceMs].find(([, sinceMs]) => nowMs - sinceMs < UNREACHABLE_AFTER_MS);
-      if (slow === undefined && keys.size === 0) throw new CommandError('no gateway or store node responds: run triptych status');
-      const problem = slow === undefined ? problemOf(keys) : `${slow[0]} responds only intermittently`;
-      if (problem === null) return keys;
-      if (nowMs >= deadlineMs)
+      if (slow !== undefined) return `${slow[0]} responds only intermittently`;
+      if (keys.size === 0) throw new CommandError('no gateway or store node responds: run triptych status');
+      return problemOf(keys) ?? keys;
+    };
+    return waitUntil(check, {
+      intervalMs: POLL_EVERY_MS,
+      timeoutMs: STAGE_TIMEOUT_MS,
+      clock,
+      onTimeout: (problem) => {
         throw new CommandError(`${problem}. The cluster still works: fix the cause, and run the rotation again`);
-    }
+      },
+    });
   }
 
   async #poll(): Promise<KeysByProcess> {
     const processes = (await this.cluster.status()).processes.filter(({ role }) => role === 'gateway' || role === 'store');
     const before = new Map(this.#silentSinceMs);
-    const beganMs = this.time.monotonicMs();
+    const beganMs = this.clock.monotonicMs();
     const responses = await Promise.all(processes.map((process) => this.#keysOf(process)));
     const keys = new Map<string, ProcessKeys>();
     this.#silentSinceMs.clear();

@@ -32,14 +32,21 @@ function localCluster() {
   const lines: string[] = [];
   const conflicts: string[] = [];
   let nowMs = 0;
+  const clock = {
+    monotonicMs: () => nowMs,
+    after(_delayMs: number, task: () => void) {
+      nowMs += 3000;
+      queueMicrotask(task);
+      return () => {};
+    },
+  };
   let storePolls = 0;
   const world = {
     /** The store node's response. By default, it loads its files at every second poll. */
     storeNode: (load: () => ProcessKeys): ProcessKeys => (storePolls++ % 2 === 0 ? loaded.get('a1')! : load()),
     ...{ loaded, lines, conflicts, directory },
     ids: (): readonly string[] => clusterSecrets(secretFile).map(({ id }) => id),
-    run: (rotation: typeof rotateTokenSecret): Promise<void> =>
-      rotation(cluster, { print: (line) => lines.push(line) }, { monotonicMs: () => nowMs, sleep: async () => (nowMs += 3000) }),
+    run: (rotation: typeof rotateTokenSecret): Promise<void> => rotation(cluster, { print: (line) => lines.push(line) }, clock),
   };
   const cluster = {
     dataDirectory,

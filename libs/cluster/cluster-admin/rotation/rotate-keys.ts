@@ -4,21 +4,18 @@
  * The cluster works after every stage, so an interrupted rotation needs no cleanup. A repeated rotation starts over with a new key
  * instead of resuming, because a node that has been removed in the meantime may know the key of the first attempt.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { OTHER_ROTATION, type ProcessKeys } from '@app/admin-api';
 import { CommandError, counted, type Output } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { ClusterConnection } from '../cluster-connection.js';
 import { announceKeys, CALL_TIMEOUT_MS } from '../regions/region-steps.js';
-import { KeyWatch, type KeysByProcess, type WatchTime } from './key-watch.js';
+import { KeyWatch, type KeysByProcess, type WatchClock } from './key-watch.js';
 import { type ApplyStage, keysInClusterState, localAuthorities, localTokenSecrets } from './stored-keys.js';
 
 type Cluster = Pick<ClusterConnection, 'dataDirectory' | 'status' | 'admin' | 'call'>;
 type Printer = Pick<Output, 'print'>;
 /** Returns the ids of a process's keys, or nothing if the process has no such keys. */
 type IdsOf = (keys: ProcessKeys) => readonly string[] | null | undefined;
-
-const REAL_TIME: WatchTime = { monotonicMs: () => systemClock.monotonicMs(), sleep };
 
 const tokenKeyIdsOf: IdsOf = ({ tokenKeyIds }) => tokenKeyIds;
 const authoritiesOf: IdsOf = ({ tls }) => tls?.authorities;
@@ -27,8 +24,8 @@ const authoritiesOf: IdsOf = ({ tls }) => tls?.authorities;
  * Makes the gateways sign with a new token secret. Tokens that were signed with the earlier secrets remain valid.
  * @throws CommandError if a reachable process does not apply a stage, or another rotation interferes
  */
-export async function rotateTokenSecret(cluster: Cluster, output: Printer, time: WatchTime = REAL_TIME): Promise<void> {
-  const { watch, before, advance } = await tokenSecretStages(cluster, output, time);
+export async function rotateTokenSecret(cluster: Cluster, output: Printer, clock: WatchClock = systemClock): Promise<void> {
+  const { watch, before, advance } = await tokenSecretStages(cluster, output, clock);
   const added = await advance('add', before);
   output.print(`All gateways accept the new token secret ${added.at(-1)}.`);
   for (const id of before.filter((old) => !added.includes(old)))
@@ -45,8 +42,8 @@ export async function rotateTokenSecret(cluster: Cluster, output: Printer, time:
  * Removes all token secrets except the one that signs. Tokens and cursors signed with a removed secret become invalid.
  * @throws CommandError as `rotateTokenSecret` does
  */
-export async function retireTokenSecrets(cluster: Cluster, output: Printer, time: WatchTime = REAL_TIME): Promise<void> {
-  const { watch, before, advance, regions } = await tokenSecretStages(cluster, output, time);
+export async function retireTokenSecrets(cluster: Cluster, output: Printer, clock: WatchClock = systemClock): Promise<void> {
+  const { watch, before, advance, regions } = await tokenSecretStages(cluster, output, clock);
   const unlinked = regions.flatMap(({ name, isLinked }) => (isLinked ? [] : name));
   if (unlinked.length > 0) {
     await cluster.call({ method: 'DELETE', path: 'regions/secrets', timeoutMs: CALL_TIMEOUT_MS });
@@ -59,8 +56,8 @@ export async function retireTokenSecrets(cluster: Cluster, output: Printer, time
   reportUnreachable(watch, output);
 }
 
-async function tokenSecretStages(cluster: Cluster, output: Printer, time: WatchTime) {
-  const watch = new KeyWatch(cluster, time);
+async function tokenSecretStages(cluster: Cluster, output: Printer, clock: WatchClock) {
+  const watch = new KeyWatch(cluster, clock);
   const { keys, ids } = await agreement(watch, tokenKeyIdsOf, 'token secrets', 'compare their TRIPTYCH_SECRET_FILE');
   const { dataDirectory } = cluster;
   const apply =
@@ -72,14 +69,14 @@ async function tokenSecretStages(cluster: Cluster, output: Printer, time: WatchT
 }
 
 /** @throws CommandError if a process runs a release that does not reload its key files */
-export const requireRotation = (cluster: Cluster): Promise<unknown> => new KeyWatch(cluster, REAL_TIME).until(() => null);
+export const requireRotation = (cluster: Cluster): Promise<unknown> => new KeyWatch(cluster, systemClock).until(() => null);
 
 /** Who issues the certificates of a cluster: no one because TLS is off, the cluster, the supervisor of a local cluster, or the user. */
 export type CertificateIssuer = 'none' | 'cluster' | 'supervisor' | 'user';
 
 /** @throws CommandError if no process responds */
-export async function certificateIssuer(cluster: Cluster, time: WatchTime = REAL_TIME): Promise<CertificateIssuer> {
-  const keys = await new KeyWatch(cluster, time).until(() => null);
+export async function certificateIssuer(cluster: Cluster, clock: WatchClock = systemClock): Promise<CertificateIssuer> {
+  const keys = await new KeyWatch(cluster, clock).until(() => null);
   const withTls = [...keys.values()].filter(({ tls }) => tls !== null);
   if (withTls.length === 0) return 'none';
   if (withTls.some(({ hasManagedCertificates }) => hasManagedCertificates)) return 'cluster';
@@ -91,9 +88,9 @@ export async function certificateIssuer(cluster: Cluster, time: WatchTime = REAL
  * issues its own certificates.
  * @throws CommandError as `replaceAuthority` does
  */
-export async function rotateAuthority(cluster: Cluster, output: Printer, time: WatchTime = REAL_TIME): Promise<void> {
-  if (cluster.dataDirectory === null && (await certificateIssuer(cluster, time)) === 'cluster')
-    await replaceAuthority(cluster, output, time);
+export async function rotateAuthority(cluster: Cluster, output: Printer, clock: WatchClock = systemClock): Promise<void> {
+  if (cluster.dataDirectory === null && (await certificateIssuer(cluster, clock)) === 'cluster')
+    await replaceAuthority(cluster, output, clock);
 }
 
 /**
@@ -101,9 +98,9 @@ export async function rotateAuthority(cluster: Cluster, output: Printer, time: W
  * must be the cluster or a supervisor.
  * @throws CommandError if a reachable process does not apply a stage, or another rotation interferes
  */
-export async function replaceAuthority(cluster: Cluster, output: Printer, time: WatchTime = REAL_TIME): Promise<void> {
+export async function replaceAuthority(cluster: Cluster, output: Printer, clock: WatchClock = systemClock): Promise<void> {
   const { dataDirectory } = cluster;
-  const watch = new KeyWatch(cluster, time);
+  const watch = new KeyWatch(cluster, clock);
   const { keys: before, ids } = await agreement(
     watch,
     authoritiesOf,

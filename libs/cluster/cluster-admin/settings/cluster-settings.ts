@@ -2,7 +2,7 @@
  * Shows and changes the runtime settings of all gateways. The cluster stores the settings itself (libs/services/settings), so any gateway can
  * accept a change.
  */
-import { setTimeout as delay } from 'node:timers/promises';
+import { waitUntil } from '@app/runtime';
 import type { ChangedSettings, DescribedChange, DescribedSetting } from '@app/settings';
 import { CommandError, commandTo, tableOf, userName } from '@app/terminal';
 import type { AdminCall } from '../admin-call.js';
@@ -75,8 +75,8 @@ export async function changeSettings(
   const change = await callAnyGateway<ChangedSettings>(cluster, versions, { method: 'POST', path: 'settings', body });
   const isLagging = ({ version }: GatewayVersion): boolean =>
     version === 'unread' || (typeof version === 'number' && version < change.version);
-  const deadlineMs = performance.now() + applyTimeoutMs;
-  while ((versions = await readVersions(cluster)).some(isLagging) && performance.now() <= deadlineMs) await delay(POLL_MS);
+  const isApplied = async (): Promise<boolean> => !(versions = await readVersions(cluster)).some(isLagging);
+  await waitUntil(isApplied, { intervalMs: POLL_MS, timeoutMs: applyTimeoutMs, onTimeout: () => {} });
   const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
   return {
     result: { ...change, gateways: versionsByName(versions) },

@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { waitUntil } from '@app/runtime';
 import { CommandError, type Output, UsageError } from '@app/terminal';
 import type { Verdict } from './verdicts.js';
 
@@ -9,25 +9,29 @@ const POLL_MS = 500;
  * reached may be starting, so that failure is retried too.
  * @throws the error of the last check
  */
-export async function waitForVerdict<T extends { readonly verdict: Verdict }>(
+export function waitForVerdict<T extends { readonly verdict: Verdict }>(
   check: () => Promise<T>,
   waitMs: number,
   output: Output,
 ): Promise<T> {
-  const deadlineMs = performance.now() + waitMs;
-  const progress = output.progress({ label: 'waiting' });
-  try {
-    for (; ; await delay(POLL_MS)) {
-      try {
-        const result = await check();
-        if (result.verdict.ok || performance.now() >= deadlineMs) return result;
-        progress.update({ detail: result.verdict.findings[0]?.detail ?? result.verdict.summary });
-      } catch (error) {
-        if (!(error instanceof CommandError) || error instanceof UsageError || performance.now() >= deadlineMs) throw error;
-        progress.update({ detail: error.message });
-      }
+  let last: T | CommandError;
+  const checkOnce = async (): Promise<T | string> => {
+    try {
+      const { verdict } = (last = await check());
+      return verdict.ok ? last : (verdict.findings[0]?.detail ?? verdict.summary);
+    } catch (error) {
+      if (!(error instanceof CommandError) || error instanceof UsageError) throw error;
+      last = error;
+      return error.message;
     }
-  } finally {
-    progress.end();
-  }
+  };
+  return waitUntil(checkOnce, {
+    intervalMs: POLL_MS,
+    timeoutMs: waitMs,
+    progress: output.progress({ label: 'waiting' }),
+    onTimeout: (): T => {
+      if (last instanceof CommandError) throw last;
+      return last;
+    },
+  });
 }

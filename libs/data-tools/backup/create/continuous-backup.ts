@@ -3,7 +3,7 @@
  * interval. Each run starts early enough to finish in time. Failed runs are retried until they succeed. The backup is open only
  * during a run, so a one-off `backup` can add a restore point between runs.
  */
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '@app/runtime';
 import { plainOutput, type Output } from '@app/terminal';
 import { backoffMs, systemRandom } from '@app/time';
 import { timeOf } from '../format/restore-point.js';
@@ -60,7 +60,7 @@ export async function keepBackingUp(request: ContinuousRequest): Promise<boolean
         : 'this run failed';
       output.warn(`${what}: ${state.failure}; retrying in ${Math.ceil(waitMs / 1_000)} s`);
     }
-    await delay(Math.max(0, waitMs), null, { signal }).catch(() => {});
+    await sleep(waitMs, { signal }).catch(() => {});
   }
   const isUpToDate = !isBehind(state, Date.now()) && state.failure === null;
   report({ withinMs: null });

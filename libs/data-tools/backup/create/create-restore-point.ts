@@ -2,7 +2,7 @@
  * One run of `triptych backup`. It asks all store nodes to write a mark into their logs (mark-nodes.ts), and then copies their
  * new files. The nodes continue to serve requests, because they only have to write the mark and send pieces of their files.
  */
-import { setTimeout as delay } from 'node:timers/promises';
+import { retried } from '@app/runtime';
 import { CommandError, counted, type Output } from '@app/terminal';
 import { Backup, type LastPart } from '../format/backup.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart } from '../format/restore-point.js';
@@ -40,17 +40,14 @@ const BUSY_TIMEOUT_MS = 30_000;
 const BUSY_RETRY_MS = 250;
 
 /** Like `backUp`, but waits for a limited time if another run is writing to the same backup. */
-export async function backUpInTurn(run: Run): Promise<number> {
-  const untilMs = performance.now() + BUSY_TIMEOUT_MS;
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await backUp(run);
-    } catch (error) {
-      if (!(error instanceof BackupBusy) || performance.now() > untilMs) throw error;
-      if (attempt === 0) run.details.warn(`another backup to ${run.to} is running: waiting for it to finish`);
-    }
-    await delay(BUSY_RETRY_MS, null, { signal: run.signal });
-  }
+export function backUpInTurn(run: Run): Promise<number> {
+  return retried(() => backUp(run), {
+    intervalMs: BUSY_RETRY_MS,
+    timeoutMs: BUSY_TIMEOUT_MS,
+    isTemporary: (error) => error instanceof BackupBusy,
+    onFirstRetry: () => run.details.warn(`another backup to ${run.to} is running: waiting for it to finish`),
+    signal: run.signal,
+  });
 }
 
 /**

@@ -4,8 +4,8 @@
  * would be valid.
  */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { RingMember } from '@app/contracts';
+import { waitUntil } from '@app/runtime';
 import { judgeMark, latestOf, type BackupStanding, type Mark, type MarkAnswer } from '@app/store';
 import type { RemoteNode } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
@@ -39,17 +39,23 @@ const RETRY_MS = 500;
 const MARKS_MAX = 3;
 
 /** @throws CommandError if a restore to this mark could lack acknowledged writes */
-export async function markNodes(nodes: Responses<RemoteNode>, request: MarkRequest): Promise<MarkedCluster> {
-  const untilMs = performance.now() + AGREEMENT_TIMEOUT_MS;
-  const pause = (): Promise<null> => delay(RETRY_MS, null, { signal: request.signal });
-  for (let marksLeft = MARKS_MAX; marksLeft > 0 && performance.now() < untilMs; await pause()) {
+export function markNodes(nodes: Responses<RemoteNode>, request: MarkRequest): Promise<MarkedCluster> {
+  let marksLeft = MARKS_MAX;
+  const tryMark = async (): Promise<MarkedCluster | false> => {
     const ready = await readyNodes(nodes, request.replicationFactor);
-    if (ready === null) continue;
-    marksLeft--;
+    if (ready === null) return false;
     await request.beforeMark();
-    const marked = await sendMark(ready, request.replicationFactor);
-    if (marked !== null) return marked;
-  }
+    return (await sendMark(ready, request.replicationFactor)) ?? (--marksLeft > 0 ? false : failBetweenEpochs());
+  };
+  return waitUntil(tryMark, {
+    intervalMs: RETRY_MS,
+    timeoutMs: AGREEMENT_TIMEOUT_MS,
+    onTimeout: failBetweenEpochs,
+    signal: request.signal,
+  });
+}
+
+function failBetweenEpochs(): never {
   throw new CommandError(
     'the store nodes are switching to a new membership epoch, and too few of them respond to determine the current epoch: ' +
       'run the backup again',

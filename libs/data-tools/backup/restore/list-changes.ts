@@ -3,7 +3,7 @@
  */
 import { serviceContext, TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { concurrently } from '@app/runtime';
+import { concurrently, retried } from '@app/runtime';
 import { counted, type Output } from '@app/terminal';
 import { type Clock, systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
@@ -14,7 +14,7 @@ const LISTS_AT_ONCE = 8;
 const HAS_NO_ROOM: ReadonlySet<string> = new Set(['LIST_FULL', 'POSITION_EXHAUSTED']);
 const CALL_TIMEOUT_MS = 10_000;
 /** The first request for a declared list starts the activation of its table, which takes about a second. */
-const ACTIVATION = { retries: 20, pauseMs: 250 };
+const ACTIVATION = { attemptsMax: 21, intervalMs: 250 };
 
 export interface Change {
   readonly key: RowKey;
@@ -75,15 +75,9 @@ export class ListChanges {
   }
 
   /** Repeats the whole change, which resumes where it failed, because nodes learn of an activation at different times. */
-  async #onceActive(change: () => Promise<void>): Promise<void> {
-    for (let retries = ACTIVATION.retries; ; retries--) {
-      try {
-        return await change();
-      } catch (error) {
-        if (retries === 0 || !(error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN')) throw error;
-        await new Promise<void>((resolve) => this.clock.after(ACTIVATION.pauseMs, resolve));
-      }
-    }
+  #onceActive(change: () => Promise<void>): Promise<void> {
+    const isTemporary = (error: Error): boolean => error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN';
+    return retried(change, { ...ACTIVATION, isTemporary, clock: this.clock });
   }
 
   #counterOfOneList(): ChangeOptions['onChange'] {

@@ -1,6 +1,6 @@
 /** `restore --undo-removals`: finds the items that existed at some point in a time range but were gone at its end. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { type Item, type RowKey, USER_TABLES } from '@app/contracts';
+import { waitUntil } from '@app/runtime';
 import type { Output } from '@app/terminal';
 import { RemovedItems, type RestoredRows } from '@app/store/adapters';
 import { readKey } from '../format/backup-key.js';
@@ -74,9 +74,7 @@ async function awaitContinuousBackup({ backup, keyFile, toMs }: RemovalWindow, o
   const leftMs = Math.min(mark.sentAtMs + 3 * everyMs - Date.now(), 1.5 * WAIT_MAX_MS);
   if (leftMs <= 0 || toMs > Date.now() + everyMs || mark.sentAtMs + everyMs - Date.now() > WAIT_MAX_MS) return;
   output.warn(`waiting for the continuous backup to reach ${timeOf(toMs)} ...`);
-  const untilMs = performance.now() + leftMs;
-  do await delay(POLL_MS);
-  while (performance.now() < untilMs && isLacking(await readLast()));
+  await waitUntil(async () => !isLacking(await readLast()), { intervalMs: POLL_MS, timeoutMs: leftMs, onTimeout: () => {} });
 }
 
 /** Searches the nodes' logs between the two times, and returns `Removals.gap`. */

@@ -10,8 +10,8 @@
  *     running  the cluster has rows of one restore point, and only a restore of that point can continue
  *     done     the cluster serves lists
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { AdminConnection, ClusterConnection } from '@app/cluster-admin';
+import { waitUntil } from '@app/runtime';
 import { processIdentity } from '@app/store';
 import { CommandError, commandTo, counted, type Output } from '@app/terminal';
 import { tcpNetwork } from '@app/wire';
@@ -100,15 +100,19 @@ async function restore(
 /** Waits for the gateways that respond. A gateway that is not ready causes only a warning, because the restore is over. */
 async function untilServing(connection: AdminConnection, output: Output): Promise<void> {
   const gateways = (await connection.status()).processes.filter(({ role }) => role === 'gateway');
-  const untilMs = performance.now() + SERVING_TIMEOUT_MS;
   const isServing = async (gateway: (typeof gateways)[number]): Promise<boolean> => {
-    for (; ; await delay(POLL_MS)) {
+    const check = async (): Promise<string | { readonly problem: string | null }> => {
       const state = await connection.admin<{ notReadyReason: string | null }>(gateway, STATE).catch(() => null);
-      if (state?.notReadyReason === null) return true;
-      if (state !== null && performance.now() < untilMs) continue;
-      output.warn(`${gateway.name} ${state === null ? 'does not respond' : `is not ready: ${state.notReadyReason}`}`);
-      return false;
-    }
+      if (state === null) return { problem: 'does not respond' };
+      return state.notReadyReason === null ? { problem: null } : `is not ready: ${state.notReadyReason}`;
+    };
+    const { problem } = await waitUntil(check, {
+      intervalMs: POLL_MS,
+      timeoutMs: SERVING_TIMEOUT_MS,
+      onTimeout: (last) => ({ problem: last }),
+    });
+    if (problem !== null) output.warn(`${gateway.name} ${problem}`);
+    return problem === null;
   };
   const isAnyServing = (await Promise.all(gateways.map(isServing))).includes(true);
   output.print(isAnyServing ? 'The cluster serves requests.' : 'The store nodes serve lists, but no gateway is ready yet.');

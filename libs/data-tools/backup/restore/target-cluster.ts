@@ -1,7 +1,7 @@
 /** The store nodes of a running cluster into which a whole backup is restored. Every replica must acknowledge every row. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { FILM_TABLES, SHARED_TABLE, type TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
+import { waitUntil } from '@app/runtime';
 import { ringOf, tokenOf, type RestoreStanding } from '@app/store';
 import { RestoreTarget, type RestoredRows } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
@@ -97,19 +97,15 @@ export class TargetCluster {
   }
 
   /** Waits until all nodes can take rows of the tables in `activate`, and agree on the membership. */
-  async #untilReady(activate: readonly string[], mustBeIdle: boolean): Promise<RestoreStanding[]> {
-    const progress = this.output.progress({ label: 'waiting for the store nodes' });
-    const untilMs = performance.now() + (this.options.readyTimeoutMs ?? READY_TIMEOUT_MS);
-    try {
-      for (; ; await delay(POLL_MS)) {
-        const outcome = await this.#inspect(activate, mustBeIdle);
-        if (typeof outcome !== 'string') return outcome;
-        if (performance.now() > untilMs) throw new CommandError(`a restore needs every store node, but ${outcome}`);
-        progress.update({ detail: outcome });
-      }
-    } finally {
-      progress.end();
-    }
+  #untilReady(activate: readonly string[], mustBeIdle: boolean): Promise<RestoreStanding[]> {
+    return waitUntil(() => this.#inspect(activate, mustBeIdle), {
+      intervalMs: POLL_MS,
+      timeoutMs: this.options.readyTimeoutMs ?? READY_TIMEOUT_MS,
+      progress: this.output.progress({ label: 'waiting for the store nodes' }),
+      onTimeout: (reason) => {
+        throw new CommandError(`a restore needs every store node, but ${reason}`);
+      },
+    });
   }
 
   /** Connects to the current members. Returns the state of each, or the reason why they are not ready. */

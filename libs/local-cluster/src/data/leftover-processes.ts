@@ -6,8 +6,8 @@
  * systems without /proc nothing is killed, and the start fails because the process still holds its port.
  */
 import { readFileSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterRecord } from '@app/cluster-admin';
+import { waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 
 const EXIT_TIMEOUT_MS = 10_000;
@@ -17,13 +17,17 @@ export async function killLeftovers(previous: ClusterRecord): Promise<string[]> 
     pid !== null && isOurs(pid, previous.clusterId, name) ? [{ name, pid }] : [],
   );
   for (const { pid } of leftovers) process.kill(pid, 'SIGKILL');
-  const deadlineMs = performance.now() + EXIT_TIMEOUT_MS;
-  for (const { name, pid } of leftovers) {
-    while (isOurs(pid, previous.clusterId, name)) {
-      if (performance.now() > deadlineMs) throw new CommandError(`${name} from an earlier run (pid ${pid}) cannot be killed`);
-      await delay(10);
-    }
-  }
+  const survivor = (): string | null => {
+    const found = leftovers.find(({ name, pid }) => isOurs(pid, previous.clusterId, name));
+    return found === undefined ? null : `${found.name} from an earlier run (pid ${found.pid})`;
+  };
+  await waitUntil(survivor, {
+    intervalMs: 10,
+    timeoutMs: EXIT_TIMEOUT_MS,
+    onTimeout: (description) => {
+      throw new CommandError(`${description} cannot be killed`);
+    },
+  });
   return leftovers.map(({ name }) => name);
 }
 

@@ -2,8 +2,8 @@
  * Restarts one zone while the others serve. A zone is stopped only when all other zones are fully serving, so a cluster that survives
  * the loss of a zone remains available. Nothing is undone after a failure or an interruption.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { type AdminConnection, membershipProblem, notServingReason, type ProcessRecord } from '@app/cluster-admin';
+import { waitUntil } from '@app/runtime';
 import type { Survival } from '@app/store';
 import { CommandError, commandTo, type Output } from '@app/terminal';
 
@@ -63,14 +63,25 @@ export async function restartZone(context: RestartContext, { operation, zone, na
   const progress = output.progress({ label: `restarting ${zone}` });
   const untilServing = async (exceptZone: string | null, failure: string): Promise<void> => {
     const processes = (): ProcessRecord[] => inZones(context.processes()).filter((process) => process.zone !== exceptZone);
-    for (const deadlineMs = performance.now() + returnTimeoutMs; ; await delay(POLL_MS)) {
-      if (signal.aborted) throw new CommandError(`${operation} was interrupted`);
+    const check = async (): Promise<string | null> => {
       const reason = await notServingReason(cluster, processes());
+      // The progress also covers the restart between the two waits.
       progress.update({ detail: reason ?? '' });
-      if (reason === null) return;
-      if (processes().some(({ state }) => state !== 'running')) throw new CommandError(`${failure}: ${reason}`);
-      if (performance.now() > deadlineMs) throw new CommandError(`${failure} within ${returnTimeoutMs / 1000} s: ${reason}`);
-    }
+      if (reason !== null && processes().some(({ state }) => state !== 'running'))
+        throw new CommandError(`${failure}: ${reason}`);
+      return reason;
+    };
+    await waitUntil(check, {
+      intervalMs: POLL_MS,
+      timeoutMs: returnTimeoutMs,
+      onTimeout: (reason) => {
+        throw new CommandError(`${failure} within ${returnTimeoutMs / 1000} s: ${reason}`);
+      },
+      signal,
+      onAbort: () => {
+        throw new CommandError(`${operation} was interrupted`);
+      },
+    });
   };
   try {
     await untilServing(zone, `${zone} was not stopped`);

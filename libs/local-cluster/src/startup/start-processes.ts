@@ -1,9 +1,8 @@
 /** Starts the processes of a cluster in dependency order, and waits until the gateways are ready. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { type AdminConnection, gatewayNotReadyReason, syncProgress } from '@app/cluster-admin';
 import { RESTORE_PENDING } from '@app/cluster-agent';
-import { unlessAborted } from '@app/runtime';
-import { CommandError, type Output, type Progress } from '@app/terminal';
+import { unlessAborted, waitUntil } from '@app/runtime';
+import { CommandError, type Output } from '@app/terminal';
 import { START_ORDER } from '../plan/cluster-plan.js';
 import type { SupervisedProcess } from '../supervisor/supervised-process.js';
 
@@ -41,17 +40,11 @@ export async function startProcesses(start: ClusterStart): Promise<void> {
   await gatewaysReady(start);
 }
 
-/** @throws CommandError on a timeout; the reason of `signal` if it is aborted */
-export function gatewaysReady(start: GatewayStart): Promise<void> {
-  const progress = start.output.progress({ label: 'starting' });
-  return waitForGateways(start, progress).finally(progress.end);
-}
-
-/** After a restore, the store nodes may take a long time to compare their rows, so any progress resets the timeout. */
-async function waitForGateways(
-  { children, connection, timeoutMs, output, signal }: GatewayStart,
-  progress: Progress,
-): Promise<void> {
+/**
+ * After a restore, the store nodes may take a long time to compare their rows, so any progress resets the timeout.
+ * @throws CommandError on a timeout; the reason of `signal` if it is aborted
+ */
+export function gatewaysReady({ children, connection, timeoutMs, output, signal }: GatewayStart): Promise<void> {
   let waiting = children.map(({ record }) => record).filter(({ role }) => role === 'gateway');
   let deadlineMs = performance.now() + timeoutMs;
   let nextSyncPollMs = 0;
@@ -60,22 +53,24 @@ async function waitForGateways(
     if (report && report !== reports.get(source)) deadlineMs = performance.now() + timeoutMs;
     reports.set(source, report);
   };
-  for (; ; await delay(POLL_MS)) {
+  const check = async (): Promise<string | void> => {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs - performance.now())))]);
     await Promise.all(waiting.map(async (gateway) => note(gateway.name, await gatewayNotReadyReason(gateway, limit))));
     signal.throwIfAborted();
     waiting = waiting.filter(({ name }) => reports.get(name) !== null);
     if (waiting[0] === undefined) return;
     // Do not fail the start: an interrupted restore can be completed only while the cluster is running.
-    if (waiting.every(({ name }) => reports.get(name) === RESTORE_PENDING)) return output.warn(`warning: ${RESTORE_PENDING}`);
+    if (waiting.every(({ name }) => reports.get(name) === RESTORE_PENDING))
+      return void output.warn(`warning: ${RESTORE_PENDING}`);
     if (performance.now() >= nextSyncPollMs) {
       nextSyncPollMs = performance.now() + SYNC_POLL_MS;
       note('store nodes', await syncProgress(connection));
     }
     const { name } = waiting[0];
     const reason = reports.get('store nodes') ?? reports.get(name);
-    progress.update({ detail: `waiting for the gateways to be ready${reason && ` (${reason})`}` });
     if (performance.now() >= deadlineMs)
       throw new CommandError(`${name} listens but was not ready in ${timeoutMs / 1000} s; see its log`);
-  }
+    return `waiting for the gateways to be ready${reason && ` (${reason})`}`;
+  };
+  return waitUntil(check, { intervalMs: POLL_MS, progress: output.progress({ label: 'starting' }), signal });
 }

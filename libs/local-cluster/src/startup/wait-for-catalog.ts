@@ -1,4 +1,4 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { waitUntil } from '@app/runtime';
 
 const POLL_MS = 100;
 const TIMEOUT_MS = 10_000;
@@ -25,6 +25,6 @@ export async function waitForCatalog(
       const { degraded } = await get(`${url}/v1/users/warm-up/home?rows=12`);
       return known >= filmsWithGenre && degraded?.length === 0;
     };
-    while (!signal.aborted && !(await isComplete().catch(() => false))) await delay(POLL_MS);
+    await waitUntil(() => isComplete().catch(() => false), { intervalMs: POLL_MS, signal, onAbort: () => {} });
   }
 }

@@ -7,9 +7,9 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { connect } from 'node:net';
 import { closeSync, mkdirSync, openSync, renameSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { assert } from '@app/contracts';
 import type { ProcessRecord, ProcessState, PlannedProcess } from '@app/cluster-admin';
+import { waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 
 /** A larger log is renamed to log.1 at the next start, replacing the previous log.1. */
@@ -137,15 +137,13 @@ export class SupervisedProcess {
   /** Returns true when the port accepts a connection, or false if the process exits first. */
   async #accepts(child: ChildProcess): Promise<boolean> {
     const { host, port } = this.plan;
-    while (this.#child === child) {
-      const isOpen = await new Promise<boolean>((resolve) => {
+    const isOpen = (): Promise<boolean> =>
+      new Promise((resolve) => {
         const socket = connect({ host, port }, () => resolve(true)).on('error', () => resolve(false));
         socket.on('connect', () => socket.destroy());
       });
-      if (isOpen) return true;
-      await delay(CONNECT_EVERY_MS);
-    }
-    return false;
+    await waitUntil(() => this.#child !== child || isOpen(), { intervalMs: CONNECT_EVERY_MS });
+    return this.#child === child;
   }
 
   /** Sends SIGKILL, and resolves when the process has exited. */

@@ -3,8 +3,8 @@
  * for. The SDK's own retries are disabled, because they are silent and are limited by attempt count instead of time.
  */
 import { isIP } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
+import { sleep } from '@app/runtime';
 import { backoffMs, systemRandom } from '@app/time';
 import { BucketFailure, failureOf } from './bucket-failure.js';
 import type { BucketSettings } from './bucket-settings.js';
@@ -110,7 +110,7 @@ export class BucketConnection {
         if (!failure.isTemporary || isExhausted) throw this.#explained(failure, what);
         // Do not warn about a single lost connection or throttled request, which is routine.
         if (failures > 1 || failure.isStall) this.#warnOfRetry(`${what}: ${failure.message}; retrying`);
-        await delay(waitMs);
+        await sleep(waitMs);
       }
     }
   }

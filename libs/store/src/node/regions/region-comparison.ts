@@ -3,7 +3,23 @@
  * the rows that differ, in batches. It never pushes across regions, because the other region runs its own rounds. Each
  * pulled difference is forwarded to the row's local replicas, so it is normally transferred once.
  */
-import { bufferCount, concatMap, defer, EMPTY, expand, forkJoin, from, last, map, mergeMap, Observable, of, reduce, tap, toArray } from 'rxjs';
+import {
+  bufferCount,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  forkJoin,
+  from,
+  last,
+  map,
+  mergeMap,
+  Observable,
+  of,
+  reduce,
+  tap,
+  toArray,
+} from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
@@ -256,6 +272,5 @@ const repeatWhile = <T>(first: T, step: (state: T) => Observable<T>, test: (stat
     expand((state) => (test(state) ? step(state) : EMPTY)),
     last(),
   );
-
 
 const NO_BYTES = new Uint8Array(0);
