@@ -10,7 +10,7 @@ const ALLOWED: Readonly<Record<keyof typeof LIBRARY_SOURCES, readonly string[]>>
   client: [],
   'client/offline': [],
   store: [...SMALL, 'lmdb'],
-  cache: ['rxjs'],
+  cache: ['rxjs', 'opossum'],
   circuit: ['rxjs', 'opossum'],
   services: SMALL,
   gateway: SMALL,

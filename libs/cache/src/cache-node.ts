@@ -2,7 +2,7 @@
  * A memcached node and its circuit. The circuit opens when the connection closes or stalls, and commands then fail immediately.
  * The node reconnects in the background, and closes the circuit once a probe gets a timely reply, so no caller waits for a probe.
  */
-import type { CircuitState } from '@app/circuit';
+import { type CircuitState, type ManualCircuit, manualCircuit } from '@app/circuit';
 import { addressOfCacheNode, type CacheNodeAddress } from '@app/contracts';
 import { backoffMs, type Cancel, type Random } from '@app/time';
 import { Connection, type ConnectionPorts } from './connection.js';
@@ -29,9 +29,9 @@ const STABLE_AFTER_MS = 10_000;
 export class CacheNode {
   /** Replaced after each outage. */
   connection: Connection;
-  circuit: CircuitState = 'closed';
   /** When the last outage ended, on the monotonic clock. */
   recoveredAtMs = -Infinity;
+  readonly #circuit: ManualCircuit;
   #attempts = 0;
   #failures = 0;
   #lastFailure: string | null = null;
@@ -42,7 +42,12 @@ export class CacheNode {
     private readonly address: CacheNodeAddress,
     private readonly ports: NodePorts,
   ) {
+    this.#circuit = manualCircuit(`cache/${addressOfCacheNode(address)}`, ports.clock, () => (this.connection = this.#connect()));
     this.connection = this.#connect();
+  }
+
+  get circuit(): CircuitState {
+    return this.#circuit.state();
   }
 
   state(): CacheNodeState {
@@ -52,6 +57,7 @@ export class CacheNode {
 
   stop(): void {
     this.#isStopped = true;
+    this.#circuit.stop();
     this.#cancelTimer();
     this.connection.close('the node was removed');
   }
@@ -76,21 +82,17 @@ export class CacheNode {
     const { clock, random, onCircuit } = this.ports;
     const wasClosed = this.circuit === 'closed';
     if (wasClosed && clock.monotonicMs() >= this.recoveredAtMs + STABLE_AFTER_MS) this.#attempts = 0;
-    this.circuit = 'open';
     this.#lastFailure = reason;
     this.#cancelTimer();
     if (this.#isStopped) return;
-    this.#cancelTimer = clock.after(backoffMs(++this.#attempts, RETRY_FIRST_MS, RETRY_LONGEST_MS, random.fraction()), () => {
-      this.circuit = 'half-open';
-      this.connection = this.#connect();
-    });
+    this.#circuit.open(backoffMs(++this.#attempts, RETRY_FIRST_MS, RETRY_LONGEST_MS, random.fraction()));
     if (wasClosed) onCircuit(this.state());
   }
 
   #probe(connection: Connection): void {
     connection.send('mg probe', (reply) => {
       if (reply === null) return connection.close(this.#lastFailure!);
-      this.circuit = 'closed';
+      this.#circuit.close();
       this.recoveredAtMs = this.ports.clock.monotonicMs();
       this.ports.onCircuit(this.state());
     });

@@ -21,3 +21,13 @@ export const REFUSED = -1;
 
 /** Called after the machine has entered the new state, so a listener may safely use the circuit. */
 export type TransitionListener = (from: CircuitState, to: CircuitState) => void;
+
+/** A circuit that counts no calls. Its owner detects failures and sends probes itself, as a cache node does with its connection. */
+export interface ManualCircuit {
+  state(): CircuitState;
+  /** Opens the circuit, which becomes half-open after `openMs`. Does nothing if the circuit is already open. */
+  open(openMs: number): void;
+  close(): void;
+  /** Leaves the circuit open permanently, without a timer. Do not call `close` afterwards. */
+  stop(): void;
+}

@@ -1,6 +1,7 @@
 export type { CallOutcome, ErrorVerdict } from './call-outcome.js';
 export { judgeByErrorTable, judgeCoordinator } from './call-outcome.js';
 export type { WindowReading } from './call-window.js';
+export type { ManualCircuit } from './circuit-machine.js';
 export type { CallWindowPolicy, CircuitPolicy } from './circuit-policy.js';
 export { generalCall, serviceRead, storeRead, storeWrite } from './circuit-policy.js';
 export type { CircuitMaker, CircuitPolicies } from './circuit-registry.js';
@@ -22,6 +23,7 @@ export type {
 export { ADMISSION_PRIORITIES, AdmissionQueue } from './limiter/admission-queue.js';
 export type { LimitPolicy, LimitSample } from './limiter/concurrency-limit.js';
 export { ConcurrencyLimit } from './limiter/concurrency-limit.js';
+export { circuitMakerFor, manualCircuit } from './machine-choice.js';
 export type { BulkheadPolicy, BulkheadStatistics } from './operators/bulkhead.js';
 export { Bulkhead, shortLine, throughBulkhead } from './operators/bulkhead.js';
 export { deferMap, deferThen } from './operators/call-steps.js';

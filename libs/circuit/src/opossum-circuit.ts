@@ -1,6 +1,6 @@
 /**
- * A circuit that uses opossum as its state machine. It runs only in real time, because opossum uses the system clock and its own
- * timers.
+ * A circuit that uses opossum as its state machine. Production always uses it (machine-choice.ts). It needs real time, because
+ * opossum ends the open state with its own timer. That timer does not keep the process alive.
  *
  * opossum tracks the rolling failure rate, the volume threshold, and the open state with its timer. It receives the outcomes of
  * calls but never runs them, because opossum 10.0.0 has these defects when it does (opossum-defects.spec.ts demonstrates each):
@@ -19,23 +19,44 @@
  * - opossum lacks count windows and slow calls, so a separate window (call-window.ts) tracks them and triggers `open()`.
  */
 import { EventEmitter } from 'node:events';
-import { systemClock } from '@app/time';
+import { type Clock, systemClock } from '@app/time';
 import CircuitBreaker from 'opossum';
 import type { Evidence } from './call-outcome.js';
 import { callWindow, isTripped, type CallWindow, type WindowReading } from './call-window.js';
-import { REFUSED, type CircuitMachine, type TransitionListener } from './circuit-machine.js';
+import { REFUSED, type CircuitMachine, type ManualCircuit, type TransitionListener } from './circuit-machine.js';
 import type { CircuitPolicy } from './circuit-policy.js';
 import type { Circuit, CircuitState } from './circuit.js';
 import { GuardedCircuit } from './guarded-circuit.js';
 
 /** @throws InvariantViolation on an invalid policy */
 export function opossumCircuit(name: string, policy: CircuitPolicy): Circuit {
+  return opossumCircuitOn(name, policy, systemClock);
+}
+
+/** Measures timeouts and the window with `clock`. The open state still ends on opossum's own timer. */
+export function opossumCircuitOn(name: string, policy: CircuitPolicy, clock: Clock): Circuit {
   return new GuardedCircuit(
     name,
     policy,
-    systemClock,
-    (onTransition) => new OpossumMachine(name, policy, systemClock.monotonicMs(), onTransition),
+    clock,
+    (onTransition) => new OpossumMachine(name, policy, clock.monotonicMs(), onTransition),
   );
+}
+
+export function opossumManualCircuit(name: string, onHalfOpen: () => void): ManualCircuit {
+  // opossum keeps this object, and reads `resetTimeout` each time it opens. The idle controller replaces its interval timer.
+  const options = { name, resetTimeout: 0, rotateBucketController: new EventEmitter(), enableSnapshots: false };
+  const breaker = new CircuitBreaker(() => SUCCEEDED, options);
+  breaker.on('halfOpen', onHalfOpen);
+  return {
+    state: () => (breaker.closed ? 'closed' : breaker.halfOpen ? 'half-open' : 'open'),
+    open(openMs) {
+      options.resetTimeout = openMs;
+      breaker.open();
+    },
+    close: () => breaker.close(),
+    stop: () => breaker.shutdown(),
+  };
 }
 
 class OpossumMachine implements CircuitMachine {

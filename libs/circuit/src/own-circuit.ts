@@ -1,6 +1,6 @@
 /**
- * A circuit with the built-in state machine (circuit-phase.ts and call-window.ts). It uses an injected clock, so it behaves the
- * same in virtual time as in production. It needs no timer while idle or open, and costs about half as much per call as opossum.
+ * A circuit with the built-in state machine (circuit-phase.ts and call-window.ts). It takes all time from an injected clock,
+ * so it replaces opossum in virtual time. It needs no timer while idle or open.
  */
 import type { Clock } from '@app/time';
 import type { Evidence } from './call-outcome.js';

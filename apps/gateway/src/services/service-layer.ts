@@ -2,7 +2,7 @@
  * The parts of the service layer that all requests share: the protected clients, and the last good results of the catalog and the
  * rows, which are served while those services are down. bound-services.ts binds the layer to a request.
  */
-import { type CircuitStatistics, LastAnswers, opossumCircuit, ownCircuit } from '@app/circuit';
+import { circuitMakerFor, type CircuitStatistics, LastAnswers } from '@app/circuit';
 import type { AccessPolicy, RowKey } from '@app/contracts';
 import type { Film } from '@app/films';
 import type { SessionMemory } from '@app/list-store';
@@ -24,7 +24,8 @@ import type { FilmRows } from './request-services.js';
 export interface ServiceLayerPorts extends Omit<ClientEnvironment, 'makeCircuit' | 'requireAccess' | 'log'> {
   /** The implementations of the built-in services, each an object or a `Transport`. */
   readonly services: Readonly<Record<keyof Services, object>>;
-  readonly circuitMachine: CircuitStatistics['machine'];
+  /** Default: opossum, unless `clock` is virtual. */
+  readonly circuitMachine?: CircuitStatistics['machine'];
   readonly accessPolicy: AccessPolicy;
   readonly sessionMemory?: SessionMemory;
   readonly log: Log;
@@ -46,7 +47,7 @@ export class ServiceLayer {
     const { clock, services } = ports;
     this.registry = new ServiceRegistry({
       ...ports,
-      makeCircuit: ports.circuitMachine === 'own' ? (name, policy) => ownCircuit(name, policy, clock) : opossumCircuit,
+      makeCircuit: circuitMakerFor(clock, ports.circuitMachine),
       requireAccess: (action, row, context) => this.requireAccess(action, row, context),
     });
     for (const declaration of Object.values(serviceDeclarations))

@@ -29,7 +29,6 @@ export function serviceLayerOver(
     accessPolicy,
     clock,
     random: new SeededRandom(1),
-    circuitMachine: 'own',
     settings: { current: DEFAULT_SETTINGS },
     log: { debug: ignore, info: ignore, warn: ignore, error: ignore, ...log },
     tracing: null,

@@ -78,7 +78,8 @@ export interface TestGatewayOptions extends Pick<ModuleMetadata, 'imports' | 'co
   readonly accessPolicy?: AccessPolicy;
   readonly admission?: GatewayAdmissionPolicy;
   readonly drain?: Drain;
-  readonly circuitMachine?: 'own' | 'opossum';
+  /** Circuits are opossum's, and stay open for a real second. Pass 'own' if a circuit must stay open or recover in virtual time. */
+  readonly circuitMachine?: 'own';
   readonly settings?: Pick<LiveSettings, 'current' | 'version'>;
   readonly secrets?: readonly SealSecret[];
   readonly sessionMemory?: SessionMemory;
@@ -108,7 +109,7 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
     [LOGGER, options.log ?? pino({ level: 'info' }, { write })],
     [TRACING, options.tracing ?? null],
     [ACCESS_POLICY, options.accessPolicy ?? allowEverything],
-    [CIRCUIT_MACHINE, options.circuitMachine ?? 'own'],
+    ...(options.circuitMachine ? [[CIRCUIT_MACHINE, options.circuitMachine]] : []),
     [AccessControl, { authenticator, obstacle: () => null }],
     [LiveSettings, 'versions$' in settings ? settings : Object.assign(settings, { versions$: NEVER })],
     [Admission, admission],

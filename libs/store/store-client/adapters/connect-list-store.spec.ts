@@ -1,11 +1,13 @@
+import CircuitBreaker from 'opossum';
 import { lastValueFrom, of } from 'rxjs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type Achieved, type CallContext, nodeId, PATTERNS, type RingMember, zoneId } from '@app/contracts';
 import { COMMIT, LIST, PREPARE, schemaHash } from '@app/store';
 import { type Clock, SeededRandom, SimClock, systemClock, systemRandom } from '@app/time';
 import { LinkFaults, tcpNetwork, WireServer, type WireNetwork } from '@app/wire';
 import { SimWireNetwork } from '../../../wire/src/testing/sim-wire-network.js';
 import type { WriteRequest } from '@app/list-store';
+import { defaultListStorePolicy } from '../list-store-policy.js';
 import { PLAIN } from '../testing/scripted-transport.js';
 import { MemoryRows } from '@app/list-store/testing';
 import { connectListStore } from './connect-list-store.js';
@@ -221,5 +223,37 @@ describe('a connected list store', () => {
     connection.close();
     nodes.servers.forEach((server) => server.close());
     await expect.poll(() => nodes.servers.every(({ connections }) => connections === 0)).toBe(true);
+  });
+
+  it('shuts down the opossum breakers of a node that leaves the ring, and the others when it is closed', async () => {
+    const shutdown = vi.spyOn(CircuitBreaker.prototype, 'shutdown');
+    const shutDown = (): string[] => shutdown.mock.contexts.map((breaker) => (breaker as CircuitBreaker).name);
+    const nodes = new Nodes(systemClock, tcpNetwork(), '127.0.0.1');
+    onTestFinished(() => {
+      shutdown.mockRestore();
+      nodes.servers.forEach((server) => server.close());
+    });
+    await expect.poll(() => nodes.members.length).toBe(3);
+    const policy = { ...defaultListStorePolicy, ring: { ...defaultListStorePolicy.ring, refreshMs: 20 } };
+    const connection = connectListStore({
+      seeds: nodes.seeds,
+      clusterId: 'test',
+      nodeName: 'app',
+      zone: zoneId('zone-b'),
+      policy,
+    });
+    await expect.poll(() => connection.ready()).toBe(true);
+    const circuitsAfterRead = async (): Promise<string[]> => {
+      await lastValueFrom(connection.store.list(PAGE, contextOf(systemClock)));
+      return connection.state().circuits.map(({ circuit }) => circuit);
+    };
+    expect(await circuitsAfterRead()).toContain('store-read/b1');
+
+    nodes.members.splice(0, 3, ...nodes.members.filter(({ node }) => node !== 'b1'));
+    await expect.poll(shutDown, { timeout: 10_000 }).toEqual(['store-read/b1']);
+    const remaining = await circuitsAfterRead();
+    connection.close();
+    expect(remaining).not.toEqual([]);
+    expect(shutDown()).toEqual(['store-read/b1', ...remaining]);
   });
 });

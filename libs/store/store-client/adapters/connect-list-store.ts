@@ -1,6 +1,6 @@
 /** Connects a ListStore to a cluster over the wire protocol. Uses the real clock, randomness and network by default. */
 import { TriptychError, type NodeId, type ZoneId } from '@app/contracts';
-import { type CircuitMaker, CircuitRegistry, type CircuitStatistics, ownCircuit, storeRead, storeWrite } from '@app/circuit';
+import { type CircuitMaker, circuitMakerFor, CircuitRegistry, type CircuitStatistics, storeRead, storeWrite } from '@app/circuit';
 import { processIdentity, type TableSchema } from '@app/store';
 import { type Clock, type Random, systemClock, systemRandom } from '@app/time';
 import { type CallAccount, type ConnectionEvent, type LinkFaults, tcpNetwork, type WireNetwork, type WireState } from '@app/wire';
@@ -26,6 +26,7 @@ export interface ListStoreConnectionOptions {
   /** The build that this process runs, as reported to the nodes. */
   readonly release?: string;
   readonly policy?: ListStorePolicy;
+  /** Creates the circuits of each node. Default: `opossumCircuit`, or `ownCircuit` if `clock` does not use the system's timers. */
   readonly circuitMaker?: CircuitMaker;
   readonly clock?: Clock;
   readonly random?: Random;
@@ -72,7 +73,7 @@ export function connectListStore(
 ): ListStoreConnection & { readonly store: Pick<ReplicatedListStore, 'prepare'> } {
   const { seeds, clusterId, nodeName, zone, policy = defaultListStorePolicy } = options;
   const { clock = systemClock, random = systemRandom, network = tcpNetwork(), faults, onConnection } = options;
-  const make: CircuitMaker = options.circuitMaker ?? ((name, circuitPolicy) => ownCircuit(name, circuitPolicy, clock));
+  const make = options.circuitMaker ?? circuitMakerFor(clock);
   const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, make);
   const identity = processIdentity({
     clusterId,
