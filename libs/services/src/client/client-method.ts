@@ -1,7 +1,7 @@
 /**
  * One method of a protected client. A call passes through these steps, outermost first: request validation, access check,
  * fallback, sharing within the request, cache, batching, span, `ServiceProtection`, reply validation and session.
- * docs/extend/circuits.md explains the order.
+ * docs/extend/circuits.md explains the order, and call-protection.ts decides which protection a call gets.
  */
 import { catchError, defer, map, type Observable, take, throwError, throwIfEmpty } from 'rxjs';
 import { type CollapseStatistics, observableOf, withDeadline } from '@app/circuit';
@@ -12,6 +12,7 @@ import { isUnhandled } from '../transports/service-errors.js';
 import { BatchedMethod } from './batched-method.js';
 import { CachedMethod } from './cached-method.js';
 import { indirect, processContext, unscoped } from './call-contexts.js';
+import { type CallFacts, type CallProtection, protectionOf } from './call-protection.js';
 import type { CallScope, ScopedContext } from './call-scope.js';
 import {
   type FallbackState,
@@ -28,7 +29,7 @@ import type { ClientEnvironment } from './client-environment.js';
 import type { ServiceProtection } from './service-protection.js';
 
 /**
- * The deadline of a write, as a fraction of the circuit's timeout or of the caller's remaining time, whichever is shorter. A
+ * The early deadline of a write, as a fraction of the circuit's timeout or of the caller's remaining time, whichever is shorter. A
  * store write that the implementation makes then ends before it is cancelled, and can report its retry token. The circuit still
  * counts the call as a timeout, because its threshold is 0.95.
  */
@@ -82,7 +83,7 @@ export class ClientMethod {
     const diverted = this.divert?.(given?.traceId);
     if (diverted !== undefined) return diverted.call(request, given);
     const { method, environment } = this;
-    if (given?.scope?.isDirect === true && this.#rowOf !== undefined && method.fallback === undefined && !this.cached?.isActive)
+    if (given?.scope?.isDirect === true && this.#protectionOf('direct-route', false).guard === 'direct')
       return this.#callDirectly(request, given, given.scope);
     return defer(() => {
       const context = given === undefined ? processContext(environment, this.#defaultTimeoutMs()) : indirect(given);
@@ -119,30 +120,39 @@ export class ClientMethod {
     });
   }
 
-  #protect(request: any, context: ScopedContext): Observable<unknown> {
-    const { protection, transport } = this.service;
-    const { kind, idempotent, row } = this.method;
-    const { deadlineMs, scope } = context;
-    const terms = { deadlineMs, idempotent };
-    const attempt$ = defer(() => this.#attempt(request, context));
-    if (kind === 'stream') return protection.unlessForcedOpen(attempt$);
-    // A timeout would discard the retry token of a store write. The store client has its own circuits and meets the deadline.
-    if (kind === 'write' && row !== undefined) return attempt$;
-    // Cancelling the slower attempt of a local write could lose the retry token of a store write that it made.
-    const mayHedge = kind === 'read' || transport !== 'local';
-    if (kind === 'write' || this.#rowOf === undefined) return protection.protect(attempt$, terms, mayHedge);
-    // A call outside a request skips the circuit, because the timeouts of stored services are meant for pages, not for jobs.
-    if (scope === undefined) return protection.unlessForcedOpen(attempt$).pipe(withDeadline(this.environment.clock, deadlineMs));
-    // A read from every zone skips the circuit, because it is as slow as the slowest zone even if the service is healthy.
-    if (this.#needsEveryZone(request, scope)) return protection.limit(attempt$, terms);
-    return protection.protectEachAttempt(attempt$, terms);
+  #protectionOf(caller: CallFacts['caller'], needsEveryZone: boolean): CallProtection {
+    const isLocal = this.service.transport === 'local';
+    return protectionOf(this.method, { caller, isLocal, isCached: this.cached?.isActive === true, needsEveryZone });
   }
 
-  #attempt(request: any, context: ScopedContext): Observable<unknown> {
+  #protect(request: any, context: ScopedContext): Observable<unknown> {
+    const { protection } = this.service;
+    const { deadlineMs, scope } = context;
+    const { guard, mayHedge, deadline } = this.#protectionOf(scope ? 'request' : 'job', this.#needsEveryZone(request, scope));
+    const terms = { deadlineMs, idempotent: this.method.idempotent };
+    const attempt$ = defer(() => this.#attempt(request, context, this.#deadlineOf(deadline, deadlineMs)));
+    switch (guard) {
+      case 'direct':
+      case 'none':
+        return attempt$;
+      case 'switch':
+        return protection.unlessForcedOpen(attempt$);
+      case 'deadline':
+        return protection.unlessForcedOpen(attempt$).pipe(withDeadline(this.environment.clock, deadlineMs));
+      case 'bulkhead':
+        return protection.limit(attempt$, terms);
+      case 'circuit':
+        return protection.protect(attempt$, terms, mayHedge);
+      case 'circuit-per-attempt':
+        return protection.protectEachAttempt(attempt$, terms, mayHedge);
+    }
+  }
+
+  #attempt(request: any, context: ScopedContext, deadlineMs: number): Observable<unknown> {
     const { method } = this;
     const { kind, row, reply, batch } = method;
     const scope = method.public || kind === 'stream' ? undefined : context.scope;
-    const passed: ScopedContext = { ...unscoped(context, this.#priorityOf(context)), deadlineMs: this.#deadlineOf(context) };
+    const passed: ScopedContext = { ...unscoped(context, this.#priorityOf(context)), deadlineMs };
     // A local implementation gets the scope, so that its own calls belong to the request. A stored service needs no scope.
     const send = (sent: unknown): Observable<any> => this.#invoke(sent, scope && !this.#rowOf ? { ...passed, scope } : passed);
     let reply$: Observable<any> = scope && row ? inSession(method, () => row(request), scope, request, send) : send(request);
@@ -182,9 +192,9 @@ export class ClientMethod {
     return row;
   }
 
-  #needsEveryZone(request: ConsistencyOptions, scope: CallScope): boolean {
-    const { row, public: isPublic } = this.method;
-    if (row === undefined) return false;
+  #needsEveryZone(request: ConsistencyOptions, scope: CallScope | undefined): boolean {
+    const { kind, row, public: isPublic } = this.method;
+    if (kind !== 'read' || row === undefined || scope === undefined) return false;
     const { level, fallback } = isPublic || request.level !== undefined ? request : scope.consistencyOf('read', row(request));
     return [level, fallback].some((asked) => asked === 'ALL' || asked === 'LINEARIZABLE' || asked === 'EACH_QUORUM');
   }
@@ -193,10 +203,9 @@ export class ClientMethod {
     return this.#action === 'write' ? 'write' : priority;
   }
 
-  #deadlineOf({ deadlineMs, scope }: ScopedContext): number {
-    // The stream of a request lasts until the client disconnects.
-    if (this.method.kind === 'stream' && scope !== undefined) return Infinity;
-    if (this.#action !== 'write' || this.method.row !== undefined) return deadlineMs;
+  #deadlineOf(deadline: CallProtection['deadline'], deadlineMs: number): number {
+    if (deadline === 'none') return Infinity;
+    if (deadline === 'caller') return deadlineMs;
     const nowMs = this.environment.clock.monotonicMs();
     return nowMs + WRITE_TIME_SHARE * Math.min(deadlineMs - nowMs, this.service.protection.policy.timeoutMs);
   }

@@ -80,9 +80,9 @@ export class ServiceProtection {
   }
 
   /** Protects a read of the store. The timeout applies to each attempt, because another replica may be faster. */
-  protectEachAttempt<T>(call$: Observable<T>, terms: CallTerms): Observable<T> {
+  protectEachAttempt<T>(call$: Observable<T>, terms: CallTerms, mayHedge: boolean): Observable<T> {
     const { clock } = this.environment;
-    const protection = { clock, circuit: this.#circuit, bulkhead: this.#bulkhead, extraLoad: this.#extraLoad(true) };
+    const protection = { clock, circuit: this.#circuit, bulkhead: this.#bulkhead, extraLoad: this.#extraLoad(mayHedge) };
     return this.unlessForcedOpen(protect(call$, protection, terms));
   }
 

@@ -1,0 +1,55 @@
+/** Decides what protects a service call. docs/extend/services.md shows the outcomes as a table, which a test keeps true. */
+import type { MethodDeclaration } from '../declaration/method-declaration.js';
+
+export interface CallFacts {
+  /** `direct-route` if the call is the only one of its route (`CallScope.isDirect`), and `job` if it belongs to no request. */
+  readonly caller: 'direct-route' | 'request' | 'job';
+  /** Whether the implementation runs in this process. */
+  readonly isLocal: boolean;
+  /** Whether the method's replies are currently cached. */
+  readonly isCached: boolean;
+  /** Whether the call reads at a consistency level that waits for every zone. */
+  readonly needsEveryZone: boolean;
+}
+
+export interface CallProtection {
+  /**
+   * What wraps the call:
+   * - `direct`: nothing. The call also skips the client's other steps, except the access check and the session.
+   * - `none`: nothing.
+   * - `switch`: only the operator's setting that holds the circuit open. All the guards below include it.
+   * - `deadline`: the caller's deadline.
+   * - `bulkhead`: the deadline and the bulkhead.
+   * - `circuit`: those, the circuit and retries. The first timeout ends the call.
+   * - `circuit-per-attempt`: the same, but an attempt that times out can be retried.
+   */
+  readonly guard: 'direct' | 'none' | 'switch' | 'deadline' | 'bulkhead' | 'circuit' | 'circuit-per-attempt';
+  /** Whether an idempotent call may be hedged. */
+  readonly mayHedge: boolean;
+  /** The deadline that the implementation receives: the caller's, none, or one just before the circuit's timeout. */
+  readonly deadline: 'caller' | 'none' | 'early';
+}
+
+export function protectionOf(
+  { kind, row, access, fallback }: Pick<MethodDeclaration, 'kind' | 'row' | 'access' | 'fallback'>,
+  { caller, isLocal, isCached, needsEveryZone }: CallFacts,
+): CallProtection {
+  const isStored = row !== undefined || access !== undefined;
+  // Without a fallback or a cache, protection could only turn a slow success into an error.
+  if (caller === 'direct-route' && isStored && fallback === undefined && !isCached)
+    return { guard: 'direct', mayHedge: false, deadline: 'caller' };
+  // The stream of a request lasts until the client disconnects.
+  if (kind === 'stream') return { guard: 'switch', mayHedge: false, deadline: caller === 'job' ? 'caller' : 'none' };
+  if (kind === 'write') {
+    // A timeout would discard the retry token of a store write. The store client has its own circuits and meets the deadline.
+    if (row !== undefined) return { guard: 'none', mayHedge: false, deadline: 'caller' };
+    // Cancelling the slower attempt of a local write could lose the retry token of a store write that it made.
+    return { guard: 'circuit', mayHedge: !isLocal, deadline: 'early' };
+  }
+  if (!isStored) return { guard: 'circuit', mayHedge: true, deadline: 'caller' };
+  // The timeouts of stored services are meant for pages, not for jobs.
+  if (caller === 'job') return { guard: 'deadline', mayHedge: false, deadline: 'caller' };
+  // A read from every zone is as slow as the slowest zone, even if the service is healthy.
+  if (needsEveryZone) return { guard: 'bulkhead', mayHedge: false, deadline: 'caller' };
+  return { guard: 'circuit-per-attempt', mayHedge: true, deadline: 'caller' };
+}
