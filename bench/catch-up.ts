@@ -2,7 +2,7 @@
 import type { HeldRow } from '@app/contracts';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 import type { Bench } from './bench.js';
-import { askStores, untilNone } from './cluster-state.js';
+import { askStores, type StoreState, untilNone } from './cluster-state.js';
 import { failuresText, runLoad } from './load.js';
 import { type OpenLoopResult, runOpenLoop } from './open-loop.js';
 import type { Finding } from './report.js';
@@ -84,10 +84,6 @@ export async function catchUp(bench: Bench): Promise<Finding> {
       line('back', back),
     ],
   };
-}
-
-interface StoreState {
-  readonly store: { readonly hints: { readonly targets: Readonly<Record<string, { readonly waitingCount: number }>> } };
 }
 
 async function hintsWaiting(cluster: ClusterHandle): Promise<number> {

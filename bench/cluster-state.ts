@@ -1,9 +1,9 @@
 /** Queries and polls the admin API of a cluster's processes. */
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Current, StoreNodeState } from '@app/admin-api';
 import { adminCall } from '../libs/cluster/cluster-admin/admin-call.js';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
-import type { StoreNodeStats } from '../libs/store/src/node/store-node-stats.js';
 
 /** Reading its state blocks a process, so polling more often would affect the measurements. */
 const LOOK_EVERY_MS = 500;
@@ -37,10 +37,7 @@ export async function untilNone(what: string, withinMs: number, count: () => Pro
   }
 }
 
-/** Part of a store node's response to `GET /admin/state`. */
-export interface StoreState {
-  readonly store: StoreNodeStats;
-}
+export type StoreState = Current<StoreNodeState>;
 
 /** Returns whether a node takes part in reads of all its rows. */
 export const votes = ({ store }: StoreState): boolean =>

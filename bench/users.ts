@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { SeededRandom } from '@app/time';
 import type { Bench } from './bench.js';
-import { askStores, untilNone } from './cluster-state.js';
+import { askStores, type StoreState, untilNone } from './cluster-state.js';
 import { fillCluster } from './filled-stores.js';
 import { failuresText, type LoadRequest } from './load.js';
 import { type Finding, median } from './report.js';
@@ -97,8 +97,4 @@ export function halfAndHalfOf(
       ? { method: 'PUT', url: `${favorites}/film-${added[user]!++}`, headers }
       : { method: 'GET', url: `${favorites}?limit=50`, headers };
   };
-}
-
-interface StoreState {
-  readonly store: { readonly antiEntropy: { readonly isReady: boolean } };
 }

@@ -1,7 +1,7 @@
 /** A device that subscribes to a list receives each change once and soon, through any gateway and despite failures. */
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { adminToken } from '@app/admin-api';
+import { adminToken, type Current, type StoreNodeState } from '@app/admin-api';
 import { ZoneFaults } from '../../libs/local-cluster/console-server/zone-faults.js';
 import { notServingReason } from '../../libs/cluster/cluster-admin/process-health.js';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
@@ -64,15 +64,10 @@ async function write(
 
 const stores = () => cluster.processes.filter(({ role }) => role === 'store');
 
-interface StoreState {
-  readonly watches: { readonly watches: number; readonly rows: number };
-  readonly witness: { readonly standing: string };
-}
-
-async function stateAt(adminPort: number): Promise<StoreState> {
+async function stateAt(adminPort: number): Promise<Current<StoreNodeState>['store']> {
   const token = adminToken(path.join(cluster.dataDirectory, 'admin.token'));
   const response = await fetch(`http://127.0.0.1:${adminPort}/admin/state`, { headers: { authorization: `Bearer ${token}` } });
-  return ((await response.json()) as { store: StoreState }).store;
+  return ((await response.json()) as Current<StoreNodeState>).store;
 }
 
 /** Starts a store node, and waits until it votes again, which its peers must allow, and until all of them have noticed that it is back. */

@@ -6,9 +6,10 @@
  */
 import path from 'node:path';
 import { connect, type Socket } from 'node:net';
-import { adminToken } from '@app/admin-api';
+import { adminToken, type GatewayState, type StoreNodeState } from '@app/admin-api';
 import { PATTERNS } from '@app/contracts';
-import type { CallAccount, CallInFlight } from '@app/wire';
+import type { ListStoreState } from '@app/store-client';
+import type { CallInFlight } from '@app/wire';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually, type LocalCluster } from '../support/local-cluster.js';
 import { sharedCluster } from '../support/shared-cluster.js';
@@ -220,30 +221,26 @@ function ask(method: string, url: string, headers = ''): Socket {
 const stores = () => cluster.processes.filter(({ role }) => role === 'store');
 const isOurs = ({ traceId }: CallInFlight): boolean => traceId === TRACE;
 
-interface StoreState {
-  readonly wire: { readonly served: CallAccount; readonly made: CallAccount };
-}
-interface GatewayState {
-  readonly store: { readonly calls: CallAccount };
-}
+/** Only the built-in engine reports its calls. */
+type BuiltInGatewayState = GatewayState & { readonly store: ListStoreState };
 
 /** Calls of this test in flight at the store nodes: those that they serve, and those that they have made. */
 async function working(which?: 'served' | 'made'): Promise<CallInFlight[]> {
-  const states = await Promise.all(stores().map(({ name }) => admin<StoreState>(name, 'GET', 'state')));
+  const states = await Promise.all(stores().map(({ name }) => admin<StoreNodeState>(name, 'GET', 'state')));
   return states
     .flatMap(({ wire }) => [...(which === 'made' ? [] : wire.served.oldest), ...(which === 'served' ? [] : wire.made.oldest)])
     .filter(isOurs);
 }
 
 async function gatewayWork(): Promise<CallInFlight[]> {
-  return (await admin<GatewayState>('gateway-a', 'GET', 'state')).store.calls.oldest.filter(isOurs);
+  return (await admin<BuiltInGatewayState>('gateway-a', 'GET', 'state')).store.calls.oldest.filter(isOurs);
 }
 
 /** Cancelled calls so far: by gateway-a, served and made by the store nodes; and the CANCEL messages that these received. */
 async function cancels(): Promise<{ gateway: number; coordinators: number; made: number; heardByStores: number }> {
-  const { store } = await admin<GatewayState>('gateway-a', 'GET', 'state');
-  const states = await Promise.all(stores().map(({ name }) => admin<StoreState>(name, 'GET', 'state')));
-  const sum = (of: (state: StoreState) => number): number => states.reduce((total, state) => total + of(state), 0);
+  const { store } = await admin<BuiltInGatewayState>('gateway-a', 'GET', 'state');
+  const states = await Promise.all(stores().map(({ name }) => admin<StoreNodeState>(name, 'GET', 'state')));
+  const sum = (of: (state: StoreNodeState) => number): number => states.reduce((total, state) => total + of(state), 0);
   return {
     gateway: store.calls.counts.cancelled,
     coordinators: sum(({ wire }) => wire.served.counts.cancelled),

@@ -7,7 +7,7 @@
  * durable only at a1. (Cutting off a1 with its gateway would not work: a1 would notice the silence, and refuse to prepare.)
  */
 import path from 'node:path';
-import { adminToken, clusterSecrets } from '@app/admin-api';
+import { adminToken, clusterSecrets, type Current, type StoreNodeState } from '@app/admin-api';
 import { PATTERNS, type CallContext, type GetReply, type NodeId, type Operation, type PrepareReply } from '@app/contracts';
 import { sealRetryToken } from '@app/list-store';
 import { decodeClientReply, encodeClientRequest, schemaHash } from '@app/store';
@@ -224,11 +224,11 @@ async function admin(name: string, method: string, route: string, body?: unknown
 }
 
 /** How many operations a1 has sent to other replicas, including those held back. */
-const sends = async (): Promise<number> => (await admin(COORDINATOR, 'GET', 'state')).store.asked.apply;
+const stateOf = (name: string): Promise<Current<StoreNodeState>> => admin(name, 'GET', 'state');
+const sends = async (): Promise<number> => (await stateOf(COORDINATOR)).store.asked.apply;
 
 /** How many operations from a1 a node has received. */
-const appliesHeard = async (name: string): Promise<number> =>
-  (await admin(name, 'GET', 'state')).wire.heard[COORDINATOR]?.apply ?? 0;
+const appliesHeard = async (name: string): Promise<number> => (await stateOf(name)).wire.heard[COORDINATOR]?.apply ?? 0;
 
 /** Whether a node itself has the film. Asks it directly, not through a gateway. */
 async function held(name: string, user: string): Promise<boolean> {

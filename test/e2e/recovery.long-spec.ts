@@ -1,6 +1,7 @@
 /** Operators' mistakes and losses beyond the guarantee, on a production deployment. The tests build on each other. */
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import type { Current, StoreNodeState } from '@app/admin-api';
 import { OwnCluster, runMachinesProgram } from '../support/own-cluster.js';
 import { WatchedProcesses } from '../support/watched-processes.js';
 
@@ -11,8 +12,7 @@ let cluster: OwnCluster;
 let processes: WatchedProcesses;
 let backup: string;
 
-const stateOf = async (name: string) =>
-  (await processes.admin(name, 'GET', 'state')) as { problems: { kind: string }[]; restorePoint: string };
+const stateOf = async (name: string) => (await processes.admin(name, 'GET', 'state')) as Current<StoreNodeState>;
 const line = (fields: object): unknown => expect.objectContaining(fields);
 const text = (pattern: RegExp): unknown => expect.stringMatching(pattern);
 const favoritesOf = (user: string): string =>

@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import type { StoreNodeState } from '@app/admin-api';
 import { serviceContext, zoneId } from '@app/contracts';
 import { checkHistory } from '@app/history';
 import { catalogRows, editCatalog, type Film, readFilms } from '@app/films';
@@ -47,15 +48,6 @@ interface Unfinished {
   /** Its first page, and where the next one begins. */
   readonly items: readonly unknown[];
   readonly nextCursor: string;
-}
-
-/** The parts of a store node's GET /admin/state that tell whether it has caught up. */
-interface StoreState {
-  readonly peers: Readonly<Record<string, { readonly state: string }>>;
-  readonly store: {
-    readonly slotSync: { readonly waitingSlots: number };
-    readonly hints: { readonly targets: Readonly<Record<string, { readonly waitingCount: number }>> };
-  };
 }
 
 describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and today's programs`, () => {
@@ -115,7 +107,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
 
   /** Settles once a store node votes on all its rows, and the others reach it and hold no hints for it. */
   async function caughtUp(node: string): Promise<void> {
-    const stateOf = (name: string): Promise<StoreState> =>
+    const stateOf = (name: string): Promise<StoreNodeState> =>
       adminCall(identity.adminTokenFile, running.get(name)!.record, { method: 'GET', path: 'state', timeoutMs: 5_000 });
     const others = ZONES.map((zone) => `${zone}1`).filter((name) => name !== node);
     const hasCaughtUp = async (): Promise<boolean> => {

@@ -1,5 +1,6 @@
 /** `npm run cluster -- tls required` and `tls off` on a cluster that devices use. */
 import { connect } from 'node:net';
+import type { CommonState } from '@app/admin-api';
 import { processIdentity } from '@app/store';
 import { SeededRandom, systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, type TlsState, WireClient, type WireNetwork } from '@app/wire';
@@ -29,7 +30,7 @@ async function turnTls(mode: string): Promise<string | undefined> {
 async function tlsStates(): Promise<unknown[]> {
   const asked = cluster.processes.filter(({ adminPort }) => adminPort !== null);
   const states = asked.map((one) =>
-    adminCall<{ tls: unknown }>(`${cluster.dataDirectory}/admin.token`, one, { method: 'GET', path: 'state', timeoutMs: 5_000 }),
+    adminCall<CommonState>(`${cluster.dataDirectory}/admin.token`, one, { method: 'GET', path: 'state', timeoutMs: 5_000 }),
   );
   return (await Promise.all(states)).map(({ tls }) => tls);
 }

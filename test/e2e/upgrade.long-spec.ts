@@ -2,6 +2,7 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import type { CommonState } from '@app/admin-api';
 import { checkHistory } from '@app/history';
 import { SeededRandom } from '@app/time';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -44,7 +45,7 @@ async function releases(): Promise<Set<unknown>> {
   const asked = cluster.processes.filter(({ adminPort }) => adminPort !== null);
   const tokenFile = path.join(cluster.dataDirectory, 'admin.token');
   const states = await Promise.all(
-    asked.map((one) => adminCall<{ release: string }>(tokenFile, one, { method: 'GET', path: 'state', timeoutMs: 5_000 })),
+    asked.map((one) => adminCall<CommonState>(tokenFile, one, { method: 'GET', path: 'state', timeoutMs: 5_000 })),
   );
   expect(states).toHaveLength(2 * ZONES.length);
   return new Set(states.map(({ release }) => release));

@@ -11,7 +11,7 @@ import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { adminToken } from '@app/admin-api';
+import { adminToken, type GatewayState } from '@app/admin-api';
 import type { GatewayAdmissionState } from '../../apps/gateway/src/http/admission.js';
 import { sumOfCpu } from '../../bench/system-counters.js';
 import { concurrently, eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
@@ -133,10 +133,7 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
     for (const { role, zone, adminPort } of cluster.processes) {
       if (role !== 'gateway') continue;
       const response = await fetch(`http://127.0.0.1:${adminPort}/admin/state`, { headers: { authorization } });
-      const { admission, requests } = (await response.json()) as {
-        admission: GatewayAdmissionState;
-        requests: { abandoned: number };
-      };
+      const { admission, requests } = (await response.json()) as GatewayState & { admission: GatewayAdmissionState };
       add('abandoned', requests.abandoned);
       add(`limit of ${zone}`, admission.limit);
       for (const { admitted, refused } of Object.values(admission.lines)) {

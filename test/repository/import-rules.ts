@@ -34,7 +34,7 @@ export const LIBRARIES: readonly string[] = [
 
 /** Which modules each module may use, by their names in `@app/NAME`. Apps may use all of them, and nothing may use an app. */
 const MODULES: Readonly<Record<string, readonly string[]>> = {
-  'admin-api': ['contracts', 'environment', 'http', 'time', 'wire'],
+  'admin-api': ['cache', 'contracts', 'environment', 'http', 'metrics', 'store', 'time', 'wire'],
   backup: [
     'admin-api',
     'certificates',
@@ -62,7 +62,6 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   'cluster-agent': ['admin-api', 'certificates', 'contracts', 'environment', 'files', 'runtime', 'terminal', 'time'],
   'cluster-admin': [
     'admin-api',
-    'cache',
     'cluster-agent',
     'http',
     'cassandra-store',
@@ -73,7 +72,6 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'environment',
     'films',
     'list-store',
-    'metrics',
     'runtime',
     'settings',
     'store',
@@ -83,9 +81,9 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'wire',
   ],
   compat: ['store', 'admin-api', 'environment', 'http', 'list-store', 'logging', 'runtime', 'store-client', 'time'],
-  'console-server': ['admin-api', 'cache', 'cluster-admin', 'contracts', 'http', 'store', 'terminal', 'time'],
+  'console-server': ['admin-api', 'cluster-admin', 'contracts', 'http', 'store', 'terminal', 'time'],
   contracts: [],
-  dns: ['cluster-admin', 'contracts', 'environment', 'runtime', 'terminal', 'time'],
+  dns: ['admin-api', 'cluster-admin', 'contracts', 'environment', 'runtime', 'terminal', 'time'],
   engines: [
     'cache',
     'cassandra-driver',

@@ -9,6 +9,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import type { StoreNodeState } from '@app/admin-api';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from './local-cluster.js';
 
@@ -126,11 +127,11 @@ export class OwnCluster {
   }
 
   /** Returns `/admin/state` of the store node in the zone with this index. */
-  async state(index: number): Promise<unknown> {
+  async state(index: number): Promise<StoreNodeState> {
     const token = readFileSync(this.in('admin.token'), 'utf8');
     return (
       await fetch(`http://${HOST}:${this.port + 6 + index}/admin/state`, { headers: { authorization: `Bearer ${token}` } })
-    ).json();
+    ).json() as Promise<StoreNodeState>;
   }
 
   #zoned(index: number): Variables {

@@ -10,6 +10,17 @@ export {
   TOKEN_CALLER,
 } from './admin-route.js';
 export { ADMIN, ADMIN_HOST, type AdminPage, type AdminPorts, adminServer, type AuditedCall } from './admin-server.js';
+export type {
+  CommonState,
+  Current,
+  Features,
+  GatewayReport,
+  GatewayState,
+  ReportedMembership,
+  StoreNodeState,
+  StoreReport,
+  WaitingState,
+} from './admin-state.js';
 export { isForOperators, openApiRoute, templateOf } from './openapi-route.js';
 export { faultRoutes, type InjectableFaults, type FaultLog } from './fault-routes.js';
 export { type LoopDelay, loopDelayRoute } from './loop-delay.js';

@@ -2,12 +2,13 @@
  * Checks whether gateways and store nodes are fully serving, which shows whether it is safe to stop the processes of another
  * zone. See docs/operate/upgrade.md.
  */
+import type { Features, StoreReport } from '@app/admin-api';
+import { latestFirst } from '@app/store';
 import { commandTo } from '@app/terminal';
 import type { AdminConnection } from './cluster-connection.js';
 import type { ProcessRecord } from './cluster-file.js';
 import { POLL_TIMEOUT_MS, pollProcesses, runningProcesses } from './poll-processes.js';
 import { catchUpProblem, storeFault } from './status/process-faults.js';
-import type { Features, StoreReport } from './status/survey.js';
 
 type StoreStats = NonNullable<StoreReport['store']>;
 
@@ -84,7 +85,7 @@ export function featuresOf(stores: readonly StoreReport[]): Features | null {
 export async function membershipProblem(cluster: AdminConnection): Promise<string | null> {
   const views = (await readStores(cluster)).map(({ membership }) => membership);
   if (views.some(({ phase }) => phase === 'joint')) return 'a membership change is in progress: wait until it ends, or cancel it';
-  const members: string[] = views.toSorted((a, b) => b.epoch - a.epoch)[0]?.members.map(({ node }) => node) ?? [];
+  const members: string[] = latestFirst(views)[0]?.members.map(({ node }) => node) ?? [];
   // An interrupted `add` or `remove` can leave a store node that is not a member. Members do not connect to such a node, so it
   // would never count as serving.
   const stray = (await cluster.status()).processes.find(({ role, name }) => role === 'store' && !members.includes(name));

@@ -2,7 +2,7 @@
  * A host that cannot start its roles yet, for example because the cluster has no initial members. It runs
  * only the agents and their admin ports, so that other hosts can join.
  */
-import { type AdminRoute, adminToken } from '@app/admin-api';
+import { type AdminRoute, adminToken, type WaitingState } from '@app/admin-api';
 import { agentOptionsOf, ClusterAgent, serveAdmin, storesIn } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
 import type { GatewayConfiguration, StoreConfiguration } from '@app/environment';
@@ -92,5 +92,5 @@ const stateRoute = (release: string | null, notReadyReason: () => string): Admin
   method: 'GET',
   path: 'state',
   description: 'Returns `release`, and what the host is waiting for as `notReadyReason`.',
-  handle: () => ({ release, notReadyReason: notReadyReason() }),
+  handle: (): WaitingState => ({ release, notReadyReason: notReadyReason() }),
 });

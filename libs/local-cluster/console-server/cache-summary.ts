@@ -1,7 +1,7 @@
 /** Combines what the gateways report about the cache. Each gateway counts only its own reads, and has its own circuits. */
+import type { GatewayState } from '@app/admin-api';
 import { cacheZonesOf } from '@app/cluster-admin';
 import type { ConsoleCache } from '@app/contracts';
-import type { GatewayState } from './process-states.js';
 
 /** Returns null if no gateway has cache nodes. */
 export function cacheSummaryOf(gateways: Readonly<Record<string, Pick<GatewayState, 'cache'>>>): ConsoleCache | null {

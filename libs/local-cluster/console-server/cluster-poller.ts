@@ -2,11 +2,12 @@
  * Polls the admin ports for the state of every running process, and for each replica's copy of a list. Polling is simpler than
  * streaming, because the nodes keep no state for viewers. It is also cheap: one poll a second costs less than a user request.
  */
+import type { GatewayState, StoreNodeState } from '@app/admin-api';
 import type { ConsoleList, HeldRow, ReplicaRow, RingMember } from '@app/contracts';
 import { tokenOf, TokenRing } from '@app/store';
 import type { Clock } from '@app/time';
 import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
-import type { Circuits, GatewayState, ClusterSnapshot, StoreState } from './process-states.js';
+import type { Circuits, ClusterSnapshot } from './process-states.js';
 
 /** The timeout is needed because a paused process accepts connections but never responds. */
 export const RESPONSE_TIMEOUT_MS = 800;
@@ -28,7 +29,7 @@ export class ClusterPoller {
     const [states, services, nodes] = await Promise.all([
       this.#states<GatewayState>('gateway', 'state'),
       this.#states<Circuits>('gateway', 'services'),
-      this.#states<StoreState>('store', 'state'),
+      this.#states<StoreNodeState>('store', 'state'),
     ]);
     // A process that is waiting for the cluster to bootstrap reports only that it is not ready.
     const gateways = Object.fromEntries(

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { ProcessRecord } from '@app/cluster-admin';
 import { ConsoleFeed, POLL_EVERY_MS, LIST_POLL_EVERY_MS, type Viewer } from './console-feed.js';
 import { gatewayState, storeState, type StoreFigures } from './testing/sample-states.js';
-import type { ClusterSnapshot, GatewayState } from './process-states.js';
+import type { ClusterSnapshot, PolledGateway } from './process-states.js';
 
 /** A browser that reads what it is sent while `reads` is true. */
 class Browser implements Viewer {
@@ -27,7 +27,7 @@ class Scene {
   polls = 0;
   listPolls: string[] = [];
   served = 0;
-  cache: GatewayState['cache'];
+  cache: PolledGateway['cache'];
   told: StoreFigures = {};
   lists = new Map<string, ConsoleList>();
   processes = ['a1 store', 'gateway-a gateway'].map((one): ProcessRecord => {

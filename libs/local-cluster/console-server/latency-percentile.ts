@@ -1,9 +1,5 @@
-/** A gateway's latency histogram. Bucket i ends at `lowestMs * 2 ** (i / perDoubling)`. Trailing empty buckets are omitted. */
-export interface LatencyCounts {
-  readonly lowestMs: number;
-  readonly perDoubling: number;
-  readonly counts: readonly number[];
-}
+/** Computes percentiles from the latency histograms of gateways. */
+import type { LatencyCounts } from '@app/time';
 
 export function differenceOf(before: LatencyCounts | undefined, after: LatencyCounts): LatencyCounts {
   return { ...after, counts: after.counts.map((count, i) => Math.max(0, count - (before?.counts[i] ?? 0))) };

@@ -58,6 +58,8 @@ it('the members are those of the node with the highest epoch', () => {
   expect(membershipOf({ a1: storeState({ epoch: 3 }), b1: storeState({ epoch: 4, members: [member] }) })).toEqual({
     epoch: 4,
     phase: 'stable',
+    survive: 'zone',
+    next: null,
     members: [member],
   });
   expect(membershipOf({})).toBeNull();

@@ -1,51 +1,25 @@
 /** The parts of `GET /admin/state` that the console shows, and pure functions that convert them to the console's state. */
-import type { CacheState } from '@app/cache';
-import type { ConsoleCircuit, ConsoleNode, NodeTold, RingMember, ZoneSample } from '@app/contracts';
-import { differenceOf, type LatencyCounts, percentile } from './latency-percentile.js';
+import type { GatewayState, ReportedMembership, StoreNodeState } from '@app/admin-api';
+import type { ConsoleCircuit, ConsoleNode, NodeTold, ZoneSample } from '@app/contracts';
+import { latestFirst } from '@app/store';
+import { differenceOf, percentile } from './latency-percentile.js';
 
-export interface GatewayState {
-  readonly requests: {
-    readonly inFlight: number;
-    readonly answered: Readonly<Record<string, number>>;
-    readonly abandoned: number;
-  };
-  readonly latencies: Readonly<Record<string, LatencyCounts>>;
-  readonly store: Circuits;
+export interface PolledGateway extends Pick<GatewayState, 'requests' | 'latencies' | 'store' | 'cache'> {
   /** From `GET /admin/services`. Absent if that request failed. */
   readonly services?: Circuits;
-  /** Null without cache nodes, and absent in older releases. */
-  readonly cache?: CacheState | null;
 }
 
+export type PolledStore = Pick<StoreNodeState, 'storage' | 'store' | 'peers'>;
+export type Circuits = Pick<GatewayState['store'], 'circuits'>;
 type Traffic = Pick<GatewayState, 'requests' | 'latencies'>;
-
-export interface Circuits {
-  readonly circuits: readonly { readonly circuit: string; readonly state: ConsoleCircuit['state'] }[];
-}
-
-export interface StoreState {
-  readonly storage: { readonly state: string };
-  readonly store: {
-    readonly damagedRows: number;
-    readonly hints: { readonly waitingCount: number; readonly replayed: number };
-    readonly antiEntropy: { readonly rowsRepaired: number; readonly agreedAgoMs: Readonly<Record<string, number | null>> };
-    readonly slotSync: { readonly waitingSlots: number };
-    readonly membership: {
-      readonly epoch: number;
-      readonly phase: 'unknown' | 'stable' | 'joint';
-      readonly members: readonly RingMember[];
-    };
-  };
-  readonly peers: Readonly<Record<string, { readonly state: 'up' | 'suspect' | 'down' }>>;
-}
 
 /** The responses to one poll. Processes that did not respond are omitted. */
 export interface ClusterSnapshot {
   /** Wall-clock time, for display. Durations use `monotonicMs`. */
   readonly atMs: number;
   readonly monotonicMs: number;
-  readonly gateways: Readonly<Record<string, GatewayState>>;
-  readonly stores: Readonly<Record<string, StoreState>>;
+  readonly gateways: Readonly<Record<string, PolledGateway>>;
+  readonly stores: Readonly<Record<string, PolledStore>>;
 }
 
 /** Returns what a gateway served between two polls, or null if it restarted in between. */
@@ -84,7 +58,7 @@ export function combinedTraffic(gateways: readonly Traffic[]): Traffic {
 const total = (counts: Readonly<Record<string, number>>): number => Object.values(counts).reduce((sum, count) => sum + count, 0);
 const failed = ({ requests }: Traffic): number => (requests.answered['5xx'] ?? 0) + requests.abandoned;
 
-export function nodeReport({ storage, store, peers }: StoreState): NodeTold {
+export function nodeReport({ storage, store, peers }: PolledStore): NodeTold {
   const agreed = Object.entries(store.antiEntropy.agreedAgoMs).map(([peer, agoMs]) => ({ peer, agoMs }));
   return {
     storage: storage.state,
@@ -107,10 +81,9 @@ export function circuitsOf(gateways: ClusterSnapshot['gateways']): ConsoleCircui
   );
 }
 
-/** Returns the membership with the highest epoch, because an isolated node may have missed the last change. */
-export function membershipOf(stores: ClusterSnapshot['stores']): StoreState['store']['membership'] | null {
-  const views = Object.values(stores).map(({ store }) => store.membership);
-  return views.toSorted((a, b) => b.epoch - a.epoch)[0] ?? null;
+/** Returns the membership with the highest epoch. */
+export function membershipOf(stores: ClusterSnapshot['stores']): ReportedMembership | null {
+  return latestFirst(Object.values(stores).map(({ store }) => store.membership))[0] ?? null;
 }
 
 export interface ObservedEvent {

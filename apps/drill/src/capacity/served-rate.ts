@@ -1,3 +1,4 @@
+import type { GatewayReport } from '@app/admin-api';
 import { sleep } from '@app/runtime';
 import { machineClock as clock } from '../load/machine-clock.js';
 import { tryAdmin } from '../target/cluster-processes.js';
@@ -5,10 +6,6 @@ import type { TestedCluster } from '../target/tested-cluster.js';
 
 /** The counters include health checks, which can amount to this many requests per second for each gateway. */
 const IDLE_PER_S = 2;
-
-interface GatewayState {
-  readonly requests?: { readonly answered: Readonly<Record<string, number>> };
-}
 
 /**
  * Returns the requests per second that the gateways serve, from their own counters. Returns null if a gateway does not report
@@ -24,7 +21,7 @@ export async function servedRateOf(
   const rates = await Promise.all(
     gateways.map(async (gateway) => {
       const read = async (): Promise<{ count: number; atMs: number }> => {
-        const answered = (await tryAdmin<GatewayState>(cluster, gateway, 'state'))?.requests?.answered;
+        const answered = (await tryAdmin<GatewayReport>(cluster, gateway, 'state'))?.requests?.answered;
         return {
           count: answered ? Object.values(answered).reduce((sum, count) => sum + count, 0) : NaN,
           atMs: clock.monotonicMs(),

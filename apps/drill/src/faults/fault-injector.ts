@@ -3,7 +3,7 @@
  * through the supervisor. Network, clock, disk and service faults go to each process's admin port, under a lease that this class
  * renews. Operator faults (operator-faults.ts) need no access to the cluster.
  */
-import type { CacheState } from '@app/cache';
+import type { GatewayReport, StoreReport } from '@app/admin-api';
 import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
 import { assert } from '@app/contracts';
 import type { Absence } from '@app/history';
@@ -271,7 +271,7 @@ export class FaultInjector {
 
   /** A node whose write failed on a full disk exits once space is available. This restarts it, as a service manager would. */
   async #recoverDisks(undos: readonly Undo[], stores: readonly ProcessRecord[]): Promise<void> {
-    const states = await Promise.all(stores.map((store) => tryAdmin<AdminState>(this.cluster, store, 'state')));
+    const states = await Promise.all(stores.map((store) => tryAdmin<StoreReport>(this.cluster, store, 'state')));
     const failed = stores.filter((_, index) => states[index]?.storage?.state === 'failed');
     const lifts = undos.filter(({ kind }) => kind === 'lift');
     await this.undoList.undo(lifts);
@@ -304,14 +304,16 @@ export class FaultInjector {
         continue;
       }
       const isUp = async (other: ProcessRecord, separated: ReadonlySet<string>): Promise<boolean> => {
-        const state = await tryAdmin<AdminState>(this.cluster, other, 'state');
+        if (other.role === 'gateway') {
+          const state = await tryAdmin<GatewayReport>(this.cluster, other, 'state');
+          if (state === null) return false;
+          if (process.role === 'cache') return !isCacheDown(state, process);
+          const name = nodeNameOf({ ...process, name: peerNameOf(process, other) });
+          return state.store?.nodes?.find(({ node }) => node === name)?.connection !== 'down';
+        }
+        const state = await tryAdmin<StoreReport>(this.cluster, other, 'state');
         if (state === null) return false;
-        if (process.role === 'cache') return !isCacheDown(state, process);
-        if (other.role === 'gateway')
-          return (
-            state.store?.nodes?.find(({ node }) => node === nodeNameOf({ ...process, name: peerNameOf(process, other) }))
-              ?.connection !== 'down'
-          );
+        if (process.role === 'cache') return true;
         if (other.name !== process.name) return state.peers?.[peerNameOf(process, other)]?.state === 'up';
         return Object.entries(state.peers ?? {}).every(([name, peer]) => peer.state === 'up' || separated.has(name));
       };
@@ -331,7 +333,7 @@ export class FaultInjector {
       return response?.status === 200;
     }
     // The gateways of a production deployment may be reachable only through a load balancer.
-    const state = await tryAdmin<AdminState>(this.cluster, gateway, 'state');
+    const state = await tryAdmin<GatewayReport>(this.cluster, gateway, 'state');
     return state !== null && !state.draining && (state.notReadyReason ?? state.obstacle ?? null) === null;
   }
 
@@ -364,17 +366,6 @@ export class FaultInjector {
   }
 }
 
-const isCacheDown = ({ cache }: AdminState, { host, port }: ProcessRecord): boolean =>
+const isCacheDown = ({ cache }: GatewayReport, { host, port }: ProcessRecord): boolean =>
   cache?.zones.some(({ nodes }) => nodes.some(({ address, circuit }) => address === `${host}:${port}` && circuit !== 'closed')) ??
   false;
-
-interface AdminState {
-  readonly cache?: CacheState | null;
-  readonly draining?: boolean;
-  readonly notReadyReason?: string | null;
-  /** The name of `notReadyReason` in earlier releases. */
-  readonly obstacle?: string | null;
-  readonly storage?: { readonly state?: string };
-  readonly peers?: Readonly<Record<string, { readonly state: string }>>;
-  readonly store?: { readonly nodes?: readonly { readonly node: string; readonly connection: string }[] };
-}

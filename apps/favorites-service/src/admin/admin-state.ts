@@ -1,4 +1,4 @@
-import type { AdminRoute } from '@app/admin-api';
+import type { AdminRoute, Current, StoreNodeState } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { StoreConfiguration } from '@app/environment';
 import { lastBackupMs } from '@app/store';
@@ -26,7 +26,7 @@ export function adminState(
       '(`up`, `suspect` or `down`). `store` includes `slotSync.waitingSlots`, `damagedRows`, ' +
       '`summary.isTreeReady` (anti-entropy works), `summary.areCountsReady` (item counts work), ' +
       '`hints.targets.NAME.waitingCount`, and `membership.features` with the `active` and `waiting` features.',
-    handle: () => {
+    handle: (): Current<StoreNodeState> => {
       const { peers, ...store } = node.stats();
       return {
         node: nodeId,
@@ -36,13 +36,10 @@ export function adminState(
         clusterId,
         replicationFactor,
         faults: faults ? 'on' : 'off',
-        /** Null if TLS is off. */
         tls: network?.state() ?? null,
         draining: server.draining,
         ...monitor.status(),
-        /** What recovery found at startup, including how the previous run ended. */
         recovery,
-        /** Null unless the data directory was restored from a backup. */
         restorePoint,
         storage: { state: engine.state, failure: engine.failure?.message ?? null, durableLsn: engine.durableLsn },
         disk: diskOf(configuration.dataDirectory),
@@ -55,7 +52,6 @@ export function adminState(
           served: server.account(),
           made: peerCalls(),
         },
-        /** For each peer: its state (up, suspect or down), the reason and duration, and its read latency. */
         peers,
       };
     },

@@ -9,7 +9,7 @@
  */
 import { change, type ClusterAgent, type JoinRequest, type ProcessEntry } from '@app/cluster-agent';
 import type { RingMember } from '@app/contracts';
-import { type HistoryEntry, isInHistory } from '@app/store';
+import { type HistoryEntry, isInHistory, latestFirst } from '@app/store';
 import { type Cancel, repeat } from '@app/time';
 
 /** Part of the response to `GET /admin/members`. */
@@ -87,7 +87,7 @@ export class SelfJoin {
     const reads = await Promise.allSettled(
       others.map(async ({ name }) => ({ ...(await agent.call<MemberView>(name, READ)), from: name })),
     );
-    return reads.flatMap((read) => (read.status === 'fulfilled' ? [read.value] : [])).toSorted((a, b) => b.epoch - a.epoch);
+    return latestFirst(reads.flatMap((read) => (read.status === 'fulfilled' ? [read.value] : [])));
   }
 
   #clearRequest(): void {

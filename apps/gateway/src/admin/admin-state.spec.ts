@@ -14,6 +14,7 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     ...gateway,
     process: { name: 'gateway-a', zone: zoneId('zone-a'), release: '0.1.0-5f1c09a' },
     connection: { state: () => ({ epoch: 7, circuits: { a1: 'open' } }) as never, tlsState: () => null },
+    monitor: { status: () => ({ notReadyReason: 'too few', problems: [], handshakeFailures: [] }) },
     settings: new LiveSettings(),
     readiness: gateway.app.get(Readiness),
   });
@@ -28,6 +29,9 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     clientRequests: 1,
     settingsVersion: null,
     obstacle: 'STORE_QUORUM_UNAVAILABLE',
+    notReadyReason: 'too few',
+    problems: [],
+    handshakeFailures: [],
     requests: { inFlight: 0, answered: { '2xx': 1, '4xx': 2 }, abandoned: 0 },
     latencies: { '2xx': { lowestMs: 0.1, perDoubling: 8, counts: [1] }, '4xx': { lowestMs: 0.1, perDoubling: 8, counts: [2] } },
     admission: expect.objectContaining({ limit: 16, inFlight: 0, latenessMs: 0 }),

@@ -1,4 +1,4 @@
-import type { AdminRoute } from '@app/admin-api';
+import type { AdminRoute, Current, GatewayState } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { LiveSettings } from '@app/settings';
 import type { Readiness } from '../health/readiness.js';
@@ -16,7 +16,7 @@ export interface GatewayParts {
   readonly drain: Drain;
   readonly counters: RequestCounters;
   readonly admission: Admission;
-  readonly monitor?: Pick<ProcessMonitor, 'status'>;
+  readonly monitor: Pick<ProcessMonitor, 'status'>;
 }
 
 export function adminState({
@@ -40,17 +40,16 @@ export function adminState({
       'queues and rejections), `cache` (null without cache nodes; otherwise the lookups and nodes of each zone) and ' +
       '`store.circuits`. With Cassandra, it also includes `store.warning` and ' +
       '`store.commitLogSync`.',
-    handle: () => ({
+    handle: (): Current<GatewayState> => ({
       gateway: process.name,
       release: process.release,
       zone: process.zone,
       tls: connection.tlsState(),
       draining: drain.begun,
       drained: settings.current.isDrained,
-      /** Null until the settings have been read. */
       settingsVersion: settings.version,
       obstacle: readiness.obstacle()?.code ?? null,
-      ...monitor?.status(),
+      ...monitor.status(),
       requests: counters.counts(),
       clientRequests: counters.clientRequests,
       latencies: counters.latencies(),

@@ -2,8 +2,8 @@
  * In production, commands cannot start or stop processes. To add a host, the command creates an invitation, and the host adds
  * itself once the operator has started it. To remove a host, the command revokes its keys, and the operator stops it.
  */
+import type { StoreReport } from '@app/admin-api';
 import type { ClusterDescription, CreatedInvitation, NamedProcess } from '@app/cluster-agent';
-import type { ProcessStatus } from '@app/metrics';
 import { waitUntil } from '@app/runtime';
 import { isInHistory } from '@app/store';
 import { CommandError, type Output } from '@app/terminal';
@@ -175,7 +175,7 @@ class HostNodes implements NodeLifecycle {
       const process = processes.find((one) => one.name === name);
       if (process === undefined) throw new CommandError(`${name} was removed before it became a member`);
       const running = poll?.responding.filter((store) => store.name === name) ?? [];
-      const [status] = await pollProcesses<ProcessStatus>(cluster, running, 'state');
+      const [status] = await pollProcesses<StoreReport>(cluster, running, 'state');
       const reason =
         status?.notReadyReason ?? `it is not running: run triptych serve on its host, or triptych members remove ${name}`;
       if (status?.notReadyReason !== null && reason !== shown) output.print(`waiting for ${name}: ${(shown = reason)}`);

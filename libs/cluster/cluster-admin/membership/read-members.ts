@@ -1,6 +1,6 @@
 /** Reads the membership from the admin ports of the store nodes. */
 import type { RingMember } from '@app/contracts';
-import type { ChangeStatus, HistoryEntry } from '@app/store';
+import { type ChangeStatus, type HistoryEntry, latestFirst } from '@app/store';
 import { CommandError } from '@app/terminal';
 import type { AdminConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
@@ -55,9 +55,10 @@ export const newcomerIn = (state: MembersState | undefined): RingMember | undefi
 
 export async function pollMembers(cluster: AdminConnection): Promise<MembersPoll> {
   const stores = await runningProcesses(cluster, 'store');
-  const responses = (await pollProcesses<MembersState>(cluster, stores, 'members'))
-    .flatMap((state, at) => (state === null ? [] : [{ state, store: stores[at]! }]))
-    .toSorted((a, b) => b.state.epoch - a.state.epoch);
+  const states = await pollProcesses<MembersState>(cluster, stores, 'members');
+  const responses = latestFirst(
+    states.flatMap((state, at) => (state === null ? [] : { epoch: state.epoch, state, store: stores[at]! })),
+  );
   const [latest, responding] = [responses[0]?.state, responses.map(({ store }) => store)];
   const members = latest?.members ?? [];
   return {

@@ -1,10 +1,11 @@
 /** Reads a region's links from the admin ports of its store nodes. */
+import type { GatewayReport, StoreReport } from '@app/admin-api';
+import { latestFirst } from '@app/store';
 import { CommandError, commandTo } from '@app/terminal';
 import type { AdminConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 import { ageText } from '../status/process-table.js';
-import type { GatewayReport, StoreReport } from '../status/survey.js';
 
 export interface LinkView {
   readonly name: string;
@@ -97,7 +98,7 @@ export function regionStatusOf(view: RegionsView, gateways: Iterable<GatewayRepo
 }
 
 function combinedViews(responses: readonly (RegionsView | null)[]): RegionsView | null {
-  const views = responses.filter((view) => view !== null).toSorted((a, b) => b.epoch - a.epoch);
+  const views = latestFirst(responses.filter((view) => view !== null));
   const [latest] = views;
   if (latest === undefined) return null;
   const current = views.filter(({ epoch }) => epoch === latest.epoch).flatMap(({ links }) => links);

@@ -1,4 +1,5 @@
 /** Takes a region out of service: drains it, and removes its links. */
+import type { GatewayReport } from '@app/admin-api';
 import { CommandError, commandTo, type Output } from '@app/terminal';
 import type { AdminConnection } from '../cluster-connection.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
@@ -89,7 +90,7 @@ function requireLink(from: RegionsView, to: RegionsView): LinkView {
 
 async function requireDrained(cluster: RegionConnection, name: string): Promise<void> {
   const gateways = await runningProcesses(cluster, 'gateway');
-  const states = await pollProcesses<{ readonly drained?: boolean }>(cluster, gateways, 'state', SLOW_POLL_TIMEOUT_MS);
+  const states = await pollProcesses<GatewayReport>(cluster, gateways, 'state', SLOW_POLL_TIMEOUT_MS);
   const silent = gateways.find((_, at) => states[at] === null);
   if (silent !== undefined) throw new CommandError(`${silent.name} of ${name} does not respond, so it may still accept writes`);
   if (states.some((state) => state?.drained !== true))

@@ -1,3 +1,4 @@
+import type { GatewayReport } from '@app/admin-api';
 import type { AdminConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
@@ -13,14 +14,11 @@ const RESPONSE_TIMEOUT_MS = 1_000;
 /** Returns the version of the settings that each running gateway has applied. */
 export async function readVersions(cluster: AdminConnection): Promise<GatewayVersion[]> {
   const gateways = await runningProcesses(cluster, 'gateway');
-  const states = await pollProcesses<{ settingsVersion?: number | null }>(cluster, gateways, 'state', RESPONSE_TIMEOUT_MS);
+  const states = await pollProcesses<GatewayReport>(cluster, gateways, 'state', RESPONSE_TIMEOUT_MS);
   return states.map((state, i) => versionOf(gateways[i]!, state));
 }
 
-export const versionOf = (
-  gateway: ProcessRecord,
-  state: { readonly settingsVersion?: number | null } | null,
-): GatewayVersion => ({
+export const versionOf = (gateway: ProcessRecord, state: GatewayReport | null): GatewayVersion => ({
   gateway,
   version: state === null ? 'silent' : state.settingsVersion === undefined ? 'older' : (state.settingsVersion ?? 'unread'),
 });

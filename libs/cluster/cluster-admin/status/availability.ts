@@ -5,11 +5,12 @@
  *
  * The check is conservative: if a store node cannot vote for some of its rows, it does not count toward any quorum.
  */
+import type { GatewayReport } from '@app/admin-api';
 import { nodeId, type RingMember } from '@app/contracts';
 import { replicaSets, replicasRequired, ringOf } from '@app/store';
 import type { ClusterRecord } from '../cluster-file.js';
 import { gatewayFault, storeFault } from './process-faults.js';
-import { type GatewayReport, membershipOf, type Survey } from './survey.js';
+import { membershipOf, type Survey } from './survey.js';
 
 /** The replica sets of a range of the ring. During a membership change there are two, and each needs a quorum (F18). */
 type Range = readonly (readonly string[])[];

@@ -1,8 +1,9 @@
+import type { GatewayReport } from '@app/admin-api';
 import type { CacheState } from '@app/cache';
 import { expect, it } from 'vitest';
 import type { ClusterRecord } from '../cluster-file.js';
 import { cacheLines, cacheStatusOf } from './cache-status.js';
-import type { GatewayReport, Survey } from './survey.js';
+import type { Survey } from './survey.js';
 
 type Zone = CacheState['zones'][number];
 
@@ -37,8 +38,8 @@ it('adds up the recent lookups of all gateways, and names the gateways that cann
     zone('b', hits, misses, { isWriteOnly: true, nodes: [node('b:1'), node('b:2', circuit)] });
   const { zones } = cacheStatusOf(
     surveyOf({
-      b: { cache: { zones: [warming(1, 3, 'closed'), zone('c', 0, 0), zone('a', 7, 3)], writeOnly: ['b', 'e'] } },
-      a: { cache: { zones: [zone('a', 90, 0), warming(0, 0, 'half-open'), zone('c', 0, 0)], writeOnly: ['b'] } },
+      b: { cache: { zones: [warming(1, 3, 'closed'), zone('c', 0, 0), zone('a', 7, 3)], writeOnly: ['b', 'e'], apps: [] } },
+      a: { cache: { zones: [zone('a', 90, 0), warming(0, 0, 'half-open'), zone('c', 0, 0)], writeOnly: ['b'], apps: [] } },
       d: { cache: null },
     }),
   )!;

@@ -1,6 +1,7 @@
 /** Combines what the gateways report about the cache. `triptych status` does not contact the cache nodes. */
+import type { GatewayReport } from '@app/admin-api';
 import { counted } from '@app/terminal';
-import type { GatewayReport, Survey } from './survey.js';
+import type { Survey } from './survey.js';
 
 export interface CacheZoneStatus {
   readonly zone: string;

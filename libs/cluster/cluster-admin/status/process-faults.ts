@@ -1,5 +1,5 @@
 /** Decides from the reports of the processes whether a store node or a gateway can be relied on. */
-import type { GatewayReport, StoreReport } from './survey.js';
+import type { GatewayReport, StoreReport } from '@app/admin-api';
 
 export interface Fault {
   /** A `syncing` fault clears without operator action. */

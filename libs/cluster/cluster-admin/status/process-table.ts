@@ -1,9 +1,10 @@
 /** Formats the processes of a cluster, and the age of its last backup, for `triptych status`. */
+import type { StoreReport } from '@app/admin-api';
 import { textOfAddresses } from '@app/environment';
 import { commandTo, tableOf } from '@app/terminal';
 import { cellsOf, type ProcessRecord } from '../cluster-file.js';
 import { gatewayFault, storeFault } from './process-faults.js';
-import type { StoreReport, Survey } from './survey.js';
+import type { Survey } from './survey.js';
 
 export interface ProcessHealth {
   readonly state: 'ready' | 'not-ready' | 'unreachable';

@@ -1,10 +1,11 @@
+import type { GatewayReport, StoreReport } from '@app/admin-api';
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { ringOf, type Survival, type Token } from '@app/store';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ProcessRecord } from '../cluster-file.js';
 import { lastBackupLine, lastBackupOf, productionLines } from './process-table.js';
-import type { GatewayReport, StoreReport, Survey } from './survey.js';
+import type { Survey } from './survey.js';
 import { stopVerdict, survivalVerdict, verdictLines } from './verdicts.js';
 
 const SLOT_COUNT = 4_096;
@@ -40,7 +41,7 @@ function surveyOf(world: World): Survey {
   const { members = THREE, next = null, replicationFactor = 3, survive = 'zone', gateways = GATEWAYS } = world;
   const { faults = {}, cuts = [], hints = [] } = world;
   const nodes = [...new Set([...members, ...(next ?? [])])];
-  const reach = (from: string, to: string): string => (cuts.includes(`${from}>${to}`) ? 'down' : 'up');
+  const reach = (from: string, to: string): 'up' | 'down' => (cuts.includes(`${from}>${to}`) ? 'down' : 'up');
   const store = (name: string): StoreReport => ({
     replicationFactor,
     notReadyReason: faults[name] === 'not-ready' ? 'it is cut off' : null,
@@ -48,14 +49,19 @@ function surveyOf(world: World): Survey {
     store: {
       damagedRows: faults[name] === 'damaged' ? 2 : 0,
       slotSync: { waitingSlots: faults[name] === 'syncing' ? 7 : 0 },
-      hints: { targets: Object.fromEntries(nodes.map((to) => [to, { waitingCount: hints.includes(`${name}>${to}`) ? 5 : 0 }])) },
+      antiEntropy: { rowsRepaired: 0, agreedAgoMs: {} },
+      hints: {
+        waitingCount: 0,
+        replayed: 0,
+        targets: Object.fromEntries(nodes.map((to) => [to, { waitingCount: hints.includes(`${name}>${to}`) ? 5 : 0 }])),
+      },
       membership: { epoch: 1, phase: 'stable', survive, members: membersOf(members), next: next && membersOf(next) },
     },
     peers: Object.fromEntries(nodes.filter((to) => to !== name).map((to) => [to, { state: reach(name, to) }])),
   });
   const gateway = (name: string): GatewayReport => ({
     notReadyReason: faults[name] ? 'it awaits a restore' : null,
-    store: { nodes: nodes.map((node) => ({ node, connection: reach(name, node) })) },
+    store: { circuits: [], nodes: nodes.map((node) => ({ node, connection: reach(name, node) })) },
   });
   const reports = <T>(names: readonly string[], reportOf: (name: string) => T) =>
     new Map(names.filter((name) => faults[name] !== 'silent').map((name) => [name, reportOf(name)]));

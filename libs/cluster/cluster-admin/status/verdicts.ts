@@ -1,10 +1,11 @@
 /** The verdicts of `triptych status` and `triptych ok-to-stop`. Both are negative if the survey is not enough to decide. */
+import type { StoreReport } from '@app/admin-api';
 import { checkLayout, type Survival } from '@app/store';
 import { UsageError } from '@app/terminal';
 import { cassandraRingOf, hasGateways, outageCheckOf } from './availability.js';
 import { type Finding, findingsOf } from './findings.js';
 import { catchUpProblem, storeFault } from './process-faults.js';
-import { membershipOf, type StoreReport, type Survey } from './survey.js';
+import { membershipOf, type Survey } from './survey.js';
 
 export interface Verdict {
   readonly ok: boolean;

@@ -10,6 +10,7 @@
  *     running  the cluster has rows of one restore point, and only a restore of that point can continue
  *     done     the cluster serves lists
  */
+import type { GatewayReport } from '@app/admin-api';
 import type { AdminConnection, ClusterConnection } from '@app/cluster-admin';
 import { waitUntil } from '@app/runtime';
 import { processIdentity } from '@app/store';
@@ -102,7 +103,7 @@ async function untilServing(connection: AdminConnection, output: Output): Promis
   const gateways = (await connection.status()).processes.filter(({ role }) => role === 'gateway');
   const isServing = async (gateway: (typeof gateways)[number]): Promise<boolean> => {
     const check = async (): Promise<string | { readonly problem: string | null }> => {
-      const state = await connection.admin<{ notReadyReason: string | null }>(gateway, STATE).catch(() => null);
+      const state = await connection.admin<GatewayReport>(gateway, STATE).catch(() => null);
       if (state === null) return { problem: 'does not respond' };
       return state.notReadyReason === null ? { problem: null } : `is not ready: ${state.notReadyReason}`;
     };

@@ -1,6 +1,6 @@
 /** Sample responses to `GET /admin/state`. They are healthy by default. */
 import type { ConsoleCircuit, RingMember } from '@app/contracts';
-import type { GatewayState, StoreState } from '../process-states.js';
+import type { PolledGateway, PolledStore } from '../process-states.js';
 
 export interface GatewayFigures {
   readonly ok?: number;
@@ -19,7 +19,7 @@ export function gatewayState({
   inFlight = 0,
   latencies = {},
   circuits = {},
-}: GatewayFigures = {}): GatewayState {
+}: GatewayFigures = {}): PolledGateway {
   return {
     requests: { inFlight, abandoned, answered: { '2xx': ok, '5xx': failed } },
     latencies: Object.fromEntries(
@@ -45,15 +45,15 @@ export function storeState({
   agreedAgoMs = {},
   epoch = 1,
   members = [],
-}: StoreFigures = {}): StoreState {
+}: StoreFigures = {}): PolledStore {
   return {
     storage: { state: 'open' },
     store: {
       damagedRows: 0,
-      hints: { waitingCount: hintsWaiting, replayed: 0 },
+      hints: { waitingCount: hintsWaiting, replayed: 0, targets: {} },
       antiEntropy: { rowsRepaired, agreedAgoMs },
       slotSync: { waitingSlots: 0 },
-      membership: { epoch, phase: 'stable', members },
+      membership: { epoch, phase: 'stable', survive: 'zone', members, next: null },
     },
     peers: Object.fromEntries(down.map((node) => [node, { state: 'down' as const }])),
   };

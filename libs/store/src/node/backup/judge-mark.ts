@@ -14,6 +14,7 @@
 import type { NodeId, RingMember } from '@app/contracts';
 import type { BackupStanding } from '../../core/backup/backup-messages.js';
 import { missingFor } from '../../core/backup/mark-coverage.js';
+import { latestFirst } from '../../core/membership/latest-first.js';
 import { rowHolders } from '../../core/membership/membership.js';
 import { replicaSets } from '../../core/ring/replica-sets.js';
 import { ringOf } from '../membership/cluster-view.js';
@@ -53,9 +54,7 @@ export function judgeMark(standings: ReadonlyMap<string, BackupStanding>, replic
 
 /** Returns the standing with the highest epoch, or null if no node knows its membership yet. */
 export function latestOf(standings: Iterable<BackupStanding>): BackupStanding | null {
-  let latest: BackupStanding | null = null;
-  for (const standing of standings) if (standing.epoch > (latest?.epoch ?? 0)) latest = standing;
-  return latest;
+  return latestFirst(standings).find(({ epoch }) => epoch > 0) ?? null;
 }
 
 /** Returns whether a write may have been acknowledged in the epoch that follows this joint epoch. */

@@ -1,0 +1,136 @@
+/**
+ * The responses to `GET /admin/state`. Every producer and every reader uses these types, so a field that is renamed on one side
+ * fails to compile.
+ *
+ * During a rolling upgrade, a reader meets processes of older releases. A field that an older release may lack is therefore
+ * optional, and so must be every new field. Nested objects declare only the fields that some reader uses.
+ */
+import type { CacheState } from '@app/cache';
+import type { RingMember } from '@app/contracts';
+import type { ProcessProblem } from '@app/metrics';
+import type { Survival } from '@app/store';
+import type { LatencyCounts } from '@app/time';
+import type { CallAccount } from '@app/wire';
+
+/** The fields that store nodes and gateways share. */
+export interface CommonState {
+  readonly release?: string | null;
+  readonly zone: string;
+  /** Null if TLS is off. */
+  readonly tls?: { readonly unprotectedConnections: number } | null;
+  readonly draining: boolean;
+  /** Null if the process is ready. */
+  readonly notReadyReason?: string | null;
+  readonly problems?: readonly ProcessProblem[];
+  readonly handshakeFailures?: readonly object[];
+}
+
+export interface StoreNodeState extends CommonState {
+  readonly node: string;
+  readonly region: string;
+  readonly clusterId: string;
+  readonly replicationFactor: number;
+  readonly faults: 'on' | 'off';
+  /** What recovery found at startup, including how the previous run ended. */
+  readonly recovery: object;
+  /** Null unless the data directory was restored from a backup. */
+  readonly restorePoint?: string | null;
+  readonly storage: { readonly state: string; readonly failure?: string | null; readonly durableLsn?: number };
+  /** The file system of the data directory. Null if it cannot be read. */
+  readonly disk?: { readonly usedBytes: number; readonly freeBytes: number } | null;
+  /** Unix time, or null if the node has recorded no backup. */
+  readonly lastBackupMs?: number | null;
+  readonly store: {
+    /** The requests sent to peers, by kind. */
+    readonly asked?: { readonly apply: number };
+    readonly damagedRows: number;
+    readonly hints: {
+      readonly waitingCount: number;
+      readonly stored?: number;
+      readonly replayed: number;
+      readonly dropped?: number;
+      readonly targets: Readonly<Record<string, { readonly waitingCount: number }>>;
+    };
+    readonly antiEntropy: {
+      readonly isReady?: boolean;
+      readonly rowsRepaired: number;
+      readonly agreedAgoMs: Readonly<Record<string, number | null>>;
+    };
+    readonly summary?: { readonly isTreeReady: boolean; readonly areCountsReady: boolean };
+    readonly slotSync: { readonly waitingSlots: number; readonly syncedSlots?: number; readonly rowsCompared?: number };
+    readonly witness?: { readonly standing: string };
+    readonly membership: ReportedMembership;
+    readonly watches?: { readonly watches: number };
+  };
+  readonly wire: {
+    readonly connections: number;
+    readonly callsInFlight: number;
+    /** The messages received, by peer and kind. */
+    readonly heard: Readonly<Record<string, Readonly<Record<string, number>>>>;
+    readonly served: CallAccount;
+    readonly made: CallAccount;
+  };
+  readonly peers: Readonly<Record<string, { readonly state: 'up' | 'suspect' | 'down' }>>;
+}
+
+export interface ReportedMembership {
+  /** 0 until the node has learned the membership. */
+  readonly epoch: number;
+  readonly phase: 'unknown' | 'stable' | 'joint';
+  readonly survive: Survival | null;
+  readonly members: readonly RingMember[];
+  readonly next: readonly RingMember[] | null;
+  readonly features?: Features;
+}
+
+/** A feature is a capability of a newer release that older releases would misinterpret. */
+export interface Features {
+  readonly active: readonly string[];
+  /** Inactive features, each with the members that do not support it yet. */
+  readonly waiting: readonly { readonly feature: string; readonly for: readonly string[] }[];
+}
+
+export interface GatewayState extends CommonState {
+  readonly gateway: string;
+  /** The runtime setting `drained`. */
+  readonly drained?: boolean;
+  /** Null until the settings have been read. */
+  readonly settingsVersion?: number | null;
+  /** The code of the error with which the gateway rejects requests, or null. Older releases report no other reason. */
+  readonly obstacle: string | null;
+  /** `answered` counts the responses by status class, such as `2xx`. */
+  readonly requests: {
+    readonly inFlight: number;
+    readonly answered: Readonly<Record<string, number>>;
+    readonly abandoned: number;
+  };
+  /** The number of requests since the start, without health checks. */
+  readonly clientRequests?: number;
+  /** By status class. */
+  readonly latencies: Readonly<Record<string, LatencyCounts>>;
+  readonly admission: object;
+  /** Null without cache nodes. */
+  readonly cache?: CacheState | null;
+  readonly store: {
+    readonly nodes?: readonly { readonly node: string; readonly connection: string }[];
+    readonly attempts?: {
+      readonly requests: number;
+      readonly attempts: number;
+      readonly failovers: number;
+      readonly hedges: number;
+    };
+    readonly circuits: readonly { readonly circuit: string; readonly state: 'closed' | 'open' | 'half-open' }[];
+  };
+}
+
+/** What a host reports for both of its roles while it waits for the cluster to bootstrap. */
+export type WaitingState = Pick<Current<CommonState>, 'release' | 'notReadyReason'>;
+
+/** The state of a store node or a gateway that may still be a waiting host. */
+export type StoreReport = Partial<StoreNodeState>;
+export type GatewayReport = Partial<GatewayState>;
+
+/** A state as this release reports it: no field is optional, even in nested objects. */
+export type Current<State> = State extends string | number | boolean | null | readonly unknown[]
+  ? State
+  : { [Field in keyof State]-?: Current<State[Field]> };
