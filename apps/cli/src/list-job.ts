@@ -1,11 +1,11 @@
 /** What `migrate` and `import` share: the pacing options, the connection to the stores, and stopping on a signal. */
 import { Command, type CommandUnknownOpts } from '@commander-js/extra-typings';
-import { type ClusterConnection, dataDirectoryOf } from '@app/cluster-admin';
+import { dataDirectoryOf } from '@app/cluster-admin';
 import { TriptychError } from '@app/contracts';
 import { GatewaysBehind } from '@app/migration';
 import { type Connection, type JobPorts, type Pace, withConnection } from '@app/migration-control';
 import { onStopSignals } from '@app/runtime';
-import { CommandError, type Output, UsageError } from '@app/terminal';
+import { CommandError, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import type { Context } from './context.js';
 import { connect, withClusterOptions } from './options.js';
@@ -56,7 +56,7 @@ export async function runJob(
   const { environment, build } = context;
   const output = json ? { ...context.output, print: context.output.warn } : context.output;
   const cluster = await connect({ data, context: contextName }, context, { wire: true });
-  if (audit !== undefined) await recordInAuditLog(cluster, audit, output);
+  if (audit !== undefined) await cluster.audit(audit, output);
   const target = { cluster, directory: dataDirectoryOf(data, environment) };
   const stop = new AbortController();
   const { signal } = stop;
@@ -82,14 +82,6 @@ export async function runJob(
   // Exit explicitly, because abandoned connections would keep the process alive.
   if (hasSucceeded) process.exit(0);
   exitStopped();
-}
-
-/** A cluster without store nodes, a connection without a credential, and older releases have no such call. */
-async function recordInAuditLog(cluster: ClusterConnection, body: object, output: Output): Promise<void> {
-  if (cluster.origin.kind === 'seeds') return;
-  await cluster.call({ method: 'POST', path: 'audit', body, timeoutMs: 5_000 }).catch((error: Error) => {
-    if (cluster.origin.kind !== 'local') output.warn(`the audit log may not show this command: ${error.message}`);
-  });
 }
 
 function readRate(text: string): number {

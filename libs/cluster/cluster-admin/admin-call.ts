@@ -1,9 +1,34 @@
 import { readFileSync } from 'node:fs';
 import type { AdminCall } from '@app/cluster-agent';
+import type { Environment } from '@app/environment';
 import { CommandError } from '@app/terminal';
-import type { ProcessRecord } from './cluster-file.js';
+import type { WireNetwork } from '@app/wire';
+import type { ClusterRecord, ProcessRecord } from './cluster-file.js';
 
 export type { AdminCall };
+
+/** The part of a `ClusterConnection` that calls the admin ports of single processes. */
+export interface AdminConnection {
+  /** @throws CommandError if the cluster is not running, or was selected by TRIPTYCH_SEEDS without a credential */
+  readonly status: () => Promise<ClusterRecord>;
+  /** @throws CommandError if the process rejects the call; another Error if it fails, is unreachable or times out */
+  readonly admin: <T>(process: ProcessRecord, call: AdminCall) => Promise<T>;
+}
+
+/** How a `ClusterConnection` reaches the processes of its cluster. */
+export interface ClusterAccess extends AdminConnection {
+  /**
+   * The environment variables that a gateway of this cluster uses to connect to the stores: cluster id, seeds, engines and TLS.
+   */
+  variables(): Environment;
+  /** The network for calls to store nodes, with TLS if the cluster uses it. */
+  network(): WireNetwork;
+  /**
+   * Sends a call that concerns the whole cluster to any store node.
+   * @throws CommandError if the call is rejected or fails. If there was a response, `cause.status` is its HTTP status.
+   */
+  call<T>(call: AdminCall): Promise<T>;
+}
 
 /**
  * Calls the admin port of a process on this machine.

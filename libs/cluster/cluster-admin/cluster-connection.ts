@@ -1,16 +1,17 @@
-/** How every command reaches a cluster, whether it is a local cluster or a production deployment. */
-import { backupConfiguration, type Environment, localPath } from '@app/environment';
-import { CommandError } from '@app/terminal';
-import { systemClock } from '@app/time';
-import { tcpNetwork, tlsNetwork, type WireNetwork } from '@app/wire';
-import type { AdminCall } from '@app/cluster-agent';
-import { adminCall } from './admin-call.js';
-import { environmentOfCluster } from './client-variables.js';
-import type { ClusterRecord, ProcessRecord } from './cluster-file.js';
-import { adminSocketIn, certificatesIn, secretFilesIn } from './directory-layout.js';
-import { networkFor } from './operator-network.js';
-import { supervisorClient } from './supervisor-client.js';
-import type { SupervisorApi } from './supervisor-protocol.js';
+/**
+ * How every command reaches a cluster. Whatever differs between a local cluster (local-connection.ts) and a production deployment
+ * (production-connection.ts) is a member of this interface, so that a command need not ask which kind it has.
+ */
+import type { KeyStage } from '@app/admin-api';
+import type { CreatedInvitation, Grant, NamedProcess } from '@app/cluster-agent';
+import type { Address } from '@app/environment';
+import type { Output } from '@app/terminal';
+import type { ClusterAccess } from './admin-call.js';
+import type { BackedUpCluster } from './backup/backed-up-cluster.js';
+import type { BackupReport, BackupState } from './backup/backups-file.js';
+import type { ProcessRecord } from './cluster-file.js';
+import type { Survey } from './status/survey.js';
+import type { MemberCommand, SupervisorApi } from './supervisor-protocol.js';
 
 /** How the command found the cluster. `variables` has the credential in TRIPTYCH_CLUSTER_DIR, and `seeds` has no credential. */
 export type Origin =
@@ -18,98 +19,58 @@ export type Origin =
   | { readonly kind: 'context'; readonly name: string }
   | { readonly kind: 'host'; readonly directory: string };
 
-export interface ClusterConnection {
+/** The methods reach the cluster through `this`, so they also work on a copy in which `status`, `admin` or `call` is replaced. */
+export interface ClusterConnection extends ClusterAccess {
   readonly origin: Origin;
   /** The data directory of a local cluster; null for a production deployment. */
   readonly dataDirectory: string | null;
+  /** False if only the wire ports are available, so that every admin call fails. */
+  readonly hasCredential: boolean;
+  /** Whether the credential has the read-only role. */
+  isReadOnly(): Promise<boolean>;
+  /** Replaces the caller's credential. Resolves to null, or to the reason why the command cannot replace it. */
+  rotateCredential(output: Output): Promise<string | null>;
+  /** Records a command in the audit log, if the cluster has one. Never fails. */
+  audit(entry: object, output: Output): Promise<void>;
+
   /**
-   * The environment variables that a gateway of this cluster uses to connect to the stores: cluster id, seeds, engines and TLS.
+   * Returns a client for the supervisor, which starts and stops processes and issues access tokens.
+   * @throws CommandError if the cluster has no supervisor
    */
-  variables(): Environment;
-  /** The network for calls to store nodes, with TLS if the cluster uses it. */
-  network(): WireNetwork;
-  /** @throws CommandError if the cluster is not running, or was selected by TRIPTYCH_SEEDS without a credential */
-  readonly status: () => Promise<ClusterRecord>;
-  /** @throws CommandError if the process rejects the call; another Error if it fails, is unreachable or times out */
-  readonly admin: <T>(process: ProcessRecord, call: AdminCall) => Promise<T>;
+  supervisor(): SupervisorApi;
+  /** Returns the data directory if the whole cluster is on this machine and is not running, and otherwise null. */
+  stoppedDirectory(): Promise<string | null>;
+  /** Formats the processes for `triptych status`. */
+  processLines(survey: Survey): string[];
+  /** Returns `known`, or the current processes if the cluster reports their pids. */
+  withCurrentPids(known: readonly ProcessRecord[]): Promise<readonly ProcessRecord[]>;
+  isGatewayReady(gateway: ProcessRecord): Promise<boolean>;
+  /** Returns the wire addresses of store nodes, from which a client learns the others. */
+  storeSeeds(): Promise<readonly Address[]>;
+
+  /** @throws CommandError with the reason. A change that has already begun remains in progress. */
+  changeMembers(command: MemberCommand, output: Output): Promise<void>;
+  /** Returns the processes that hosts have enrolled, including store nodes that are not members. */
+  enrolledProcesses(): Promise<readonly NamedProcess[]>;
+  /** @throws CommandError if the cluster cannot grant this, or does not respond */
+  invite(grant: Grant & { readonly expiresInMs?: number | undefined }, output: Output): Promise<CreatedInvitation>;
+  /** Whether the link to another region leaves the machine, and therefore needs TLS with managed certificates. */
+  readonly needsTlsBetweenRegions: boolean;
+
+  /** Who issues the certificates if the cluster does not manage them. */
+  readonly externalIssuer: 'supervisor' | 'user';
+  /** Applies a stage of a rotation where the keys are stored, and returns the resulting ids of the keys. */
+  applyKeyStage(keys: 'token-secrets' | 'authorities', stage: KeyStage): Promise<readonly string[]>;
+
   /**
-   * Sends a call that concerns the whole cluster to any store node.
-   * @throws CommandError if the call is rejected or fails. If there was a response, `cause.status` is its HTTP status.
+   * Reads the current members, settings and keys.
+   * @param release the release name of this build; null if unknown
+   * @throws CommandError if the cluster does not respond, or its keys or certificates cannot be read
    */
-  call<T>(call: AdminCall): Promise<T>;
-}
-
-const PROBE_TIMEOUT_MS = 3_000;
-
-/** The part of a connection that admin calls need. */
-export type AdminConnection = Pick<ClusterConnection, 'status' | 'admin'>;
-
-/**
- * Selects a cluster without a credential; commands use `openCluster`. Nothing is read or opened until a method is called.
- * @param data the value of `--data`. If it is absent, TRIPTYCH_SEEDS selects a production deployment. If both are absent, the
- *   local cluster in TRIPTYCH_DATA or `.triptych` is used.
- */
-export function connectCluster(data: string | undefined, environment: Environment): ClusterConnection {
-  const isLocal = data !== undefined || !environment['TRIPTYCH_SEEDS'];
-  const dataDirectory = isLocal ? dataDirectoryOf(data, environment) : null;
-  const variables = (): Environment => (dataDirectory === null ? environment : environmentOfCluster(dataDirectory, environment));
-  const status = async (): Promise<ClusterRecord> => supervisorClient(adminSocketIn(requireAdmin(dataDirectory))).status();
-  const admin: ClusterConnection['admin'] = async (process, call) =>
-    adminCall(secretFilesIn(requireAdmin(dataDirectory)).adminTokenFile, process, call);
-  return {
-    origin: { kind: isLocal ? 'local' : 'seeds' },
-    dataDirectory,
-    variables,
-    network: () => {
-      const { clusterId, tls } = backupConfiguration(variables());
-      if (dataDirectory !== null) return networkFor(tls?.mode ?? 'off', { directory: certificatesIn(dataDirectory), clusterId });
-      return tls === undefined ? tcpNetwork() : tlsNetwork({ ...tls, clock: systemClock });
-    },
-    status,
-    admin,
-    call: (call) => callAnyStore({ status, admin }, call),
-  };
-}
-
-/**
- * Probes all running store nodes with a read, and sends the call only to the first that responds. A call with side effects is
- * therefore sent only once.
- */
-async function callAnyStore<T>({ status, admin }: AdminConnection, call: AdminCall): Promise<T> {
-  const stores = (await status()).processes.filter(({ role, state }) => role === 'store' && state === 'running');
-  const probe = { method: 'GET', path: 'cluster', timeoutMs: PROBE_TIMEOUT_MS } as const;
-  const store = await Promise.any(stores.map((one) => admin(one, probe).then(() => one))).catch((error: AggregateError) => {
-    const isOlder = error.errors.some((failure) => failure instanceof CommandError);
-    const message = isOlder
-      ? 'the cluster was started by an older release: stop it and start it again'
-      : 'no store node responds';
-    throw new CommandError(message, { cause: isOlder ? { status: 404 } : error });
-  });
-  return admin<T>(store, call).catch((error: Error) => {
-    throw error instanceof CommandError ? error : new CommandError(error.message, { cause: error.cause });
-  });
-}
-
-function requireAdmin(dataDirectory: string | null): string {
-  if (dataDirectory !== null) return dataDirectory;
-  throw new CommandError(
-    'this command needs a credential, but TRIPTYCH_SEEDS names a production deployment without one: add --context NAME or --data DIR, or set TRIPTYCH_CLUSTER_DIR',
-  );
-}
-
-/**
- * Returns a client for the supervisor, which starts and stops processes and issues access tokens.
- * @throws CommandError for a production deployment, which has no supervisor
- */
-export const supervisorOf = ({ dataDirectory }: ClusterConnection): SupervisorApi =>
-  supervisorClient(adminSocketIn(requireLocal(dataDirectory)));
-
-function requireLocal(dataDirectory: string | null): string {
-  if (dataDirectory !== null) return dataDirectory;
-  throw new CommandError('this command needs a local cluster, but a production deployment is selected: add --data DIR');
-}
-
-/** Returns the absolute path of a local cluster's data directory. */
-export function dataDirectoryOf(data: string | undefined, environment: Environment): string {
-  return data === undefined ? localPath(environment['TRIPTYCH_DATA'] || '.triptych', 'TRIPTYCH_DATA') : localPath(data, '--data');
+  readForBackup(release: string | null): Promise<BackedUpCluster>;
+  /** Returns what `recordBackup` has stored for `triptych status`, which is nothing in a production deployment. */
+  recordedBackups(): BackupReport;
+  recordBackup(location: string, change: Partial<BackupState>): void;
+  /** Returns where a continuous backup must serve its own metrics, if anywhere. */
+  backupMetricsAddress(): Address | undefined;
 }

@@ -1,14 +1,10 @@
 /** Administers a running cluster through a `ClusterConnection`. */
-export { adminCall, type AdminCall } from './admin-call.js';
+export { adminCall, type AdminCall, type AdminConnection } from './admin-call.js';
+export { type BackedUpCluster, readRing, wireFailureReason } from './backup/backed-up-cluster.js';
+export { type BackupReport, BACKUPS_FILE, type BackupState, readReport, writeReport } from './backup/backups-file.js';
 export { injectFault, removeFault } from './injected-faults.js';
 export { declineSamples, loadCatalog } from './catalog-loader.js';
-export {
-  type AdminConnection,
-  type ClusterConnection,
-  connectCluster,
-  dataDirectoryOf,
-  supervisorOf,
-} from './cluster-connection.js';
+export type { ClusterConnection } from './cluster-connection.js';
 export {
   type BuildsRecord,
   cellsOf,
@@ -36,21 +32,13 @@ export {
   secretFilesIn,
 } from './directory-layout.js';
 export { changeMembers } from './membership/change-members.js';
-export { changeHosts } from './membership/host-nodes.js';
 export { localNodes, type StoreProcesses } from './membership/local-nodes.js';
 export { listMembers, memberListLines } from './membership/member-list.js';
 export { readMembers } from './membership/read-members.js';
 export { pollProcesses, runningProcesses } from './poll-processes.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';
-export {
-  certificateIssuer,
-  replaceAuthority,
-  requireRotation,
-  retireTokenSecrets,
-  rotateAuthority,
-  rotateTokenSecret,
-} from './rotation/rotate-keys.js';
+export { certificateIssuer, replaceAuthority, retireTokenSecrets, rotateTokenSecret } from './rotation/rotate-keys.js';
 export { linkRegions, serveRegion } from './regions/link-regions.js';
 export {
   type LinkView,
@@ -61,11 +49,10 @@ export {
   type RegionsView,
 } from './regions/read-regions.js';
 export { setDrained, unlinkGoneRegion, unlinkRegion } from './regions/unlink-region.js';
-export { replaceAdminToken } from './rotation/admin-token.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
 export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.js';
-export { healthOf, lastBackupLine, lastBackupOf, localLines, productionLines } from './status/process-table.js';
+export { healthOf, lastBackupLine, lastBackupOf } from './status/process-table.js';
 export { surveyCluster } from './status/survey.js';
 export { stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';
 export { waitForVerdict } from './status/wait-for-verdict.js';
@@ -84,7 +71,6 @@ export {
   UNKNOWN_REQUEST,
   type UpgradeCommand,
 } from './supervisor-protocol.js';
-export { type ClusterChoice, openCluster } from './open-cluster.js';
+export { type ClusterChoice, connectCluster, dataDirectoryOf, openCluster } from './open-cluster.js';
 export { Contexts } from './remote/contexts.js';
-export { addContext, rotateCredential } from './remote/credentials.js';
-export { ClusterUnreachable } from './remote/entry-point.js';
+export { addContext } from './remote/credentials.js';

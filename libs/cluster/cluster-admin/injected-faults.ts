@@ -1,5 +1,5 @@
 /** Injects and removes a fault in one process, through its admin port. The drill and the console decide which faults. */
-import type { AdminConnection } from './cluster-connection.js';
+import type { AdminConnection } from './admin-call.js';
 import type { ProcessRecord } from './cluster-file.js';
 
 type Admin = Pick<AdminConnection, 'admin'>;

@@ -2,11 +2,13 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { type Environment, localPath } from '@app/environment';
-import { type ClusterConnection, connectCluster, dataDirectoryOf, type Origin } from './cluster-connection.js';
+import type { ClusterConnection, Origin } from './cluster-connection.js';
+import { localConnection } from './local-connection.js';
+import { productionConnection, seedsAccess } from './production-connection.js';
 import { Contexts } from './remote/contexts.js';
 import { EntryPoint, type KnownCluster } from './remote/entry-point.js';
 import { hostCredentialIn } from './remote/host-credential.js';
-import { fail, remoteConnection } from './remote/remote-connection.js';
+import { fail, remoteAccess } from './remote/remote-access.js';
 import { tunneledWire } from './remote/tunneled-wire.js';
 
 export interface ClusterChoice {
@@ -27,13 +29,29 @@ export async function openCluster(choice: ClusterChoice, environment: Environmen
   const remote = remoteOf(choice, environment);
   if (remote === null) return connectCluster(choice.data, environment);
   const entry = new EntryPoint(remote.known);
-  if (choice.wire !== true) return remoteConnection(remote.origin, entry, null);
+  if (choice.wire !== true) return productionConnection(remote.origin, remoteAccess(entry, null), environment);
   // The variables of a process are enough to reach the store nodes directly, unless its agent manages its certificate.
   const { TRIPTYCH_SEEDS, TRIPTYCH_TLS, TRIPTYCH_TLS_DIR } = environment;
   const isDirect =
     remote.origin.kind === 'variables' && TRIPTYCH_SEEDS && (TRIPTYCH_TLS_DIR || (TRIPTYCH_TLS || 'off') === 'off');
-  const wire = isDirect ? connectCluster(undefined, environment) : await tunneledWire(entry, environment).catch(fail);
-  return remoteConnection(remote.origin, entry, wire);
+  const wire = isDirect ? seedsAccess(environment) : await tunneledWire(entry, environment).catch(fail);
+  return productionConnection(remote.origin, remoteAccess(entry, wire), environment);
+}
+
+/**
+ * Selects a cluster without a credential; commands use `openCluster`. Nothing is read or opened until a method is called.
+ * @param data the value of `--data`. If it is absent, TRIPTYCH_SEEDS selects a production deployment. If both are absent, the
+ *   local cluster in TRIPTYCH_DATA or `.triptych` is used.
+ */
+export function connectCluster(data: string | undefined, environment: Environment): ClusterConnection {
+  if (data === undefined && environment['TRIPTYCH_SEEDS'])
+    return productionConnection({ kind: 'seeds' }, seedsAccess(environment), environment);
+  return localConnection(dataDirectoryOf(data, environment), environment);
+}
+
+/** Returns the absolute path of a local cluster's data directory. */
+export function dataDirectoryOf(data: string | undefined, environment: Environment): string {
+  return data === undefined ? localPath(environment['TRIPTYCH_DATA'] || '.triptych', 'TRIPTYCH_DATA') : localPath(data, '--data');
 }
 
 interface Remote {

@@ -1,4 +1,4 @@
-import type { AdminConnection } from './cluster-connection.js';
+import type { AdminConnection } from './admin-call.js';
 import type { ProcessRecord, ProcessRole } from './cluster-file.js';
 
 /** Short, so that one hung process does not delay the responses of the others. */

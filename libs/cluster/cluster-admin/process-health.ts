@@ -5,7 +5,7 @@
 import type { Features, StoreReport } from '@app/admin-api';
 import { latestFirst } from '@app/store';
 import { commandTo } from '@app/terminal';
-import type { AdminConnection } from './cluster-connection.js';
+import type { AdminConnection } from './admin-call.js';
 import type { ProcessRecord } from './cluster-file.js';
 import { POLL_TIMEOUT_MS, pollProcesses, runningProcesses } from './poll-processes.js';
 import { catchUpProblem, storeFault } from './status/process-faults.js';

@@ -1,5 +1,4 @@
-export { backupMetrics, BACKUPS_FILE, isBehind, readReport, reportLines, writeReport } from './create/backup-report.js';
-export type { BackupReport } from './create/backup-report.js';
+export { backupMetrics, isBehind, reportLines } from './create/backup-report.js';
 export { endSchedule, readSchedule, scheduleLines, setSchedule } from './create/backup-schedule.js';
 export { probeLocation } from './create/probe-location.js';
 export { runBackup } from './create/run-backup.js';
@@ -11,4 +10,3 @@ export { restoreInto, RESTORING, withBackup } from './restore/read-backup.js';
 export { cancelRestore, restoreRunningCluster } from './restore/restore-cluster.js';
 export { restoreLists, type RestoreScope } from './restore/restore-lists.js';
 export { restoreStore } from './restore/restore-store.js';
-export { orFail } from './storage/backup-storage.js';

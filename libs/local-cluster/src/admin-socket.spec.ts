@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { adminSocketIn, type AdminConnection, connectCluster, type SupervisorApi, supervisorOf } from '@app/cluster-admin';
+import { adminSocketIn, type AdminConnection, connectCluster, type SupervisorApi } from '@app/cluster-admin';
 import { type Output, plainOutput } from '@app/terminal';
 import { serveAdmin } from './admin-socket.js';
 
@@ -43,10 +43,9 @@ it('relays the progress of a long operation to the command', async () => {
     seen.push(task);
     return { update: (state) => void seen.push(state), end: () => void seen.push('end') };
   };
-  await supervisorOf(connectCluster(directory, {})).upgrade(
-    { build: null },
-    { ...plainOutput((line) => seen.push(line)), progress },
-  );
+  await connectCluster(directory, {})
+    .supervisor()
+    .upgrade({ build: null }, { ...plainOutput((line) => seen.push(line)), progress });
   expect(seen).toEqual([{ label: 'restarting zone-a' }, { detail: 'a1 does not respond' }, 'end', 'done']);
 });
 

@@ -9,3 +9,13 @@ export class CommandError extends Error {
 export class UsageError extends CommandError {
   override readonly name: string = 'UsageError';
 }
+
+/** Runs `action`, and converts any error into a CommandError that names `what`. */
+export async function orFail<T>(what: string, action: () => T | Promise<T>): Promise<T> {
+  try {
+    return await action();
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    throw new CommandError(`${what} cannot be used: ${(error as Error).message}`, { cause: error });
+  }
+}

@@ -1,4 +1,4 @@
-export { CommandError, UsageError } from './command-error.js';
+export { CommandError, orFail, UsageError } from './command-error.js';
 export { durationText, readDuration } from './duration.js';
 export { commandTo } from './command-to.js';
 export { counted } from './counted.js';

@@ -1,7 +1,5 @@
 import path from 'node:path';
 import { Command } from '@commander-js/extra-typings';
-import type { ClusterConnection } from '@app/cluster-admin';
-import type { ClusterDescription } from '@app/cluster-agent';
 import { openReadOnlyConsole } from '@app/console-server';
 import { onStopSignals } from '@app/runtime';
 import { UsageError } from '@app/terminal';
@@ -19,7 +17,7 @@ export const consoleCommand = (context: Context) =>
       const { print, warn } = context.output;
       const port = readPort(options.port);
       const connection = await connect(options, context);
-      const hidesLists = await isReadOnly(connection);
+      const hidesLists = await connection.isReadOnly();
       const opened = await openReadOnlyConsole({
         connection,
         hidesLists,
@@ -34,13 +32,6 @@ export const consoleCommand = (context: Context) =>
       await opened.close();
       removeHandlers();
     });
-
-/** Returns whether the credential has the read-only role. The admin token of a local cluster is never read-only. */
-async function isReadOnly(cluster: ClusterConnection): Promise<boolean> {
-  if (cluster.dataDirectory !== null) return false;
-  const { caller } = await cluster.call<ClusterDescription>({ method: 'GET', path: 'cluster', timeoutMs: 4_000 });
-  return caller.role === 'read-only';
-}
 
 function readPort(text: string): number {
   if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);

@@ -99,14 +99,14 @@ async function readErasures({ data, context: name }: ClusterChoice, context: Con
   // The variables of a backup need no zone, but a connection does.
   const environment = { TRIPTYCH_ZONE: 'any', ...context.environment };
   const cluster = await clusterOf({ data, context: name }, { ...context, environment }, { wire: true });
-  const { dataDirectory } = cluster;
-  const record = dataDirectory === null ? null : readClusterFile(dataDirectory);
-  if (dataDirectory !== null && record !== null && (await cluster.status().catch(() => null)) === null) {
+  const stopped = await cluster.stoppedDirectory();
+  const record = stopped === null ? null : readClusterFile(stopped);
+  if (record !== null) {
     if (record.engine === 'cassandra') throw new CommandError('it is not running');
-    return { name: `the stopped cluster in ${dataDirectory}`, erasures: await erasuresOfStoppedCluster(record) };
+    return { name: `the stopped cluster in ${stopped}`, erasures: await erasuresOfStoppedCluster(record) };
   }
   const signal = AbortSignal.timeout(CONNECT_TIMEOUT_MS);
-  const options = { cluster, directory: dataDirectory ?? '', build: context.build, reportsAs: null, signal };
+  const options = { cluster, directory: cluster.dataDirectory ?? '', build: context.build, reportsAs: null, signal };
   const call = () => serviceContext('restore', systemClock.monotonicMs() + CALL_TIMEOUT_MS);
   const erasures = await withConnection(options, ({ engine }) => lastValueFrom(listErasures(engine.store, call)));
   return { name: 'the running cluster', erasures };

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import { decodeJwt } from 'jose';
 import { describe, expect, it, vi } from 'vitest';
-import { connectCluster, supervisorOf } from '@app/cluster-admin';
+import { connectCluster } from '@app/cluster-admin';
 import { triptych } from '../testing/triptych.js';
 import { ALL, pidOf, states, stubClusters } from '../../../../libs/local-cluster/src/testing/stub-clusters.js';
 
@@ -166,10 +166,12 @@ describe('the command line', () => {
     await stubs.open();
     const socket = path.join(stubs.directory, 'admin.sock');
     expect(statSync(socket).mode & 0o777).toBe(0o600);
-    await expect(supervisorOf(connectCluster(stubs.directory, {})).act('explode' as never, 'a1')).rejects.toThrow(
-      'this cluster was started by an older release: stop it and run npx triptych start',
-    );
-    await expect(supervisorOf(connectCluster(stubs.directory, {})).act('kill', 'x'.repeat(5_000))).rejects.toThrow(
+    await expect(
+      connectCluster(stubs.directory, {})
+        .supervisor()
+        .act('explode' as never, 'a1'),
+    ).rejects.toThrow('this cluster was started by an older release: stop it and run npx triptych start');
+    await expect(connectCluster(stubs.directory, {}).supervisor().act('kill', 'x'.repeat(5_000))).rejects.toThrow(
       'the request is too long',
     );
   });

@@ -1,13 +1,11 @@
 import { Command } from '@commander-js/extra-typings';
 import {
-  changeHosts,
   type ClusterChoice,
   historyLines,
   listMembers,
   type MemberCommand,
   memberListLines,
   readMembers,
-  supervisorOf,
 } from '@app/cluster-admin';
 import { UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
@@ -30,12 +28,7 @@ export function members(context: Context): Command {
     );
   const send = async (request: MemberCommand, { gone, ...choice }: ClusterChoice & { readonly gone?: string }): Promise<void> => {
     const command = { ...request, ...(gone !== undefined && { gone: gone.split(',') }) };
-    const cluster = await connect(choice, context);
-    if (cluster.dataDirectory === null) return changeHosts(cluster, command, context.output);
-    if (command.kind === 'add' && command.zone === undefined) throw new UsageError("missing required argument 'zone'");
-    if (command.kind === 'replace' && command.with !== undefined)
-      throw new UsageError('--with is only for production: a local cluster starts the new node itself');
-    return supervisorOf(cluster).changeMembers(command, context.output);
+    return (await connect(choice, context)).changeMembers(command, context.output);
   };
 
   subcommand('list', 'list the store nodes (the default)')

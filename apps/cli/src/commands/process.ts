@@ -1,5 +1,5 @@
 import { Argument, Command } from '@commander-js/extra-typings';
-import { ACTIONS, connectCluster, supervisorOf } from '@app/cluster-admin';
+import { ACTIONS, connectCluster } from '@app/cluster-admin';
 import { tableOf } from '@app/terminal';
 import type { Context } from '../context.js';
 import { dataOption, jsonOption, report } from '../options.js';
@@ -15,7 +15,7 @@ export const processCommand = (context: Context) =>
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (action, target, { data, json }) => {
-      const outcomes = await supervisorOf(connectCluster(data, context.environment)).act(action, target);
+      const outcomes = await connectCluster(data, context.environment).supervisor().act(action, target);
       report(context, json, outcomes, tableOf(outcomes.map(({ name, text }) => [name, text])));
       if (!outcomes.every(({ done }) => done)) context.exitCode = 1;
     });

@@ -81,12 +81,10 @@ async function targetOf(
   const { TRIPTYCH_CONTEXT, TRIPTYCH_CLUSTER_DIR, TRIPTYCH_DATA_DIR } = environment;
   if (choice.data === undefined && choice.context === undefined && !TRIPTYCH_CONTEXT && TRIPTYCH_DATA_DIR)
     return TRIPTYCH_CLUSTER_DIR && existsSync(path.join(TRIPTYCH_DATA_DIR, IDENTITY_FILE)) ? 'running' : 'store node';
-  const { origin, dataDirectory, status } = await openCluster(choice, environment);
-  if (dataDirectory === null) return origin.kind === 'seeds' ? 'store node' : 'running';
-  return status().then(
-    () => 'running',
-    () => ({ dataDirectory }),
-  );
+  const cluster = await openCluster(choice, environment);
+  if (!cluster.hasCredential) return 'store node';
+  const dataDirectory = await cluster.stoppedDirectory();
+  return dataDirectory === null ? 'running' : { dataDirectory };
 }
 
 function removalsBetween(times: readonly string[]): RestoreScope {

@@ -2,12 +2,8 @@ import { Argument, Command } from '@commander-js/extra-typings';
 import {
   certificateIssuer,
   type ClusterConnection,
-  Contexts,
-  replaceAdminToken,
   replaceAuthority,
-  requireRotation,
   retireTokenSecrets,
-  rotateCredential,
   rotateTokenSecret,
 } from '@app/cluster-admin';
 import { CommandError, UsageError } from '@app/terminal';
@@ -20,7 +16,7 @@ type Rotation = (cluster: ClusterConnection, context: Context) => Promise<string
 const ROTATIONS = {
   'token-secret': (cluster, { output }) => rotateTokenSecret(cluster, output).then(() => null),
   ca: rotateCa,
-  credential: rotateOwnCredential,
+  credential: (cluster, { output }) => cluster.rotateCredential(output),
 } satisfies Record<string, Rotation>;
 
 export const rotate = (context: Context) =>
@@ -52,21 +48,5 @@ async function rotateCa(cluster: ClusterConnection, { output }: Context): Promis
       'everywhere, then replace tls.crt and tls.key, and then remove the old CA (docs/operate/rotate.md)'
     );
   await replaceAuthority(cluster, output);
-  return null;
-}
-
-async function rotateOwnCredential(cluster: ClusterConnection, { environment, output }: Context): Promise<string | null> {
-  const { origin, dataDirectory } = cluster;
-  if (origin.kind === 'context') {
-    await rotateCredential(new Contexts(environment), origin.name);
-    output.print(`The context ${origin.name} has a new key, and its old key is revoked.`);
-    return null;
-  }
-  const directory = origin.kind === 'host' ? origin.directory : dataDirectory;
-  if (directory === null)
-    return 'all machines share the admin token. Write a new token to TRIPTYCH_ADMIN_TOKEN_FILE on each machine; no restart is needed';
-  if (origin.kind === 'local') await requireRotation(cluster);
-  output.print(`${replaceAdminToken(directory)} has a new token, and the old token is rejected.`);
-  if (origin.kind === 'local') output.print('The console keeps its URL until the cluster restarts.');
   return null;
 }

@@ -1,5 +1,5 @@
 import { Command } from '@commander-js/extra-typings';
-import { readReport, reportLines } from '@app/backup';
+import { reportLines } from '@app/backup';
 import {
   cacheLines,
   cacheStatusOf,
@@ -9,11 +9,9 @@ import {
   healthOf,
   lastBackupLine,
   lastBackupOf,
-  localLines,
   openCluster,
   problemLines,
   problemsOf,
-  productionLines,
   readMembers,
   readRegions,
   regionLines,
@@ -90,7 +88,7 @@ async function readStatus(cluster: ClusterConnection) {
   const verdict = survivalVerdict(survey);
   const problems = problemsOf(survey);
   const lastBackupMs = lastBackupOf(survey);
-  const backups = cluster.dataDirectory === null ? {} : readReport(cluster.dataDirectory);
+  const backups = cluster.recordedBackups();
   const regions = view && regionStatusOf(view, survey.gateways.values());
   const regionSummary = regions === null ? [] : regionLines(regions);
   const cache = cacheStatusOf(survey);
@@ -105,7 +103,7 @@ async function readStatus(cluster: ClusterConnection) {
     verdict,
   };
   const lines = [
-    ...(cluster.dataDirectory === null ? productionLines(survey) : localLines(survey)),
+    ...cluster.processLines(survey),
     ...detailLines(survey, members),
     ...regionSummary,
     ...(cache?.zones.flatMap(cacheLines) ?? []),

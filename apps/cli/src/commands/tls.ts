@@ -1,5 +1,5 @@
 import { Argument, Command } from '@commander-js/extra-typings';
-import { connectCluster, supervisorOf } from '@app/cluster-admin';
+import { connectCluster } from '@app/cluster-admin';
 import { TLS_MODES } from '@app/environment';
 import type { Context } from '../context.js';
 import { dataOption } from '../options.js';
@@ -12,4 +12,4 @@ export const tls = (context: Context) =>
     )
     .addArgument(new Argument('<mode>', 'the new mode').choices(TLS_MODES))
     .addOption(dataOption())
-    .action((mode, { data }) => supervisorOf(connectCluster(data, context.environment)).changeTls({ mode }, context.output));
+    .action((mode, { data }) => connectCluster(data, context.environment).supervisor().changeTls({ mode }, context.output));

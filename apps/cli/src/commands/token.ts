@@ -1,5 +1,5 @@
 import { Command, Option } from '@commander-js/extra-typings';
-import { connectCluster, supervisorOf, TOKEN_ROLES } from '@app/cluster-admin';
+import { connectCluster, TOKEN_ROLES } from '@app/cluster-admin';
 import type { Context } from '../context.js';
 import { dataOption } from '../options.js';
 
@@ -20,5 +20,5 @@ export const token = (context: Context) =>
     )
     .addOption(dataOption())
     .action(async (user, { role, profiles, data }) => {
-      context.output.print(await supervisorOf(connectCluster(data, context.environment)).tokenFor({ user, role, profiles }));
+      context.output.print(await connectCluster(data, context.environment).supervisor().tokenFor({ user, role, profiles }));
     });

@@ -1,5 +1,5 @@
 import { Command } from '@commander-js/extra-typings';
-import { connectCluster, supervisorOf } from '@app/cluster-admin';
+import { connectCluster } from '@app/cluster-admin';
 import type { Context } from '../context.js';
 import { dataOption } from '../options.js';
 
@@ -14,5 +14,5 @@ export const upgrade = (context: Context) =>
     .addOption(dataOption())
     .action((zone, { rollback, data }) => {
       const command = { build: rollback ? null : context.build, ...(zone !== undefined && { zone }) };
-      return supervisorOf(connectCluster(data, context.environment)).upgrade(command, context.output);
+      return connectCluster(data, context.environment).supervisor().upgrade(command, context.output);
     });

@@ -11,7 +11,7 @@ import { sleep, waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
-import { isNode, nodeNameOf, processesNamed, tryAdmin, urlOf } from '../target/cluster-processes.js';
+import { isNode, nodeNameOf, processesNamed, tryAdmin } from '../target/cluster-processes.js';
 import { homeOf, peerNameOf } from '../target/regions.js';
 import { affectedBy, describeFault, harmedBy } from './fault-effects.js';
 import { beginOperatorFault } from './operator-faults.js';
@@ -300,7 +300,10 @@ export class FaultInjector {
         ({ role, region }) => region === process.region && (role === 'store' || role === 'gateway'),
       );
       if (process.role === 'gateway') {
-        await this.#until(async () => this.#separated().has(process.name) || this.#isReady(process), `${process.name} is ready`);
+        await this.#until(
+          async () => this.#separated().has(process.name) || this.cluster.isGatewayReady(process),
+          `${process.name} is ready`,
+        );
         continue;
       }
       const isUp = async (other: ProcessRecord, separated: ReadonlySet<string>): Promise<boolean> => {
@@ -325,16 +328,6 @@ export class FaultInjector {
         );
       }, `every peer sees ${process.name} up`);
     }
-  }
-
-  async #isReady(gateway: ProcessRecord): Promise<boolean> {
-    if (this.cluster.dataDirectory !== null) {
-      const response = await fetch(`${urlOf(gateway)}/health/ready`, { signal: AbortSignal.timeout(1_000) }).catch(() => null);
-      return response?.status === 200;
-    }
-    // The gateways of a production deployment may be reachable only through a load balancer.
-    const state = await tryAdmin<GatewayReport>(this.cluster, gateway, 'state');
-    return state !== null && !state.draining && (state.notReadyReason ?? state.obstacle ?? null) === null;
   }
 
   /** Returns the names of the processes that an active fault isolates. */

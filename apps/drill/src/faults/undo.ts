@@ -1,12 +1,5 @@
 /** Describes how to undo a fault as data, so that either the drill or its guard can do it. Every undo is idempotent. */
-import {
-  type Action,
-  type ClusterConnection,
-  connectCluster,
-  type ProcessRecord,
-  removeFault,
-  supervisorOf,
-} from '@app/cluster-admin';
+import { type Action, type ClusterConnection, connectCluster, type ProcessRecord, removeFault } from '@app/cluster-admin';
 import { retried } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import type { Command } from '../script/drill-script.js';
@@ -43,7 +36,7 @@ const UNDO_PAUSE_MS = 1_000;
 
 /** Asks the supervisor to act on the processes of `target`. Throws a CommandError unless all of them reach the requested state. */
 export async function act(directory: string, action: Action, target: string): Promise<void> {
-  const failed = (await supervisorOf(connectCluster(directory, {})).act(action, target)).filter(({ done }) => !done);
+  const failed = (await connectCluster(directory, {}).supervisor().act(action, target)).filter(({ done }) => !done);
   if (failed.length === 0) return;
   throw new CommandError(`${action} ${target}: ${failed.map(({ name, text }) => `${name} ${text}`).join(', ')}`);
 }

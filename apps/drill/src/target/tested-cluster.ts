@@ -1,5 +1,5 @@
 /** The cluster under test: a temporary or running local cluster, a production deployment, or only some URLs. */
-import { type ClusterConnection, connectCluster, openCluster, type ProcessRecord, supervisorOf } from '@app/cluster-admin';
+import { type ClusterConnection, connectCluster, openCluster, type ProcessRecord } from '@app/cluster-admin';
 import { unlessAborted } from '@app/runtime';
 import { CommandError, commandTo, counted } from '@app/terminal';
 import type { DrillOptions } from '../drill-options.js';
@@ -129,7 +129,7 @@ async function local(
   const size = `${regions ? `${regions.length} regions, ` : ''}${counted(gateways.length, 'zone')}, ${counted(nodes.length, nodes[0]?.role === 'store' ? 'store node' : 'Cassandra node')}`;
   const token =
     access.token ??
-    (supervisor?.auth && (await supervisorOf(connectCluster(directory, {})).tokenFor({ user: 'drill', role: 'service' })));
+    (supervisor?.auth && (await connectCluster(directory, {}).supervisor().tokenFor({ user: 'drill', role: 'service' })));
   return {
     ...(options.target ? await entranceAt(options.target, access, processes) : entranceOf(processes)),
     cluster,

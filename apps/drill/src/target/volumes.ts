@@ -16,7 +16,7 @@ interface Counters {
 
 /** Returns the counters by process name and pid, because a restarted process counts from zero. Only a local cluster reports pids. */
 export async function volumesOf(cluster: ClusterConnection, known: readonly ProcessRecord[]): Promise<Counts> {
-  const now = cluster.dataDirectory === null ? known : (await cluster.status()).processes;
+  const now = await cluster.withCurrentPids(known);
   const processes = now.filter(({ role, adminPort }) => role !== 'round-robin' && adminPort !== null);
   const states = await Promise.all(processes.map((process) => countersOf(cluster, process)));
   return new Map(

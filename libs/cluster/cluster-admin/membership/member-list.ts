@@ -1,9 +1,7 @@
 /** Collects and formats what `triptych members list` shows. */
-import type { ClusterDescription } from '@app/cluster-agent';
 import { textOfAddresses } from '@app/environment';
 import { CommandError, tableOf } from '@app/terminal';
 import type { ClusterConnection } from '../cluster-connection.js';
-import { RESPONSE_TIMEOUT_MS } from './change-steps.js';
 import { includes, pollMembers } from './read-members.js';
 
 export interface ListedNode {
@@ -31,13 +29,7 @@ export async function listMembers(cluster: ClusterConnection): Promise<ListedNod
     const state = !includes(members, node) ? 'joining' : includes(next ?? members, node) ? 'member' : 'leaving';
     return { node, zone, address: textOfAddresses([{ host, port }]), weight, state, responds: responds(node) };
   });
-  if (cluster.dataDirectory !== null) return listed;
-  const { processes } = await cluster.call<ClusterDescription>({
-    method: 'GET',
-    path: 'cluster',
-    timeoutMs: RESPONSE_TIMEOUT_MS,
-  });
-  const others = processes
+  const others = (await cluster.enrolledProcesses())
     .filter(({ name, role }) => role === 'store' && !includes(all, name))
     .map(({ name: node, zone, address, join }): ListedNode => {
       const state = join === undefined ? 'not a member' : 'invited';

@@ -2,7 +2,7 @@
 import type { RingMember } from '@app/contracts';
 import { type ChangeStatus, type HistoryEntry, latestFirst } from '@app/store';
 import { CommandError } from '@app/terminal';
-import type { AdminConnection } from '../cluster-connection.js';
+import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 

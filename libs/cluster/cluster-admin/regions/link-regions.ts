@@ -91,9 +91,9 @@ function linkProblem(regions: readonly Region[]): string | null {
       return `two of the clusters have the region name ${name}: create the new region again, with another --region`;
     if (storeId !== first.storeId)
       return `${name} has the store id ${storeId}, but ${first.name} has ${first.storeId}: create the new region with --store-id ${first.storeId}`;
-    if (cluster.dataDirectory === null && description.tls !== 'required')
+    if (cluster.needsTlsBetweenRegions && description.tls !== 'required')
       return `TLS is required between regions, but ${name} has TRIPTYCH_TLS=${description.tls}`;
-    if (cluster.dataDirectory === null && !description.managesCertificates)
+    if (cluster.needsTlsBetweenRegions && !description.managesCertificates)
       return `regions need managed certificates, but ${name} has certificate files: see "Managed certificates" in docs/operate/tls.md`;
     // Writes are never forwarded, so every region needs a link to every other.
     const missing = links.find((link) => !views.some((other) => other.clusterId === link.clusterId));

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { CommandError } from '@app/terminal';
-import type { AdminConnection } from '../cluster-connection.js';
+import type { AdminConnection } from '../admin-call.js';
 import { readRegionStatus, regionLines, requireRegions } from './read-regions.js';
 
 const UNKNOWN_CALL = new CommandError('unknown admin call', { cause: { status: 404 } });

@@ -2,7 +2,7 @@
 import type { GatewayReport, StoreReport } from '@app/admin-api';
 import { latestFirst } from '@app/store';
 import { CommandError, commandTo } from '@app/terminal';
-import type { AdminConnection } from '../cluster-connection.js';
+import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 import { ageText } from '../status/process-table.js';

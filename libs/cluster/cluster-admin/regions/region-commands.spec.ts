@@ -47,7 +47,7 @@ function region(name: string, options: Options = {}): RegionConnection & { reado
   };
   const processes = [...stores, { name: 'gateway-a', role: 'gateway', state: 'running' }];
   const connection = {
-    dataDirectory: null,
+    needsTlsBetweenRegions: true,
     status: async () => ({ clusterId, processes }),
     admin: respond,
     call: (call: Call) => respond(null, call),

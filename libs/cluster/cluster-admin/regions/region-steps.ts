@@ -6,7 +6,7 @@ import type { ClusterConnection } from '../cluster-connection.js';
 import { callAnyMember, RETRYABLE } from '../membership/change-steps.js';
 import { readRegions, type RegionsView } from './read-regions.js';
 
-export type RegionConnection = Pick<ClusterConnection, 'dataDirectory' | 'status' | 'admin' | 'call'>;
+export type RegionConnection = Pick<ClusterConnection, 'status' | 'admin' | 'call' | 'needsTlsBetweenRegions'>;
 
 export const CALL_TIMEOUT_MS = 30_000;
 const POLL_MS = 500;

@@ -1,7 +1,7 @@
 /** Takes a region out of service: drains it, and removes its links. */
 import type { GatewayReport } from '@app/admin-api';
 import { CommandError, commandTo, type Output } from '@app/terminal';
-import type { AdminConnection } from '../cluster-connection.js';
+import type { AdminConnection } from '../admin-call.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 import { changeSettings, type Report } from '../settings/cluster-settings.js';
 import { type LinkView, type RegionsView, requireRegions, SLOW_POLL_TIMEOUT_MS, watermarkText } from './read-regions.js';

@@ -7,7 +7,7 @@ import { CommandError, commandTo, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { type Contexts, nodesOf, type StoredContext } from './contexts.js';
 import { EntryPoint } from './entry-point.js';
-import { asCommandError } from './remote-connection.js';
+import { asCommandError } from './remote-access.js';
 
 const PENDING = 'credential.new.pem';
 

@@ -3,7 +3,7 @@ import type { ProcessKeys } from '@app/admin-api';
 import { waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import type { Clock } from '@app/time';
-import type { AdminConnection } from '../cluster-connection.js';
+import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { POLL_TIMEOUT_MS } from '../poll-processes.js';
 

@@ -8,6 +8,7 @@ import { systemClock } from '@app/time';
 import { tlsNetwork } from '@app/wire';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
+import { localConnection } from '../local-connection.js';
 import { issueCertificates } from '../operator-network.js';
 import { replaceAuthority, retireTokenSecrets, rotateAuthority, rotateTokenSecret } from './rotate-keys.js';
 
@@ -49,7 +50,7 @@ function localCluster() {
     run: (rotation: typeof rotateTokenSecret): Promise<void> => rotation(cluster, { print: (line) => lines.push(line) }, clock),
   };
   const cluster = {
-    dataDirectory,
+    ...localConnection(dataDirectory, {}),
     status: async () => ({ clusterId: 'films', processes: PROCESSES }) as unknown as ClusterRecord,
     call: () => Promise.reject(new Error('a local cluster keeps its keys in files')),
     async admin<T>(process: ProcessRecord): Promise<T> {

@@ -10,9 +10,9 @@ import { systemClock } from '@app/time';
 import type { ClusterConnection } from '../cluster-connection.js';
 import { announceKeys, CALL_TIMEOUT_MS } from '../regions/region-steps.js';
 import { KeyWatch, type KeysByProcess, type WatchClock } from './key-watch.js';
-import { type ApplyStage, keysInClusterState, localAuthorities, localTokenSecrets } from './stored-keys.js';
+import { type ApplyStage, keysInClusterState } from './stored-keys.js';
 
-type Cluster = Pick<ClusterConnection, 'dataDirectory' | 'status' | 'admin' | 'call'>;
+type Cluster = Pick<ClusterConnection, 'status' | 'admin' | 'call' | 'externalIssuer' | 'applyKeyStage'>;
 type Printer = Pick<Output, 'print'>;
 /** Returns the ids of a process's keys, or nothing if the process has no such keys. */
 type IdsOf = (keys: ProcessKeys) => readonly string[] | null | undefined;
@@ -59,11 +59,9 @@ export async function retireTokenSecrets(cluster: Cluster, output: Printer, cloc
 async function tokenSecretStages(cluster: Cluster, output: Printer, clock: WatchClock) {
   const watch = new KeyWatch(cluster, clock);
   const { keys, ids } = await agreement(watch, tokenKeyIdsOf, 'token secrets', 'compare their TRIPTYCH_SECRET_FILE');
-  const { dataDirectory } = cluster;
-  const apply =
-    dataDirectory === null || [...keys.values()].some(({ hasManagedSecrets }) => hasManagedSecrets)
-      ? keysInClusterState(cluster, 'token-secrets')
-      : localTokenSecrets(dataDirectory);
+  const apply: ApplyStage = [...keys.values()].some(({ hasManagedSecrets }) => hasManagedSecrets)
+    ? keysInClusterState(cluster, 'token-secrets')
+    : (stage) => cluster.applyKeyStage('token-secrets', stage);
   const advance = stageByStage(announced(apply, cluster, keys, output), watch, tokenKeyIdsOf);
   return { watch, before: ids, advance, regions: regionsIn(keys) };
 }
@@ -80,7 +78,7 @@ export async function certificateIssuer(cluster: Cluster, clock: WatchClock = sy
   const withTls = [...keys.values()].filter(({ tls }) => tls !== null);
   if (withTls.length === 0) return 'none';
   if (withTls.some(({ hasManagedCertificates }) => hasManagedCertificates)) return 'cluster';
-  return cluster.dataDirectory === null ? 'user' : 'supervisor';
+  return cluster.externalIssuer;
 }
 
 /**
@@ -89,8 +87,7 @@ export async function certificateIssuer(cluster: Cluster, clock: WatchClock = sy
  * @throws CommandError as `replaceAuthority` does
  */
 export async function rotateAuthority(cluster: Cluster, output: Printer, clock: WatchClock = systemClock): Promise<void> {
-  if (cluster.dataDirectory === null && (await certificateIssuer(cluster, clock)) === 'cluster')
-    await replaceAuthority(cluster, output, clock);
+  if ((await certificateIssuer(cluster, clock)) === 'cluster') await replaceAuthority(cluster, output, clock);
 }
 
 /**
@@ -99,7 +96,6 @@ export async function rotateAuthority(cluster: Cluster, output: Printer, clock: 
  * @throws CommandError if a reachable process does not apply a stage, or another rotation interferes
  */
 export async function replaceAuthority(cluster: Cluster, output: Printer, clock: WatchClock = systemClock): Promise<void> {
-  const { dataDirectory } = cluster;
   const watch = new KeyWatch(cluster, clock);
   const { keys: before, ids } = await agreement(
     watch,
@@ -107,10 +103,7 @@ export async function replaceAuthority(cluster: Cluster, output: Printer, clock:
     'certificate authorities',
     'compare their TRIPTYCH_TLS_DIR',
   );
-  const apply =
-    dataDirectory === null
-      ? keysInClusterState(cluster, 'authorities')
-      : localAuthorities(dataDirectory, (await cluster.status()).clusterId);
+  const apply: ApplyStage = (stage) => cluster.applyKeyStage('authorities', stage);
   const advance = stageByStage(announced(apply, cluster, before, output), watch, authoritiesOf);
   const added = await advance('add', ids);
   output.print('All processes trust a new certificate authority.');

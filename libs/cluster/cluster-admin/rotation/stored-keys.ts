@@ -9,7 +9,7 @@ import { TriptychError } from '@app/contracts';
 import { replaceFile, tryLock } from '@app/files';
 import { CommandError } from '@app/terminal';
 import { systemClock } from '@app/time';
-import type { ClusterConnection } from '../cluster-connection.js';
+import type { ClusterAccess } from '../admin-call.js';
 import { certificatesIn, ROTATION_LOCK, secretFilesIn } from '../directory-layout.js';
 import { issueCertificates } from '../operator-network.js';
 
@@ -19,7 +19,7 @@ export type ApplyStage = (stage: KeyStage) => Promise<readonly string[]>;
 const WRITE_TIMEOUT_MS = 30_000;
 
 export const keysInClusterState =
-  (cluster: Pick<ClusterConnection, 'call'>, route: 'token-secrets' | 'authorities'): ApplyStage =>
+  (cluster: Pick<ClusterAccess, 'call'>, route: 'token-secrets' | 'authorities'): ApplyStage =>
   async (body) =>
     (await cluster.call<{ readonly ids: string[] }>({ method: 'POST', path: route, body, timeoutMs: WRITE_TIMEOUT_MS })).ids;
 

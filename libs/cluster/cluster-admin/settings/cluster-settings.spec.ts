@@ -10,8 +10,7 @@ import { systemRandom } from '@app/time';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
 import { lagLines, readVersions } from './gateway-versions.js';
-import { adminCall } from '../admin-call.js';
-import type { AdminConnection } from '../cluster-connection.js';
+import { adminCall, type AdminConnection } from '../admin-call.js';
 import { changeSettings, type SettingsChange } from './cluster-settings.js';
 
 const token = randomBytes(32).toString('hex');

@@ -5,8 +5,7 @@
 import { waitUntil } from '@app/runtime';
 import type { ChangedSettings, DescribedChange, DescribedSetting } from '@app/settings';
 import { CommandError, commandTo, tableOf, userName } from '@app/terminal';
-import type { AdminCall } from '../admin-call.js';
-import type { AdminConnection } from '../cluster-connection.js';
+import type { AdminCall, AdminConnection } from '../admin-call.js';
 import { lagLines, type GatewayVersion, latestOf, readVersions } from './gateway-versions.js';
 
 /** The result of a command, as a value for `--json` and as text. */

@@ -1,7 +1,7 @@
 /** Collects what the processes of a cluster report about themselves. The verdicts are pure functions of this survey. */
 import type { GatewayReport, ReportedMembership, StoreReport } from '@app/admin-api';
 import { latestFirst } from '@app/store';
-import type { AdminConnection } from '../cluster-connection.js';
+import type { AdminConnection } from '../admin-call.js';
 import type { ClusterRecord } from '../cluster-file.js';
 import { pollProcesses } from '../poll-processes.js';
 

@@ -3,12 +3,12 @@
  * interval. Each run starts early enough to finish in time. Failed runs are retried until they succeed. The backup is open only
  * during a run, so a one-off `backup` can add a restore point between runs.
  */
+import type { BackedUpCluster, BackupState } from '@app/cluster-admin';
 import { sleep } from '@app/runtime';
 import { plainOutput, type Output } from '@app/terminal';
 import { backoffMs, systemRandom } from '@app/time';
 import { timeOf } from '../format/restore-point.js';
-import type { BackedUpCluster } from './backed-up-cluster.js';
-import { isBehind, type BackupState } from './backup-report.js';
+import { isBehind } from './backup-report.js';
 import { backUpInTurn, type BackupRequest } from './create-restore-point.js';
 
 export interface ContinuousRequest extends BackupRequest {

@@ -2,15 +2,16 @@
  * One run of `triptych backup`. It asks all store nodes to write a mark into their logs (mark-nodes.ts), and then copies their
  * new files. The nodes continue to serve requests, because they only have to write the mark and send pieces of their files.
  */
+import type { BackedUpCluster } from '@app/cluster-admin';
 import { retried } from '@app/runtime';
-import { CommandError, counted, type Output } from '@app/terminal';
+import { CommandError, counted, orFail, type Output } from '@app/terminal';
 import { Backup, type LastPart } from '../format/backup.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart } from '../format/restore-point.js';
 import { withCleanUp } from '../stopping.js';
-import { BackupBusy, orFail } from '../storage/backup-storage.js';
-import { openNodes, type BackedUpCluster } from './backed-up-cluster.js';
+import { BackupBusy } from '../storage/backup-storage.js';
 import { copyNode, NodeLost } from './copy-node.js';
 import { markNodes, wouldLackWrites, type MarkedCluster } from './mark-nodes.js';
+import { openNodes } from './open-nodes.js';
 
 export interface BackupRequest {
   /** A path, or s3://BUCKET/PREFIX. */

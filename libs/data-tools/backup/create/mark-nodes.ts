@@ -9,7 +9,7 @@ import { waitUntil } from '@app/runtime';
 import { judgeMark, latestOf, type BackupStanding, type Mark, type MarkAnswer } from '@app/store';
 import type { RemoteNode } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
-import type { Responses } from './backed-up-cluster.js';
+import type { Responses } from './open-nodes.js';
 
 export interface MarkedNode extends Pick<MarkAnswer, 'segment' | 'directory' | 'isComplete'> {
   readonly node: string;

@@ -4,11 +4,10 @@
  */
 import { mkdirSync } from 'node:fs';
 import type { ClusterConnection } from '@app/cluster-admin';
-import { CommandError, type Output } from '@app/terminal';
+import { CommandError, orFail, type Output } from '@app/terminal';
 import { Backup, PROBE_FOLDER, type BackupOptions } from '../format/backup.js';
-import { BackupBusy, orFail } from '../storage/backup-storage.js';
+import { BackupBusy } from '../storage/backup-storage.js';
 import { unlockedStorageAt } from '../storage/storage-at.js';
-import { readCluster } from './backed-up-cluster.js';
 
 export interface Probe {
   /** Unique to this check. */
@@ -28,7 +27,7 @@ export async function probeLocation(
   { id, first }: Probe,
   { warn }: Output,
 ): Promise<void> {
-  const { clusterId, name: node } = (await readCluster(connection, null)).identity;
+  const { clusterId, name: node } = (await connection.readForBackup(null)).identity;
   const storage = unlockedStorageAt(to);
   try {
     if (node !== first) {

@@ -1,11 +1,10 @@
 /** Runs a backup once, or continuously until a signal stops it, and publishes its state. */
-import type { ClusterConnection } from '@app/cluster-admin';
+import type { BackedUpCluster, BackupReport, BackupState, ClusterConnection } from '@app/cluster-admin';
 import { backupConfiguration } from '@app/environment';
 import { MetricsText, processMetrics, serveMetrics } from '@app/metrics';
 import type { Output } from '@app/terminal';
 import { untilStopped } from '../stopping.js';
-import { readCluster } from './backed-up-cluster.js';
-import { backupMetrics, isBehind, writeReport, type BackupReport, type BackupState } from './backup-report.js';
+import { backupMetrics, isBehind } from './backup-report.js';
 import { keepBackingUp } from './continuous-backup.js';
 import { backUpInTurn, type BackupRequest } from './create-restore-point.js';
 
@@ -19,44 +18,64 @@ export async function runBackup(
   { release, ...request }: BackupRequest & { readonly release: string | null },
   output: Output,
 ): Promise<boolean> {
-  const { to, everyMs } = request;
-  const { dataDirectory } = connection;
-  let state: BackupState = { coveredMs: null, withinMs: everyMs, failure: null };
-  let published: BackupReport = {}; // Empty until the first run ends, so that a long first run raises no alert.
-  const report = (change: Partial<BackupState>): BackupState => {
-    state = { ...state, ...change };
-    published = { [to]: state };
+  const { everyMs } = request;
+  const status = new BackupStatus(connection, request, output);
+  const readCluster = (): Promise<BackedUpCluster> => connection.readForBackup(release);
+
+  if (everyMs === null) {
+    return untilStopped(status.shortfall, async (signal) => {
+      const cluster = await readCluster();
+      try {
+        const coveredMs = await backUpInTurn({ ...request, cluster, output, details: output, signal });
+        status.update({ coveredMs, withinMs: null, failure: null });
+        return true;
+      } catch (error) {
+        status.update({ failure: (error as Error).message });
+        throw error;
+      }
+    });
+  }
+
+  const stopMetrics = serveReport(connection, release, () => status.report, output);
+  return untilStopped(status.shortfall, async (signal) => {
+    const isUpToDate = await keepBackingUp({ ...request, everyMs, readCluster, report: status.update, output, signal });
+    if (!isUpToDate) output.warn((signal.reason as Error).message);
+    return isUpToDate;
+  }).finally(stopMetrics);
+}
+
+/** The state of this command's backup. Every change is also recorded for `triptych status`. */
+class BackupStatus {
+  /** Empty until the first run ends, so that a long first run raises no alert. */
+  report: BackupReport = {};
+  #state: BackupState;
+
+  constructor(
+    private readonly connection: ClusterConnection,
+    private readonly request: BackupRequest,
+    private readonly output: Output,
+  ) {
+    this.#state = { coveredMs: null, withinMs: request.everyMs, failure: null };
+  }
+
+  readonly update = (change: Partial<BackupState>): BackupState => {
+    const { to } = this.request;
+    this.#state = { ...this.#state, ...change };
+    this.report = { [to]: this.#state };
     try {
-      if (dataDirectory !== null) writeReport(dataDirectory, to, change);
+      this.connection.recordBackup(to, change);
     } catch (error) {
-      output.warn(`triptych status cannot show this backup: ${(error as Error).message}`);
+      this.output.warn(`triptych status cannot show this backup: ${(error as Error).message}`);
     }
-    return state;
+    return this.#state;
   };
-  const shortfall = (): string | null => {
+
+  /** Describes what would be left undone if the command ended now, or returns null. */
+  readonly shortfall = (): string | null => {
+    const state = this.#state;
     if (state.coveredMs === null) return 'the backup was not complete; run it again to resume';
     return state.failure !== null || isBehind(state, Date.now()) ? 'the backup was behind' : null;
   };
-  const backUp = async (signal: AbortSignal): Promise<boolean> => {
-    const run = { ...request, output, details: output, signal, readCluster: () => readCluster(connection, release) };
-    if (everyMs !== null) {
-      if (await keepBackingUp({ ...run, everyMs, report })) return true;
-      output.warn((signal.reason as Error).message);
-      return false;
-    }
-    const cluster = await run.readCluster();
-    try {
-      report({ coveredMs: await backUpInTurn({ ...run, cluster }), withinMs: null, failure: null });
-      return true;
-    } catch (error) {
-      report({ failure: (error as Error).message });
-      throw error;
-    }
-  };
-  // A local cluster needs no metrics server here, because its supervisor serves these metrics from the report file.
-  const hasMetrics = everyMs !== null && dataDirectory === null;
-  const stopMetrics = hasMetrics ? serveReport(connection, release, () => published, output) : undefined;
-  return untilStopped(shortfall, backUp).finally(stopMetrics);
 }
 
 /**
@@ -64,7 +83,9 @@ export async function runBackup(
  * stops the server.
  */
 function serveReport(connection: ClusterConnection, release: string | null, report: () => BackupReport, output: Output) {
-  const { metrics: address, nodeId: node, clusterId } = backupConfiguration(connection.variables());
+  const address = connection.backupMetricsAddress();
+  if (address === undefined) return undefined;
+  const { nodeId: node, clusterId } = backupConfiguration(connection.variables());
   const metrics = (): string => {
     const text = new MetricsText();
     processMetrics(text, { role: 'backup', node, clusterId, release });
@@ -73,5 +94,5 @@ function serveReport(connection: ClusterConnection, release: string | null, repo
   };
   const error = (details: object, message: string): void =>
     output.warn(`${message}: ${String((details as { err?: unknown }).err)}`);
-  return address && serveMetrics(address, { metrics, obstacle: () => null, log: { error } });
+  return serveMetrics(address, { metrics, obstacle: () => null, log: { error } });
 }

@@ -4,8 +4,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { clusterSecrets } from '@app/admin-api';
 import { ArchiveCipher } from '@app/store/adapters';
-import { CommandError } from '@app/terminal';
-import { orFail } from '../storage/backup-storage.js';
+import { CommandError, orFail } from '@app/terminal';
 
 /** @throws CommandError if the file is missing, malformed, or readable by anyone but its owner */
 export async function readKey(file: string): Promise<ArchiveCipher> {

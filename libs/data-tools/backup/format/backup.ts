@@ -13,9 +13,9 @@
  */
 import path from 'node:path';
 import type { ArchiveCipher } from '@app/store/adapters';
-import { CommandError } from '@app/terminal';
+import { CommandError, orFail } from '@app/terminal';
 import { readKey, readOrCreateKey } from './backup-key.js';
-import { orFail, type BackupReader, type BackupStorage } from '../storage/backup-storage.js';
+import type { BackupReader, BackupStorage } from '../storage/backup-storage.js';
 import { findExpired, type Expiry } from './expired-restore-points.js';
 import type { ChainPart, RestorePoint } from './restore-point.js';
 import { INDEX_FOLDER, RestorePointFiles } from './restore-point-files.js';

@@ -6,7 +6,8 @@ import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { chunksOf } from '@app/list-store';
 import type { ArchiveCipher } from '@app/store/adapters';
-import { orFail, type BackupReader } from '../storage/backup-storage.js';
+import { orFail } from '@app/terminal';
+import type { BackupReader } from '../storage/backup-storage.js';
 import { decodeRestorePoint, RestorePointDamaged, type ChainPart, type RestorePoint } from './restore-point.js';
 
 const POINT_FILE = /^moment-(\d{6,})\.json$/;

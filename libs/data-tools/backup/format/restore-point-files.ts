@@ -9,7 +9,8 @@
 import { mkdirSync } from 'node:fs';
 import type { ArchiveCipher } from '@app/store/adapters';
 import { z } from 'zod';
-import { orFail, type BackupReader, type BackupStorage } from '../storage/backup-storage.js';
+import { orFail } from '@app/terminal';
+import type { BackupReader, BackupStorage } from '../storage/backup-storage.js';
 import { encodeRestorePoint } from './restore-point.js';
 import { fileOf, listPointNumbers, type NumberedPoint } from './read-restore-points.js';
 

@@ -6,9 +6,8 @@ import { backupConfiguration } from '@app/environment';
 import { isOpenErasureRow, registryOf } from '@app/privacy';
 import type { RestoredRows } from '@app/store/adapters';
 import { connectListStore, whenReady, type ListStoreConnectionOptions } from '@app/store-client';
-import { CommandError, counted, type Output } from '@app/terminal';
+import { CommandError, counted, orFail, type Output } from '@app/terminal';
 import { timeOf } from '../format/restore-point.js';
-import { orFail } from '../storage/backup-storage.js';
 import type { BackupSource } from './choose-restore-point.js';
 import { erasuresOfCluster, unlessErasedSince } from './live-erasures.js';
 import { callContext, ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
@@ -77,12 +76,11 @@ async function* keysOf(rows: RestoredRows, table: string): AsyncGenerator<{ read
 }
 
 export async function storeOptionsOf(connection: ClusterConnection): Promise<ListStoreConnectionOptions> {
-  // During a migration from Cassandra, the seeds of a local cluster are not its store nodes.
-  const stores = connection.dataDirectory && (await connection.status()).processes.filter(({ role }) => role === 'store');
+  const seeds = await connection.storeSeeds();
   const variables = connection.variables();
-  const { clusterId, seeds, nodeId: nodeName } = backupConfiguration(variables);
+  const { clusterId, nodeId: nodeName } = backupConfiguration(variables);
   const network = await orFail('TRIPTYCH_TLS_DIR', () => connection.network());
-  return { seeds: stores || seeds, clusterId, nodeName, zone: zoneId(variables['TRIPTYCH_ZONE'] ?? ''), network };
+  return { seeds, clusterId, nodeName, zone: zoneId(variables['TRIPTYCH_ZONE'] ?? ''), network };
 }
 
 interface Target {

@@ -1,4 +1,5 @@
 /** The store nodes of a running cluster into which a whole backup is restored. Every replica must acknowledge every row. */
+import { readRing } from '@app/cluster-admin';
 import { FILM_TABLES, SHARED_TABLE, type TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
 import { waitUntil } from '@app/runtime';
@@ -6,7 +7,6 @@ import { ringOf, tokenOf, type RestoreStanding } from '@app/store';
 import { RestoreTarget, type RestoredRows } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
 import type { WireIdentity, WireNetwork } from '@app/wire';
-import { readRing } from '../create/backed-up-cluster.js';
 import { countRows, inTurns } from './read-backup.js';
 
 export interface TargetOptions {

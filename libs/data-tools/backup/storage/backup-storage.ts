@@ -37,13 +37,3 @@ export interface BackupStorage extends BackupReader {
   /** Releases the storage. Idempotent. */
   close(): void;
 }
-
-/** Runs `action`, and converts any error into a CommandError that names `what`. */
-export async function orFail<T>(what: string, action: () => T | Promise<T>): Promise<T> {
-  try {
-    return await action();
-  } catch (error) {
-    if (error instanceof CommandError) throw error;
-    throw new CommandError(`${what} cannot be used: ${(error as Error).message}`, { cause: error });
-  }
-}

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { connectCluster } from '@app/cluster-admin';
+import { type BackedUpCluster, connectCluster } from '@app/cluster-admin';
 import { FILM_TABLES, type Operation, type RingMember } from '@app/contracts';
 import type { Environment } from '@app/environment';
 import { restoreNodes } from '@app/store/adapters';
@@ -12,7 +12,6 @@ import { tcpNetwork, type WireNetwork } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { freePortBlock } from '@app/local-cluster';
 import { eventually } from '../../../local-cluster/src/testing/condition.js';
-import { readCluster, type BackedUpCluster } from '../create/backed-up-cluster.js';
 import { backUp, type Run } from '../create/create-restore-point.js';
 import { openBackup, type BackupSource } from '../restore/choose-restore-point.js';
 import { exportTable } from '../restore/export.js';
@@ -182,7 +181,7 @@ export class WireCluster {
   }
 
   backedUp(variables: Environment = {}): Promise<BackedUpCluster> {
-    return readCluster(connectCluster(undefined, { ...this.environment, ...variables }), null);
+    return connectCluster(undefined, { ...this.environment, ...variables }).readForBackup(null);
   }
 
   /** The defaults of `backUp`. */

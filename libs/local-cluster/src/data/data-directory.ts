@@ -23,17 +23,18 @@ import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { type ClusterConfiguration, ENGINES_FILE, type EnginesRecord, readEnginesFile } from '@app/environment';
 import { ID_PATTERN, isSystemFile } from '@app/contracts';
-import { BACKUPS_FILE, RESTORING } from '@app/backup';
+import { RESTORING } from '@app/backup';
 import {
-  CLUSTER_FILE,
-  readClusterFile,
-  type ClusterRecord,
   ADMIN_SOCKET,
   ADMIN_TOKEN_FILE,
   adminSocketIn,
+  BACKUPS_FILE,
   CERTIFICATES,
   certificatesIn,
+  CLUSTER_FILE,
+  type ClusterRecord,
   PRIVATE_KEY_FILE,
+  readClusterFile,
   ROTATION_LOCK,
   SECRET_FILE,
 } from '@app/cluster-admin';

@@ -8,7 +8,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { openBackup, orFail, readSecret, restoreInto, RESTORING, type BackupSource } from '@app/backup';
+import { openBackup, readSecret, restoreInto, RESTORING, type BackupSource } from '@app/backup';
 import {
   CLUSTER_FILE,
   CLUSTER_FORMAT,
@@ -20,7 +20,7 @@ import {
 import { isSystemFile } from '@app/contracts';
 import { tryLock } from '@app/files';
 import { restoreNodes } from '@app/store/adapters';
-import { CommandError, type Output } from '@app/terminal';
+import { CommandError, orFail, type Output } from '@app/terminal';
 import { type ClusterLayout, planCluster, ringMembersOf } from '../plan/cluster-plan.js';
 import { LOCK_FILE } from './data-directory.js';
 

@@ -1,5 +1,6 @@
 /** Reports to the console when a backup fails or falls behind, and when it recovers. */
-import { isBehind, readReport, reportLines, type BackupReport } from '@app/backup';
+import { isBehind, reportLines } from '@app/backup';
+import { type BackupReport, readReport } from '@app/cluster-admin';
 
 interface SeenReport {
   readonly report: BackupReport;

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { writeReport } from '@app/backup';
+import { writeReport } from '@app/cluster-admin';
 import { serveSupervisorMetrics } from './supervisor-metrics.js';
 
 it('tells whether the backups are up to date', async () => {

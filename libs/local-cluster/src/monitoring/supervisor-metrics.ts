@@ -4,8 +4,9 @@
  */
 import type { AddressInfo } from 'node:net';
 import { once } from 'node:events';
+import { readReport } from '@app/cluster-admin';
 import { metricsServer, MetricsText, processMetrics } from '@app/metrics';
-import { backupMetrics, readReport } from '@app/backup';
+import { backupMetrics } from '@app/backup';
 import { HOST } from '../plan/cluster-plan.js';
 import type { MeasuredProcess } from './metrics-targets.js';
 

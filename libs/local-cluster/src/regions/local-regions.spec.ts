@@ -2,7 +2,6 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { supervisorOf } from '@app/cluster-admin';
 import type { ClusterHandle } from '../local-cluster.js';
 import { record, states, stubClusters } from '../testing/stub-clusters.js';
 import { type LocalRegions, openRegions, regionCountFor, type RegionOptions } from './local-regions.js';
@@ -39,7 +38,7 @@ it('gives each region its own cluster id, and all of them one store id, the same
 it('kills and starts a region, or a part of one, through the socket of another', async () => {
   const [one, two] = await open();
   await Promise.all([one.launch(), two.launch()]);
-  const { act } = supervisorOf(one.connection);
+  const { act } = one.connection.supervisor();
   await act('kill', 'region-2');
   expect([running(one), running(two)]).toEqual([['round-robin', 'gateway-a', 'a1'], []]);
   await act('start', 'region-2/zone-a');

@@ -1,23 +1,21 @@
-/** A `ClusterConnection` to a production deployment, through the admin port of any store node. */
+/** Reaches a production deployment through the admin port of any store node. */
 import type { AdminCall, ClusterDescription } from '@app/cluster-agent';
 import { TriptychError, zoneId } from '@app/contracts';
 import { PROBLEMS } from '@app/http';
 import { CommandError } from '@app/terminal';
-import type { ClusterConnection, Origin } from '../cluster-connection.js';
+import type { ClusterAccess } from '../admin-call.js';
 import { CLUSTER_FORMAT, type ClusterRecord, type ProcessRecord } from '../cluster-file.js';
 import type { EntryPoint } from './entry-point.js';
 import type { WireAccess } from './tunneled-wire.js';
 
 /** @param wire null if the command does not call store nodes on the wire */
-export function remoteConnection(origin: Origin, entry: EntryPoint, wire: WireAccess | null): ClusterConnection {
+export function remoteAccess(entry: EntryPoint, wire: WireAccess | null): ClusterAccess {
   const requireWire = (): WireAccess => {
     if (wire === null) throw new Error('the connection was opened without the option wire');
     return wire;
   };
   const call = <T>(adminCall: AdminCall): Promise<T> => entry.call<T>(adminCall).catch(fail);
   return {
-    origin,
-    dataDirectory: null,
     variables: () => requireWire().variables(),
     network: () => requireWire().network(),
     status: async () => recordOf(await entry.describe().catch(fail)),
