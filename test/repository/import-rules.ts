@@ -37,7 +37,6 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   'admin-api': ['cache', 'contracts', 'environment', 'http', 'metrics', 'store', 'time', 'wire'],
   backup: [
     'admin-api',
-    'certificates',
     'cluster-admin',
     'cluster-agent',
     'contracts',

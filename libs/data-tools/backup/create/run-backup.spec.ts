@@ -79,7 +79,10 @@ describe('a backup over the network', () => {
   it.concurrent('that was interrupted resumes with the files that are missing or damaged', async ({ cluster }) => {
     await cluster.add('alien', 'brazil');
     const interrupted = async (): Promise<[name: string, inode: number][]> => {
-      await expect(cluster.backUp({ signal: AbortSignal.abort() })).rejects.toThrow('aborted');
+      // The run is aborted when copying begins, and notices that after the first file.
+      const interruption = new AbortController();
+      const output = { ...cluster.output, progress: () => ({ update: () => interruption.abort(), end: () => {} }) };
+      await expect(cluster.backUp({ output, signal: interruption.signal })).rejects.toThrow('aborted');
       expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual([]);
       return [...filesOf(cluster, 'a1')];
     };
