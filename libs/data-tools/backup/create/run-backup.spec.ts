@@ -79,9 +79,11 @@ describe('a backup over the network', () => {
   it.concurrent('that was interrupted resumes with the files that are missing or damaged', async ({ cluster }) => {
     await cluster.add('alien', 'brazil');
     const interrupted = async (): Promise<[name: string, inode: number][]> => {
-      // The run is aborted when copying begins, and notices that after the first file.
+      // The run reports progress when copying begins, and again after the first file.
       const interruption = new AbortController();
-      const output = { ...cluster.output, progress: () => ({ update: () => interruption.abort(), end: () => {} }) };
+      let updates = 0;
+      const update = (): void => void (++updates === 2 && interruption.abort());
+      const output = { ...cluster.output, progress: () => ({ update, end: () => {} }) };
       await expect(cluster.backUp({ output, signal: interruption.signal })).rejects.toThrow('aborted');
       expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual([]);
       return [...filesOf(cluster, 'a1')];

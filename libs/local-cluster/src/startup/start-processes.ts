@@ -60,8 +60,10 @@ export function gatewaysReady({ children, connection, timeoutMs, output, signal 
     waiting = waiting.filter(({ name }) => reports.get(name) !== null);
     if (waiting[0] === undefined) return;
     // Do not fail the start: an interrupted restore can be completed only while the cluster is running.
-    if (waiting.every(({ name }) => reports.get(name) === RESTORE_PENDING))
-      return void output.warn(`warning: ${RESTORE_PENDING}`);
+    if (waiting.every(({ name }) => reports.get(name) === RESTORE_PENDING)) {
+      output.warn(`warning: ${RESTORE_PENDING}`);
+      return;
+    }
     if (performance.now() >= nextSyncPollMs) {
       nextSyncPollMs = performance.now() + SYNC_POLL_MS;
       note('store nodes', await syncProgress(connection));
