@@ -172,7 +172,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   services: ['cache', 'circuit', 'contracts', 'films', 'list-store', 'time', 'wire'],
   settings: ['circuit', 'contracts', 'list-store', 'time'],
   store: ['contracts', 'files', 'time', 'wire'],
-  'store-client': ['circuit', 'contracts', 'list-store', 'store', 'time', 'wire'],
+  'store-client': ['circuit', 'contracts', 'list-store', 'runtime', 'store', 'time', 'wire'],
   terminal: ['time'],
   time: [],
   tracing: ['contracts', 'environment'],

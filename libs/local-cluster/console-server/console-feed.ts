@@ -13,17 +13,17 @@ import type {
 } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import type { ProcessRecord } from '@app/cluster-admin';
-import { cacheSummaryOf } from './cache-summary.js';
 import type { ClusterPoller } from './cluster-poller.js';
 import {
+  cacheSummaryOf,
   circuitsOf,
+  type ClusterSnapshot,
   combinedTraffic,
   eventsBetween,
   membershipOf,
-  sampleBetween,
   nodeReport,
-  type ClusterSnapshot,
   type Observed,
+  sampleBetween,
 } from './process-states.js';
 
 /** The write side of one browser's stream. */

@@ -1,7 +1,16 @@
+import { simCaches } from '@app/cache/testing';
 import { zoneId, nodeId, type ConsoleCircuit, type ConsoleNode } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
 import { gatewayState, storeState } from './testing/sample-states.js';
-import { circuitsOf, combinedTraffic, eventsBetween, membershipOf, sampleBetween, nodeReport } from './process-states.js';
+import {
+  cacheSummaryOf,
+  circuitsOf,
+  combinedTraffic,
+  eventsBetween,
+  membershipOf,
+  nodeReport,
+  sampleBetween,
+} from './process-states.js';
 
 describe('what a gateway served between two polls', () => {
   const before = gatewayState({ ok: 100, failed: 2, abandoned: 1, latencies: { '2xx': [90, 10], '5xx': [0, 2] } });
@@ -129,4 +138,25 @@ it('adds up the traffic of the gateways in a zone', () => {
   const sample = sampleBetween(before, after, 1_000, 0)!;
   expect(sample).toMatchObject({ requestsPerSecond: 4, errorsPerSecond: 2, inFlight: 3 });
   expect(sample.p99Ms).toBeGreaterThan(4);
+});
+
+it('the cache summary sums the reads of all gateways, and names those that cannot use a node', () => {
+  const sim = simCaches();
+  const caches = ['a', 'a', 'b'].map((zone) => sim.process(zone, { writeOnly: ['b'] }));
+  const apps = caches.map((cache) => cache.app({ name: 'films', ttlMs: 9_000 }));
+  apps[0]!.set('k', 1).subscribe();
+  apps.forEach((app, at) => app.get(at === 1 ? 'missing' : 'k').subscribe());
+  sim.clock.advance(10);
+  sim.server('c').kill();
+  sim.clock.advance(1);
+  const gateways = Object.fromEntries(caches.map((cache, at) => [`g${at}`, { cache: cache.state() }]));
+  expect(cacheSummaryOf({ ...gateways, old: {} })).toMatchObject({
+    zones: [
+      { zone: 'a', isWriteOnly: false, hitRate: 0.5, nodes: [{ address: 'a:1', downFor: [], failure: null }] },
+      { zone: 'b', isWriteOnly: true, hitRate: 1 },
+      { zone: 'c', nodes: [{ downFor: ['g0', 'g1', 'g2'], failure: 'reset' }] },
+    ],
+    apps: [{ app: 'films', reads: { hit: 1, fallback: 1, miss: 1, stale: 0 } }],
+  });
+  expect(cacheSummaryOf({ old: {}, new: { cache: null } })).toBeNull();
 });

@@ -1,6 +1,7 @@
 /** The parts of `GET /admin/state` that the console shows, and pure functions that convert them to the console's state. */
 import type { GatewayState, ReportedMembership, StoreNodeState } from '@app/admin-api';
-import type { ConsoleCircuit, ConsoleNode, NodeTold, ZoneSample } from '@app/contracts';
+import { cacheZonesOf } from '@app/cluster-admin';
+import type { ConsoleCache, ConsoleCircuit, ConsoleNode, NodeTold, ZoneSample } from '@app/contracts';
 import { latestFirst } from '@app/store';
 import { differenceOf, percentile } from './latency-percentile.js';
 
@@ -44,8 +45,7 @@ export function sampleBetween(before: Traffic, after: Traffic, elapsedMs: number
 export function combinedTraffic(gateways: readonly Traffic[]): Traffic {
   const sum = (countOf: (requests: Traffic['requests']) => number): number =>
     gateways.reduce((count, { requests }) => count + countOf(requests), 0);
-  const classes = new Set(gateways.flatMap(({ requests }) => Object.keys(requests.answered)));
-  const answered = Object.fromEntries([...classes].map((status) => [status, sum((one) => one.answered[status] ?? 0)]));
+  const answered = sumOf(gateways.map(({ requests }) => requests.answered));
   const latencies = gateways.flatMap((one, i) =>
     Object.entries(one.latencies).map(([status, counts]) => [`${i} ${status}`, counts] as const),
   );
@@ -53,6 +53,22 @@ export function combinedTraffic(gateways: readonly Traffic[]): Traffic {
     requests: { inFlight: sum((one) => one.inFlight), abandoned: sum((one) => one.abandoned), answered },
     latencies: Object.fromEntries(latencies),
   };
+}
+
+/** Combines the gateways' reports, because each counts only its own reads. Returns null if no gateway has cache nodes. */
+export function cacheSummaryOf(gateways: Readonly<Record<string, Pick<GatewayState, 'cache'>>>): ConsoleCache | null {
+  if (!Object.values(gateways).some(({ cache }) => cache)) return null;
+  const zones = cacheZonesOf(Object.entries(gateways)).filter(({ nodes }) => nodes.length > 0);
+  const reports = Object.values(gateways).flatMap(({ cache }) => cache?.apps ?? []);
+  const byApp = [...Map.groupBy(reports, ({ app }) => app)].sort(([one], [other]) => (one < other ? -1 : 1));
+  return { zones, apps: byApp.map(([app, views]) => ({ app, reads: sumOf(views.map(({ reads }) => reads)) })) };
+}
+
+/** Adds up counters by name. */
+function sumOf(counts: readonly object[]): Record<string, number> {
+  const sums: Record<string, number> = {};
+  for (const [name, count] of counts.flatMap((each) => Object.entries(each))) sums[name] = (sums[name] ?? 0) + count;
+  return sums;
 }
 
 const total = (counts: Readonly<Record<string, number>>): number => Object.values(counts).reduce((sum, count) => sum + count, 0);

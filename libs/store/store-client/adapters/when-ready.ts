@@ -1,6 +1,5 @@
 /** Waits for a new connection to learn the ring. Until then, all calls fail. */
-import { setTimeout as delay } from 'node:timers/promises';
-import { systemClock } from '@app/time';
+import { waitUntil } from '@app/runtime';
 import type { ListStoreConnection } from './connect-list-store.js';
 
 const POLL_MS = 20;
@@ -14,9 +13,14 @@ export async function whenReady(
   timeoutMs = 10_000,
   signal?: AbortSignal,
 ): Promise<void> {
-  const endMs = systemClock.monotonicMs() + timeoutMs;
-  for (let obstacle = connection.obstacle(); obstacle !== null && !signal?.aborted; obstacle = connection.obstacle()) {
-    if (systemClock.monotonicMs() > endMs) throw obstacle;
-    await delay(POLL_MS);
-  }
+  let notReady: ReturnType<typeof connection.obstacle>;
+  await waitUntil(() => (notReady = connection.obstacle()) === null, {
+    intervalMs: POLL_MS,
+    timeoutMs,
+    onTimeout: () => {
+      throw notReady;
+    },
+    signal,
+    onAbort: () => {},
+  });
 }
