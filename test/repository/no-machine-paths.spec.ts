@@ -33,6 +33,7 @@ describe('no tracked file', () => {
     'spawn("/bin/sh")',
     '/usr/bin/env bash',
     '/v1/home/films',
+    'circuit-registry.d.ts',
     'the package registry cannot be reached',
     "join(tmpdir(), 'triptych')",
   ])('is refused for %s', (text) => {

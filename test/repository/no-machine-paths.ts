@@ -10,7 +10,7 @@ const FORBIDDEN: readonly (readonly [what: string, pattern: RegExp])[] = [
   ['a folder of one machine', /\b[A-Z]:\\\\?(Users|work|Temp)\b/],
   [
     'a package registry',
-    /\bregistry\.[a-z0-9-]+\.[a-z]{2,}|\b(npmmirror|jfrog|artifactory|verdaccio|nexus)\b[\w.-]*\.[a-z]{2,}/i,
+    /\bregistry\.(?!d\.ts\b)[a-z0-9-]+\.[a-z]{2,}|\b(npmmirror|jfrog|artifactory|verdaccio|nexus)\b[\w.-]*\.[a-z]{2,}/i,
   ],
   ['where a package was fetched', /"resolved":\s*"/],
 ];

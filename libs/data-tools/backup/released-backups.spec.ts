@@ -1,6 +1,6 @@
 /**
- * Checks that backups written by released versions can be read and restored. A release that changes the format adds a sample
- * backup under test/releases/<commit>/. Samples are never removed.
+ * Checks that backups written by released versions can be read and restored. Recording a release adds a sample backup under
+ * test/releases/<commit>/. Samples are never removed.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +32,7 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(scratch, { recursive: true }));
 
 describe('a backup of a release', () => {
-  it('is there', () => expect(releases).toEqual(expect.arrayContaining(['786b550', '8aafa1c'])));
+  it('is there', () => expect(releases).toEqual(expect.arrayContaining(['786b550', '8aafa1c', '4ea50b27'])));
 
   it('opens with its key if it is encrypted', async () => {
     const keyFile = path.join(scratch, 'key');

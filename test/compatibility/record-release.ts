@@ -1,0 +1,45 @@
+/** `npm run record-release` records the interface and the data of the checked-out commit in test/releases/<commit>/. */
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { ROOT } from '../repository/source-tree.js';
+import { currentInterface } from './current-interface.js';
+import { packedDeclarations } from './declarations.js';
+import { recordData } from './record-data.js';
+import { RELEASES, requireUnrecorded } from './records.js';
+
+const git = (...args: string[]): string => execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).trim();
+
+const commit = git('rev-parse', 'HEAD');
+requireUnrecorded(commit);
+if (git('status', '--porcelain', '--', '.', ':!test') !== '')
+  throw new Error('commit your changes first: a record describes a commit');
+
+/** Formats an object with one line for each entry. */
+const jsonLines = (object: object): string =>
+  `{\n${Object.entries(object)
+    .map(([key, value]) => ` ${JSON.stringify(key)}: ${JSON.stringify(value)}`)
+    .join(',\n')}\n}`;
+
+// A run that fails must not leave a partial record, which could not be replaced.
+const draft = mkdtempSync(path.join(tmpdir(), 'triptych-record-'));
+try {
+  const { names, exports, routes, adminRoutes, commands } = await currentInterface();
+  const files = {
+    'settings-and-calls.txt': names.join('\n'),
+    'routes.json': jsonLines(routes),
+    'admin-routes.json': jsonLines(adminRoutes),
+    'commands.json': jsonLines(commands),
+    'package-exports.txt': exports.join('\n'),
+    // Packing also builds the programs that write the data.
+    'declarations.txt': await packedDeclarations(),
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(path.join(draft, name), `${text.trimEnd()}\n`);
+  await recordData(draft);
+  const folder = path.join(RELEASES, commit.slice(0, 8));
+  cpSync(draft, path.join(ROOT, folder), { recursive: true });
+  console.log(`Recorded the release in ${folder}. Commit that folder.`);
+} finally {
+  rmSync(draft, { recursive: true });
+}

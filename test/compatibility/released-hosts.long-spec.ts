@@ -1,0 +1,125 @@
+/**
+ * Today's programs start on the host directories that a release left behind: two linked regions, in data format 5. Each region
+ * first runs alone, so that the other cannot supply what it has lost. Each test depends on those before it.
+ */
+import { X509Certificate } from 'node:crypto';
+import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { openState, readIdentity } from '@app/cluster-agent';
+import { systemClock } from '@app/time';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { redatedAuthority } from '../../libs/cluster/certificates/authority.js';
+import { ROOT } from '../repository/source-tree.js';
+import { requireCurrentBuild } from '../support/current-build.js';
+import type { ExpectedOfHosts } from './record-data.js';
+import { recorded } from './records.js';
+import { HOSTS, hostsOf, type Region, REGIONS, TwoRegions } from './two-regions.js';
+
+/** Makes a copy that the hosts accept as the original. */
+function copyOf(source: string): string {
+  const directory = mkdtempSync(path.join(tmpdir(), 'released-hosts-'));
+  cpSync(source, directory, { recursive: true });
+  // Git does not keep permissions.
+  for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true }))
+    chmodSync(path.join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600);
+  for (const host of HOSTS) {
+    // A node recognizes its directory by the inode and age of the lock file.
+    const { ino, birthtimeMs } = statSync(path.join(directory, host, 'store/LOCK'));
+    const file = path.join(directory, host, 'store/identity.json');
+    const identity = JSON.parse(readFileSync(file, 'utf8')) as { format: number };
+    expect(identity.format).toBeGreaterThanOrEqual(5);
+    writeFileSync(file, JSON.stringify({ ...identity, fingerprint: `${ino}-${Math.floor(birthtimeMs)}` }));
+  }
+  for (const region of REGIONS) extendExpiringAuthority(directory, region);
+  return directory;
+}
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+/**
+ * The hosts renew their own certificates, but a CA lasts ten years. An operator would have rotated it by then. In the copy, it
+ * gets new dates instead, and keeps its key.
+ */
+function extendExpiringAuthority(directory: string, region: Region): void {
+  const agent = path.join(directory, `${region}-a/cluster/store`);
+  const authority = openState(agent, systemClock).get('authorities')![0]!;
+  if (new X509Certificate(authority.certificate).validToDate.getTime() > Date.now() + DAY_MS) return;
+  const { certificate } = redatedAuthority(authority, readIdentity(agent)!.clusterId, Date.now());
+  const inJson = (text: string): string => text.replaceAll('\n', '\\n');
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
+    if (!/(ca\.crt|state\.json)$/.test(name)) continue;
+    const text = readFileSync(path.join(directory, name), 'utf8');
+    const updated = text
+      .replaceAll(authority.certificate, certificate)
+      .replaceAll(inJson(authority.certificate), inJson(certificate));
+    writeFileSync(path.join(directory, name), updated);
+  }
+}
+
+describe.each(recorded('hosts'))('the deployment in %s', (at) => {
+  const expected = JSON.parse(readFileSync(path.join(ROOT, at, 'expected.json'), 'utf8')) as ExpectedOfHosts;
+  let directory: string;
+  let regions: TwoRegions;
+
+  beforeAll(async () => {
+    await requireCurrentBuild('cluster');
+    directory = copyOf(path.join(ROOT, at));
+    regions = new TwoRegions(directory);
+    await regions.untilPortsAreFree();
+  });
+  afterAll(async () => {
+    await regions.stop(HOSTS, 'SIGKILL');
+    rmSync(directory, { recursive: true });
+  });
+
+  async function start(region: Region): Promise<void> {
+    for (const host of hostsOf(region)) regions.serve(host);
+    await regions.untilHealthy(hostsOf(region), 'ready');
+  }
+
+  async function expectAllData(region: Region): Promise<void> {
+    expect(expected.reads.length).toBeGreaterThan(5);
+    for (const host of hostsOf(region)) {
+      for (const { request, body } of expected.reads) {
+        const response = await regions.retriedRequest(host, { ...request, headers: { Consistency: 'all', ...request.headers } });
+        expect(response, `${host} ${request.path}`).toMatchObject({ status: 200, body });
+      }
+    }
+  }
+
+  it('serves all data in the added region, and accepts the cursors and session tokens of both regions', async () => {
+    await start('eu');
+    await expectAllData('eu');
+    await regions.stop(hostsOf('eu'), 'SIGTERM');
+  });
+
+  it('does the same in the first region', async () => {
+    await start('us');
+    await expectAllData('us');
+  });
+
+  it("accepts the operator's credential, and has its runtime settings", async () => {
+    const { settings } = JSON.parse(await regions.triptych('settings', '--json', '--context', 'us')) as {
+      settings: { name: string; value: string }[];
+    };
+    expect(Object.fromEntries(settings.map(({ name, value }) => [name, value]))).toMatchObject(expected.settings);
+  });
+
+  it('accepts a retry token, and does not bring back the film that was removed after the first attempt', async () => {
+    expect((await regions.retriedRequest('us-b', expected.retry)).status).toBe(200);
+    await expectAllData('us');
+  });
+
+  it('replicates in both directions without a new link', async () => {
+    await start('eu');
+    for (const [from, to] of [
+      ['us-a', 'eu-c'],
+      ['eu-a', 'us-c'],
+    ] as const) {
+      const favorite = { path: `/v1/users/cleo/favorites/from-${from}` };
+      expect((await regions.retriedRequest(from, { ...favorite, method: 'PUT' })).status).toBeLessThan(300);
+      await regions.until(`${to} has the write of ${from}`, async () => (await regions.request(to, favorite)).status === 200);
+    }
+  });
+});

@@ -1,0 +1,130 @@
+/**
+ * Programs written against a release keep working. test/releases/<commit>/ records what each release offered. A record is plain
+ * data and not a snapshot, so `--update` cannot change it.
+ */
+import { Argument, Command, Option } from '@commander-js/extra-typings';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { readSource } from '../repository/source-tree.js';
+import { brokenCommands, type CommandShapes, commandShapes } from './command-shapes.js';
+import { type CurrentInterface, currentInterface, flagsIn, variablesAndFlagsIn } from './current-interface.js';
+import { recorded, requireUnrecorded } from './records.js';
+import { brokenRoutes, type RouteShape } from './route-shapes.js';
+
+const linesOf = (at: string): string[] => readSource(at).text.trim().split('\n');
+
+let today: CurrentInterface;
+beforeAll(async () => {
+  today = await currentInterface();
+});
+
+describe('programs written against a release', () => {
+  it.each(recorded('settings-and-calls.txt'))('find every variable, setting, script flag and admin call of %s', (at) => {
+    const offered = new Set([...today.names, ...flagsIn(readSource('test/releases/8aafa1c/commands.txt').text)]);
+    expect(linesOf(at).length).toBeGreaterThan(50);
+    // Only the launcher ever set TRIPTYCH_COMMAND, to tell the programs how they had been started.
+    expect(linesOf(at).filter((line) => !offered.has(line) && line !== 'variable TRIPTYCH_COMMAND')).toEqual([]);
+  });
+
+  it.each(recorded('routes.json'))('find every route of %s, with all its parameters and response fields', (at) => {
+    const released = JSON.parse(readSource(at).text) as Record<string, RouteShape>;
+    expect(Object.keys(released).length).toBeGreaterThan(15);
+    expect(brokenRoutes(released, today.routes)).toEqual([]);
+  });
+
+  it.each(recorded('admin-routes.json'))('find every admin call of %s on the same role, with all its request fields', (at) => {
+    const released = JSON.parse(readSource(at).text) as Record<string, RouteShape>;
+    expect(Object.keys(released).length).toBeGreaterThan(50);
+    expect(brokenRoutes(released, today.adminRoutes)).toEqual([]);
+  });
+
+  it.each(recorded('commands.json'))('find every command of %s, with all its arguments and flags', (at) => {
+    const released = JSON.parse(readSource(at).text) as CommandShapes;
+    expect(Object.keys(released).length).toBeGreaterThan(50);
+    expect(brokenCommands(released, today.commands)).toEqual([]);
+  });
+
+  it.each(recorded('package-exports.txt'))('find every export of %s', (at) => {
+    const offered = new Set(today.exports);
+    expect(linesOf(at).length).toBeGreaterThan(100);
+    // A type may have become a class.
+    expect(linesOf(at).filter((line) => !offered.has(line) && !offered.has(line.replace(' type ', ' ')))).toEqual([]);
+  });
+});
+
+describe('the records', () => {
+  it.each([
+    ['settings-and-calls.txt', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27']],
+    ['routes.json', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27']],
+    ['exported-names.txt', ['db38a0a', '32770e2']],
+    ['admin-routes.json', ['4ea50b27']],
+    ['commands.json', ['4ea50b27']],
+    ['package-exports.txt', ['4ea50b27']],
+    ['declarations.txt', ['4ea50b27']],
+    ['hosts/expected.json', ['4ea50b27']],
+  ])('include %s of %j', (file, releases) =>
+    expect(recorded(file)).toEqual(expect.arrayContaining(releases.map((release) => `test/releases/${release}/${file}`))),
+  );
+
+  it('cannot be written again, however the commit was abbreviated', () => {
+    for (const release of ['8aafa1c', '4ea50b27'])
+      expect(() => requireUnrecorded(release.padEnd(40, '0'))).toThrow(`test/releases/${release}`);
+    expect(() => requireUnrecorded('0'.repeat(40))).not.toThrow();
+  });
+});
+
+describe('the comparison', () => {
+  it('reads variables and flags', () => {
+    const text = `parseArgs({ args, options: { seeds: { type: 'string' }, 'per-zone': text } });
+      const schema = z.object({ TRIPTYCH_PORT: port }); read(env['TRIPTYCH_DATA']); inject(TRIPTYCH_OPTIONS);`;
+    expect(variablesAndFlagsIn([{ path: 'bench/x.ts', text }])).toEqual([
+      'flag npm run bench --seeds',
+      'flag npm run bench --per-zone',
+      'variable TRIPTYCH_PORT',
+      'variable TRIPTYCH_DATA',
+    ]);
+  });
+
+  it('finds a route that is gone, a field that is gone, and a parameter that became required', () => {
+    const list: RouteShape = { takes: ['query limit'], requires: [], answers: ['items', 'items[].filmId'] };
+    expect(
+      brokenRoutes(
+        { 'GET /a': list, 'GET /b': list },
+        { 'GET /a': { takes: ['query limit', 'query user'], requires: ['query user'], answers: ['items'] } },
+      ),
+    ).toEqual(['GET /a: now requires query user', 'GET /a: no longer returns items[].filmId', 'GET /b: is gone']);
+  });
+
+  const treeOf = (backup: Command<any, any>): CommandShapes =>
+    commandShapes(new Command('triptych').addCommand(backup, { hidden: true }));
+  const released = treeOf(
+    new Command('backup')
+      .alias('save')
+      .addArgument(new Argument('[kind]').choices(['full', 'quick']))
+      .addOption(new Option('--key <file>').hideHelp())
+      .option('-q, --quiet')
+      .option('--to <dir>'),
+  );
+
+  it('finds what a hidden command no longer accepts', () => {
+    const changed = new Command('backup')
+      .addArgument(new Argument('<kind>').choices(['full']))
+      .option('--quiet <level>')
+      .addOption(new Option('--to <dir>').choices(['s3']).makeOptionMandatory());
+    expect(brokenCommands(released, treeOf(changed))).toEqual([
+      'triptych backup: argument 1 no longer takes quick',
+      'triptych backup: no longer takes --key',
+      'triptych backup: the value of --quiet changed from none to one',
+      'triptych backup: no longer takes -q',
+      'triptych backup: --to now takes only s3',
+      'triptych backup: now requires argument 1',
+      'triptych backup: now requires --to',
+      'triptych save: is gone',
+    ]);
+  });
+
+  it('accepts additions, and a flag whose old spelling is translated', () => {
+    const extended = new Command('backup').argument('[kinds...]').option('--key-file <file>').option('-q, --quiet');
+    const { 'triptych save': _, ...withoutAlias } = released;
+    expect(brokenCommands(withoutAlias, treeOf(extended.option('--to <dir>').option('--json')))).toEqual([]);
+  });
+});

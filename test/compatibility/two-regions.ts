@@ -1,0 +1,138 @@
+/** Runs a production deployment of two regions on loopback, with the programs in dist/. Each region has three hosts. */
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { ROOT } from '../repository/source-tree.js';
+
+export const REGIONS = ['us', 'eu'] as const;
+export type Region = (typeof REGIONS)[number];
+export const ZONES = ['a', 'b', 'c'] as const;
+
+/** The name of a host's data directory. */
+export type HostName = `${Region}-${(typeof ZONES)[number]}`;
+export const hostsOf = (region: Region): HostName[] => ZONES.map((zone) => `${region}-${zone}` as const);
+export const HOSTS: readonly HostName[] = REGIONS.flatMap(hostsOf);
+
+/** The ports are part of the recorded data, so they cannot change. They are below the ranges that other tests choose from. */
+const FIRST_PORT = 7_300;
+const PORTS_PER_HOST = 6;
+export const portOf = (host: HostName): number => FIRST_PORT + HOSTS.indexOf(host) * PORTS_PER_HOST;
+
+const WAIT_MS = 180_000;
+
+export interface ApiRequest {
+  readonly method?: string;
+  readonly path: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: unknown;
+}
+
+export interface ApiResponse {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly body: any;
+}
+
+export class TwoRegions {
+  readonly #servers = new Map<HostName, ChildProcess>();
+  readonly #environment: NodeJS.ProcessEnv;
+  #log = '';
+
+  /** @param directory holds the hosts' data directories, and the operator's contexts in `operator` */
+  constructor(private readonly directory: string) {
+    this.#environment = {
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('TRIPTYCH_'))),
+      XDG_CONFIG_HOME: path.join(directory, 'operator'),
+      TRIPTYCH_WARM_UP: 'off',
+      TRIPTYCH_DRAIN_MS: '0',
+    };
+  }
+
+  /** Runs a command in the directory, and returns its standard output. Rejects if the exit code is not 0. */
+  async triptych(...args: string[]): Promise<string> {
+    const options = { cwd: this.directory, env: this.#environment, timeout: 2 * WAIT_MS };
+    const { stdout } = await promisify(execFile)(process.execPath, [programOf('cli'), ...args], options).catch(
+      (error: Error & { stdout: string }) => {
+        throw new Error(error.message + error.stdout, { cause: error });
+      },
+    );
+    return stdout.trim();
+  }
+
+  /** Waits until no other program, such as a concurrent test run, listens on any port of the hosts. */
+  async untilPortsAreFree(): Promise<void> {
+    for (let port = FIRST_PORT; port < FIRST_PORT + HOSTS.length * PORTS_PER_HOST; port++)
+      await this.until(`port ${port} is free`, () => isFree(port));
+  }
+
+  serve(host: HostName): void {
+    const server = spawn(process.execPath, [programOf('server'), '--data', host], {
+      cwd: this.directory,
+      env: this.#environment,
+    });
+    for (const stream of [server.stdout, server.stderr])
+      stream.on('data', (chunk: Buffer) => (this.#log = (this.#log + chunk.toString()).slice(-8_000)));
+    this.#servers.set(host, server);
+  }
+
+  /** Waits until the gateway of each host responds to `/health/PROBE` with 200. */
+  async untilHealthy(hosts: readonly HostName[], probe: 'live' | 'ready'): Promise<void> {
+    for (const host of hosts) {
+      const isHealthy = async (): Promise<boolean> => (await this.request(host, { path: `/health/${probe}` })).status === 200;
+      await this.until(`${host} is ${probe}`, () => isHealthy().catch(() => false));
+    }
+  }
+
+  signal(host: HostName, signal: NodeJS.Signals): void {
+    this.#servers.get(host)!.kill(signal);
+  }
+
+  /** Sends the signal to those of the hosts that are running, and waits until they exit. */
+  async stop(hosts: readonly HostName[], signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+    const running = hosts
+      .flatMap((host) => this.#servers.get(host) ?? [])
+      .filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
+    for (const server of running) server.kill(signal);
+    await Promise.all(running.map((server) => once(server, 'exit')));
+  }
+
+  async request(host: HostName, { method = 'GET', path: route, headers, body }: ApiRequest): Promise<ApiResponse> {
+    const response = await fetch(`http://127.0.0.1:${portOf(host)}${route}`, {
+      method,
+      headers: { ...headers, ...(body !== undefined && { 'Content-Type': 'application/json' }) },
+      ...(body !== undefined && { body: JSON.stringify(body) }),
+    });
+    const text = await response.text();
+    return { status: response.status, headers: response.headers, body: text === '' ? null : JSON.parse(text) };
+  }
+
+  /** Repeats a request while its status is 503 or 504, as a device does. */
+  async retriedRequest(host: HostName, request: ApiRequest): Promise<ApiResponse> {
+    let response: ApiResponse;
+    await this.until(`${host} serves ${request.path}`, async () => {
+      response = await this.request(host, request);
+      return ![503, 504].includes(response.status);
+    });
+    return response!;
+  }
+
+  /** @throws Error with the end of the hosts' log, if the condition does not hold in time */
+  async until(what: string, condition: () => Promise<boolean>): Promise<void> {
+    const endMs = performance.now() + WAIT_MS;
+    while (!(await condition())) {
+      if (performance.now() > endMs) throw new Error(`not within ${WAIT_MS} ms: ${what}\n${this.#log}`);
+      await delay(200);
+    }
+  }
+}
+
+const programOf = (name: string): string => path.join(ROOT, 'dist/apps', name, 'main.js');
+
+const isFree = (port: number): Promise<boolean> =>
+  new Promise((resolve) => {
+    const server = createServer().once('error', () => resolve(false));
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+  });
