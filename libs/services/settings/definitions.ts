@@ -1,5 +1,6 @@
 /**
- * Defines the settings that can be changed at run time. To add one, add an entry to `DEFINITIONS` and a field to `Settings`.
+ * Defines the settings that can be changed at run time. A setting is one row of a table, which gives its name, kind,
+ * description and default, and the field of `Settings` that receives its value. Everything else is derived from the tables.
  *
  * `Settings` is a plain frozen object that is replaced on each change. A request that holds a reference to it sees one version
  * throughout, and reading a setting is an ordinary property access.
@@ -15,6 +16,7 @@ import {
   levels,
   percent,
   requestsPerSecond,
+  toggle,
   type ValueKind,
   zoneNames,
 } from './value-kinds.js';
@@ -76,110 +78,206 @@ export interface MigrationSettings {
   readonly shadowReads: number;
 }
 
-interface Definition<T> {
-  readonly kind: ValueKind<T>;
+/** A process's local values, from its environment or the defaults. They apply unless overridden at run time. */
+export type OwnSettings = Pick<Settings, 'requestTimeoutMs' | 'userLimit' | 'addressLimit'> &
+  Partial<Pick<Settings, 'logLevel' | 'cacheNodes'>>;
+
+interface Definition<T = unknown> {
+  readonly kind: ValueKind<NonNullable<T>>;
   /** Description shown to operators. */
   readonly about: string;
   /** The environment variable that sets the value for one process, unless it is overridden at run time. */
   readonly variable?: string;
+  /** The field that receives the value. */
+  readonly field?: string;
+  /** Returns the value that applies while the setting is not set. Absent if the value is then inherited. */
+  readonly byDefault?: (own: OwnSettings) => T;
 }
 
-const define = <T>(kind: ValueKind<T>, about: string, variable?: string): Definition<T> => ({
-  kind,
-  about,
-  ...(variable !== undefined && { variable }),
-});
+/** Definitions by name. The kind and the default of a row must fit the field of `Target` that the row names. */
+type Table<Target> = Readonly<
+  Record<
+    string,
+    | { [Field in keyof Target]-?: Definition<Target[Field]> & { readonly field: Field } }[keyof Target]
+    | (Definition & { readonly field?: never })
+  >
+>;
 
 /** Excludes LINEARIZABLE, which can read only the first page, and ANY, which applies only to writes. */
 const readLevel = levels('ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL', 'EACH_QUORUM');
 /** Excludes ANY, which needs a table that allows sloppy quorums, and SESSION, which writes like QUORUM. */
 const writeLevel = levels('ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE', 'EACH_QUORUM');
 
-const isOn = choice('on', 'off');
-const CACHE_TIMEOUT_MS = 25;
+const onOrOff = toggle('on', 'off');
+const share = percent(0, 100);
 
 export const DEFINITIONS = {
-  'read-level': define(readLevel, 'The consistency level for reads that do not specify one.'),
-  'read-level.favorites': define(readLevel, 'Overrides read-level for favorites.'),
-  'read-level.bookmarks': define(readLevel, 'Overrides read-level for bookmarks.'),
-  'read-level.ratings': define(readLevel, 'Overrides read-level for ratings.'),
-  'read-level.user-sets': define(readLevel, 'Overrides read-level for all declared lists of the kind set.'),
-  'read-level.user-maps': define(readLevel, 'Overrides read-level for all declared lists of the kind map.'),
-  'write-level': define(writeLevel, 'The consistency level for writes that do not specify one.'),
-  'write-level.favorites': define(writeLevel, 'Overrides write-level for favorites.'),
-  'write-level.bookmarks': define(writeLevel, 'Overrides write-level for bookmarks.'),
-  'write-level.ratings': define(writeLevel, 'Overrides write-level for ratings.'),
-  'write-level.user-sets': define(writeLevel, 'Overrides write-level for all declared lists of the kind set.'),
-  'write-level.user-maps': define(writeLevel, 'Overrides write-level for all declared lists of the kind map.'),
-  'request-timeout': define(duration(100, 60_000), 'The timeout for a request that reads or writes a list.'),
-  'page-time': define(
-    percent(50, 500),
-    'Scales the timeouts of page endpoints and the services they call; 100% leaves them as defined.',
-  ),
-  'user-limit': define(
-    requestsPerSecond(100_000),
-    'The maximum number of requests per second that each gateway accepts from one user.',
-    'TRIPTYCH_USER_LIMIT',
-  ),
-  'address-limit': define(
-    requestsPerSecond(1_000_000),
-    'The maximum number of requests per second that each gateway accepts from one IP address.',
-    'TRIPTYCH_ADDRESS_LIMIT',
-  ),
-  'log-level': define(logLevel, 'The least severe level that gateways and store nodes log.', 'TRIPTYCH_LOG_LEVEL'),
-  'cache-nodes': define(cacheNodes, 'The memcached nodes of each zone.', 'TRIPTYCH_CACHE_NODES'),
-  'cache-write-only': define(zoneNames, 'The zones whose cache receives writes but serves no reads, such as while it warms up.'),
-  'cache-timeout': define(duration(1, 1_000), 'How long a gateway waits for a cache node.'),
-  'cache-generation': define(count(999_999_999), 'Part of every cache key. A new number invalidates all cached entries.'),
-  'cache-lists': define(isOn, 'Whether lists in Cassandra are cached. Turn it on only after every gateway has been upgraded.'),
-  'rebuild-rate': define(
-    byteRate,
-    'The maximum rate at which each store node fetches rows after a disk loss or a membership change, measured before compression. A node that is busy with client requests uses a quarter of this rate.',
-  ),
-  drained: define(
-    isOn,
-    'Whether the gateways send devices away from this region: /health/region fails, and event streams and connections are closed. Requests are still served.',
-  ),
-} as const;
-
-const share = percent(0, 100);
+  'read-level': { kind: readLevel, about: 'The consistency level for reads that do not specify one.', byDefault: () => ({}) },
+  'read-level.favorites': { kind: readLevel, about: 'Overrides read-level for favorites.' },
+  'read-level.bookmarks': { kind: readLevel, about: 'Overrides read-level for bookmarks.' },
+  'read-level.ratings': { kind: readLevel, about: 'Overrides read-level for ratings.' },
+  'read-level.user-sets': { kind: readLevel, about: 'Overrides read-level for all declared lists of the kind set.' },
+  'read-level.user-maps': { kind: readLevel, about: 'Overrides read-level for all declared lists of the kind map.' },
+  'write-level': { kind: writeLevel, about: 'The consistency level for writes that do not specify one.', byDefault: () => ({}) },
+  'write-level.favorites': { kind: writeLevel, about: 'Overrides write-level for favorites.' },
+  'write-level.bookmarks': { kind: writeLevel, about: 'Overrides write-level for bookmarks.' },
+  'write-level.ratings': { kind: writeLevel, about: 'Overrides write-level for ratings.' },
+  'write-level.user-sets': { kind: writeLevel, about: 'Overrides write-level for all declared lists of the kind set.' },
+  'write-level.user-maps': { kind: writeLevel, about: 'Overrides write-level for all declared lists of the kind map.' },
+  'request-timeout': {
+    kind: duration(100, 60_000),
+    about: 'The timeout for a request that reads or writes a list.',
+    field: 'requestTimeoutMs',
+    byDefault: (own) => own.requestTimeoutMs,
+  },
+  'page-time': {
+    kind: percent(50, 500),
+    about: 'Scales the timeouts of page endpoints and the services they call; 100% leaves them as defined.',
+    field: 'pageTime',
+    byDefault: () => 1,
+  },
+  'user-limit': {
+    kind: requestsPerSecond(100_000),
+    about: 'The maximum number of requests per second that each gateway accepts from one user.',
+    variable: 'TRIPTYCH_USER_LIMIT',
+    field: 'userLimit',
+    byDefault: (own) => own.userLimit,
+  },
+  'address-limit': {
+    kind: requestsPerSecond(1_000_000),
+    about: 'The maximum number of requests per second that each gateway accepts from one IP address.',
+    variable: 'TRIPTYCH_ADDRESS_LIMIT',
+    field: 'addressLimit',
+    byDefault: (own) => own.addressLimit,
+  },
+  'log-level': {
+    kind: logLevel,
+    about: 'The least severe level that gateways and store nodes log.',
+    variable: 'TRIPTYCH_LOG_LEVEL',
+    field: 'logLevel',
+    byDefault: (own) => own.logLevel ?? 'info',
+  },
+  'cache-nodes': {
+    kind: cacheNodes,
+    about: 'The memcached nodes of each zone.',
+    variable: 'TRIPTYCH_CACHE_NODES',
+    field: 'cacheNodes',
+    byDefault: (own) => own.cacheNodes ?? [],
+  },
+  'cache-write-only': {
+    kind: zoneNames,
+    about: 'The zones whose cache receives writes but serves no reads, such as while it warms up.',
+    field: 'cacheWriteOnly',
+    byDefault: () => [],
+  },
+  'cache-timeout': {
+    kind: duration(1, 1_000),
+    about: 'How long a gateway waits for a cache node.',
+    field: 'cacheTimeoutMs',
+    byDefault: () => 25,
+  },
+  'cache-generation': {
+    kind: count(999_999_999),
+    about: 'Part of every cache key. A new number invalidates all cached entries.',
+    field: 'cacheGeneration',
+    byDefault: () => 1,
+  },
+  'cache-lists': {
+    kind: onOrOff,
+    about: 'Whether lists in Cassandra are cached. Turn it on only after every gateway has been upgraded.',
+    field: 'cachesLists',
+    byDefault: () => false,
+  },
+  'rebuild-rate': {
+    kind: byteRate,
+    about:
+      'The maximum rate at which each store node fetches rows after a disk loss or a membership change, measured before compression. A node that is busy with client requests uses a quarter of this rate.',
+    byDefault: () => REBUILD_BYTES_PER_SECOND_MAX,
+  },
+  drained: {
+    kind: onOrOff,
+    about:
+      'Whether the gateways send devices away from this region: /health/region fails, and event streams and connections are closed. Requests are still served.',
+    field: 'isDrained',
+    byDefault: () => false,
+  },
+} satisfies Table<Settings>;
 
 /** Only `triptych migrate` changes these, because the order of the steps matters. They are listed only while they are set. */
 export const MIGRATION_DEFINITIONS = {
-  'migration.serving': define(choice('triptych', 'cassandra'), 'The storage engine that serves client requests.'),
-  'migration.writes-both': define(isOn, 'Whether a write must reach both stores before it is acknowledged.'),
-  'migration.holds-writes': define(isOn, 'Whether new writes are paused, as they are briefly during a cutover.'),
-  'migration.shadow-writes': define(share, 'The percentage of users whose writes are mirrored to the non-serving store.'),
-  'migration.shadow-reads': define(share, 'The percentage of users whose reads are compared with the non-serving store.'),
-} as const;
+  'migration.serving': {
+    kind: choice('triptych', 'cassandra'),
+    about: 'The storage engine that serves client requests.',
+    field: 'serving',
+    byDefault: () => null,
+  },
+  'migration.writes-both': {
+    kind: onOrOff,
+    about: 'Whether a write must reach both stores before it is acknowledged.',
+    field: 'writesBoth',
+    byDefault: () => false,
+  },
+  'migration.holds-writes': {
+    kind: onOrOff,
+    about: 'Whether new writes are paused, as they are briefly during a cutover.',
+    field: 'holdsWrites',
+    byDefault: () => false,
+  },
+  'migration.shadow-writes': {
+    kind: share,
+    about: 'The percentage of users whose writes are mirrored to the non-serving store.',
+    field: 'shadowWrites',
+    byDefault: () => 0,
+  },
+  'migration.shadow-reads': {
+    kind: share,
+    about: 'The percentage of users whose reads are compared with the non-serving store.',
+    field: 'shadowReads',
+    byDefault: () => 0,
+  },
+} satisfies Table<MigrationSettings>;
 
 const EXPERIMENT = 'experiment.';
 const EXPERIMENT_NAME = /^experiment\.[a-z0-9][a-z0-9-]{0,63}$/;
-const experiment = define(percent(0, 100), 'The percentage of users who are included in the experiment.');
+const experiment: Definition<number> = { kind: share, about: 'The percentage of users who are included in the experiment.' };
 
 /** The settings `service.NAME.FIELD`, by field. They are listed only while they are set. */
 export const SERVICE_DEFINITIONS = {
-  timeout: define(duration(10, 60_000), 'The timeout for a call to the service; page-time does not scale it.'),
-  concurrency: define(count(10_000), 'The maximum number of concurrent calls from each gateway to the service.'),
-  retry: define(isOn, 'Whether failed calls to the service are retried.'),
-  hedge: define(isOn, 'Whether slow idempotent calls to the service get a second attempt.'),
-  circuit: define(
-    choice('open', 'auto'),
-    'Whether the circuit of the service is held open, so that callers use their fallbacks.',
-  ),
-} as const;
+  timeout: {
+    kind: duration(10, 60_000),
+    about: 'The timeout for a call to the service; page-time does not scale it.',
+    field: 'timeoutMs',
+  },
+  concurrency: {
+    kind: count(10_000),
+    about: 'The maximum number of concurrent calls from each gateway to the service.',
+    field: 'concurrency',
+  },
+  retry: { kind: onOrOff, about: 'Whether failed calls to the service are retried.', field: 'retry' },
+  hedge: { kind: onOrOff, about: 'Whether slow idempotent calls to the service get a second attempt.', field: 'hedge' },
+  circuit: {
+    kind: toggle('open', 'auto'),
+    about: 'Whether the circuit of the service is held open, so that callers use their fallbacks.',
+    field: 'isForcedOpen',
+  },
+} satisfies Table<ServiceSettings>;
 const SERVICE_SETTING = new RegExp(`^service\\.([A-Za-z0-9][\\w.:-]{0,79})\\.(${Object.keys(SERVICE_DEFINITIONS).join('|')})$`);
 
 export const PATTERNS_EXPECTED =
   `service.NAME.{${Object.keys(SERVICE_DEFINITIONS).join(',')}}, ` +
   'or experiment.NAME with lowercase letters, digits and hyphens';
 
-export function definitionOf(name: string): Definition<unknown> | undefined {
-  if (EXPERIMENT_NAME.test(name)) return experiment as Definition<unknown>;
-  const field = SERVICE_SETTING.exec(name)?.[2] as keyof typeof SERVICE_DEFINITIONS | undefined;
-  if (field !== undefined) return SERVICE_DEFINITIONS[field] as Definition<unknown>;
-  const all: Readonly<Record<string, Definition<unknown>>> = { ...DEFINITIONS, ...MIGRATION_DEFINITIONS };
-  return Object.hasOwn(all, name) ? all[name] : undefined;
+type Definitions = Readonly<Record<string, Definition>>;
+
+const rowOf = (table: Definitions, name: string): Definition | undefined =>
+  Object.hasOwn(table, name) ? table[name] : undefined;
+
+export function definitionOf(name: string): Definition | undefined {
+  if (EXPERIMENT_NAME.test(name)) return experiment;
+  const field = SERVICE_SETTING.exec(name)?.[2];
+  return field === undefined
+    ? (rowOf(DEFINITIONS, name) ?? rowOf(MIGRATION_DEFINITIONS, name))
+    : rowOf(SERVICE_DEFINITIONS, field);
 }
 
 export const DEFAULT_SETTINGS: Settings = settingsFrom(new Map(), {
@@ -188,113 +286,55 @@ export const DEFAULT_SETTINGS: Settings = settingsFrom(new Map(), {
   addressLimit: Infinity,
 });
 
-/** A process's local values, from its environment or the defaults. They apply unless overridden at run time. */
-export type OwnSettings = Pick<Settings, 'requestTimeoutMs' | 'userLimit' | 'addressLimit'> &
-  Partial<Pick<Settings, 'logLevel' | 'cacheNodes'>>;
+/** The fields of `Target` for which a table has a row with a default. A field without such a row fails to compile. */
+type Filled<Target, Rows extends Definitions> = Pick<
+  Target,
+  Extract<Rows[keyof Rows], { field: keyof Target; byDefault: unknown }>['field']
+>;
 
 /** @param texts the run-time overrides by name. Values that this release cannot parse are ignored. */
 export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSettings): Settings {
-  const valueOf = <T>(name: string, kind: ValueKind<T>): T | undefined => {
+  const valueOf = <T>(name: string, { kind, byDefault }: Definition<T>): T | undefined => {
     const text = texts.get(name);
-    return text === undefined ? undefined : kind.read(text);
+    return (text === undefined ? undefined : kind.read(text)) ?? byDefault?.(own);
+  };
+  const fieldsOf = (table: Definitions, prefix = ''): object => {
+    const fields = Object.entries(table).map(([name, row]) => [row.field, valueOf(prefix + name, row)]);
+    return Object.freeze(Object.fromEntries(fields.filter(([field, value]) => field !== undefined && value !== undefined)));
   };
   const byTable = (name: 'read-level' | 'write-level'): Settings['readLevels'] => {
-    const levelsOf = (table: ListTable): Levels =>
-      valueOf(`${name}.${table}`, DEFINITIONS[name].kind) ?? valueOf(name, DEFINITIONS[name].kind) ?? {};
+    const levelsOf = (table: ListTable): Levels | undefined =>
+      valueOf<Levels>(`${name}.${table}`, DEFINITIONS[`${name}.${table}`]) ?? valueOf<Levels>(name, DEFINITIONS[name]);
     return Object.freeze(Object.fromEntries(USER_TABLES.map((table) => [table, levelsOf(table)])) as Settings['readLevels']);
   };
-  const experiments = Object.fromEntries(
-    [...texts.keys()]
-      .filter((name) => EXPERIMENT_NAME.test(name))
-      .sort()
-      .map((name) => [name.slice(EXPERIMENT.length), valueOf(name, experiment.kind) ?? 0]),
-  );
-  const serviceSettings = (service: string): ServiceSettings => {
-    const { timeout, concurrency, circuit } = SERVICE_DEFINITIONS;
-    const is = (field: string, kind: ValueKind<string>, word: string): boolean | undefined => {
-      const value = valueOf(`service.${service}.${field}`, kind);
-      return value === undefined ? undefined : value === word;
-    };
-    const fields = {
-      timeoutMs: valueOf(`service.${service}.timeout`, timeout.kind),
-      concurrency: valueOf(`service.${service}.concurrency`, concurrency.kind),
-      retry: is('retry', isOn, 'on'),
-      hedge: is('hedge', isOn, 'on'),
-      isForcedOpen: is('circuit', circuit.kind, 'open'),
-    };
-    return Object.freeze(Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)));
-  };
-  const services = [...texts.keys()].flatMap((name) => SERVICE_SETTING.exec(name)?.[1] ?? []);
+  const experiments = [...texts.keys()]
+    .filter((name) => EXPERIMENT_NAME.test(name))
+    .sort()
+    .map((name) => [name.slice(EXPERIMENT.length), valueOf(name, experiment) ?? 0] as const);
+  const services = [...texts.keys()]
+    .flatMap((name) => SERVICE_SETTING.exec(name)?.[1] ?? [])
+    .map((service) => [service, fieldsOf(SERVICE_DEFINITIONS, `service.${service}.`)] as const);
   return Object.freeze({
-    requestTimeoutMs: valueOf('request-timeout', DEFINITIONS['request-timeout'].kind) ?? own.requestTimeoutMs,
-    pageTime: valueOf('page-time', DEFINITIONS['page-time'].kind) ?? 1,
-    userLimit: valueOf('user-limit', DEFINITIONS['user-limit'].kind) ?? own.userLimit,
-    addressLimit: valueOf('address-limit', DEFINITIONS['address-limit'].kind) ?? own.addressLimit,
-    logLevel: valueOf('log-level', logLevel) ?? own.logLevel ?? 'info',
-    isDrained: valueOf('drained', isOn) === 'on',
+    ...(fieldsOf(DEFINITIONS) as Filled<Settings, typeof DEFINITIONS>),
     readLevels: byTable('read-level'),
     writeLevels: byTable('write-level'),
-    experiments: Object.freeze(experiments),
-    services: Object.freeze(Object.fromEntries(services.map((service) => [service, serviceSettings(service)]))),
-    cacheNodes: valueOf('cache-nodes', cacheNodes) ?? own.cacheNodes ?? [],
-    cacheWriteOnly: valueOf('cache-write-only', zoneNames) ?? [],
-    cacheTimeoutMs: valueOf('cache-timeout', DEFINITIONS['cache-timeout'].kind) ?? CACHE_TIMEOUT_MS,
-    cacheGeneration: valueOf('cache-generation', DEFINITIONS['cache-generation'].kind) ?? 1,
-    cachesLists: valueOf('cache-lists', isOn) === 'on',
-    migration: Object.freeze({
-      serving: valueOf('migration.serving', MIGRATION_DEFINITIONS['migration.serving'].kind) ?? null,
-      writesBoth: valueOf('migration.writes-both', isOn) === 'on',
-      holdsWrites: valueOf('migration.holds-writes', isOn) === 'on',
-      shadowWrites: valueOf('migration.shadow-writes', share) ?? 0,
-      shadowReads: valueOf('migration.shadow-reads', share) ?? 0,
-    }),
+    experiments: Object.freeze(Object.fromEntries(experiments)),
+    services: Object.freeze(Object.fromEntries(services)),
+    migration: fieldsOf(MIGRATION_DEFINITIONS) as Filled<MigrationSettings, typeof MIGRATION_DEFINITIONS>,
   });
 }
 
 /** Converts migration settings to setting texts. A default value becomes null, which unsets the setting. */
-export const migrationTexts = (change: Partial<MigrationSettings>): Readonly<Record<string, string | null>> => ({
-  ...(change.serving !== undefined && { 'migration.serving': change.serving }),
-  ...(change.writesBoth !== undefined && { 'migration.writes-both': change.writesBoth ? 'on' : null }),
-  ...(change.holdsWrites !== undefined && { 'migration.holds-writes': change.holdsWrites ? 'on' : null }),
-  ...(change.shadowWrites !== undefined && {
-    'migration.shadow-writes': change.shadowWrites === 0 ? null : share.write(change.shadowWrites),
-  }),
-  ...(change.shadowReads !== undefined && {
-    'migration.shadow-reads': change.shadowReads === 0 ? null : share.write(change.shadowReads),
-  }),
-});
+export function migrationTexts(change: Partial<MigrationSettings>): Readonly<Record<string, string | null>> {
+  const texts = Object.entries(MIGRATION_DEFINITIONS).flatMap(([name, { field, byDefault }]) => {
+    const value = change[field];
+    return value === undefined ? [] : [[name, value === byDefault() ? null : definitionOf(name)!.kind.write(value!)] as const];
+  });
+  return Object.fromEntries(texts);
+}
 
 /** Returns a setting's local value as text, or null if it inherits from another setting, as `read-level.ratings` does. */
 export function ownTextOf(name: string, own: OwnSettings): string | null {
-  switch (name) {
-    case 'request-timeout':
-      return DEFINITIONS[name].kind.write(own.requestTimeoutMs);
-    case 'page-time':
-      return DEFINITIONS[name].kind.write(1);
-    case 'user-limit':
-      return DEFINITIONS[name].kind.write(own.userLimit);
-    case 'address-limit':
-      return DEFINITIONS[name].kind.write(own.addressLimit);
-    case 'log-level':
-      return own.logLevel ?? 'info';
-    case 'cache-nodes':
-      return cacheNodes.write(own.cacheNodes ?? []);
-    case 'cache-write-only':
-      return zoneNames.write([]);
-    case 'cache-timeout':
-      return DEFINITIONS[name].kind.write(CACHE_TIMEOUT_MS);
-    case 'cache-generation':
-      return '1';
-    case 'cache-lists':
-      return 'off';
-    case 'rebuild-rate':
-      return byteRate.write(REBUILD_BYTES_PER_SECOND_MAX);
-    case 'drained':
-      return 'off';
-    case 'read-level':
-    case 'write-level':
-      return DEFINITIONS[name].kind.write({});
-    default:
-      return null;
-  }
+  const row = rowOf(DEFINITIONS, name);
+  return row?.byDefault === undefined ? null : row.kind.write(row.byDefault(own)!);
 }

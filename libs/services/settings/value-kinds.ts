@@ -112,6 +112,16 @@ export function choice<Word extends string>(...words: readonly Word[]): ValueKin
   };
 }
 
+/** One of two words, parsed as true and false. */
+export function toggle(yes: string, no: string): ValueKind<boolean> {
+  const words = choice(yes, no);
+  return {
+    expected: words.expected,
+    read: (text) => (words.read(text) === undefined ? undefined : words.read(text) === yes),
+    write: (value) => (value ? yes : no),
+  };
+}
+
 /** A consistency level and an optional fallback, as in the `Consistency` header. */
 export function levels(...allowed: readonly ConsistencyLevel[]): ValueKind<Levels> {
   const names = allowed.map((level) => level.toLowerCase());
