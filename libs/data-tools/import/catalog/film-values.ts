@@ -2,7 +2,7 @@
 import type { Json } from '@app/films';
 import { bare, isPlaceholder, numberIn } from '../sources/film-record.js';
 import { JsonNumber, objectIn } from '../sources/json-records.js';
-import { isNested } from '../sources/json-rows.js';
+import { isNested } from '../sources/json-reader.js';
 import { type DecimalSign, numberOf } from '../sources/number-text.js';
 import { quoted, SourceError } from '../sources/source-error.js';
 

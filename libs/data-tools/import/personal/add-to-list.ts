@@ -3,7 +3,7 @@
  * interruption loses nothing, and repeating the import adds only what is still missing.
  */
 import { type CallContext, type Item, ITEMS_AT_ONCE_MAX, type RowKey, TriptychError } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
+import { chunksOf, type ListStore } from '@app/list-store';
 import { writeUntilCertain } from '@app/migration';
 import { catchError, concatMap, from, type Observable, throwError, toArray } from 'rxjs';
 
@@ -47,8 +47,7 @@ export function addToList(
   };
   const writes = additions.flatMap(({ item, before }) => (before === null ? [] : [() => insert(item, before)]));
   const appended = additions.filter(({ before }) => before === null).map(({ item }) => item);
-  for (let at = 0; at < appended.length; at += ITEMS_AT_ONCE_MAX)
-    writes.push(() => append(appended.slice(at, at + ITEMS_AT_ONCE_MAX)));
+  for (const items of chunksOf(appended, ITEMS_AT_ONCE_MAX)) writes.push(() => append(items));
   return from(writes).pipe(
     concatMap((write) => write()),
     toArray(),

@@ -4,7 +4,7 @@ import { describesFilm, FILM_NAMES, ORIGINAL_TITLE_NAMES, TYPE_NAMES } from '../
 import { ID_SYSTEMS } from '../records/film-identity.js';
 import { LIST_NAMES } from '../sources/columns.js';
 import type { JsonObject } from '../sources/json-records.js';
-import { isNested } from '../sources/json-rows.js';
+import { isNested } from '../sources/json-reader.js';
 import { plainName, Vocabulary } from '../sources/vocabulary.js';
 
 const NAMES = {

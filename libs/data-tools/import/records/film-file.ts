@@ -1,16 +1,13 @@
 /** Reads a CSV or JSON file that describes one film in each record, and keeps the columns that it does not know. */
-import { isDeepStrictEqual } from 'node:util';
-import { escapesOf } from '../sources/csv-escapes.js';
-import { findHeader, givenHeader, type HeaderRule } from '../sources/csv-header.js';
-import { csvRecords } from '../sources/csv-records.js';
-import { checkWidth } from '../sources/csv-rows.js';
+import { type HeaderRule, headerOf } from '../sources/csv-header.js';
+import { CsvReader } from '../sources/csv-reader.js';
 import { type Escapes, within } from '../sources/field-rows.js';
 import { bare } from '../sources/film-record.js';
 import { withHome } from '../sources/home-path.js';
 import { type JsonObject, jsonRecords } from '../sources/json-records.js';
-import { isNested, rejectCsvOptions, withNestedKey } from '../sources/json-rows.js';
+import { isJson, isNested, JsonReader, rejectCsvOptions, requireNamedKeys } from '../sources/json-reader.js';
 import { quoted, SourceError } from '../sources/source-error.js';
-import { nameOf, openText, type TextFile, textOf } from '../sources/text-file.js';
+import { openText, type TextFile, textOf } from '../sources/text-file.js';
 import { type NamesOf, plainName } from '../sources/vocabulary.js';
 import { type Layout, NamedRecord } from './named-record.js';
 
@@ -40,7 +37,6 @@ export interface FilmFile<F extends string> {
 
 /** Limits the search for backslash escapes, so that a huge file reaches the limit on films quickly. */
 const ESCAPES_WITHIN_LINES = 250_000;
-const LAYOUTS_CACHED = 1_000;
 
 /** @throws SourceError */
 export async function openFilmFile<F extends string>(
@@ -50,7 +46,7 @@ export async function openFilmFile<F extends string>(
   signal?: AbortSignal,
 ): Promise<FilmFile<F>> {
   const file = await openText(withHome(name), options.encoding, signal);
-  const records = /[[{]/.test(file.firstCharacter) ? () => jsonFilms(file, rule, options) : () => csvFilms(file, rule, options);
+  const records = isJson(file) ? () => jsonFilms(file, rule, options) : () => csvFilms(file, rule, options);
   return { name: file.name, modifiedMs: file.modifiedMs, beginsWithObject: file.firstCharacter === '{', records };
 }
 
@@ -59,52 +55,24 @@ async function* csvFilms<F extends string>(
   rule: FilmFileRule<F>,
   options: FilmFileOptions<F>,
 ): AsyncGenerator<NamedRecord<F>> {
-  const { column: named = {}, header: given } = options;
-  const header = await (given === undefined ? findHeader(file, named, rule) : givenHeader(file, given, named, rule));
+  const header = await headerOf(file, options.header, options.column ?? {}, rule);
   const { columns, separator } = header;
   const names = header.cells.map(bare);
   const layout: Layout<F> = { names, columns, isCsv: true, isOwn: rule.isOwn(names) };
   // IMDb's data sets do not quote values, and some of their titles begin with a quote.
   const isUnquoted = separator === '\t' && file.firstCharacter !== '"' && names.some((name) => plainName(name) === 'tconst');
-  let detected: Promise<Escapes> | undefined;
-  const detect = (): Promise<Escapes> => (detected ??= escapesOf(file, separator, [], ESCAPES_WITHIN_LINES));
-  const escapes = options.escapes ?? (isUnquoted || layout.isOwn ? 'none' : detect);
+  const escapes = options.escapes ?? (isUnquoted || layout.isOwn ? 'none' : { compared: [], lastLine: ESCAPES_WITHIN_LINES });
   const all = [...names.keys()];
-  const isHeader = repeatedHeader(names);
-  for await (const record of csvRecords(file, { separator, escapes, isUnquoted })) {
-    const { line } = record;
-    const cells = isUnquoted ? record.cells.map(withoutSpreadsheetQuotes) : record.cells;
-    // Concatenated files repeat their header.
-    if (line <= header.line || within(file, line, () => isHeader(cells))) continue;
-    const values = within(file, line, () => {
-      checkWidth(record, header, all);
-      return all.map((at) => textOf(cells[at] ?? ''));
-    });
-    if (values.some((value) => bare(value) !== '')) yield new NamedRecord(layout, values, line);
+  const reader = new CsvReader(file, header, { imported: all, identifying: all, escapes, isUnquoted });
+  for await (const records of reader.batches()) {
+    for (const record of records) {
+      const values = within(file, record.line, () => {
+        reader.checkWidth(record);
+        return all.map((at) => textOf(record.cells[at] ?? ''));
+      });
+      if (values.some((value) => bare(value) !== '')) yield new NamedRecord(layout, values, record.line);
+    }
   }
-}
-
-/** Returns a function that tells whether a row repeats the header. It throws a SourceError if the order of the names differs. */
-function repeatedHeader(names: readonly string[]): (cells: readonly string[]) => boolean {
-  // In a single column, "Name" can be a title.
-  const keyOf = (name: string): string => (names.length === 1 ? name : name.toLowerCase());
-  const keys = names.map(keyOf);
-  const [known, sorted] = [new Set(keys), keys.toSorted()];
-  return (cells) => {
-    const keyAt = (at: number): string => keyOf(bare(nameOf(cells[at] ?? '')));
-    if (!known.has(keyAt(0))) return false;
-    const found = keys.map((_, at) => keyAt(at));
-    if (isDeepStrictEqual(found, keys)) return true;
-    if (!isDeepStrictEqual(found.sort(), sorted)) return false;
-    throw new SourceError('this looks like a header with a different column order: import the concatenated files separately');
-  };
-}
-
-/** A spreadsheet that saves an unquoted file again quotes the values that contain a comma or a quote. */
-function withoutSpreadsheetQuotes(cell: string): string {
-  if (cell.length < 3 || !cell.startsWith('"') || !cell.endsWith('"')) return cell;
-  const content = cell.slice(1, -1);
-  return /[",]/.test(content) && !content.replaceAll('""', '').includes('"') ? content.replaceAll('""', '"') : cell;
 }
 
 /** Rejects a named list, such as `{"name": "Westerns", "items": [...]}`, which could be mistaken for a single film. */
@@ -129,10 +97,7 @@ async function* jsonFilms<F extends string>(
   rejectCsvOptions(file, options);
   const named: NamesOf<F> = options.column ?? {};
   const given = Object.entries(named) as [F, string][];
-  const paths = given.map(([, name]) => name).filter((name) => name.includes('.'));
-  const unseen = new Map(given);
-  const layouts = new Map<string, Layout<F>>();
-  const layoutOf = (names: readonly string[]): Layout<F> => {
+  const reader = new JsonReader(named, (names): Layout<F> => {
     // An individual object may lack a key that `--column` names.
     const plain = new Set(names.map(plainName));
     const absent = given.filter(([, name]) => !plain.has(plainName(name)));
@@ -144,23 +109,16 @@ async function* jsonFilms<F extends string>(
       );
     }
     for (const [field] of absent) delete columns[field];
-    for (const [field] of given) if (field in columns) unseen.delete(field);
     return { names, columns, isCsv: false, isOwn: rule.isOwn(names) };
-  };
+  });
+  let isFirst = true;
   for await (const { object: nested, line } of jsonRecords(file, true)) {
-    if (layouts.size === 0 && file.firstCharacter === '{') within(file, line, () => rejectList(nested));
-    const withPaths = paths.reduce(withNestedKey, nested);
+    if (isFirst && file.firstCharacter === '{') within(file, line, () => rejectList(nested));
+    isFirst = false;
+    const withPaths = reader.withNamedPaths(nested);
     const object = rule.flatten?.(withPaths) ?? withPaths;
-    const names = Object.keys(object);
-    const shape = JSON.stringify(names);
-    if (layouts.size === LAYOUTS_CACHED) layouts.clear();
-    if (!layouts.has(shape))
-      layouts.set(
-        shape,
-        within(file, line, () => layoutOf(names)),
-      );
-    yield new NamedRecord(layouts.get(shape)!, Object.values(object), line);
+    const layout = within(file, line, () => reader.layoutOf(Object.keys(object)));
+    yield new NamedRecord(layout, Object.values(object), line);
   }
-  for (const [field, name] of unseen)
-    throw new SourceError(`no record of ${file.name} has the key ${quoted(name)} of --column ${field}`);
+  requireNamedKeys(file, named, reader);
 }

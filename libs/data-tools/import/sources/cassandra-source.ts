@@ -4,6 +4,7 @@
  */
 import { type CqlSession, type CqlSessionOptions, type OpenCqlSession, tokensOf } from '@app/cassandra-store';
 import type { Item } from '@app/contracts';
+import { chunksOf } from '@app/list-store';
 import { CassandraTable } from './cassandra-table.js';
 import type { FileOptions } from './file-options.js';
 import { datedItemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
@@ -103,8 +104,7 @@ class CassandraLists implements LiveLists {
 
   async read(users: readonly string[]): Promise<Item[][]> {
     const lists: Item[][] = [];
-    for (let at = 0; at < users.length; at += AT_ONCE)
-      lists.push(...(await Promise.all(users.slice(at, at + AT_ONCE).map((user) => this.#read(user)))));
+    for (const some of chunksOf(users, AT_ONCE)) lists.push(...(await Promise.all(some.map((user) => this.#read(user)))));
     return lists;
   }
 

@@ -41,6 +41,17 @@ const HEADER_WITHIN_ROWS = 30;
 /** A second limit on the search for the header. Unlike the row limit, it also counts blank lines. */
 const HEADER_WITHIN_LINES = 100_000;
 
+/**
+ * @param given the value of `--header`, for a file without a header
+ * @throws SourceError if the columns cannot be identified
+ */
+export const headerOf = <F extends string>(
+  file: TextFile,
+  given: readonly string[] | undefined,
+  named: NamesOf<F>,
+  rule: HeaderRule<F>,
+): Promise<Header<F>> => (given === undefined ? findHeader(file, named, rule) : givenHeader(file, given, named, rule));
+
 interface FirstRecords {
   readonly separator: string;
   readonly records: readonly CsvRecord[];
@@ -65,7 +76,7 @@ async function firstRecords(file: TextFile, separator: string, escapes: Escapes,
  * Finds the header row, using the separator that yields the most known column names.
  * @throws SourceError
  */
-export async function findHeader<F extends string>(file: TextFile, named: NamesOf<F>, rule: HeaderRule<F>): Promise<Header<F>> {
+async function findHeader<F extends string>(file: TextFile, named: NamesOf<F>, rule: HeaderRule<F>): Promise<Header<F>> {
   const tries = await Promise.all(SEPARATORS.map((separator) => firstRecords(file, separator, 'none', HEADER_WITHIN_ROWS)));
   const found = tries.flatMap((first) => headerIn(file, first, named, rule) ?? []);
   const best = found.toSorted((a, b) => Object.keys(b.columns).length - Object.keys(a.columns).length)[0];
@@ -114,7 +125,7 @@ function headerIn<F extends string>(
  * Applies `--header`, using the separator that splits the first row into one value per name.
  * @throws SourceError
  */
-export async function givenHeader<F extends string>(
+async function givenHeader<F extends string>(
   file: TextFile,
   header: readonly string[],
   named: NamesOf<F>,

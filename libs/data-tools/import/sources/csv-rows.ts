@@ -3,21 +3,13 @@
  */
 import { ID_PATTERN } from '@app/contracts';
 import { columnsOf, type Field } from './columns.js';
-import { escapesOf } from './csv-escapes.js';
-import { findHeader, givenHeader, type Header, type HeaderRule } from './csv-header.js';
-import { type CsvRecord, csvChunks } from './csv-records.js';
+import { type HeaderRule, headerOf } from './csv-header.js';
+import { CsvReader } from './csv-reader.js';
+import type { CsvRecord } from './csv-records.js';
 import { looksLikeDate } from './date-order.js';
-import {
-  asksForDate,
-  type Escapes,
-  type FieldRow,
-  type FieldRows,
-  type TableOptions,
-  unknownDates,
-  within,
-} from './field-rows.js';
+import { asksForDate, type FieldRow, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
 import { bare, isEmpty, isPlaceholder } from './film-record.js';
-import { quoted, SourceError } from './source-error.js';
+import { quoted } from './source-error.js';
 import { nameOf, type TextFile, textOf } from './text-file.js';
 
 const LISTS: HeaderRule<Field> = {
@@ -31,44 +23,31 @@ const LISTS: HeaderRule<Field> = {
 
 /** @throws SourceError if the columns cannot be identified */
 export async function csvTable(file: TextFile, options: TableOptions): Promise<FieldRows> {
-  const { header, columns: named } = options;
-  const {
-    columns,
-    cells,
-    separator,
-    line: headerLine,
-  } = await (header === undefined ? findHeader(file, named, LISTS) : givenHeader(file, header, named, LISTS));
+  const header = await headerOf(file, options.header, options.columns, LISTS);
+  const { columns, cells } = header;
   const fields = Object.entries(columns) as [Field, number][];
   const used = fields.map(([, at]) => at);
   const others = columns.date === undefined && asksForDate(options) ? [...cells.keys()].filter((at) => !used.includes(at)) : [];
-  const isHeaderName = headerNames(options.exactIds === true ? [] : cells);
+  const reader = new CsvReader(file, header, {
+    imported: used,
+    identifying: [columns.user!, columns.film!],
+    isExact: options.exactIds,
+    escapes: options.escapes ?? { compared: used },
+  });
   const notes = new Map<string, string>();
-  let detected: Promise<Escapes> | undefined;
-  const detect = async (): Promise<Escapes> => {
-    const escapes = await (detected ??= escapesOf(file, separator, used));
-    if (escapes === 'backslash') notes.set('escapes', 'backslashes are escapes, as cqlsh writes them');
-    return escapes;
-  };
   const cleaned = (field: Field, text: string, line: number): string => {
     const value = clean(field, text, options.exactIds === true);
     const note = value === text ? undefined : noteOn(field, text);
     if (note !== undefined && !notes.has(note)) notes.set(note, `${note} (line ${line}: ${quoted(text)})`);
     return value;
   };
-  const names = cells.map(bare);
   function* rowsOf(records: Iterable<CsvRecord>): Generator<FieldRow> {
-    for (const { cells: row, line, hasLineEnd } of records) {
-      // Concatenated files repeat their header.
-      if (line <= headerLine || used.every((at) => bare(nameOf(row[at] ?? '')) === names[at])) continue;
+    for (const record of records) {
+      const { cells: row, line } = record;
       const texts: Partial<Record<Field, string>> = {};
       within(file, line, () => {
         for (const [field, at] of fields) texts[field] = cleaned(field, textOf(row[at] ?? ''), line);
-        if (row.length > cells.length || !isEmpty(texts)) checkWidth({ cells: row, hasLineEnd }, { cells, separator }, used);
-        if (isHeaderName(texts.user) && isHeaderName(texts.film)) {
-          throw new SourceError(
-            'this looks like a header with a different column order: import the concatenated files separately',
-          );
-        }
+        if (row.length > cells.length || !isEmpty(texts)) reader.checkWidth(record);
         const dated = others.find((at) => at < row.length && looksLikeDate(nameOf(row[at]!)));
         if (dated !== undefined && !isEmpty(texts)) throw unknownDates('column', cells[dated]!);
       });
@@ -79,33 +58,12 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
     names: Object.fromEntries(fields.map(([field, at]) => [field, cells[at]!])),
     notes: () => [...notes.values()],
     async *batches() {
-      for await (const records of csvChunks(file, { separator, escapes: options.escapes ?? detect })) yield rowsOf(records);
+      for await (const records of reader.batches()) {
+        if (reader.detectedEscapes === 'backslash') notes.set('escapes', 'backslashes are escapes, as cqlsh writes them');
+        yield rowsOf(records);
+      }
     },
   };
-}
-
-/**
- * @param used the indexes of the imported columns
- * @throws SourceError if the row has more values than the header, or is the incomplete end of a truncated file
- */
-export function checkWidth(
-  { cells: row, hasLineEnd }: Omit<CsvRecord, 'line'>,
-  { cells, separator }: Pick<Header<string>, 'cells' | 'separator'>,
-  used: readonly number[],
-): void {
-  if (row.length > cells.length && row.slice(cells.length).some((cell) => cell.trim() !== '')) {
-    const help = `put values that contain ${quoted(separator)} in quotes`;
-    throw new SourceError(`${row.length} values, but the header has ${cells.length} names: ${help}`);
-  }
-  if (!hasLineEnd && row.length < cells.length && used.some((at) => at >= row.length - 1)) {
-    const cause = `its last row has only ${row.length} of ${cells.length} values`;
-    throw new SourceError(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
-  }
-}
-
-function headerNames(cells: readonly string[]): (text?: string) => boolean {
-  const names = new Set(cells.map((cell) => bare(cell).toLowerCase()));
-  return (text = '') => text !== '' && names.has(text.toLowerCase());
 }
 
 const isId = (field: Field): boolean => field === 'user' || field === 'film';

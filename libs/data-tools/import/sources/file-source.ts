@@ -7,6 +7,7 @@
 import { csvTable } from './csv-rows.js';
 import type { FileOptions, FileSource } from './file-options.js';
 import { GroupedScratch } from './grouped-scratch.js';
+import { isJson } from './json-reader.js';
 import { jsonTable } from './json-rows.js';
 import { SortedLists } from './sorted-lists.js';
 import { sortRows } from './sort-rows.js';
@@ -22,7 +23,7 @@ const GZIP_RATIO = 8;
 export async function fileSource(name: string, options: FileOptions): Promise<FileSource> {
   const file = await openText(name, options.encoding, options.signal);
   const naming = { ...options, columns: options.columns ?? {}, isUndated: options.undatedMs !== undefined };
-  const rows = /[[{]/.test(file.firstCharacter) ? jsonTable(file, naming) : await csvTable(file, naming);
+  const rows = isJson(file) ? jsonTable(file, naming) : await csvTable(file, naming);
   const groupCount = Math.ceil((file.sizeBytes * (file.isGzipped ? GZIP_RATIO : 1)) / GROUP_BYTES);
   const scratch = new GroupedScratch(Math.min(Math.max(groupCount, 1), GROUPS_MAX));
   try {

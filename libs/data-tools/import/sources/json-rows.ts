@@ -3,6 +3,7 @@ import { type Columns, columnsOf, type Field, type NamedColumns } from './column
 import { looksLikeDate } from './date-order.js';
 import { asksForDate, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
 import type { FieldTexts } from './film-record.js';
+import { isNested, JsonReader, rejectCsvOptions, requireNamedKeys } from './json-reader.js';
 import { JsonNumber, type JsonObject, jsonRecords } from './json-records.js';
 import { unambiguous } from './number-text.js';
 import { quoted, SourceError } from './source-error.js';
@@ -19,55 +20,33 @@ export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
       for await (const { object, line } of jsonRecords(file)) {
         yield [{ line, texts: within(file, line, () => shapes.textsOf(object)) }];
       }
-      const missing = missingKey(options.columns, [shapes]);
-      if (missing !== null) throw new SourceError(`no record of ${file.name} has ${missing}`);
+      requireNamedKeys(file, options.columns, shapes);
     },
   };
 }
 
-/** @throws SourceError if a CSV-only option is given */
-export function rejectCsvOptions(file: TextFile, options: Pick<TableOptions, 'header' | 'escapes'>): void {
-  const misplaced = (['header', 'escapes'] as const).find((name) => options[name] !== undefined);
-  if (misplaced !== undefined) throw new SourceError(`--${misplaced} applies only to CSV, but ${file.name} is JSON`);
-}
-
-/** Describes a `--column` key that has not appeared in any object yet, or returns null if there is none. */
-export function missingKey(named: NamedColumns, readers: readonly ObjectShapes[]): string | null {
-  const missing = Object.entries(named).find(([, name]) => !readers.some(({ matched }) => matched.has(name)));
-  return missing === undefined ? null : `the key ${quoted(missing[1])} of --column ${missing[0]}`;
-}
-
-const SHAPES_CACHED = 1_000;
-const CACHED_SHAPE_MAX_LENGTH = 10_000;
-
-/** Reads the fields of objects, and caches the field mapping for each set of keys. */
-export class ObjectShapes {
-  /** The names in `named` that have occurred in at least one object. */
-  readonly matched = new Set<string>();
-  readonly #known = new Map<string, Columns>();
-  /** The column names that may be paths to nested keys. */
-  readonly #paths: readonly string[];
-
+/** Reads the fields of the objects of a list. */
+export class ObjectShapes extends JsonReader<Field, { readonly columns: Columns }> {
   /** @param rejectsUnknownDates whether to reject an object that has no recognized date key but holds a date under another key */
   constructor(
-    private readonly named: NamedColumns,
+    private readonly names: NamedColumns,
     private readonly rejectsUnknownDates = false,
   ) {
-    this.#paths = Object.values(named).filter((name) => name.includes('.'));
+    super(names, (keys) => ({ columns: listColumnsOf(keys, names) }));
   }
 
   /** @throws SourceError if the object has no user or film, or if its keys are ambiguous */
   textsOf(given: JsonObject): FieldTexts {
     const object: JsonObject = isExported(given)
       ? { user: given['row'], film: given['item'], date: given['writtenAt'], ...(given['value'] as JsonObject | null) }
-      : this.#paths.reduce(withNestedKey, given);
+      : this.withNamedPaths(given);
     const keys = Object.keys(object);
-    const columns = this.#columnsOf(keys);
+    const { columns } = this.layoutOf(keys);
     if (this.rejectsUnknownDates && columns.date === undefined) {
       const used = Object.values(columns);
       const dated = dateKey(Object.entries(object).filter((_, at) => !used.includes(at)));
       if (dated !== undefined)
-        throw this.named.date === undefined ? unknownDates('key', dated) : ignoredDate(dated, this.named.date);
+        throw this.names.date === undefined ? unknownDates('key', dated) : ignoredDate(dated, this.names.date);
     }
     const texts: Partial<Record<Field, string>> = {};
     for (const [field, at] of Object.entries(columns) as [Field, number][]) {
@@ -75,36 +54,20 @@ export class ObjectShapes {
     }
     return texts;
   }
+}
 
-  #columnsOf(keys: readonly string[]): Columns {
-    const shape = JSON.stringify(keys);
-    const known = this.#known.get(shape);
-    if (known !== undefined) return known;
-    // Require only these two fields, because the others may be missing from individual objects.
-    const columns = columnsOf(keys, this.named, ['user', 'film']);
-    if (columns === null)
-      throw new SourceError(
-        `no user and film among ${keys.slice(0, 10).map(quoted).join(', ')}: name the keys, for example --column user=customer. For one person's list from Trakt, add --user NAME`,
-      );
-    for (const [field, name] of Object.entries(this.named)) if (field in columns) this.matched.add(name);
-    if (this.#known.size === SHAPES_CACHED) this.#known.clear();
-    if (shape.length <= CACHED_SHAPE_MAX_LENGTH) this.#known.set(shape, columns);
-    return columns;
-  }
+function listColumnsOf(keys: readonly string[], named: NamedColumns): Columns {
+  // Require only these two fields, because the others may be missing from individual objects.
+  const columns = columnsOf(keys, named, ['user', 'film']);
+  if (columns === null)
+    throw new SourceError(
+      `no user and film among ${keys.slice(0, 10).map(quoted).join(', ')}: name the keys, for example --column user=customer. For one person's list from Trakt, add --user NAME`,
+    );
+  return columns;
 }
 
 /** Returns whether the object has the format that `triptych export` writes. */
 const isExported = (object: JsonObject): boolean => ['row', 'item', 'writtenAt', 'value'].every((key) => key in object);
-
-export const isNested = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null;
-
-/** Copies the value at a path such as `meta.added` to a top-level key of that name. */
-export function withNestedKey(object: JsonObject, path: string): JsonObject {
-  const child = (parent: unknown, key: string): unknown =>
-    isNested(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined;
-  const value = path.split('.').reduce(child, object);
-  return value === undefined ? object : { [path]: value, ...object };
-}
 
 /** Returns the first key that holds a date, in the form that `--column` accepts. */
 function dateKey(entries: readonly (readonly [string, unknown])[]): string | undefined {

@@ -8,7 +8,14 @@
  * list counts as empty only if at least half of the sample still exists.
  */
 import type { Item, ListRequest } from '@app/contracts';
-import type { ListReply, ListStore, TableScan, TableScanReply, TableScanRequest } from '@app/list-store';
+import {
+  chunksOf,
+  type ListReply,
+  type ListStore,
+  type TableScan,
+  type TableScanReply,
+  type TableScanRequest,
+} from '@app/list-store';
 import { ListsGone } from '@app/migration-control';
 import { defer, from, map, type Observable, of } from 'rxjs';
 import { groupOf, pageOf, versionOf } from './film-list.js';
@@ -52,8 +59,8 @@ const SAMPLE = 20;
 export async function liveSource(lists: LiveLists): Promise<LiveSource> {
   let unused: SourceError | null = null;
   for await (const users of lists.users()) {
-    for (let at = 0; at < users.length; at += PAGE_LISTS) {
-      await lists.read(users.slice(at, at + PAGE_LISTS));
+    for (const page of chunksOf(users, PAGE_LISTS)) {
+      await lists.read(page);
       unused = lists.unusedOption?.() ?? null;
       if (unused === null) return new ReadInRounds(lists, new Set(users).size);
     }
