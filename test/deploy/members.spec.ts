@@ -8,6 +8,7 @@ import { runCommand } from '../../apps/cli/src/program.js';
 import { memberRoutes } from '../../apps/favorites-service/src/admin/member-routes.js';
 import { SelfJoin } from '../../apps/favorites-service/src/membership/self-join.js';
 import { agentCluster, freePort, type TestProcess } from '../../libs/cluster/cluster-agent/testing/agent-cluster.js';
+import { errorWith } from '../../libs/contracts/src/testing/error-with.js';
 
 async function deployment() {
   const stores = testCluster();
@@ -118,7 +119,7 @@ it('an invited node waits for a majority and says so, and stays out once it has 
   expect(history()).toEqual(['b2 joins zone-b with weight 1, by ann: done', 'b2 leaves, by bob: done']);
   const stale = { change: { kind: 'join', member: stores.memberOf('b2') }, by: 'ann', ifEpoch: 1 };
   await expect(agent.call('a1', { method: 'POST', path: 'members', body: stale, timeoutMs: 5_000 })).rejects.toThrow(
-    'not in epoch 1',
+    errorWith('MEMBERSHIP_REFUSED', 'epoch-mismatch', 'epoch 1'),
   );
 
   // The node still runs, so an operator can add it by name.

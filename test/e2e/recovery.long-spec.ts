@@ -50,6 +50,7 @@ it('a node cannot join under a wrong address, so the cluster still survives the 
   const member = { ...cluster.members[1], node: 'b2', port: processes.port('b2', 'WIRE') };
   expect(await change({ kind: 'join', member })).toMatchObject({
     code: 'MEMBERSHIP_REFUSED',
+    reasonCode: 'new-node-unreachable',
     detail: text(/^b2 does not respond at 127\.0\.0\.1:\d+ \(.*ECONNREFUSED/),
   });
   expect(await processes.admin('a1', 'GET', 'members')).toMatchObject({ phase: 'stable', change: null });

@@ -169,8 +169,8 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     name: 'layout-unchecked',
     breaks: 'M: a change is refused if the new layout could not survive what was asked',
     file: 'libs/store/src/core/membership/membership.ts',
-    find: 'if (!layout.ok) return refused(',
-    replace: 'if (!layout.ok && after.length === 0) return refused(',
+    find: 'if (!layout.ok) return rejected(',
+    replace: 'if (!layout.ok && after.length === 0) return rejected(',
     foundBy: 'libs/store/src/core/membership/membership.spec.ts',
   },
   {

@@ -96,10 +96,10 @@ describe('ring membership (Dynamo, 4.8.1)', () => {
     cluster.clock.runUntil(() => answers.every((answer) => answer() !== null), 60_000);
     const [begun, refused] = answers.map((answer) => answer()!).sort((one, other) => Number(other.ok) - Number(one.ok)) as [
       { ok: boolean },
-      { ok: boolean; reason?: string },
+      { ok: boolean; reason?: string; reasonCode?: string },
     ];
     expect([begun.ok, refused.ok]).toEqual([true, false]);
-    expect(refused.reason).toMatch(/under way|another|epoch/);
+    expect(refused.reasonCode).toMatch(/^(change-in-progress|superseded|members-behind)$/);
     cluster.heal();
     expect(cluster.clock.runUntil(() => cluster.isSettled && cluster.membership.epoch > 1, 60_000)).toBe(true);
     const second = membersKnownTo(cluster, 'a1').includes(a) ? b : a;

@@ -1,6 +1,7 @@
 import { PROBLEMS } from '@app/http';
 import { ERRORS, type ErrorCode } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
+import { REASON_CODES } from '../../libs/contracts/src/reason-codes.js';
 import { disagreements, readErrorTable, type ErrorRow } from './error-table.js';
 import { readSource } from './source-tree.js';
 
@@ -16,6 +17,15 @@ describe('docs/use/errors.md', () => {
   it('has exactly one row for every error code, with the same facts as the source', () => {
     expect(readErrorTable(document).rows.size).toBe(Object.keys(ERRORS).length);
     expect(disagreements(document, code)).toEqual([]);
+  });
+
+  it('lists exactly the reason codes of the source', () => {
+    const rows = document
+      .split('## Reason codes')[1]!
+      .split('\n')
+      .filter((line) => /^\| [A-Z].*`/.test(line));
+    const listed = rows.map((row) => [...row.matchAll(/`([a-z-]+)`/g)].map(([, reasonCode]) => reasonCode));
+    expect(listed).toEqual(Object.values(REASON_CODES));
   });
 
   it('is wrong if it lacks a code, has an unknown or duplicate one, or an empty cell', () => {

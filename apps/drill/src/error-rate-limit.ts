@@ -30,21 +30,22 @@ export class ErrorRateLimit {
     this.#zones = tested.zones;
   }
 
-  /** Adds the generator's report of one second. The single-zone clients of a faulty zone are expected to fail, and do not count. */
-  add(figures: readonly LiveFigures[], spans: readonly FaultSpan[], nowMs: number): void {
-    const recent = spans.filter(({ endMs }) => Number.isNaN(endMs) || nowMs < endMs + this.giveUpMs + LAG_MS);
+  /**
+   * Adds the generator's report of one second. The single-zone clients of a faulty zone are expected to fail, and do not count.
+   * @param spans the faults so far, or null if the run has no timeline of faults
+   */
+  add(figures: readonly LiveFigures[], spans: readonly FaultSpan[] | null, nowMs: number): void {
+    const recent = (spans ?? []).filter(({ endMs }) => Number.isNaN(endMs) || nowMs < endMs + this.giveUpMs + LAG_MS);
     const harmed = new Set(recent.flatMap(({ harmedZones }) => harmedZones));
     const counted = figures.filter(({ population }) => !harmed.has(this.#zones[Number(population)]!));
     this.#window = [...this.#window, counted].slice(-WINDOW_REPORTS);
     const total = (key: 'done' | 'failed'): number => this.#window.flat().reduce((sum, figure) => sum + figure[key], 0);
     const [done, failed] = [total('done'), total('failed')];
     if (failed < FAILURES_LEAST || failed / done <= this.#limit) return;
-    const when =
-      spans.length === 0
-        ? 'before any fault'
-        : `${recent.length > 0 ? 'during' : 'after'} "${(recent.at(-1) ?? spans.at(-1)!).what}"`;
+    const fault = recent.at(-1) ?? spans?.at(-1);
+    const when = fault ? ` ${recent.length > 0 ? 'during' : 'after'} "${fault.what}"` : spans ? ' before any fault' : '';
     this.#exceeded.abort(
-      `the error rate reached ${percent(failed / done)} (${failed} of ${done} operations) ${when}, which exceeds --max-error-rate ${percent(this.#limit)}`,
+      `the error rate reached ${percent(failed / done)} (${failed} of ${done} operations)${when}, which exceeds --max-error-rate ${percent(this.#limit)}`,
     );
   }
 }

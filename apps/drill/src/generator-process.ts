@@ -5,7 +5,7 @@
 import { fork } from 'node:child_process';
 import path from 'node:path';
 import { CommandError } from '@app/terminal';
-import type { FromGenerator, GeneratorCalls, ToGenerator } from './load/generator-calls.js';
+import { FillFailed, type FromGenerator, type GeneratorCalls, type ToGenerator } from './load/generator-calls.js';
 import { joinRuns } from './load/join-runs.js';
 import { type LiveBatch, type LiveFigures, liveFiguresOf } from './load/live-figures.js';
 import type { Access } from './load/node-http.js';
@@ -68,8 +68,9 @@ function forkGenerator(build: string, { token, ca }: Access, onBatch: (batch: re
     if ('live' in message) return onBatch(message.live);
     const waiting = pending.get(message.call);
     pending.delete(message.call);
-    if ('error' in message) waiting?.reject(message.isExpected ? new CommandError(message.error) : new Error(message.error));
-    else waiting?.resolve(message.answer);
+    if (!('error' in message)) return waiting?.resolve(message.answer);
+    const Failure = message.reasonCode === 'fill-failed' ? FillFailed : message.isExpected ? CommandError : Error;
+    waiting?.reject(new Failure(message.error));
   });
   child.on('exit', (code, signal) => {
     for (const { reject } of pending.values()) reject(new Error(`the load generator exited: ${signal ?? `code ${code}`}`));

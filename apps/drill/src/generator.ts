@@ -8,7 +8,14 @@ import { SeededRandom } from '@app/time';
 import { PAGE } from './load/action.js';
 import { closedLoop } from './load/closed-loop.js';
 import { Device, type DeviceEnvironment, filmsIn } from './load/device.js';
-import type { FromGenerator, GeneratorCalls, ListsByGateway, RunRecord, ToGenerator } from './load/generator-calls.js';
+import {
+  FillFailed,
+  type FromGenerator,
+  type GeneratorCalls,
+  type ListsByGateway,
+  type RunRecord,
+  type ToGenerator,
+} from './load/generator-calls.js';
 import { StallDetector } from './load/stall-detector.js';
 import { LiveCounts } from './load/live-figures.js';
 import { LINEARIZABLE_FILMS, type LoadPlan } from './load/load-plan.js';
@@ -81,8 +88,7 @@ class Generator implements GeneratorCalls {
         const { ok, status, code } = await new Promise<Sample>((resolve) =>
           device.perform({ kind: 'add', film }, clock.monotonicMs(), resolve),
         );
-        if (!ok)
-          throw new CommandError(`could not fill the lists: ${status === null ? 'no response' : `${status} ${code ?? ''}`}`);
+        if (!ok) throw new FillFailed(`could not fill the lists: ${status === null ? 'no response' : `${status} ${code ?? ''}`}`);
       }
     });
     return { lists: adds.length, films: adds.reduce((sum, { films }) => sum + films.length, 0) };
@@ -216,7 +222,7 @@ process.on('message', ({ call, name, argument }: ToGenerator) => {
     (error: Error) =>
       send(
         error instanceof CommandError
-          ? { call, error: error.message, isExpected: true }
+          ? { call, error: error.message, isExpected: true, ...(error instanceof FillFailed && { reasonCode: 'fill-failed' }) }
           : { call, error: error.stack ?? String(error) },
       ),
   );

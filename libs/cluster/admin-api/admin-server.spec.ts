@@ -88,7 +88,7 @@ describe('the admin port', () => {
     ];
     for (const host of ['evil.example', `evil.example:${port}`, ...lookalikes]) {
       const { status, body } = await ask('/admin/state', { ...AUTHORIZED, host });
-      expect([host, status, body.code]).toEqual([host, 403, 'ACCESS_DENIED']);
+      expect([host, status, body.code, body.reasonCode]).toEqual([host, 403, 'ACCESS_DENIED', 'host-not-allowed']);
     }
     for (const host of [`localhost:${port}`, `127.0.0.1:${port}`, `127.0.0.2:${port}`, '127.255.10.254', `[::1]:${port}`]) {
       expect((await ask('/admin/state', { ...AUTHORIZED, host })).status).toBe(200);
@@ -132,6 +132,9 @@ describe('the admin port', () => {
   it('answers refusals as problem+json; unexpected errors are logged and hidden', async () => {
     const refused = await ask('/admin/refused', AUTHORIZED);
     expect([refused.status, refused.body]).toMatchObject([503, { code: 'STORE_DRAINING', detail: 'not now', left: 3 }]);
+    expect(refused.body).not.toHaveProperty('reasonCode');
+    const unknown = await ask('/admin/nothing', AUTHORIZED);
+    expect([unknown.status, unknown.body]).toMatchObject([404, { code: 'ROUTE_UNKNOWN', reasonCode: 'unknown-call' }]);
     expect(logged).toEqual([]);
     const broken = await ask('/admin/broken', AUTHORIZED);
     expect([broken.status, broken.body.code]).toEqual([500, 'INTERNAL']);

@@ -81,9 +81,9 @@ export function adminServer(routes: readonly AdminHandler[], ports: AdminPorts):
     requireAccess(caller, access);
     callers.set(request, caller);
   });
-  server.setErrorHandler((error, request, reply) => refuse(error, request, reply, log));
-  server.setNotFoundHandler((request, reply) => {
-    refuse(new TriptychError('ROUTE_UNKNOWN', 'unknown admin call'), request, reply, log);
+  server.setErrorHandler((error, request, reply) => refuse(error, request, reply, log, { hasReasonCode: true }));
+  server.setNotFoundHandler(() => {
+    throw new TriptychError('ROUTE_UNKNOWN', 'unknown admin call', {}, { reasonCode: 'unknown-call' });
   });
   for (const route of routes) {
     const access = accessOf(route);
@@ -119,7 +119,12 @@ function requireAccess(caller: Caller, access: Access): void {
     throw new TriptychError('AUTHENTICATION_REQUIRED', 'the cluster does not know this credential');
   const owners = access === 'region' ? 'the store nodes of linked regions' : 'the processes of the cluster';
   const needed = access === 'write' ? 'needs the role admin' : `is only for ${owners}`;
-  throw new TriptychError('ACCESS_DENIED', `${caller.name} has the role ${caller.role}, and this call ${needed}`);
+  throw new TriptychError(
+    'ACCESS_DENIED',
+    `${caller.name} has the role ${caller.role}, and this call ${needed}`,
+    {},
+    { reasonCode: 'role-not-allowed' },
+  );
 }
 
 function hasToken({ headers: { authorization = '' } }: FastifyRequest, { token }: AdminPorts): boolean {
@@ -135,9 +140,19 @@ function validBody({ body: schema }: AdminHandler, body: unknown): unknown {
 
 function requireLoopback({ headers: { host = '', origin } }: FastifyRequest): void {
   if (!isLoopback(host.replace(/:\d{1,5}$/, '')))
-    throw new TriptychError('ACCESS_DENIED', 'the Host header must be a loopback name or address', { host });
+    throw new TriptychError(
+      'ACCESS_DENIED',
+      'the Host header must be a loopback name or address',
+      { host },
+      { reasonCode: 'host-not-allowed' },
+    );
   if (origin !== undefined && origin !== `http://${host}`)
-    throw new TriptychError('ACCESS_DENIED', 'cross-origin requests are not allowed', { origin });
+    throw new TriptychError(
+      'ACCESS_DENIED',
+      'cross-origin requests are not allowed',
+      { origin },
+      { reasonCode: 'origin-not-allowed' },
+    );
 }
 
 const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest();

@@ -1,6 +1,7 @@
 import { SimClock } from '@app/time';
 import { LinkFaults } from '@app/wire';
 import { describe, expect, it } from 'vitest';
+import { errorWith } from '../../contracts/src/testing/error-with.js';
 import { type AdminRoute, TOKEN_CALLER } from './admin-route.js';
 import { faultRoutes, type InjectableFaults } from './fault-routes.js';
 
@@ -64,8 +65,8 @@ describe('other faults', () => {
 
   it('are refused if the process has no such part', () => {
     const { ask } = scene();
-    expect(() => ask('POST', 'faults', { clockSkewMs: 1 })).toThrow(/does not support clock faults/);
-    expect(() => ask('POST', 'faults', { disk: 'full' })).toThrow(/no disk/);
+    expect(() => ask('POST', 'faults', { clockSkewMs: 1 })).toThrow(errorWith('REQUEST_INVALID', 'fault-unsupported', 'clock'));
+    expect(() => ask('POST', 'faults', { disk: 'full' })).toThrow(errorWith('REQUEST_INVALID', 'fault-unsupported', 'disk'));
     expect(() => ask('POST', 'faults', { disk: 'slow' })).toThrow(/disk/);
     expect(() => ask('POST', 'faults', { peer: 'b1', fault: { delayMs: 1, loss: 1 } })).toThrow(/loss/);
     expect(ask('GET', 'faults')).toEqual({ faults: [] });
@@ -99,6 +100,6 @@ describe('a process that allows only service faults', () => {
     [{ service: 'rows', fail: true, leaseMs: 1 }, /requests/],
     [{ ...FAULT, requests: { tracePrefix: '' }, leaseMs: 1 }, /requests/],
     [{ ...FAULT, fail: false, leaseMs: 1 }, /expected delayMs/],
-    [{ peer: '*', fault: 'drop' }, /allows only service faults/],
+    [{ peer: '*', fault: 'drop' }, errorWith('ACCESS_DENIED', 'faults-disabled', 'only service faults')],
   ])('rejects %j', (body, message) => expect(() => gateway().ask('POST', body)).toThrow(message));
 });

@@ -143,7 +143,7 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
   const liftOne = ({ id = '' }: Readonly<Record<string, string>>) => {
     if (injected.has(id)) return lift([id]);
     // The drill of release 0.1.0 matches on "no such fault".
-    throw new TriptychError('ROUTE_UNKNOWN', 'no such fault is active', { id });
+    throw new TriptychError('ROUTE_UNKNOWN', 'no such fault is active', { id }, { reasonCode: 'unknown-fault' });
   };
   const renewAll = ({ ids, leaseMs: lease }: z.infer<typeof Renewal>) => {
     const renewed = ids.filter((id) => injected.has(id));
@@ -196,17 +196,31 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
  */
 function inject({ links, services, clock, disk }: InjectableFaults, body: FaultBody, isDiskHarmed: () => boolean): Injection {
   if ('service' in body) {
-    if (services === undefined) throw new TriptychError('REQUEST_INVALID', 'only a gateway supports service faults');
+    if (services === undefined)
+      throw new TriptychError(
+        'REQUEST_INVALID',
+        'only a gateway supports service faults',
+        {},
+        { reasonCode: 'fault-unsupported' },
+      );
     return services.add(body);
   }
-  if (links === undefined) throw new TriptychError('ACCESS_DENIED', 'this gateway allows only service faults');
+  if (links === undefined)
+    throw new TriptychError('ACCESS_DENIED', 'this gateway allows only service faults', {}, { reasonCode: 'faults-disabled' });
   if ('clockSkewMs' in body) {
-    if (clock === undefined) throw new TriptychError('REQUEST_INVALID', 'this process does not support clock faults');
+    if (clock === undefined)
+      throw new TriptychError(
+        'REQUEST_INVALID',
+        'this process does not support clock faults',
+        {},
+        { reasonCode: 'fault-unsupported' },
+      );
     clock.wallSkewMs += body.clockSkewMs;
     return { lift: () => (clock.wallSkewMs -= body.clockSkewMs) };
   }
   if ('disk' in body) {
-    if (disk === undefined) throw new TriptychError('REQUEST_INVALID', 'this process has no disk');
+    if (disk === undefined)
+      throw new TriptychError('REQUEST_INVALID', 'this process has no disk', {}, { reasonCode: 'fault-unsupported' });
     disk.isFull = true;
     return { lift: () => (disk.isFull = isDiskHarmed()) };
   }
@@ -223,5 +237,7 @@ function allowed(faults: InjectableFaults | null): InjectableFaults {
   throw new TriptychError(
     'ACCESS_DENIED',
     'fault injection is off: start the process with TRIPTYCH_FAULTS=on, or a gateway with TRIPTYCH_SERVICE_FAULTS=on for service faults only',
+    {},
+    { reasonCode: 'faults-disabled' },
   );
 }

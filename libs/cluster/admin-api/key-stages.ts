@@ -36,7 +36,8 @@ export interface KeyList<Key> {
 export async function applyKeyStage<Key>(list: KeyList<Key>, { stage, expected }: KeyStage): Promise<string[]> {
   const idsOf = (keys: readonly Key[]): string[] => keys.map((key) => list.idOf(key));
   const keys = list.read();
-  if (idsOf(keys).join() !== expected.join()) throw new TriptychError('REQUEST_INVALID', OTHER_ROTATION);
+  if (idsOf(keys).join() !== expected.join())
+    throw new TriptychError('REQUEST_INVALID', OTHER_ROTATION, {}, { reasonCode: 'rotation-in-progress' });
   const next = {
     add: () => [...keys.slice(0, KEYS_MAX - 1), list.create()],
     promote: () => [keys.at(-1)!, ...keys.slice(0, -1)],

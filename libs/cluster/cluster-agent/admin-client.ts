@@ -9,7 +9,7 @@ import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { type CertifiedKey, fingerprintOf } from '@app/certificates';
-import { ERRORS, type ErrorCode, TriptychError } from '@app/contracts';
+import { ERRORS, type ErrorCode, knownReasonCode, TriptychError } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
 
 export interface AdminCall {
@@ -97,9 +97,16 @@ export class AdminClient {
       return { status: response.statusCode!, body: JSON.parse(await text(response)) as unknown };
     });
     if (status < 300) return body as T;
-    const { code, detail, reason } = body as { code?: ErrorCode; detail?: string; reason?: string };
+    const { code, detail, reason, reasonCode } = body as {
+      code?: ErrorCode;
+      detail?: string;
+      reason?: string;
+      reasonCode?: string;
+    };
     const known = code !== undefined && Object.hasOwn(ERRORS, code) ? code : 'INTERNAL';
-    throw new TriptychError(known, detail ?? `status ${status}`, reason === undefined ? {} : { reason });
+    throw new TriptychError(known, detail ?? `status ${status}`, reason === undefined ? {} : { reason }, {
+      reasonCode: knownReasonCode(reasonCode),
+    });
   }
 
   /**

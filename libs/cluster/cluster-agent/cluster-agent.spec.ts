@@ -4,6 +4,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { secretOf } from '@app/admin-api';
 import { newAuthority, newCredential } from '@app/certificates';
+import { errorWith } from '../../contracts/src/testing/error-with.js';
 import { AdminClient } from './admin-client.js';
 import { enroll } from './enrollment.js';
 import { readJoinToken } from './join-token.js';
@@ -61,16 +62,28 @@ describe('joining with a token', () => {
 
     const token = await tokenOf(a);
     expect(JSON.stringify(a.agent.state.entriesFor('store'))).not.toContain(token.secret);
-    await expect(redeem({ ...token, secret: '0'.repeat(32) })).rejects.toThrow(/did not issue/);
-    await expect(redeem({ ...(await tokenOf(other)), address: token.address })).rejects.toThrow(/another cluster/);
-    await expect(redeem(await tokenOf(a, { for: 'host', zone: 'c' }))).rejects.toThrow(/in the zone c, not b/);
-    await expect(redeem({ ...(await tokenOf(a, { for: 'gateway' })), for: 'host' })).rejects.toThrow(/valid for gateways/);
+    await expect(redeem({ ...token, secret: '0'.repeat(32) })).rejects.toHaveProperty(
+      'cause',
+      errorWith('ACCESS_DENIED', 'join-token-unknown'),
+    );
+    await expect(redeem({ ...(await tokenOf(other)), address: token.address })).rejects.toHaveProperty(
+      'cause',
+      errorWith('ACCESS_DENIED', 'join-token-unknown', 'another cluster'),
+    );
+    await expect(redeem(await tokenOf(a, { for: 'host', zone: 'c' }))).rejects.toHaveProperty(
+      'cause',
+      errorWith('ACCESS_DENIED', 'zone-mismatch', 'zone c, not b'),
+    );
+    await expect(redeem({ ...(await tokenOf(a, { for: 'gateway' })), for: 'host' })).rejects.toHaveProperty(
+      'cause',
+      errorWith('ACCESS_DENIED', 'join-token-wrong-kind', 'gateways'),
+    );
     const race = await Promise.allSettled([redeem(token, 'one'), redeem(token, 'two')]);
     expect(race.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
-    await expect(redeem(token)).rejects.toThrow(/already used by b1/);
+    await expect(redeem(token)).rejects.toHaveProperty('cause', errorWith('ACCESS_DENIED', 'join-token-used', 'by b1'));
     const late = await tokenOf(a);
     cluster.skipAhead(3_601_000);
-    await expect(redeem(late)).rejects.toThrow(/expired at/);
+    await expect(redeem(late)).rejects.toHaveProperty('cause', errorWith('ACCESS_DENIED', 'join-token-expired'));
     expect(existsSync(path.join(cluster.root, 'x'))).toBe(false);
   });
 
@@ -167,7 +180,9 @@ describe('the cluster state', () => {
     const { a, b, c } = await cluster.threeHosts();
     await a.agent.call('a1', { method: 'DELETE', path: 'processes/c1', timeoutMs });
     expect(tlsFile(b, 'revoked.txt')).toContain('triptych://films/store/c1\n');
-    await expect(c.agent.call('b1', { method: 'GET', path: 'cluster', timeoutMs })).rejects.toThrow(/revoked/);
+    await expect(c.agent.call('b1', { method: 'GET', path: 'cluster', timeoutMs })).rejects.toThrow(
+      errorWith('ACCESS_DENIED', 'revoked'),
+    );
     await cluster.eventually(() => expect(c.agent.isRemoved).toBe(true));
     expect((await cluster.join(b, 'next', 'c')).agent.options.name).toBe('c2');
   });

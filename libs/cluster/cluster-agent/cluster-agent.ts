@@ -138,7 +138,8 @@ export class ClusterAgent {
   async call<T>(name: string, call: AdminCall, headers?: Readonly<Record<string, string>>): Promise<T> {
     const { address, key } = this.processes().find((process) => process.name === name) ?? {};
     if (address === undefined) throw new TriptychError('ITEM_NOT_FOUND', `the cluster has no process ${JSON.stringify(name)}`);
-    if (address === null) throw new TriptychError('SERVICE_UNREACHABLE', `${name} has never been started`);
+    if (address === null)
+      throw new TriptychError('SERVICE_UNREACHABLE', `${name} has never been started`, {}, { reasonCode: 'never-started' });
     // A host cannot always reach its own advertised address.
     const host = name === this.options.name ? '127.0.0.1' : address.host;
     try {

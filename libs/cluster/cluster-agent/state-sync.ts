@@ -197,7 +197,7 @@ export class StateSync {
       for (const entry of audit) this.report(entry);
       const { name, role } = this.options;
       // This rejection is authentic, because it comes from a known store node.
-      if (error instanceof TriptychError && error.details['reason'] === 'revoked')
+      if (error instanceof TriptychError && error.reasonCode === 'revoked')
         this.state.set(change(`removed/${this.client.key}`, { name, role }));
       throw error;
     }

@@ -1,3 +1,5 @@
+import { knownReasonCode, type ReasonCode } from './reason-codes.js';
+
 /**
  * What an error applies to:
  * - request: the request itself. Every node would reject it.
@@ -81,6 +83,11 @@ export type ErrorDetails = Readonly<Record<string, string | number | boolean | r
 /** An error that callers are expected to handle. Any numbers in the message are also available in `details`. */
 export class TriptychError extends Error {
   override readonly name = 'TriptychError';
+  /**
+   * The cause, if `code` covers several (docs/use/errors.md). It crosses the wire and the admin API, but is not sent to devices. It
+   * defaults to `details.reason` if that is a reason code, and then to the reason code of a `cause` that has the same `code`.
+   */
+  declare readonly reasonCode?: ReasonCode;
 
   /** Matches by name, because a gateway with custom endpoints can load two copies of this class. */
   static override [Symbol.hasInstance](value: unknown): boolean {
@@ -92,9 +99,13 @@ export class TriptychError extends Error {
     readonly code: ErrorCode,
     message: string,
     readonly details: ErrorDetails = {},
-    options?: { cause?: unknown },
+    options?: { cause?: unknown; reasonCode?: ReasonCode | undefined },
   ) {
     super(message, options);
+    const cause = options?.cause as Partial<TriptychError> | null | undefined;
+    const reasonCode =
+      options?.reasonCode ?? knownReasonCode(details?.['reason']) ?? (cause?.code === code ? cause.reasonCode : undefined);
+    if (reasonCode !== undefined) this.reasonCode = reasonCode;
   }
 
   get applied(): 'no' | 'unknown' {

@@ -3,6 +3,7 @@ export * from './call-context.js';
 export type * from './console-messages.js';
 export { certificateUri, type CertifiedName } from './certificate-uri.js';
 export * from './errors.js';
+export { knownReasonCode, type ReasonCode } from './reason-codes.js';
 export * from './film-tables.js';
 export * from './ids.js';
 export { jsonErrorPosition, parseJson } from './json-text.js';

@@ -126,14 +126,22 @@ export interface ErrorLog {
 /**
  * Sends the error as a problem, unless a reply was already sent or the client has disconnected.
  * @param status see `refusalOf`
+ * @param hasReasonCode whether the problem includes the error's reason code
  */
-export function refuse(thrown: unknown, request: FastifyRequest, reply: FastifyReply, log: ErrorLog, status?: number): void {
+export function refuse(
+  thrown: unknown,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  log: ErrorLog,
+  { status, hasReasonCode = false }: { readonly status?: number | undefined; readonly hasReasonCode?: boolean } = {},
+): void {
   if (reply.sent || request.raw.socket.destroyed) return;
   const refusal = refusalOf(thrown, status);
   if (refusal.error.code === 'INTERNAL') log.error({ traceId: request.id, err: thrown }, 'a request failed unexpectedly');
   else log.rejected?.(refusal.error, refusal.status, request);
+  const problem = problemOf(refusal.error, refusal.status, request.id);
   // Send bytes, because Fastify would add a charset parameter to a string, and JSON does not define one.
-  const body = Buffer.from(JSON.stringify(problemOf(refusal.error, refusal.status, request.id)));
+  const body = Buffer.from(JSON.stringify(hasReasonCode ? { ...problem, reasonCode: refusal.error.reasonCode } : problem));
   void reply.code(refusal.status).header('content-type', PROBLEM_JSON).send(body);
 }
 

@@ -74,7 +74,7 @@ export class DirectCall extends Subscription implements Observer<unknown>, Expir
     if (this.#over) return;
     this.entry.calls.failedWith(error);
     // The node may keep its error, or pass it to several callers.
-    const copy = new TriptychError(error.code, error.message, { ...error.details });
+    const copy = new TriptychError(error.code, error.message, { ...error.details }, { reasonCode: error.reasonCode });
     this.caller.ports.defer(() => this.sink.error(copy));
     this.#settle(end);
   }

@@ -56,11 +56,11 @@ describe('a direct call', () => {
 
   it("keeps the code of the handler's error, and reports an unexpected error only to the server", () => {
     const bug = new Error('a secret');
-    const known = new TriptychError('STORE_READ_ONLY', 'the disk failed', { node: 'b1' });
+    const known = new TriptychError('STORE_READ_ONLY', 'the disk failed', { node: 'b1' }, { reasonCode: 'not-stored' });
     const { wire, call } = sceneOf((isBug) => throwError(() => (isBug ? bug : known)));
     const seen = [call(false), call(true)];
     wire.settle();
-    expect(seen[0]!.error).toMatchObject({ code: 'STORE_READ_ONLY', details: { node: 'b1' } });
+    expect(seen[0]!.error).toMatchObject({ code: 'STORE_READ_ONLY', reasonCode: 'not-stored', details: { node: 'b1' } });
     expect(seen[1]!.error).toMatchObject({ code: 'INTERNAL', message: expect.not.stringContaining('secret') });
     expect(wire.reports).toMatchObject([{ kind: 'handler-failed', error: bug }]);
   });

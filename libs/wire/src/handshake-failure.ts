@@ -8,8 +8,8 @@ const TLS_RECORD = 0x1603;
  * Classifies a connection that ended before its handshake was complete. The handshake does not count as failed if the peer was
  * unreachable, is shutting down, or only probed the port.
  */
-export function isHandshakeFailure({ code, details }: TriptychError, hasBegunTls: boolean): boolean {
-  if (code === 'WIRE_HANDSHAKE_REFUSED') return details['reason'] !== 'draining';
+export function isHandshakeFailure({ code, reasonCode }: TriptychError, hasBegunTls: boolean): boolean {
+  if (code === 'WIRE_HANDSHAKE_REFUSED') return reasonCode !== 'draining';
   return code === 'WIRE_PROTOCOL' || (code === 'WIRE_CONNECTION_LOST' && hasBegunTls);
 }
 

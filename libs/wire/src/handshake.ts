@@ -184,7 +184,7 @@ const REFUSALS: Record<RefusalReason, string> = {
  */
 export function redacted(error: TriptychError): TriptychError {
   const { code, message, details } = error;
-  if (details['reason'] === 'restore-point') return error;
+  if (error.reasonCode === 'restore-point') return error;
   return new TriptychError(code, message, Object.fromEntries(Object.entries(details).filter(([name]) => name !== 'ours')));
 }
 

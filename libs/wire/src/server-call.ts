@@ -223,7 +223,12 @@ export class ServerCall extends Subscription implements Observer<unknown>, Deman
     } catch (cause) {
       // The error's details are too large or cannot be encoded.
       this.#report(cause);
-      const bare = new TriptychError(error.code, 'The details of this error could not be sent.');
+      const bare = new TriptychError(
+        error.code,
+        'The details of this error could not be sent.',
+        {},
+        { reasonCode: error.reasonCode },
+      );
       link.sendPayload(FrameKind.error, this.id, encodeError(bare, version), this.pattern);
     }
   }

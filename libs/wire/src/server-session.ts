@@ -59,7 +59,9 @@ export class ServerSession implements LinkOwner, CallSession {
     this.link = new FrameLink(ports, this, '?');
     const { clock, limits } = ports;
     this.#cancelHelloTimeout = afterReading(clock, clock.monotonicMs(), limits.connectTimeoutMs, () =>
-      this.link.close(new TriptychError('WIRE_PROTOCOL', 'The peer did not send HELLO in time.', { remote })),
+      this.link.close(
+        new TriptychError('WIRE_PROTOCOL', 'The peer did not send HELLO in time.', { remote }, { reasonCode: 'hello-timeout' }),
+      ),
     );
   }
 

@@ -1,8 +1,9 @@
 /**
- * An error is encoded as [code, message, details, applied]. A handler failure that is not a TriptychError becomes INTERNAL, so
- * that no internals leak. An unknown code from a newer peer also becomes INTERNAL, with the original code in the details.
+ * An error is encoded as [code, message, details, applied], followed by its reason code unless the details already hold it. Older
+ * releases ignore that element. A handler failure that is not a TriptychError becomes INTERNAL, so that no internals leak.
+ * An unknown code from a newer peer also becomes INTERNAL, with the original code in the details.
  */
-import { ERRORS, TriptychError, type ErrorCode, type ErrorDetails } from '@app/contracts';
+import { ERRORS, knownReasonCode, TriptychError, type ErrorCode, type ErrorDetails } from '@app/contracts';
 import { WIRE_VERSION } from './frame.js';
 import { encodeSelfContained, type EncodedPayload } from './payload-codec.js';
 
@@ -12,7 +13,9 @@ const CODES_BEFORE_4: Readonly<Partial<Record<ErrorCode, ErrorCode>>> = { STORE_
 /** @param version the connection's protocol version */
 export function encodeError(error: TriptychError, version = WIRE_VERSION): EncodedPayload {
   const code = (version < 4 ? CODES_BEFORE_4[error.code] : undefined) ?? error.code;
-  return encodeSelfContained([code, error.message, error.details, error.applied]);
+  const { message, details, applied, reasonCode } = error;
+  const last = reasonCode === undefined || reasonCode === details['reason'] ? [] : [reasonCode];
+  return encodeSelfContained([code, message, details, applied, ...last]);
 }
 
 /** Converts a handler failure to an error that is safe to show to the caller. */
@@ -24,9 +27,9 @@ export function publicError(error: unknown): TriptychError {
 
 /** @param payload the decoded output of `encodeError`. Anything else yields an INTERNAL error. */
 export function decodeError(payload: unknown): TriptychError {
-  const [code, message, details, applied] = Array.isArray(payload) ? (payload as unknown[]) : [];
+  const [code, message, details, applied, reasonCode] = Array.isArray(payload) ? (payload as unknown[]) : [];
   if (typeof code === 'string' && Object.hasOwn(ERRORS, code)) {
-    return new TriptychError(code as ErrorCode, textOf(message), detailsOf(details));
+    return new TriptychError(code as ErrorCode, textOf(message), detailsOf(details), { reasonCode: knownReasonCode(reasonCode) });
   }
   return new TriptychError('INTERNAL', textOf(message), {
     ...detailsOf(details),

@@ -1,6 +1,7 @@
 /** Runs one trial on a real cluster. Each trial has new users, because lists that grew in one trial would slow the next. */
 import { unlessAborted } from '@app/runtime';
 import { CommandError } from '@app/terminal';
+import { FillFailed } from '../load/generator-calls.js';
 import { addTestUsers } from '../clean-up.js';
 import type { DrillOptions } from '../drill-options.js';
 import { type DrillPorts, inPhase } from '../drill-ports.js';
@@ -55,15 +56,14 @@ export async function runTrial(
     const unfilled = await phase('filling lists', generator.prepare(plan)).then(
       () => null,
       (error: unknown) => {
-        const [cause] = /could not fill the lists.*/.exec(String(error)) ?? [];
-        if (cause === undefined) throw error;
-        return cause.trim();
+        if (!(error instanceof FillFailed)) throw error;
+        return error.message.trim();
       },
     );
     if (unfilled !== null)
       return { ratePerS, result: 'stopped', reason: `the drill ${unfilled}`, guarantees: 'not checked', goals: [], figures: {} };
     const limit = new ErrorRateLimit({ kind: tested.kind, zones }, options, plan.patience.giveUpMs);
-    generator.onLive((figures) => limit.add(figures, [], machineClock.monotonicMs()));
+    generator.onLive((figures) => limit.add(figures, null, machineClock.monotonicMs()));
     limit.signal.addEventListener('abort', () => {
       // Real users' requests are failing too, so the undo does not wait for the trial to end.
       for (const ending of [generator.stop(), lost?.restore()]) ending?.catch(() => {});
@@ -82,7 +82,7 @@ export async function runTrial(
       run,
       readBack,
       history: await generator.history(),
-      ...(limit.signal.aborted && { stopReason: String(limit.signal.reason).replace(' before any fault', '') }),
+      ...(limit.signal.aborted && { stopReason: String(limit.signal.reason) }),
     };
     return judgeTrial({ ...WITHOUT_FAULT_OR_REPLICAS, ...evidence }, goals);
   } finally {

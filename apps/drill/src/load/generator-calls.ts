@@ -1,13 +1,17 @@
 /** The calls of the load generator, which is a separate process so that the drill cannot block its event loop. */
 import type { Operation } from '@app/history';
+import { CommandError } from '@app/terminal';
 import type { Stall } from './stall-detector.js';
 import type { LiveBatch } from './live-figures.js';
 import type { LoadPlan } from './load-plan.js';
 import type { ClaimedAnswer, Sample } from './sample.js';
 import type { WatcherFigures } from './watchers.js';
 
+/** The cluster rejected a write that fills a list, or did not respond to it. */
+export class FillFailed extends CommandError {}
+
 export interface GeneratorCalls {
-  /** Sets the plan and fills each list with `listSize` films. */
+  /** Sets the plan and fills each list with `listSize` films. Rejects with `FillFailed` if it cannot. */
   prepare(plan: LoadPlan): Promise<{ readonly lists: number; readonly films: number }>;
   peak(options: { readonly inFlight: number; readonly durationMs: number }): Promise<{ readonly perSecond: number }>;
   /** @param startMs the time from which arrivals are scheduled, on the machine's clock; default: now */
@@ -40,5 +44,5 @@ export interface ListsByGateway {
 export type ToGenerator = { readonly call: number; readonly name: keyof GeneratorCalls; readonly argument: unknown };
 export type FromGenerator =
   | { readonly call: number; readonly answer: unknown }
-  | { readonly call: number; readonly error: string; readonly isExpected?: true }
+  | { readonly call: number; readonly error: string; readonly isExpected?: true; readonly reasonCode?: 'fill-failed' }
   | { readonly live: readonly LiveBatch[] };

@@ -45,7 +45,12 @@ export function memberRoutes(node: StoreNode, region: string): AdminRoute[] {
     body: Request,
     handle({ change, by, ifEpoch }, _, caller) {
       if (ifEpoch !== undefined && ifEpoch !== node.members.membership?.epoch)
-        throw new TriptychError('MEMBERSHIP_REFUSED', `the membership is not in epoch ${ifEpoch}`);
+        throw new TriptychError(
+          'MEMBERSHIP_REFUSED',
+          `the membership is not in epoch ${ifEpoch}`,
+          {},
+          { reasonCode: 'epoch-mismatch' },
+        );
       // If the caller is a store node, keep `by`: the node acts for the operator who invited it, or for a user on its host.
       const author = caller.role === 'store' ? by : authorOf(caller, by);
       return epochOf((settle) => node.members.change(change, author, AGREEMENT_TIMEOUT_MS, settle));
@@ -90,7 +95,7 @@ export function epochOf(ask: (settle: (answer: ChangeAnswer) => void) => void): 
   return new Promise((resolve, reject) => {
     ask((answer) => {
       if (answer.ok) resolve({ epoch: answer.membership.epoch });
-      else reject(new TriptychError('MEMBERSHIP_REFUSED', answer.reason));
+      else reject(new TriptychError('MEMBERSHIP_REFUSED', answer.reason, {}, { reasonCode: answer.reasonCode }));
     });
   });
 }

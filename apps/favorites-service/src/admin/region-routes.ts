@@ -47,6 +47,8 @@ export function regionRoutes(node: StoreNode, requiresTls: boolean): AdminRoute[
           throw new TriptychError(
             'MEMBERSHIP_REFUSED',
             `a link to ${remote.host} needs TLS: set TRIPTYCH_TLS=required in both regions`,
+            {},
+            { reasonCode: 'tls' },
           );
         return apply({ kind: 'link', link }, claimed, caller);
       },

@@ -48,12 +48,15 @@ function accepted(node: RowNode, key: RowKey): Promise<HeldRow> {
 
 /** @throws REQUEST_INVALID */
 function keyIn({ table = '', row = '' }: Readonly<Record<string, string>>): RowKey {
-  if (!FILM_TABLES.some(({ name }) => name === table)) throw new TriptychError('REQUEST_INVALID', 'no such table', { table });
+  if (!FILM_TABLES.some(({ name }) => name === table))
+    throw new TriptychError('REQUEST_INVALID', 'no such table', { table }, { reasonCode: 'unknown-table' });
   const declared = declaredListOf({ table, row });
   if (!ID_PATTERN.test(declared?.user ?? row) || (declared !== null && !LIST_NAME_PATTERN.test(declared.list)))
     throw new TriptychError(
       'REQUEST_INVALID',
       'a row name must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ -, followed by :LIST for a declared list',
+      {},
+      { reasonCode: 'invalid-row-name' },
     );
   return { table, row };
 }

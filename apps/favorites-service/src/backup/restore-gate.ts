@@ -21,7 +21,9 @@ export class RestoreGate {
     if (configuration.awaitsRestore === true && state.get('restore') === undefined)
       state.setDefault('restore', { state: 'awaited' });
     node.rejectClients((table) =>
-      isRestorePending(state) && table !== SHARED_TABLE ? new TriptychError('STORE_NOT_SYNCED', RESTORE_PENDING) : null,
+      isRestorePending(state) && table !== SHARED_TABLE
+        ? new TriptychError('STORE_NOT_SYNCED', RESTORE_PENDING, {}, { reasonCode: 'restore-pending' })
+        : null,
     );
   }
 }

@@ -4,9 +4,10 @@ import { describe, expect, test, type TestContext } from 'vitest';
 import { type AdminRoute, TOKEN_CALLER } from '@app/admin-api';
 import { cancelRestore, restoreRunningCluster } from '@app/backup';
 import { type ClusterConnection, type ClusterRecord, connectCluster } from '@app/cluster-admin';
-import { type ClusterAgent, ClusterState, RESTORE_PENDING, type StateChanges } from '@app/cluster-agent';
+import { type ClusterAgent, ClusterState, type StateChanges } from '@app/cluster-agent';
 import { systemClock } from '@app/time';
 import { WireCluster } from '../../../../libs/data-tools/backup/testing/wire-cluster.js';
+import { errorWith } from '../../../../libs/contracts/src/testing/error-with.js';
 import type { StoreNodeOptions } from '../store-node-options.js';
 import { RestoreGate } from './restore-gate.js';
 import { restoreRoutes } from './restore-routes.js';
@@ -44,7 +45,7 @@ async function backupAndCluster({ onTestFinished }: TestContext, awaitsRestore: 
 describe.concurrent('a restore into a running cluster', () => {
   test('that was interrupted can only be completed with the same time, and the cluster serves no lists until then', async (t) => {
     const { old, fresh, node, agent, firstMs, restore, cancel } = await backupAndCluster(t, true);
-    await expect(fresh.remove('heat')).rejects.toThrow(RESTORE_PENDING);
+    await expect(fresh.remove('heat')).rejects.toThrow(errorWith('STORE_NOT_SYNCED', 'restore-pending'));
     const handle = node.restore;
     node.restore = (request) => handle({ ...(request as object), epochMark: 0 });
     await expect(restore()).rejects.toThrow('The cluster serves no lists yet: run the same command again');
@@ -54,7 +55,7 @@ describe.concurrent('a restore into a running cluster', () => {
 
     await expect(restore()).rejects.toThrow(`has part of the lists of cluster far at ${new Date(firstMs).toISOString()}`);
     await expect(cancel()).rejects.toThrow('has part of the lists');
-    await expect(fresh.list()).rejects.toThrow(RESTORE_PENDING);
+    await expect(fresh.list()).rejects.toThrow(errorWith('STORE_NOT_SYNCED', 'restore-pending'));
     await restore(firstMs);
     expect(await fresh.list()).toEqual(['heat']);
     expect(agent.tokenSecrets()).toEqual([OWN_SECRET, 'ab'.repeat(32)]);
@@ -86,7 +87,7 @@ describe.concurrent('a restore into a running cluster', () => {
     const { old, fresh, restore, cancel } = await backupAndCluster(t, true);
     rmSync(old.in('backup', 'cluster.secret'));
     await expect(restore()).rejects.toThrow('cluster.secret is missing');
-    await expect(fresh.list()).rejects.toThrow(RESTORE_PENDING);
+    await expect(fresh.list()).rejects.toThrow(errorWith('STORE_NOT_SYNCED', 'restore-pending'));
     await cancel();
     expect(await fresh.list()).toEqual([]);
   });

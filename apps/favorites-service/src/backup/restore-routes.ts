@@ -68,7 +68,14 @@ function checkChange(current: RestoreState | undefined, next: RestoreState): voi
       'REQUEST_CONFLICT',
       `the cluster has part of the lists of ${current.point}: to complete that restore, use the same --from and pass ` +
         'this time to --at. Otherwise, deploy a new cluster',
+      {},
+      { reasonCode: 'restore-in-progress' },
     );
   if (next.state === 'running' && current?.state !== 'awaited' && current?.state !== 'running')
-    throw new TriptychError('REQUEST_CONFLICT', 'the cluster no longer waits for a restore: it was cancelled, or has completed');
+    throw new TriptychError(
+      'REQUEST_CONFLICT',
+      'the cluster no longer waits for a restore: it was cancelled, or has completed',
+      {},
+      { reasonCode: 'restore-not-pending' },
+    );
 }

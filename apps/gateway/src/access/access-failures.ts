@@ -4,7 +4,7 @@
  */
 import type { FastifyRequest } from 'fastify';
 import { type LineLog, SummarizedLog } from '@app/logging';
-import { type ErrorDetails, TriptychError } from '@app/contracts';
+import { type ErrorDetails, type ReasonCode, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 
 export interface Evidence {
@@ -20,14 +20,19 @@ const evidenceOf = new WeakMap<Error, Evidence>();
 
 const VALUE_MAX_LENGTH = 300;
 /**
- * Matches rejections for a wrong audience or issuer, which are logged separately for each value. There are few distinct values,
+ * Rejections for a wrong audience or issuer are logged separately for each value. There are few distinct values,
  * because these claims are checked only after the signature.
  */
-const CONFIGURED = /^the token is (?:for another audience|from another issuer)$/;
+const LOGGED_PER_VALUE: readonly (ReasonCode | undefined)[] = ['wrong-audience', 'wrong-issuer'];
 
 /** @param reason must not quote the token, so that the number of distinct reasons is bounded */
-export function tokenRejected(reason: string, evidence: Evidence | null, details: ErrorDetails = {}): TriptychError {
-  const error = new TriptychError('AUTHENTICATION_REQUIRED', reason, details);
+export function tokenRejected(
+  reasonCode: ReasonCode,
+  reason: string,
+  evidence: Evidence | null,
+  details: ErrorDetails = {},
+): TriptychError {
+  const error = new TriptychError('AUTHENTICATION_REQUIRED', reason, details, { reasonCode });
   if (evidence !== null) evidenceOf.set(error, evidence);
   return error;
 }
@@ -51,11 +56,11 @@ export class AccessFailureLog {
     this.#log.flush();
   }
 
-  #recordToken(error: Error, { id }: FastifyRequest): void {
+  #recordToken(error: TriptychError, { id }: FastifyRequest): void {
     const reason = error.message;
     const evidence = evidenceOf.get(error);
     const values = evidence && { claim: evidence.claim, expected: evidence.expected, actual: truncated(evidence.actual) };
-    const kind = CONFIGURED.test(reason) ? `${reason} ${JSON.stringify(values?.actual)}` : reason;
+    const kind = LOGGED_PER_VALUE.includes(error.reasonCode) ? `${reason} ${JSON.stringify(values?.actual)}` : reason;
     this.#log.record(kind, { level: 'warn', message: 'token rejected', fields: { traceId: id, reason, ...values } });
   }
 

@@ -6,8 +6,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { base64url, SignJWT, UnsecuredJWT } from 'jose';
 import { pino } from 'pino';
+import type { ReasonCode } from '@app/contracts';
 import { SimClock } from '@app/time';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { errorWith } from '../../../../libs/contracts/src/testing/error-with.js';
 import { EventListener } from '../testing/event-listener.js';
 import { AUDIENCE, IdentityProvider, ISSUER, RULES } from '../testing/identity-provider.js';
 import { type Reply, testGateway, type TestGateway } from '../testing/test-gateway.js';
@@ -66,28 +68,36 @@ describe('a locked gateway', () => {
     change((await provider.tokenFor('ann')).split('.')).join('.');
   const payloadOf = (claims: object): string => base64url.encode(JSON.stringify(claims));
 
-  it.each<[what: string, why: RegExp, make: () => Promise<string>]>([
-    ['expired', /has expired/, () => provider.tokenFor('ann', { expiresInS: -60 })],
-    ['not valid yet', /not valid yet/, () => provider.tokenFor('ann', { claims: { nbf: clock.wallMs() / 1_000 + 600 } })],
-    ['without expiry', /no claim 'exp'/, claims({ exp: undefined })],
-    ['for another audience', /another audience/, claims({ aud: 'billing' })],
-    ['without audience', /no claim 'aud'/, claims({ aud: undefined })],
-    ['of another issuer', /another issuer/, claims({ iss: 'https://other.example/' })],
-    ['without a subject', /not a valid user id/, claims({ sub: undefined })],
-    ['with an invalid subject', /not a valid user id/, claims({ sub: 'ann/../bob' })],
-    ['of the subject "anonymous"', /not a valid user id/, claims({ sub: 'anonymous' })],
+  it.each<[what: string, reasonCode: ReasonCode, why: RegExp, make: () => Promise<string>]>([
+    ['expired', 'token-expired', /has expired/, () => provider.tokenFor('ann', { expiresInS: -60 })],
+    [
+      'not valid yet',
+      'token-not-yet-valid',
+      /not valid yet/,
+      () => provider.tokenFor('ann', { claims: { nbf: clock.wallMs() / 1_000 + 600 } }),
+    ],
+    ['without expiry', 'claim-missing', /no claim 'exp'/, claims({ exp: undefined })],
+    ['for another audience', 'wrong-audience', /another audience/, claims({ aud: 'billing' })],
+    ['without audience', 'claim-missing', /no claim 'aud'/, claims({ aud: undefined })],
+    ['of another issuer', 'wrong-issuer', /another issuer/, claims({ iss: 'https://other.example/' })],
+    ['without a subject', 'claim-invalid', /not a valid user id/, claims({ sub: undefined })],
+    ['with an invalid subject', 'claim-invalid', /not a valid user id/, claims({ sub: 'ann/../bob' })],
+    ['of the subject "anonymous"', 'claim-invalid', /not a valid user id/, claims({ sub: 'anonymous' })],
     [
       'signed by nobody',
+      'algorithm-not-allowed',
       /algorithm that is not accepted/,
       async () => new UnsecuredJWT({ sub: 'ann', iss: ISSUER, aud: AUDIENCE, exp: clock.wallMs() }).encode(),
     ],
     [
       'with "alg" changed to none',
+      'algorithm-not-allowed',
       /algorithm|not a valid/,
       () => tampered(([, body = '', signature = '']) => [payloadOf({ alg: 'none' }), body, signature]),
     ],
     [
       'with the subject changed',
+      'invalid-signature',
       /signature is invalid/,
       () =>
         tampered(([head = '', , signature = '']) => [
@@ -96,10 +106,16 @@ describe('a locked gateway', () => {
           signature,
         ]),
     ],
-    ['without its signature', /signature is invalid/, () => tampered(([head = '', body = '']) => [head, body, ''])],
-    ['that is none', /not a valid JSON Web Token/, async () => 'x.y.z'],
+    [
+      'without its signature',
+      'invalid-signature',
+      /signature is invalid/,
+      () => tampered(([head = '', body = '']) => [head, body, '']),
+    ],
+    ['that is none', 'token-malformed', /not a valid JSON Web Token/, async () => 'x.y.z'],
     [
       'signed with an unknown key',
+      'unknown-key',
       /unknown key/,
       async () => {
         clock.advance(10_000);
@@ -109,17 +125,22 @@ describe('a locked gateway', () => {
     ],
     [
       'signed with another key than it says',
+      'invalid-signature',
       /signature is invalid/,
       async () => {
         await provider.addKey('stolen', false);
         return provider.tokenFor('ann', { header: { kid: 'k1' } });
       },
     ],
-  ])('refuses a token %s', async (_, why, make) => {
+  ])('refuses a token %s', async (_, reasonCode, why, make) => {
+    const identify = vi.spyOn(gateway.app.get(AccessControl).authenticator!, 'identify');
     const { status, body, headers } = await ask(await make());
     expect([status, body.code]).toEqual([401, 'AUTHENTICATION_REQUIRED']);
     expect(headers['www-authenticate']).toMatch(/^Bearer error="invalid_token", error_description="[^"]+"$/);
     expect(headers['www-authenticate']).toMatch(why);
+    // A device gets only the explanation.
+    expect(body).not.toHaveProperty('reasonCode');
+    await expect(identify.mock.results[0]!.value).rejects.toThrow(errorWith('AUTHENTICATION_REQUIRED', reasonCode));
   });
 
   it('refuses a token signed with a public key as if it were a shared one', async () => {

@@ -57,7 +57,7 @@ export function holderOf(claims: Claims, rules: ClaimRules, exactClaims: () => C
     return { principal: profiles.length === 0 ? { kind, name } : { kind, name, profiles }, userId };
   }
   const message = `the token's claim ${JSON.stringify(claim)} is not a valid user id`;
-  throw tokenRejected(message, { claim, expected: expectedUser(rules, value), actual: value }, { claim });
+  throw tokenRejected('claim-invalid', message, { claim, expected: expectedUser(rules, value), actual: value }, { claim });
 }
 
 function expectedUser({ user, mapsUsers = false }: ClaimRules, value: unknown): string {

@@ -18,7 +18,12 @@ export const PROFILES_MAX = 100;
 export function profilesIn(claims: Claims, claim: string, mapsUsers: boolean, exactClaims: () => Claims): string[] {
   const actual = claimAt(claims, claim);
   const reject = (fault: string, expected: string): never => {
-    throw tokenRejected(`the token's claim ${JSON.stringify(claim)} ${fault}`, { claim, expected, actual }, { claim });
+    throw tokenRejected(
+      'claim-invalid',
+      `the token's claim ${JSON.stringify(claim)} ${fault}`,
+      { claim, expected, actual },
+      { claim },
+    );
   };
   const entries = entriesOf(actual, mapsUsers);
   if (entries.length > PROFILES_MAX) reject(`names more than ${PROFILES_MAX} profiles`, `at most ${PROFILES_MAX} entries`);

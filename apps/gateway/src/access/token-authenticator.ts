@@ -46,10 +46,16 @@ export class TokenAuthenticator implements Authenticator {
   ) {}
 
   identify(authorization: string | undefined): Caller | Promise<Caller> {
-    if (!authorization) throw new TriptychError('AUTHENTICATION_REQUIRED', 'a bearer token is required');
+    if (!authorization)
+      throw new TriptychError('AUTHENTICATION_REQUIRED', 'a bearer token is required', {}, { reasonCode: 'token-missing' });
     const token = tokenIn(authorization);
     if (token === undefined)
-      throw new TriptychError('AUTHENTICATION_REQUIRED', 'expected the header Authorization: Bearer TOKEN');
+      throw new TriptychError(
+        'AUTHENTICATION_REQUIRED',
+        'expected the header Authorization: Bearer TOKEN',
+        {},
+        { reasonCode: 'token-malformed' },
+      );
     const known = this.#recalled(token);
     if (known !== null) return known;
     this.#remembered.delete(token);
@@ -84,8 +90,9 @@ export class TokenAuthenticator implements Authenticator {
     const { audienceClaim: claim, audiences: expected } = this.rules;
     const actual = claimAt(claims, claim);
     if (expected.some((audience) => [actual].flat().includes(audience))) return;
-    const reason = actual === undefined ? `the token has no claim "${claim}"` : 'the token is for another audience';
-    throw tokenRejected(reason, { claim, expected, actual });
+    const evidence = { claim, expected, actual };
+    if (actual === undefined) throw tokenRejected('claim-missing', `the token has no claim "${claim}"`, evidence);
+    throw tokenRejected('wrong-audience', 'the token is for another audience', evidence);
   }
 
   #callerOf(payload: JWTPayload, token: string): Caller {

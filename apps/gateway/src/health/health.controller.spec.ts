@@ -38,7 +38,7 @@ describe('the health of a gateway', () => {
     for (const pending of ['awaited', 'running'] as const) {
       state.set({ restore: { state: pending } });
       for (const { status, body } of [await remove(), await gateway.ask('GET', '/health/ready')])
-        expect([status, body.detail]).toEqual([503, RESTORE_PENDING]);
+        expect([status, body.reasonCode, body.detail]).toEqual([503, 'restore-pending', RESTORE_PENDING]);
       expect((await gateway.ask('GET', '/health/live')).status).toBe(200);
     }
     state.set({ restore: { state: 'done' } });

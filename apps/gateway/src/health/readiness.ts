@@ -18,7 +18,10 @@ export class Readiness {
 
   /** Returns an error while the cluster waits for a restore, and otherwise null. */
   pendingRestore(): TriptychError | null {
-    return this.agent && isRestorePending(this.agent.state) ? new TriptychError('GATEWAY_STARTING', RESTORE_PENDING) : null;
+    if (!this.agent || !isRestorePending(this.agent.state)) return null;
+    // The REST API sends only the details, and `triptych start` reads this reason code from /health/ready.
+    const reason = { reasonCode: 'restore-pending' } as const;
+    return new TriptychError('GATEWAY_STARTING', RESTORE_PENDING, reason, reason);
   }
 
   /** Returns the reason why requests cannot be served, such as missing signing keys or no reachable quorum, or null. */

@@ -58,7 +58,7 @@ export class ProblemFilter implements ExceptionFilter, OnApplicationShutdown {
       readRestBeforeClosing(request.raw, reply.raw);
       request.raw.resume();
     }
-    refuse(error, request, reply, this.#rejections, thrown instanceof HttpException ? thrown.getStatus() : undefined);
+    refuse(error, request, reply, this.#rejections, { status: thrown instanceof HttpException ? thrown.getStatus() : undefined });
   }
 
   onApplicationShutdown(): void {

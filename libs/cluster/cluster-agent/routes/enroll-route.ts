@@ -1,7 +1,7 @@
 /** The store node's side of an enrollment (../enrollment.ts). */
 import { z } from 'zod';
 import { adminRoute, type AdminRoute } from '@app/admin-api';
-import { TriptychError } from '@app/contracts';
+import { type ReasonCode, TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import type { StateEntries } from '../cluster-state.js';
 import { Applicant, type Enrolled, isProof, type Keys, proofOf } from '../enrollment.js';
@@ -17,7 +17,8 @@ interface Admission {
   readonly changes: StateChanges;
 }
 
-const denied = (message: string): TriptychError => new TriptychError('ACCESS_DENIED', message);
+const denied = (reasonCode: ReasonCode, message: string): TriptychError =>
+  new TriptychError('ACCESS_DENIED', message, {}, { reasonCode });
 
 export function enrollRoute(agent: ClusterAgent): AdminRoute {
   return adminRoute({
@@ -27,7 +28,7 @@ export function enrollRoute(agent: ClusterAgent): AdminRoute {
     access: 'public',
     body: z.object({ applicant: Applicant, proof: z.string() }),
     async handle({ applicant, proof }, _, { key = '' }): Promise<Enrolled> {
-      if (key === '') throw denied('enrollment requires TLS with a client certificate');
+      if (key === '') throw denied('tls', 'enrollment requires TLS with a client certificate');
       const keys = { client: key, server: agent.key };
       if (applicant.for !== 'process') {
         checkedInvitation(agent, applicant, proof, keys);
@@ -71,9 +72,10 @@ function withAdminToken(
 ): Admission & { readonly secret: string } {
   const secret = options.adminToken();
   if (options.seeds.length === 0 || !isProof(proof, 'client', secret, keys))
-    throw denied('the store node has a different admin token, or has no TRIPTYCH_ADMIN_SEEDS');
-  if (clusterId !== options.clusterId) throw denied(`the store node belongs to the cluster ${options.clusterId}`);
-  if (name === options.name && keys.client !== keys.server) throw denied(`the store node itself has the name ${name}`);
+    throw denied('admin-token-mismatch', 'the store node has a different admin token, or has no TRIPTYCH_ADMIN_SEEDS');
+  if (clusterId !== options.clusterId) throw denied('cluster', `the store node belongs to the cluster ${options.clusterId}`);
+  if (name === options.name && keys.client !== keys.server)
+    throw denied('name-taken', `the store node itself has the name ${name}`);
   const entry = { role, zone, key: keys.client, address: null, ...(role === 'gateway' && { isTransient: true as const }) };
   return {
     secret,
@@ -91,18 +93,22 @@ function checkedInvitation(
 ): Invitation {
   const invitation = state.get(`invitation/${applicant.invitation}`);
   if (invitation?.issuer !== options.name || !isProof(proof, 'client', secretOfToken(applicant.invitation, credential), keys))
-    throw denied('this store node did not issue the join token: it may be from another cluster');
+    throw denied('join-token-unknown', 'this store node did not issue the join token: it may be from another cluster');
   const { used, expiresAtMs, grant, by, byKey } = invitation;
   if (used?.key === keys.client) return invitation;
   const remedy = 'create another one with triptych invite';
-  if (used !== undefined) throw denied(`the join token was already used by ${used.names[0]}: ${remedy}`);
-  if (clock.wallMs() > expiresAtMs) throw denied(`the join token expired at ${new Date(expiresAtMs).toISOString()}: ${remedy}`);
+  if (used !== undefined) throw denied('join-token-used', `the join token was already used by ${used.names[0]}: ${remedy}`);
+  if (clock.wallMs() > expiresAtMs)
+    throw denied('join-token-expired', `the join token expired at ${new Date(expiresAtMs).toISOString()}: ${remedy}`);
   if (byKey !== undefined && isRemoved(state, byKey))
-    throw denied(`the join token was withdrawn, because the key of ${by} was revoked or replaced: ${remedy}`);
-  if (grant.for !== applicant.for) throw denied(`this join token is only valid for ${grant.for}s`);
+    throw denied(
+      'join-token-withdrawn',
+      `the join token was withdrawn, because the key of ${by} was revoked or replaced: ${remedy}`,
+    );
+  if (grant.for !== applicant.for) throw denied('join-token-wrong-kind', `this join token is only valid for ${grant.for}s`);
   const presented = [keys.client, ...('gatewayKey' in applicant ? [applicant.gatewayKey] : [])];
   if (presented.some((key) => callerWith(state, key).role !== 'anonymous' || isRemoved(state, key)))
-    throw denied('the cluster already knows this key');
+    throw denied('key-in-use', 'the cluster already knows this key');
   return invitation;
 }
 
@@ -137,7 +143,7 @@ function admit({ state }: ClusterAgent, { grant, by }: Invitation, applicant: In
 
   const { replaces, gone } = grant;
   const required = grant.zone ?? (replaces === undefined ? zone : (state.get(`process/${replaces}`)?.zone ?? zone));
-  if (zone !== required) throw denied(`the join token is for a host in the zone ${required}, not ${zone}`);
+  if (zone !== required) throw denied('zone-mismatch', `the join token is for a host in the zone ${required}, not ${zone}`);
   const join = { by, ...(replaces !== undefined && { replaces }), ...(gone !== undefined && { gone }) };
   const store: StateChanges = change(`process/${names.store}`, { role: 'store', zone, key, address: null, join });
   return { names: [names.store, names.gateway], changes: { ...store, ...gateway } };

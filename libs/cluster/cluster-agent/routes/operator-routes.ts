@@ -47,10 +47,16 @@ export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
       async handle({ key }, _, caller) {
         await agent.refresh();
         const operator = operatorsIn(state).find((one) => one.key === caller.key);
-        if (operator === undefined) throw new TriptychError('ACCESS_DENIED', "this call requires an operator's credential");
+        if (operator === undefined)
+          throw new TriptychError(
+            'ACCESS_DENIED',
+            "this call requires an operator's credential",
+            {},
+            { reasonCode: 'role-not-allowed' },
+          );
         const { name, role, id, key: former } = operator;
         if (callerWith(state, key).role !== 'anonymous' || isRemoved(state, key))
-          throw new TriptychError('REQUEST_CONFLICT', 'the cluster already knows this key');
+          throw new TriptychError('REQUEST_CONFLICT', 'the cluster already knows this key', {}, { reasonCode: 'key-in-use' });
         // Revocations are kept forever, so record one only for an admin. A read-only key cannot have obtained certificates or
         // created join tokens.
         const revocation = role === 'admin' && change(`removed/${former}`, { name, role });
@@ -66,7 +72,13 @@ export function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
         '"certificate": ..., "key": ..., "trusted": ...}`. Fails with `REQUEST_CONFLICT` if the certificates are not managed.',
       handle(_body, _parameters, { name, key }): CommandCertificate {
         // Without a key, the certificate could not be revoked.
-        if (key === undefined) throw new TriptychError('ACCESS_DENIED', 'this call requires a credential, not the admin token');
+        if (key === undefined)
+          throw new TriptychError(
+            'ACCESS_DENIED',
+            'this call requires a credential, not the admin token',
+            {},
+            { reasonCode: 'role-not-allowed' },
+          );
         const names = commandNames(options.clusterId, name, key);
         const issued = agent.issue(names);
         if (issued === null) throw new TriptychError('REQUEST_CONFLICT', 'the cluster does not manage its certificates');

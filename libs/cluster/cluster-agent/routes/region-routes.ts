@@ -35,7 +35,12 @@ function operatorRoutes(agent: ClusterAgent): AdminRoute[] {
       body: z.strictObject({ name: z.string().regex(ID_PATTERN), clusterId: ClusterId, stores: RegionStores }),
       async handle({ name, clusterId, stores }) {
         if (clusterId === agent.options.clusterId)
-          throw new TriptychError('REQUEST_INVALID', 'a region cannot be linked to itself');
+          throw new TriptychError(
+            'REQUEST_INVALID',
+            'a region cannot be linked to itself',
+            {},
+            { reasonCode: 'cluster-id-conflict' },
+          );
         await agent.refresh();
         const known = state.get(`region-keys/${clusterId}`) ?? { removed: [], authorities: [], secrets: [] };
         await agent.write({
@@ -104,7 +109,12 @@ function peerRoutes(agent: ClusterAgent): AdminRoute[] {
         // A node that is cut off must not spread retired keys, or serve a region that has been unlinked meanwhile.
         await agent.refresh();
         if (!linkedRegionsIn(agent.state).some(({ keys }) => keys.stores.some(({ key }) => key === caller.key)))
-          throw new TriptychError('ACCESS_DENIED', `${caller.name} is no longer a store node of a linked region`);
+          throw new TriptychError(
+            'ACCESS_DENIED',
+            `${caller.name} is no longer a store node of a linked region`,
+            {},
+            { reasonCode: 'not-linked' },
+          );
         const issued = needsCertificate ? agent.issue(regionNames(agent.options.clusterId, caller.name)) : null;
         return { keys: ownKeys(agent), issued: issued && { certificate: issued.certificate, key: issued.key } };
       },

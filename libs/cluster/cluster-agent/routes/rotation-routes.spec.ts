@@ -4,6 +4,7 @@ import path from 'node:path';
 import { secretOf } from '@app/admin-api';
 import { authorityNameOf } from '@app/certificates';
 import { expect, it } from 'vitest';
+import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import { agentCluster, type TestProcess } from '../testing/agent-cluster.js';
 
 const stagesAt =
@@ -20,7 +21,7 @@ it('the stages change the token secrets on other nodes, reject a stale caller, a
   const apply = stagesAt(a, 'token-secrets');
   const before = a.agent.tokenSecrets().map((key) => secretOf(key).id);
   const added = await apply('add', before);
-  await expect(stagesAt(b, 'token-secrets')('add', before)).rejects.toThrow('another rotation');
+  await expect(stagesAt(b, 'token-secrets')('add', before)).rejects.toThrow(errorWith('REQUEST_INVALID', 'rotation-in-progress'));
   expect(await apply('promote', added)).toEqual(added.toReversed());
   expect(b.agent.tokenSecrets().map((key) => secretOf(key).id)).toEqual(added.toReversed());
   const audit = JSON.stringify(a.agent.state.list('audit'));

@@ -50,7 +50,12 @@ const onlyReply = (answer$: Observable<unknown>, method: string): Observable<unk
 export function inEnvelopes(handler: WireHandler): WireHandler<ReplyEnvelope> {
   return (request, context, peer, demand) => {
     if (peer.role === BACKUP_ROLE)
-      throw new TriptychError('ACCESS_DENIED', 'Backup processes may not send this message.', { role: peer.role });
+      throw new TriptychError(
+        'ACCESS_DENIED',
+        'Backup processes may not send this message.',
+        { role: peer.role },
+        { reasonCode: 'role-not-allowed' },
+      );
     return handler(request, context, peer, demand).pipe(
       map((reply) => ({ reply })),
       catchError((error: unknown) => {

@@ -1,5 +1,6 @@
 import { createDecipheriv, hkdfSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import { ArchiveCipher } from './archive-cipher.js';
 
 const MIB = 1024 * 1024;
@@ -49,7 +50,9 @@ describe('an encrypted file', () => {
   it('cannot be read if it was changed, cut off, renamed, or encrypted with another key', () => {
     const bytes = cipher.encryptWhole('a/log', content(2 * MIB));
     const refused = (name: string, read: Uint8Array, by = cipher): void =>
-      expect(() => by.decryptWhole(name, read)).toThrow(`${name} cannot be decrypted`);
+      expect(() => by.decryptWhole(name, read)).toThrow(
+        errorWith('STORE_RECORD_CORRUPT', 'undecryptable', `${name} cannot be decrypted`),
+      );
     for (const at of [0, 5, 35, 100, MIB, bytes.length - 1]) {
       const changed = Buffer.from(bytes);
       changed[at]! ^= 1;

@@ -187,5 +187,5 @@ const undecipherable = (name: string, cause?: unknown): TriptychError =>
     'STORE_RECORD_CORRUPT',
     `${name} cannot be decrypted: it is damaged or belongs to a different backup`,
     { file: name },
-    { cause },
+    { cause, reasonCode: 'undecryptable' },
   );

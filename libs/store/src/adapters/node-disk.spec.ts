@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import { NodeDisk } from './node-disk.js';
 
 describe('a disk on a real directory', () => {
@@ -147,7 +148,7 @@ describe('a disk on a real directory', () => {
   });
 
   it('belongs to one process until that ends, however it ends', async () => {
-    expect(() => new NodeDisk(directory)).toThrow(/another process has .* open/);
+    expect(() => new NodeDisk(directory)).toThrow(errorWith('STORE_FAILED', 'in-use'));
     disk.close();
     const program = join(root, 'holder.mjs');
     fs.writeFileSync(
@@ -159,7 +160,7 @@ describe('a disk on a real directory', () => {
     );
     const holder = fork(program, [join(directory, 'LOCK')]);
     await new Promise((resolve) => holder.once('message', resolve));
-    expect(() => new NodeDisk(directory)).toThrow(/another process has .* open/);
+    expect(() => new NodeDisk(directory)).toThrow(errorWith('STORE_FAILED', 'in-use'));
     holder.kill('SIGKILL');
     await new Promise((resolve) => holder.once('close', resolve));
     disk = new NodeDisk(directory);
@@ -169,7 +170,7 @@ describe('a disk on a real directory', () => {
     let settled = false;
     disk.append('f', Buffer.alloc(1_000_000), () => (settled = true));
     const released = new Promise<void>((resolve) => disk.close(resolve));
-    expect(() => new NodeDisk(directory), 'not yet').toThrow(/another process/);
+    expect(() => new NodeDisk(directory), 'not yet').toThrow(errorWith('STORE_FAILED', 'in-use'));
     await released;
     disk = new NodeDisk(directory);
     expect(disk.sizeBytes('f')).toBe(1_000_000);

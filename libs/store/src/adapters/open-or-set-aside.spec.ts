@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { systemClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import type { StorageEngine } from '../ports/storage-engine.js';
 import { FaultDisk } from '../testing/fault-disk.js';
 import type { LmdbEngineOptions } from './lmdb-engine.js';
@@ -106,9 +107,9 @@ describe('[W10] a data directory', () => {
 
   it('is left alone if it is in use or belongs to another node', async () => {
     const { engine } = open();
-    expect(() => open()).toThrow(/another process has/);
+    expect(() => open()).toThrow(errorWith('STORE_FAILED', 'in-use'));
     await closed(engine);
-    expect(() => open('b1')).toThrow(/it belongs to node a1/);
+    expect(() => open('b1')).toThrow(errorWith('STORE_FAILED', 'other-node', 'node a1'));
     expect(readdirSync(parent)).toEqual(['data']);
   });
 

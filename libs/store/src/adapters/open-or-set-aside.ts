@@ -43,8 +43,7 @@ export function openOrSetAside(options: LmdbEngineOptions): OpenedEngine & { rea
 }
 
 function isBeyondRepair(error: unknown): boolean {
-  if (error instanceof TriptychError)
-    return error.code === 'STORE_RECORD_CORRUPT' || error.details['reason'] === 'not-a-data-directory';
+  if (error instanceof TriptychError) return error.code === 'STORE_RECORD_CORRUPT' || error.reasonCode === 'not-a-data-directory';
   return isUnreadable(error);
 }
 

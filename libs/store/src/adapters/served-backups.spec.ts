@@ -5,6 +5,7 @@ import path from 'node:path';
 import { SimClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import { PIECE_MAX_BYTES } from '../core/backup/backup-messages.js';
 import { ServedBackups, type ServedBackupsPorts } from './served-backups.js';
 
@@ -47,10 +48,10 @@ it('[B7] the files of a run are let go of when it ends, or is silent for five mi
   await read();
   clock.advance(5 * 60_000);
   expect(() => backups.answer({ kind: 'read', run: 'one', name: FILE, offset: 0, length: 1 })).toThrow(
-    'no longer holds the files of this backup',
+    errorWith('STORE_FAILED', 'backup-run-lost'),
   );
   for (const run of ['two', 'three', 'four', 'five']) await begin(run);
-  expect(() => backups.answer({ kind: 'begin', run: 'six' })).toThrow('4 other backups of this node are in progress');
+  expect(() => backups.answer({ kind: 'begin', run: 'six' })).toThrow(errorWith('STORE_FAILED', 'too-many-backups', '4 other'));
   await firstValueFrom(backups.answer({ kind: 'end', run: 'two' }));
   await begin('six');
 });

@@ -70,7 +70,12 @@ export class ServedBackups {
   #begin(run: string): BegunBackup {
     this.#end(run);
     if (this.#runs.size >= RUNS_MAX)
-      throw new TriptychError('STORE_FAILED', `${RUNS_MAX} other backups of this node are in progress`);
+      throw new TriptychError(
+        'STORE_FAILED',
+        `${RUNS_MAX} other backups of this node are in progress`,
+        {},
+        { reasonCode: 'too-many-backups' },
+      );
     const files = new HeldFiles(this.ports.directory);
     this.#runs.set(run, { files, cancelEnd: this.#endLater(run) });
     files.hold(isCheckpoint);
@@ -91,9 +96,12 @@ export class ServedBackups {
   #runOf(name: string): Run {
     const run = this.#runs.get(name);
     if (run === undefined)
-      throw new TriptychError('STORE_FAILED', 'this node no longer holds the files of this backup run: start the backup again', {
-        run: name,
-      });
+      throw new TriptychError(
+        'STORE_FAILED',
+        'this node no longer holds the files of this backup run: start the backup again',
+        { run: name },
+        { reasonCode: 'backup-run-lost' },
+      );
     run.cancelEnd();
     run.cancelEnd = this.#endLater(name);
     return run;

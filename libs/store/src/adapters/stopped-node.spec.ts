@@ -4,6 +4,7 @@ import path from 'node:path';
 import { FILM_TABLES } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { expect, it, onTestFinished } from 'vitest';
+import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import { actorIdFrom } from '../core/causality/dot.js';
 import { digestKeyOf, RowHasher } from '../core/row/row-header.js';
 import { RowStore } from '../node/rows/row-store.js';
@@ -53,6 +54,8 @@ it.each<[string, (table: Buffer) => Buffer]>([
 
 it('rejects the directory of another node, and a row of a table that it did not recover', async () => {
   const directory = await stoppedNode();
-  await expect(filmsIn(directory, { ...OWNER, nodeId: 'b1' })).rejects.toThrow('it belongs to node a1');
+  await expect(filmsIn(directory, { ...OWNER, nodeId: 'b1' })).rejects.toThrow(
+    errorWith('STORE_FAILED', 'other-node', 'node a1'),
+  );
   await expect(filmsIn(directory, OWNER, { ...ANN, table: 'bookmarks' })).rejects.toThrow('only one table was recovered');
 });

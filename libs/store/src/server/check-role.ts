@@ -17,4 +17,5 @@ export function checkRole(pattern: string, { role }: Peer): void {
   else if (pattern === PATTERNS.peer && role !== 'store') throw denied('Only store nodes may send this message.', role);
 }
 
-const denied = (message: string, role: string): TriptychError => new TriptychError('ACCESS_DENIED', message, { role });
+const denied = (message: string, role: string): TriptychError =>
+  new TriptychError('ACCESS_DENIED', message, { role }, { reasonCode: 'role-not-allowed' });

@@ -8,6 +8,7 @@ import { systemClock, systemRandom } from '@app/time';
 import { LinkFaults, tcpNetwork, tlsNetwork, WireClient, type WireIdentity } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import { processIdentity } from '../adapters/process-identity.js';
 import type { RegionChange } from '../core/regions/region-change.js';
 import type { RunningNode, StartNodeOptions } from './create-node.js';
@@ -64,12 +65,16 @@ function callAs(caller: Partial<WireIdentity>, { address, context, clusterId }: 
 
 it('serves region messages only to a linked region, and nothing else to it', async () => {
   const [us, eu] = [await started('us'), await started('eu')];
-  await expect(callAs({}, us, PATTERNS.region)).rejects.toThrow('not linked to cluster eu');
+  await expect(callAs({}, us, PATTERNS.region)).rejects.toThrow(errorWith('ACCESS_DENIED', 'not-linked', 'cluster eu'));
   await link(us, eu);
   expect(await callAs({}, us, PATTERNS.region)).toMatchObject({ kind: 'pong' });
-  await expect(callAs({ role: 'gateway' }, us, PATTERNS.region)).rejects.toThrow('Only other regions');
+  await expect(callAs({ role: 'gateway' }, us, PATTERNS.region)).rejects.toThrow(
+    errorWith('ACCESS_DENIED', 'role-not-allowed', 'Only other regions'),
+  );
   for (const pattern of Object.values(PATTERNS).filter((other) => other !== PATTERNS.region))
-    await expect(callAs({}, us, pattern)).rejects.toThrow('Other regions may not send');
+    await expect(callAs({}, us, pattern)).rejects.toThrow(
+      errorWith('ACCESS_DENIED', 'role-not-allowed', 'Other regions may not send'),
+    );
 });
 
 it('connects with a certificate from the other authority, once that certificate exists', async () => {
@@ -124,7 +129,9 @@ it('keeps a directory with a link or a store id from older releases, and rejects
   expect(identityOf('eu')).toMatchObject({ format: 5, storeId: 'us' });
   await link(us, eu);
   expect(identityOf('us')).toMatchObject({ format: 5 });
-  await expect(callAs({ role: 'store', storeId: 'eu' }, eu, PATTERNS.ring)).rejects.toThrow('different store id');
+  await expect(callAs({ role: 'store', storeId: 'eu' }, eu, PATTERNS.ring)).rejects.toThrow(
+    errorWith('WIRE_HANDSHAKE_REFUSED', 'store-id'),
+  );
   await eu.stop(0);
-  await expect(started('eu', { storeId: 'eu' })).rejects.toThrow('it has the store id us, not eu');
+  await expect(started('eu', { storeId: 'eu' })).rejects.toThrow(errorWith('STORE_FAILED', 'other-store', 'us, not eu'));
 });

@@ -11,6 +11,7 @@ import { systemClock, systemRandom } from '@app/time';
 import { tlsNetwork, WireClient, type WireReport } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import { processIdentity } from '../adapters/process-identity.js';
 import type { ClusterMember, RunningNode, StartNodeOptions } from './create-node.js';
 import { startNode } from './start-node.js';
@@ -84,7 +85,7 @@ it('refuses data with a table that it lacks, and leaves it as it was', async () 
   await vi.waitFor(() => expect(first.node.members.status().features.active).toEqual(['table tags']), 10_000);
   await write(first, 'milk');
   await first.stop();
-  await expect(started()).rejects.toThrow('it uses features that this release does not support (table tags)');
+  await expect(started()).rejects.toThrow(errorWith('STORE_FAILED', 'other-format', '(table tags)'));
   const second = await started({ tables: withTags });
   expect(second.recovery.cleanStop).toBe(true);
   expect(await listed(second)).toEqual(['milk']);
@@ -220,6 +221,7 @@ it('refuses a join at another address than the configured one, which all nodes w
   const member = { node: nodeId('zone-b'), zone: zoneId('zone-b'), region: 'local', host: HOST, port: newPort!, weight: 1 };
   expect(await change({ kind: 'join', member })).toEqual({
     ok: false,
+    reasonCode: 'address-mismatch',
     reason: `the other nodes are configured to reach zone-b at ${HOST}:${leavingPort}, not at ${HOST}:${newPort}: use the configured address, or another name`,
   });
   await started({ zone: 'zone-b', ...options });
@@ -258,6 +260,7 @@ it('members move to other addresses in the same epoch, and their peers and clien
   const member = { ...a.node.ring().members[1]!, node: nodeId('b2') };
   expect(await new Promise((resolve) => a.node.members.change({ kind: 'join', member }, 'test', 1_000, resolve))).toEqual({
     ok: false,
+    reasonCode: 'address-in-use',
     reason: `${HOST}:${ports[3]} is already the address of zone-b`,
   });
 

@@ -19,7 +19,7 @@ import {
   type Placement,
   type PrepareReply,
   serviceContext,
-  type TriptychError,
+  TriptychError,
 } from '@app/contracts';
 import type { MemberChange } from '../core/membership/membership.js';
 import type { TokenRing } from '../core/ring/token-ring.js';
@@ -81,7 +81,8 @@ export class TestCluster extends TestMachines {
     const answer = this.beginChange(change, via === undefined ? {} : { via });
     this.clock.runUntil(() => answer() !== null, withinMs);
     const begun = answer();
-    if (begun?.ok !== true) throw new Error(begun === null ? 'no response to the membership change' : begun.reason);
+    if (begun === null) throw new Error('no response to the membership change');
+    if (!begun.ok) throw new TriptychError('MEMBERSHIP_REFUSED', begun.reason, {}, begun);
     assert(
       this.clock.runUntil(() => this.isSettled && this.membership.epoch > begun.membership.epoch, withinMs),
       'the membership change did not finish',

@@ -5,7 +5,7 @@
  *     world.region('us').add('user', 'film');
  *     world.cut('us', 'eu');
  */
-import { assert } from '@app/contracts';
+import { assert, TriptychError } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import type { RegionChange } from '../core/regions/region-change.js';
 import type { ChangeAnswer } from '../node/membership/member-changes.js';
@@ -101,7 +101,8 @@ export class TestRegions {
     const pending = this.beginChange(at, change);
     this.clock.runUntil(() => pending() !== null, WITHIN_MS);
     const answer = pending();
-    if (answer?.ok !== true) throw new Error(answer?.reason ?? 'no response to the change');
+    if (!answer) throw new Error('no response to the change');
+    if (!answer.ok) throw new TriptychError('MEMBERSHIP_REFUSED', answer.reason, {}, answer);
     this.clock.runUntil(() => this.region(at).isSettled, WITHIN_MS);
   }
 

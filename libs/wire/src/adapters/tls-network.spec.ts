@@ -85,7 +85,7 @@ describe('with TLS required', () => {
       code: 'WIRE_HANDSHAKE_REFUSED',
       details: { reason: 'tls' },
     });
-    expect(reports).toMatchObject([{ kind: 'peer-refused', error: { message: 'Connections without TLS are not allowed.' } }]);
+    expect(reports).toMatchObject([{ kind: 'peer-refused', error: { code: 'WIRE_HANDSHAKE_REFUSED', reasonCode: 'tls' } }]);
   });
 
   it('a server without TLS is not called', async () => {
@@ -279,7 +279,7 @@ it('a peer that begins a handshake and falls silent is disconnected in time', as
   });
   await Promise.all(closed);
   await vi.waitUntil(() => server.connections === 0, soon);
-  expect(reports.map(({ error }) => (error as Error).message)).toEqual(Array(2).fill('The peer did not send HELLO in time.'));
+  expect(reports.map(({ error }) => error)).toMatchObject(Array(2).fill({ code: 'WIRE_PROTOCOL', reasonCode: 'hello-timeout' }));
 });
 
 it('renewed certificates are used for new connections, and those before them stay', async () => {

@@ -45,6 +45,8 @@ export class TimeCut {
       throw new TriptychError(
         'STORE_FAILED',
         `the clock of this node was changed by about ${seconds} s between ${textOf(this.after)} and ${textOf(this.before)}: choose one of these two times`,
+        {},
+        { reasonCode: 'clock-changed' },
       );
     }
     this.#latestMs = Math.max(this.#latestMs, wallMs);

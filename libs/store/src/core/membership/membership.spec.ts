@@ -1,4 +1,4 @@
-import { nodeId, zoneId, type RingMember } from '@app/contracts';
+import { nodeId, type ReasonCode, type RingMember, zoneId } from '@app/contracts';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { TokenRing } from '../ring/token-ring.js';
@@ -53,43 +53,50 @@ describe('a membership', () => {
 
   it('[M2] allows one change at a time, and names the one in progress', () => {
     const joint = joined(ask(SIX, { kind: 'leave', node: nodeId('b2') }));
-    expect(reason(ask(joint, { kind: 'leave', node: nodeId('c2') }))).toBe(
-      'a change has been in progress since epoch 2 (b2 leaves): only one can run at a time',
-    );
+    expect(ask(joint, { kind: 'leave', node: nodeId('c2') })).toEqual({
+      ok: false,
+      reasonCode: 'change-in-progress',
+      reason: 'a change has been in progress since epoch 2 (b2 leaves): only one can run at a time',
+    });
     expect(reason(ask(endChange(joint, 'done', 9), { kind: 'leave', node: nodeId('c2') }))).toBe('ok');
   });
 
   it('[M3] refuses a change that makes no sense or that the layout could not survive, with the reason', () => {
     const three = initialMembership(members('a1', 'b1', 'c1'), 3, 'zone');
-    const refusals: [Membership, MemberChange, string][] = [
+    const refusals: [Membership, MemberChange, ReasonCode, string][] = [
       [
         three,
         { kind: 'leave', node: nodeId('c1') },
+        'invalid-layout',
         'the remaining members cannot hold the data: replication factor 3 needs at least that many nodes, but there are only 2',
       ],
       [
         initialMembership(members('a1', 'a2', 'b1', 'c1'), 3, 'zone'),
         { kind: 'leave', node: nodeId('c1') },
+        'invalid-layout',
         'the remaining members cannot hold the data: losing one zone can leave 1 of 3 copies, but a quorum needs 2; use more than 2 zones, or more copies',
       ],
-      [SIX, { kind: 'leave', node: nodeId('x9') }, 'x9 is not a member'],
-      [SIX, { kind: 'join', member: member('b2') }, 'b2 is already a member'],
-      [SIX, { kind: 'join', member: { ...member('b3'), host: 'b2' } }, 'b2:1 is already the address of b2'],
-      [SIX, { kind: 'join', member: member('b3', 0) }, 'weight 0 of node b3 must be positive'],
+      [SIX, { kind: 'leave', node: nodeId('x9') }, 'not-a-member', 'x9 is not a member'],
+      [SIX, { kind: 'join', member: member('b2') }, 'already-a-member', 'b2 is already a member'],
+      [SIX, { kind: 'join', member: { ...member('b3'), host: 'b2' } }, 'address-in-use', 'b2:1 is already the address of b2'],
+      [SIX, { kind: 'join', member: member('b3', 0) }, 'invalid-weight', 'weight 0 of node b3 must be positive'],
       [
         SIX,
         { kind: 'replace', node: nodeId('b2'), member: member('c3') },
+        'zone-mismatch',
         'c3 is in zone-c, but b2 is in zone-b: a replacement must be in the same zone',
       ],
-      [SIX, { kind: 'weigh', node: nodeId('b2'), weight: -1 }, 'weight -1 must be a non-negative number'],
-      [SIX, { kind: 'weigh', node: nodeId('b2'), weight: 1 }, 'b2 already has weight 1'],
+      [SIX, { kind: 'weigh', node: nodeId('b2'), weight: -1 }, 'invalid-weight', 'weight -1 must be a non-negative number'],
+      [SIX, { kind: 'weigh', node: nodeId('b2'), weight: 1 }, 'invalid-weight', 'b2 already has weight 1'],
       [
         three,
         { kind: 'weigh', node: nodeId('c1'), weight: 0 },
+        'invalid-layout',
         'the remaining members cannot hold the data: replication factor 3 needs at least that many nodes, but there are only 2',
       ],
     ];
-    for (const [now, change, why] of refusals) expect(reason(ask(now, change))).toBe(why);
+    for (const [now, change, reasonCode, why] of refusals)
+      expect(ask(now, change)).toEqual({ ok: false, reasonCode, reason: why });
     expect(
       reason(ask(initialMembership(members('a1', 'b1', 'c1', 'c2'), 3, 'nothing'), { kind: 'leave', node: nodeId('c2') })),
     ).toBe('ok');

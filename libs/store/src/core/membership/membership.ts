@@ -9,7 +9,7 @@
  * Sources: Ongaro and Ousterhout, Raft (2014), 6, for joint consensus; DeCandia et al., Dynamo (SOSP 2007), 4.8.1, for explicit
  * changes with a persisted history.
  */
-import type { NodeId, RingMember } from '@app/contracts';
+import type { NodeId, ReasonCode, RingMember } from '@app/contracts';
 import { checkLayout, type Survival } from '../ring/check-layout.js';
 
 /** A change that an administrator can request. A weight of 0 drains a node: it gives up its rows but remains a member. */
@@ -75,9 +75,14 @@ export type Contact = Pick<RingMember, 'node' | 'host' | 'port'>;
 /** Limits the history to about 50 kB. The history is sent only when the epoch changes. */
 export const HISTORY_MAX = 200;
 
-export type ChangeVerdict =
-  | { readonly ok: true; readonly membership: Membership }
-  | { readonly ok: false; readonly reason: string };
+export interface ChangeRejection {
+  readonly ok: false;
+  readonly reasonCode: ReasonCode;
+  /** The explanation for the administrator. */
+  readonly reason: string;
+}
+
+export type ChangeVerdict = { readonly ok: true; readonly membership: Membership } | ChangeRejection;
 
 /**
  * Returns the first epoch. It needs no vote, because all initial members have the same configuration. The history entry is part
@@ -107,15 +112,16 @@ export function beginChange(
 ): ChangeVerdict {
   const underWay = now.history.at(-1);
   if (now.next !== null)
-    return refused(
+    return rejected(
+      'change-in-progress',
       `a change has been in progress since epoch ${underWay?.epoch ?? now.epoch} (${underWay?.what}): only one can run at a time`,
     );
   const stranger = change.gone?.find((gone) => !now.members.some(({ node }) => node === gone));
-  if (stranger !== undefined) return refused(`${stranger} is not a member`);
+  if (stranger !== undefined) return rejected('not-a-member', `${stranger} is not a member`);
   const after = membersAfter(now.members, change, advertised);
-  if (typeof after === 'string') return refused(after);
+  if (!Array.isArray(after)) return after;
   const layout = checkLayout(rowHolders(after), now.replicationFactor, now.survive);
-  if (!layout.ok) return refused(`the remaining members cannot hold the data: ${layout.reason}`);
+  if (!layout.ok) return rejected('invalid-layout', `the remaining members cannot hold the data: ${layout.reason}`);
   const epoch = now.epoch + 1;
   const entry: HistoryEntry = {
     epoch,
@@ -173,26 +179,31 @@ function membersAfter(
   members: readonly RingMember[],
   change: MemberChange,
   advertised: (member: RingMember) => RingMember,
-): RingMember[] | string {
+): RingMember[] | ChangeRejection {
   const rest = change.kind === 'join' ? [...members] : members.filter(({ node }) => node !== change.node);
-  if (change.kind !== 'join' && rest.length === members.length) return `${change.node} is not a member`;
+  if (change.kind !== 'join' && rest.length === members.length) return rejected('not-a-member', `${change.node} is not a member`);
   if (change.kind === 'leave') return rest;
   if (change.kind === 'weigh') {
     const held = members.find(({ node }) => node === change.node)!;
-    if (!(change.weight >= 0 && Number.isFinite(change.weight))) return `weight ${change.weight} must be a non-negative number`;
-    if (held.weight === change.weight) return `${change.node} already has weight ${change.weight}`;
+    if (!(change.weight >= 0 && Number.isFinite(change.weight)))
+      return rejected('invalid-weight', `weight ${change.weight} must be a non-negative number`);
+    if (held.weight === change.weight) return rejected('invalid-weight', `${change.node} already has weight ${change.weight}`);
     return [...rest, { ...held, weight: change.weight }];
   }
   const { member } = change;
-  if (members.some(({ node }) => node === member.node)) return `${member.node} is already a member`;
+  if (members.some(({ node }) => node === member.node)) return rejected('already-a-member', `${member.node} is already a member`);
   const sameAddress = rest.map(advertised).find(({ host, port }) => host === member.host && port === member.port);
-  if (sameAddress !== undefined) return `${member.host}:${member.port} is already the address of ${sameAddress.node}`;
+  if (sameAddress !== undefined)
+    return rejected('address-in-use', `${member.host}:${member.port} is already the address of ${sameAddress.node}`);
   if (!(member.weight > 0 && Number.isFinite(member.weight)))
-    return `weight ${member.weight} of node ${member.node} must be positive`;
+    return rejected('invalid-weight', `weight ${member.weight} of node ${member.node} must be positive`);
   if (change.kind === 'join') return [...rest, { ...member, ...freePlace(rest, member.node) }];
   const replaced = members.find(({ node }) => node === change.node)!;
   if (replaced.zone !== member.zone)
-    return `${member.node} is in ${member.zone}, but ${replaced.node} is in ${replaced.zone}: a replacement must be in the same zone`;
+    return rejected(
+      'zone-mismatch',
+      `${member.node} is in ${member.zone}, but ${replaced.node} is in ${replaced.zone}: a replacement must be in the same zone`,
+    );
   return [...rest, { ...member, weight: replaced.weight, place: placeOf(replaced) }];
 }
 
@@ -228,4 +239,4 @@ export const isInHistory = (history: readonly HistoryEntry[], node: string): boo
   history.some(({ what }) => what.startsWith(`${node} `) || what.split(', ')[0]!.endsWith(` replaces ${node}`));
 
 const sorted = (members: readonly RingMember[]): RingMember[] => members.toSorted((a, b) => (a.node < b.node ? -1 : 1));
-const refused = (reason: string): ChangeVerdict => ({ ok: false, reason });
+export const rejected = (reasonCode: ReasonCode, reason: string): ChangeRejection => ({ ok: false, reasonCode, reason });

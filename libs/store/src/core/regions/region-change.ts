@@ -5,12 +5,14 @@
 import { ID_PATTERN } from '@app/contracts';
 import { REGIONS_FEATURE } from '../membership/features.js';
 import {
-  withEntry,
+  type ChangeRejection,
   type ChangeVerdict,
   type Contact,
   type Membership,
   type RegionLink,
   type Regions,
+  rejected,
+  withEntry,
 } from '../membership/membership.js';
 import { regionTagOf } from './region-tag.js';
 
@@ -52,11 +54,14 @@ export function changeRegions(
 ): ChangeVerdict {
   const before = now.regions ?? { isServing: !isJoining(own, now), links: [] };
   const problem = change.kind === 'link' ? linkProblem(own, before.links, change.link) : null;
-  if (problem !== null) return { ok: false, reason: problem };
+  if (problem !== null) return problem;
   const [regions, what] = regionsAfter(before, change);
   if (JSON.stringify(regions) === JSON.stringify(before)) return { ok: true, membership: now };
   if (now.next !== null)
-    return { ok: false, reason: `a membership change is in progress (${now.history.at(-1)?.what}): wait for it or cancel it` };
+    return rejected(
+      'change-in-progress',
+      `a membership change is in progress (${now.history.at(-1)?.what}): wait for it or cancel it`,
+    );
   const features = [...new Set([...(now.features ?? []), REGIONS_FEATURE])].sort();
   return { ok: true, membership: { ...withEntry(now, what, by, atMs), features, regions } };
 }
@@ -80,19 +85,33 @@ function regionsAfter({ isServing, links }: Regions, change: RegionChange): [Reg
   }
 }
 
-function linkProblem(own: RegionIdentity, links: readonly RegionLink[], link: RegionLink & RegionIdentity): string | null {
+function linkProblem(
+  own: RegionIdentity,
+  links: readonly RegionLink[],
+  link: RegionLink & RegionIdentity,
+): ChangeRejection | null {
   const { name, clusterId, storeId, contacts } = link;
   const malformed = [name, clusterId, ...contacts.map(({ node }) => node)].find((text) => !ID_PATTERN.test(text));
-  if (malformed !== undefined) return `malformed name "${malformed}": expected 1 to 128 characters from A-Z a-z 0-9 . _ ~ -`;
-  if (clusterId === own.clusterId) return `both regions have the cluster id ${clusterId}: each region needs its own`;
+  if (malformed !== undefined)
+    return rejected('invalid-link', `malformed name "${malformed}": expected 1 to 128 characters from A-Z a-z 0-9 . _ ~ -`);
+  if (clusterId === own.clusterId)
+    return rejected('cluster-id-conflict', `both regions have the cluster id ${clusterId}: each region needs its own`);
   if (storeId !== own.storeId)
-    return `region ${name} has the store id ${storeId}, but this region has ${own.storeId}: create the new region with the store id of the existing one`;
-  if (name === own.name) return `both regions are named ${name}: each region needs its own name`;
-  if (contacts.length === 0) return `region ${name} has no contact addresses`;
+    return rejected(
+      'store-id',
+      `region ${name} has the store id ${storeId}, but this region has ${own.storeId}: create the new region with the store id of the existing one`,
+    );
+  if (name === own.name) return rejected('name-taken', `both regions are named ${name}: each region needs its own name`);
+  if (contacts.length === 0) return rejected('invalid-link', `region ${name} has no contact addresses`);
   const others = links.filter((other) => other.clusterId !== clusterId);
   const namesake = others.find((other) => other.name === name);
-  if (namesake !== undefined) return `the name ${name} belongs to the linked cluster ${namesake.clusterId}: unlink it first`;
+  if (namesake !== undefined)
+    return rejected('name-taken', `the name ${name} belongs to the linked cluster ${namesake.clusterId}: unlink it first`);
   const sameTag = [own, ...others].find((other) => regionTagOf(other.clusterId) === regionTagOf(clusterId));
-  if (sameTag !== undefined) return `the cluster ids ${clusterId} and ${sameTag.clusterId} have the same hash: choose another`;
-  return others.length >= LINKS_MAX ? `a region can have at most ${LINKS_MAX} links` : null;
+  if (sameTag !== undefined)
+    return rejected(
+      'cluster-id-conflict',
+      `the cluster ids ${clusterId} and ${sameTag.clusterId} have the same hash: choose another`,
+    );
+  return others.length >= LINKS_MAX ? rejected('too-many-links', `a region can have at most ${LINKS_MAX} links`) : null;
 }

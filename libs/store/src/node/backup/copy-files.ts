@@ -61,7 +61,12 @@ export function* copyFiles(
 
 /** Creates the error for a segment that the node trimmed before the backup could open it. */
 export const logTrimmed = (): TriptychError =>
-  new TriptychError('STORE_FAILED', 'the node trimmed its log before it could be copied: run the backup again');
+  new TriptychError(
+    'STORE_FAILED',
+    'the node trimmed its log before it could be copied: run the backup again',
+    {},
+    { reasonCode: 'log-trimmed' },
+  );
 
 /** Verifies copies by reading them back in replay order. */
 export class VerifiedCopies {

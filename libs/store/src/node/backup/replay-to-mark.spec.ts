@@ -7,6 +7,7 @@ import { openMemoryEngine } from '../../testing/memory-engine.js';
 import { MemoryTables } from '../../testing/memory-table.js';
 import { SimDisk } from '../../testing/sim-disk.js';
 import { filesOf } from '../../testing/test-backup.js';
+import { errorWith } from '../../../../contracts/src/testing/error-with.js';
 import { placeMark } from './place-mark.js';
 import { replayToMark } from './replay-to-mark.js';
 
@@ -49,7 +50,9 @@ it('[B1] ends at the mark, even in the middle of a segment, and leaves no trace 
   expect(disk.names().filter((name) => name.startsWith('log-'))).toHaveLength(1);
   expect(namesAt('first')).toEqual(['a']);
   expect(namesAt('second')).toEqual(['a', 'b']);
-  expect(() => namesAt('third')).toThrow('the log ends before the restore point');
+  expect(() => namesAt('third')).toThrow(
+    errorWith('STORE_RECORD_CORRUPT', 'backup-incomplete', 'the log ends before the restore point'),
+  );
 });
 
 it('[B1] a placed mark is in a segment that never changes again, also while others write', () => {

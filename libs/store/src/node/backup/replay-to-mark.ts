@@ -60,4 +60,4 @@ function lsnOf({ disk }: CheckpointFiles, checkpoint: string): number {
 }
 
 const incomplete = (what: string): TriptychError =>
-  new TriptychError('STORE_RECORD_CORRUPT', `the backup is incomplete: ${what}`);
+  new TriptychError('STORE_RECORD_CORRUPT', `the backup is incomplete: ${what}`, {}, { reasonCode: 'backup-incomplete' });

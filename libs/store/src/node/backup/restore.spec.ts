@@ -4,6 +4,7 @@ import { zstdCompressor } from '../../adapters/zstd-compressor.js';
 import { addOf } from '../../testing/operations.js';
 import { filesOf, MemoryArchive, TestBackup, type SentMark } from '../../testing/test-backup.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
+import { errorWith } from '../../../../contracts/src/testing/error-with.js';
 import { listSegments } from '../storage/log-recovery.js';
 import { copyFiles } from './copy-files.js';
 
@@ -131,8 +132,8 @@ it('[B1] a log is not copied if a segment is missing, whether in it or after wha
       names.filter((_, i) => i !== 1),
       null,
     ),
-  ).toThrow('trimmed its log');
-  expect(() => copied(names.slice(3), beforeLast - 1)).toThrow('trimmed its log');
+  ).toThrow(errorWith('STORE_FAILED', 'log-trimmed'));
+  expect(() => copied(names.slice(3), beforeLast - 1)).toThrow(errorWith('STORE_FAILED', 'log-trimmed'));
 });
 
 describe('restored from any moment', () => {

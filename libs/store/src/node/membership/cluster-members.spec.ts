@@ -6,6 +6,7 @@ import { encodeMembership } from '../../core/membership/membership-record.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import { codeOf } from '../../testing/code-of.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
+import { errorWith } from '../../../../contracts/src/testing/error-with.js';
 import type { ChangeAnswer } from './member-changes.js';
 
 const USERS = 12;
@@ -100,7 +101,8 @@ const joinOf = (cluster: TestCluster, zone: string): MemberChange => ({
   member: cluster.memberOf(cluster.newNode(zone)),
 });
 const leaveOf = (node: string): MemberChange => ({ kind: 'leave', node: nodeId(node) });
-const reasonOf = (answer: ChangeAnswer | null): string => (answer === null ? 'none' : answer.ok ? 'ok' : answer.reason);
+const reasonOf = (answer: ChangeAnswer | null): string =>
+  answer === null ? 'none' : answer.ok ? 'ok' : `${answer.reasonCode}: ${answer.reason}`;
 
 function settle(cluster: TestCluster, withinMs = 120_000): void {
   expect(cluster.clock.runUntil(() => cluster.isSettled, withinMs)).toBe(true);
@@ -356,7 +358,7 @@ describe('[M17] an epoch never forks, and no proposer can block it', () => {
         const answer = cluster.beginChange(change, { via: 'c1', timeoutMs: 5_000 });
         cluster.clock.runUntil(() => answer() !== null, 10_000);
         // The dead proposer's value may surface now, in which case it is decided before the new proposal.
-        expect(reasonOf(answer())).toMatch(/^ok$|another change came first: b2 joins|is already a member/);
+        expect(reasonOf(answer())).toMatch(/^ok$|^superseded: .*b2 joins|^already-a-member:/);
       }
       cluster.start('a1');
       settle(cluster);
@@ -378,9 +380,7 @@ describe('[M17] an epoch never forks, and no proposer can block it', () => {
       cluster.clock.runUntil(() => left() !== null && right() !== null, 30_000);
       const reasons = [reasonOf(left()), reasonOf(right())];
       expect(reasons.filter((reason) => reason === 'ok')).toHaveLength(1);
-      expect(reasons.find((reason) => reason !== 'ok')).toMatch(
-        /another change came first: [bc]2 gets weight 2|under way|not known to have left/,
-      );
+      expect(reasons.find((reason) => reason !== 'ok')).toMatch(/^superseded: .*[bc]2 gets weight 2|^members-behind:/);
       cluster.network.quality = { latencyMs: [0.2, 1], loss: 0, duplication: 0 };
       settle(cluster);
       expect(cluster.membership.history).toHaveLength(2);
@@ -398,7 +398,7 @@ describe('[M17] an epoch never forks, and no proposer can block it', () => {
     const refused = cluster.beginChange({ kind: 'weigh', node: nodeId('c2'), weight: 2 }, { via: 'c1', timeoutMs: 5_000 });
     const accepted = cluster.beginChange({ kind: 'weigh', node: nodeId('a2'), weight: 2 }, { via: 'a1', timeoutMs: 5_000 });
     cluster.clock.runUntil(() => refused() !== null && accepted() !== null, 20_000);
-    expect(reasonOf(refused())).toMatch(/no majority of the members agreed in time|not known to have left/);
+    expect(reasonOf(refused())).toMatch(/^(no-majority|members-behind):/);
     cluster.heal();
     cluster.advance(3_000);
     const again =
@@ -427,7 +427,7 @@ describe('[M17] an epoch never forks, and no proposer can block it', () => {
     const join: MemberChange = { kind: 'join', member: cluster.memberOf(b2) };
     const answer = cluster.beginChange(join, { via: 'b1', timeoutMs: 3_000 });
     cluster.clock.runUntil(() => answer() !== null, 10_000);
-    expect(reasonOf(answer())).toMatch(/a1 may have forgotten its vote|not known to have left/);
+    expect(reasonOf(answer())).toMatch(/^no-majority: .*a1 may have forgotten its vote|^members-behind:/);
     cluster.start('c1');
     cluster.advance(15_000);
     cluster.changeMembers(join, { via: 'b1' });
@@ -517,7 +517,9 @@ describe('[M18] one change at a time', () => {
     cluster.crash('c1');
     cluster.changeMembers({ kind: 'weigh', node: nodeId('a2'), weight: 2 }, { via: 'a1' });
     const next: MemberChange = { kind: 'weigh', node: nodeId('b2'), weight: 2 };
-    expect(() => cluster.changeMembers(next, { via: 'a1' })).toThrow('c1 is not known to have left the epoch before 3');
+    expect(() => cluster.changeMembers(next, { via: 'a1' })).toThrow(
+      errorWith('MEMBERSHIP_REFUSED', 'members-behind', 'c1 is not known to have left the epoch before 3'),
+    );
     // A change does not wait for the node that it removes.
     cluster.changeMembers(leaveOf('c1'), { via: 'a1' });
     cluster.discard('c1');
@@ -545,10 +547,14 @@ describe('[M18] one change at a time', () => {
       };
       replace('c1');
       expect(() => replace('c2')).toThrow(
-        'c3 is not known to have left the epoch before 3: start the nodes that are down, or declare them gone if they will not return',
+        errorWith(
+          'MEMBERSHIP_REFUSED',
+          'members-behind',
+          'c3 is not known to have left the epoch before 3: start the nodes that are down, or declare them gone if they will not return',
+        ),
       );
-      expect(() => replace('c2', 'b1')).toThrow('b1 is up, so it cannot be declared gone');
-      expect(() => replace('c2', 'x9')).toThrow('x9 is not a member');
+      expect(() => replace('c2', 'b1')).toThrow(errorWith('MEMBERSHIP_REFUSED', 'node-is-up', 'b1'));
+      expect(() => replace('c2', 'x9')).toThrow(errorWith('MEMBERSHIP_REFUSED', 'not-a-member', 'x9'));
       replace('c2', 'c3');
       expect(cluster.membership.history.at(-1)!.what).toMatch(/^c\d replaces c2, and c3 will not come back$/);
       // c3 returns with a disk from two changes ago. It syncs all its rows before it has a vote.
@@ -577,7 +583,7 @@ describe('[M18] one change at a time', () => {
     for (let i = 0; i < 20; i++) devices.step();
     expect(cluster.membership.next).not.toBe(null);
     expect(() => cluster.changeMembers(leaveOf('a1'))).toThrow(
-      'a change has been in progress since epoch 2 (b3 joins zone-b with weight 1)',
+      errorWith('MEMBERSHIP_REFUSED', 'change-in-progress', 'epoch 2 (b3 joins zone-b with weight 1)'),
     );
     let cancelled: ChangeAnswer | null = null;
     cluster.node('a1').members.cancelChange(10_000, (given) => (cancelled = given));

@@ -40,7 +40,7 @@ export type Decision =
   | { readonly kind: 'decided'; readonly known: KnownEpoch }
   | { readonly kind: 'nothing' }
   /** No majority responded. The value may still be decided later. */
-  | { readonly kind: 'failed'; readonly reason: string };
+  | { readonly kind: 'failed'; readonly reasonCode: 'no-majority' | 'not-stored'; readonly reason: string };
 
 export class EpochAgreement {
   readonly #attempts = new Set<Attempt>();
@@ -192,7 +192,12 @@ class Attempt {
     this.#dropAttempt();
     this.ports.keeper.adopt(value, (error) => {
       if (error === undefined) this.#end({ kind: 'decided', known: knownFrom(value) });
-      else this.#end({ kind: 'failed', reason: `the change was decided, but this node could not store it: ${error.message}` });
+      else
+        this.#end({
+          kind: 'failed',
+          reasonCode: 'not-stored',
+          reason: `the change was decided, but this node could not store it: ${error.message}`,
+        });
     });
   }
 
@@ -201,7 +206,7 @@ class Attempt {
     const { keeper } = this.ports;
     keeper.adopt(bytes, (error) => {
       if (error === undefined) this.#end({ kind: 'decided', known: keeper.known! });
-      else this.#end({ kind: 'failed', reason: error.message });
+      else this.#end({ kind: 'failed', reasonCode: 'not-stored', reason: error.message });
     });
   }
 
@@ -210,7 +215,8 @@ class Attempt {
     this.#dropAttempt();
     const { clock, random } = this.ports;
     const pauseMs = backoffMs(this.#tries, RETRY_MIN_MS, RETRY_MAX_MS, random.fraction());
-    if (clock.monotonicMs() + pauseMs >= this.#endMs) return this.#end({ kind: 'failed', reason: this.#failureReason() });
+    if (clock.monotonicMs() + pauseMs >= this.#endMs)
+      return this.#end({ kind: 'failed', reasonCode: 'no-majority', reason: this.#failureReason() });
     this.#schedule(pauseMs, () => this.start());
   }
 

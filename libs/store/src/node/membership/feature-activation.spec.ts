@@ -2,6 +2,7 @@ import { nodeId } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
+import { errorWith } from '../../../../contracts/src/testing/error-with.js';
 
 const NOTES: TableSchema = { name: 'notes', siblings: 'latest', maxItemsPerRow: 100 };
 const FAVORITES: TableSchema = { name: 'favorites', siblings: 'earliest', maxItemsPerRow: 100, addedLater: true };
@@ -129,17 +130,18 @@ describe('[M28] tables that are activated by use', () => {
   it.each([[['c1']], [ALL]])('are all active within a second of a request to %j', (asked) => {
     const { cluster, goBack } = mixedCluster(ALL, 1, OPTIONAL);
     cluster.advance(5_000);
-    for (const via of asked) expect(() => cluster.list('ann', { via })).toThrow('table favorites is not active yet');
+    for (const via of asked)
+      expect(() => cluster.list('ann', { via })).toThrow(errorWith('STORE_TABLE_UNKNOWN', 'table-not-active', 'favorites'));
     cluster.advance(1_000);
     for (const node of ALL) expect(featuresAt(cluster, node).active).toEqual(['table favorites', 'table tags']);
     cluster.add('ann', 'x', { via: 'b1' });
-    expect(() => goBack('a1')).toThrow(/uses features that this release does not support/);
+    expect(() => goBack('a1')).toThrow(errorWith('STORE_FAILED', 'other-format', 'features'));
   });
 
   it('store nothing while a member runs the older release, and name that member', () => {
     const { cluster, upgrade } = mixedCluster(['a1', 'b1'], 1, OPTIONAL);
     cluster.advance(5_000);
-    expect(() => cluster.add('ann', 'x', { via: 'b1' })).toThrow('is not active yet');
+    expect(() => cluster.add('ann', 'x', { via: 'b1' })).toThrow(errorWith('STORE_TABLE_UNKNOWN', 'table-not-active'));
     cluster.advance(60_000);
     expect(featuresAt(cluster, 'b1')).toMatchObject({ active: [], waiting: [{ for: ['c1'] }, { for: ['c1'] }] });
     upgrade('c1');
@@ -151,7 +153,7 @@ describe('[M29] a node without a feature that is in use', () => {
   it('does not start on its data', () => {
     const { cluster, goBack } = mixedCluster(['a1', 'b1', 'c1']);
     cluster.advance(2_000);
-    expect(() => goBack('a1')).toThrow(/uses features that this release does not support \(table favorites\)/);
+    expect(() => goBack('a1')).toThrow(errorWith('STORE_FAILED', 'other-format', '(table favorites)'));
   });
 
   it('on an empty disk, serves nothing and says what it lacks, until it is upgraded', () => {
@@ -177,7 +179,11 @@ describe('[M29] a new node without a feature that is in use', () => {
     const member = cluster.memberOf(cluster.newNode('b'));
     const change = kind === 'join' ? ({ kind, member } as const) : ({ kind, node: nodeId('b1'), member } as const);
     expect(() => cluster.changeMembers(change, { via: 'a1' })).toThrow(
-      'b2 cannot enter epoch 2: upgrade it if its release lacks the features in use (table favorites)',
+      errorWith(
+        'MEMBERSHIP_REFUSED',
+        'feature-unavailable',
+        'b2 cannot enter epoch 2: upgrade it if its release lacks the features in use (table favorites)',
+      ),
     );
     expect(cluster.membership).toMatchObject({ epoch: 2, next: null });
     upgrade('b2');

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { nodeId, zoneId } from '@app/contracts';
 import { testCluster, type TestCluster } from '@app/store/testing';
 import { STUCK_AFTER_MS } from '../../core/membership/change-progress.js';
+import { errorWith } from '../../../../contracts/src/testing/error-with.js';
 
 const changeAt = (cluster: TestCluster, name: string) => cluster.node(name).members.status().change;
 
@@ -16,7 +17,9 @@ function filledCluster(): TestCluster {
 it('[M30] a node cannot join a zone other than the one it runs in', () => {
   const cluster = testCluster();
   const member = { ...cluster.memberOf(cluster.newNode('a')), zone: zoneId('zone-b') };
-  expect(() => cluster.changeMembers({ kind: 'join', member })).toThrow(/^a2 runs in zone-a, not in zone-b/);
+  expect(() => cluster.changeMembers({ kind: 'join', member })).toThrow(
+    errorWith('MEMBERSHIP_REFUSED', 'zone-mismatch', 'a2 runs in zone-a, not in zone-b'),
+  );
   expect(cluster.membership).toMatchObject({ epoch: 1, next: null });
 });
 

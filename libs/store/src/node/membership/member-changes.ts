@@ -12,12 +12,14 @@ import type { NodeId, RingMember } from '@app/contracts';
 import { repeat, type Cancel } from '@app/time';
 import { ChangeProgress, type ChangeStatus } from '../../core/membership/change-progress.js';
 import {
-  beginChange,
-  endChange,
   allMembers,
+  beginChange,
+  type ChangeRejection,
   type ChangeVerdict,
+  endChange,
   type MemberChange,
   type Membership,
+  rejected,
 } from '../../core/membership/membership.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
 import type { SyncProgress } from '../../ports/transport.js';
@@ -40,9 +42,7 @@ export interface MemberChangesPorts extends Omit<EpochAgreementPorts, 'onAdopted
   readonly syncProgress: () => SyncProgress;
 }
 
-export type ChangeAnswer =
-  | { readonly ok: true; readonly membership: Membership }
-  | { readonly ok: false; readonly reason: string };
+export type ChangeAnswer = ChangeVerdict;
 
 const CHECK_EVERY_MS = 500;
 const ASK_TIMEOUT_MS = 1_000;
@@ -73,25 +73,25 @@ export class MemberChanges {
   change(change: MemberChange, by: string, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
     const { keeper, gossip } = this.ports;
     const { known } = keeper;
-    if (known === null) return settle(refused('this node has not heard of its cluster yet'));
+    if (known === null) return settle(rejected('not-bootstrapped', 'this node has not heard of its cluster yet'));
     const verdict = beginChange(known.membership, change, by, this.ports.clock.wallMs(), this.ports.advertised);
     if (!verdict.ok) return settle(verdict);
     const misplaced = 'member' in change ? this.#misplacement(change.member) : null;
-    if (misplaced !== null) return settle(refused(misplaced));
+    if (misplaced !== null) return settle(rejected('address-mismatch', misplaced));
     const { epoch } = known.membership;
     const { gone = [] } = change;
     const excused = new Set(change.kind === 'leave' || change.kind === 'replace' ? [change.node, ...gone] : gone);
     this.#updateStragglers(known, excused, () => {
       const living = gone.find((node) => gossip.adopted.has(node) && !this.ports.isDown(node));
-      if (living !== undefined) return settle(refused(`${living} is up, so it cannot be declared gone`));
+      if (living !== undefined) return settle(rejected('node-is-up', `${living} is up, so it cannot be declared gone`));
       const behind = allMembers(known.membership).filter(({ node }) => !excused.has(node) && !gossip.adopted.has(node));
       if (behind.length > 0) {
         const names = `${behind.map(({ node }) => node).join(', ')} ${behind.length === 1 ? 'is' : 'are'}`;
         const whatToDo = 'start the nodes that are down, or declare them gone if they will not return';
-        return settle(refused(`${names} not known to have left the epoch before ${epoch}: ${whatToDo}`));
+        return settle(rejected('members-behind', `${names} not known to have left the epoch before ${epoch}: ${whatToDo}`));
       }
       this.#checkNewcomer(known, change, (problem) => {
-        if (problem !== null) return settle(refused(problem));
+        if (problem !== null) return settle(problem);
         this.#propose(known, verdict.membership, timeoutMs, (answer) => {
           if (!answer.ok && this.#isOvertakenByAmendment(known)) this.change(change, by, timeoutMs, settle);
           else settle(answer);
@@ -107,7 +107,7 @@ export class MemberChanges {
   amend(next: (now: Membership) => ChangeVerdict, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
     const { keeper } = this.ports;
     const { known } = keeper;
-    if (known === null) return settle(refused('this node has not heard of its cluster yet'));
+    if (known === null) return settle(rejected('not-bootstrapped', 'this node has not heard of its cluster yet'));
     const verdict = next(known.membership);
     if (!verdict.ok || verdict.membership === known.membership) return settle(verdict);
     this.#propose(known, verdict.membership, timeoutMs, (answer) => {
@@ -118,7 +118,8 @@ export class MemberChanges {
 
   cancel(timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
     const { known } = this.ports.keeper;
-    if (known === null || known.membership.next === null) return settle(refused('no membership change is in progress'));
+    if (known === null || known.membership.next === null)
+      return settle(rejected('no-change-in-progress', 'no membership change is in progress'));
     this.#propose(known, endChange(known.membership, 'cancelled', this.ports.clock.wallMs()), timeoutMs, settle);
   }
 
@@ -230,7 +231,7 @@ export class MemberChanges {
   }
 
   /** @param settle receives the reason why the new node cannot join, or null if it can */
-  #checkNewcomer(known: KnownEpoch, change: MemberChange, settle: (problem: string | null) => void): void {
+  #checkNewcomer(known: KnownEpoch, change: MemberChange, settle: (problem: ChangeRejection | null) => void): void {
     if (!('member' in change)) return settle(null);
     const disconnect = this.ports.connectTo(change.member);
     const stop = checkNewcomer(this.ports, known, change.member, (problem) => {
@@ -256,8 +257,8 @@ export class MemberChanges {
 }
 
 function answerOf(decision: Decision, wanted: Membership): ChangeAnswer {
-  if (decision.kind === 'nothing') return refused('nothing was proposed');
-  if (decision.kind === 'failed') return refused(decision.reason);
+  if (decision.kind === 'nothing') return rejected('superseded', 'nothing was proposed');
+  if (decision.kind === 'failed') return rejected(decision.reasonCode, decision.reason);
   const { membership } = decision.known;
   // The requested change may already be complete, and other changes may have followed it, so look for it in the history.
   const entry = wanted.history.at(-1)!;
@@ -269,7 +270,5 @@ function answerOf(decision: Decision, wanted: Membership): ChangeAnswer {
     entry.outcome !== 'cancelled' ||
     membership.history.some(({ epoch, outcome }) => epoch === entry.epoch && outcome === 'cancelled');
   if (isOurs && isEnded) return { ok: true, membership };
-  return refused(`another change came first: ${membership.history.at(-1)?.what} (epoch ${membership.epoch})`);
+  return rejected('superseded', `another change came first: ${membership.history.at(-1)?.what} (epoch ${membership.epoch})`);
 }
-
-const refused = (reason: string): ChangeAnswer => ({ ok: false, reason });

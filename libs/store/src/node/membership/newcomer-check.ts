@@ -6,6 +6,7 @@
  */
 import { type ErrorDetails, type RingMember, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
+import { type ChangeRejection, rejected } from '../../core/membership/membership.js';
 import type { AskMember } from './epoch-agreement.js';
 import type { KnownEpoch } from './epoch-keeper.js';
 
@@ -27,7 +28,7 @@ export function checkNewcomer(
   ports: NewcomerCheckPorts,
   known: KnownEpoch,
   member: RingMember,
-  settle: (problem: string | null) => void,
+  settle: (problem: ChangeRejection | null) => void,
 ): Cancel {
   const { clock, ask } = ports;
   const { node, zone, host, port } = member;
@@ -36,12 +37,20 @@ export function checkNewcomer(
   const probe = (): void => {
     const call = ask(node, { kind: 'progress' }, ASK_TIMEOUT_MS, (reply, error) => {
       if (reply?.kind === 'progress' && (reply.zone ?? zone) !== zone) {
-        return settle(`${node} runs in ${reply.zone}, not in ${zone}: correct the zone in the request or in the node's settings`);
+        return settle(
+          rejected(
+            'zone-mismatch',
+            `${node} runs in ${reply.zone}, not in ${zone}: correct the zone in the request or in the node's settings`,
+          ),
+        );
       }
       if (reply !== null) return checkRelease(ports, known, member, settle);
       if (clock.monotonicMs() < untilMs) return void (cancel = clock.after(RETRY_MS, probe));
       settle(
-        `${node} does not respond at ${host}:${port}${causeOf(error)}: start it first, and check its name, address and certificate`,
+        rejected(
+          'new-node-unreachable',
+          `${node} does not respond at ${host}:${port}${causeOf(error)}: start it first, and check its name, address and certificate`,
+        ),
       );
     });
     cancel = () => call.unsubscribe();
@@ -61,12 +70,17 @@ function checkRelease(
   { ask }: NewcomerCheckPorts,
   known: KnownEpoch,
   { node }: RingMember,
-  settle: (problem: string | null) => void,
+  settle: (problem: ChangeRejection | null) => void,
 ): void {
   const { epoch, features = [] } = known.membership;
   if (features.length === 0) return settle(null);
   ask(node, { kind: 'learn', membership: known.bytes }, ASK_TIMEOUT_MS, (learnt) => {
     if (learnt !== null) return settle(null);
-    settle(`${node} cannot enter epoch ${epoch}: upgrade it if its release lacks the features in use (${features.join(', ')})`);
+    settle(
+      rejected(
+        'feature-unavailable',
+        `${node} cannot enter epoch ${epoch}: upgrade it if its release lacks the features in use (${features.join(', ')})`,
+      ),
+    );
   });
 }

@@ -77,7 +77,7 @@ describe('nodes founded with different addresses, or another `survive`', () => {
     expect(cluster.node('b1').members.membership).toMatchObject({ epoch: 1, survive: 'zone' });
     const answer = cluster.beginChange({ kind: 'weigh', node: nodeId('c1'), weight: 3, gone: [nodeId('a1')] }, { via: 'c1' });
     cluster.clock.runUntil(() => answer() !== null, 20_000);
-    expect(answer()).toMatchObject({ ok: false, reason: expect.stringContaining('another change came first: a1 gets weight 2') });
+    expect(answer()).toMatchObject({ ok: false, reasonCode: 'superseded', reason: expect.stringContaining('a1 gets weight 2') });
     expect(cluster.node('c1').members.history).toEqual(decided.history);
   });
 

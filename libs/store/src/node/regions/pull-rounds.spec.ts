@@ -5,6 +5,7 @@ import { addOf } from '../../testing/operations.js';
 import type { TestCluster } from '../../testing/test-cluster.js';
 import { testRegions } from '../../testing/test-regions.js';
 import { stopLocalRepair, WithoutShipping } from '../../testing/without-shipping.js';
+import { errorWith } from '../../../../contracts/src/testing/error-with.js';
 
 const NODES = ['a1', 'b1', 'c1'];
 const users = (count: number): string[] => Array.from({ length: count }, (_, i) => `user-${i}`);
@@ -43,7 +44,7 @@ describe('pull rounds', () => {
     world.link('us', 'eu');
     const progress: number[] = [];
     while (progress.at(-1) !== 1 && progress.length < 200) {
-      expect(() => world.serve('eu')).toThrow('has not finished copying the data of region us');
+      expect(() => world.serve('eu')).toThrow(errorWith('MEMBERSHIP_REFUSED', 'copy-incomplete', 'region us'));
       world.advance(250);
       progress.push(world.linkAt().progress);
     }
@@ -60,7 +61,7 @@ describe('pull rounds', () => {
     const asia = world.addRegion('asia');
     world.link('asia', 'us');
     world.advance(10_000);
-    expect(() => world.serve('asia')).toThrow('not linked to region eu');
+    expect(() => world.serve('asia')).toThrow(errorWith('MEMBERSHIP_REFUSED', 'link-missing', 'region eu'));
     world.link('asia', 'eu');
     world.advance(10_000);
     world.serve('asia');

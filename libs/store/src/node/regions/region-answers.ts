@@ -70,7 +70,12 @@ export class RegionAnswers {
     const { name } = this.links.own;
     const { epoch } = this.view;
     if (this.links.byClusterId(clusterId) === undefined)
-      return new TriptychError('ACCESS_DENIED', `region ${name} is not linked to cluster ${clusterId}`);
+      return new TriptychError(
+        'ACCESS_DENIED',
+        `region ${name} is not linked to cluster ${clusterId}`,
+        {},
+        { reasonCode: 'not-linked' },
+      );
     if (!this.#handlers.has(kind)) return new TriptychError('REQUEST_INVALID', `unknown kind of region message: ${kind}`);
     if (asked === undefined || asked === epoch) return null;
     return new TriptychError('STORE_EPOCH_OLD', `${this.view.self} of region ${name} is in epoch ${epoch}, not ${asked}`, {

@@ -2,7 +2,7 @@
 import type { NodeId } from '@app/contracts';
 import { repeat, type Cancel, type Clock } from '@app/time';
 import { REGIONS_FEATURE } from '../../core/membership/features.js';
-import type { ChangeVerdict, Membership } from '../../core/membership/membership.js';
+import { type ChangeRejection, type ChangeVerdict, type Membership, rejected } from '../../core/membership/membership.js';
 import { changeRegions, isOutdated, type RegionChange } from '../../core/regions/region-change.js';
 import type { ClusterMembers } from '../membership/cluster-members.js';
 import type { ClusterView } from '../membership/cluster-view.js';
@@ -45,8 +45,8 @@ export class RegionChanges {
   change(change: RegionChange, by: string, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
     const { members, links, clock } = this.ports;
     const next = (now: Membership): ChangeVerdict => {
-      const reason = change.kind === 'serve' && change.force !== true ? this.#notReadyReason() : null;
-      return reason === null ? changeRegions(now, links.own, change, by, clock.wallMs()) : { ok: false, reason };
+      const rejection = change.kind === 'serve' && change.force !== true ? this.#notReadyReason() : null;
+      return rejection ?? changeRegions(now, links.own, change, by, clock.wallMs());
     };
     const now = members.membership;
     if (now === null || now.features?.includes(REGIONS_FEATURE) === true) return members.amend(next, timeoutMs, settle);
@@ -54,7 +54,12 @@ export class RegionChanges {
     if (!verdict.ok || verdict.membership === now) return settle(verdict);
     members.findLacking(REGIONS_FEATURE, (lacking) => {
       if (lacking.length === 0) return members.amend(next, timeoutMs, settle);
-      settle({ ok: false, reason: `every node must be up and run a release with regions; waiting for ${lacking.join(', ')}` });
+      settle(
+        rejected(
+          'feature-unavailable',
+          `every node must be up and run a release with regions; waiting for ${lacking.join(', ')}`,
+        ),
+      );
     });
   }
 
@@ -83,17 +88,18 @@ export class RegionChanges {
   }
 
   /** Returns why this region must not serve clients yet (G9), or null if it may. */
-  #notReadyReason(): string | null {
+  #notReadyReason(): ChangeRejection | null {
     const { links, hasWatermark } = this.ports;
     if (!links.isJoining) return null;
-    if (!links.isLinked) return 'this region is not linked to any other region';
+    if (!links.isLinked) return rejected('not-linked', 'this region is not linked to any other region');
     if (links.all.every(({ ring }) => ring?.isJoining === true))
-      return 'every linked region is still joining: link this region to one that serves clients';
+      return rejected('all-regions-joining', 'every linked region is still joining: link this region to one that serves clients');
     const behind = links.all.find((region) => !hasWatermark(region));
-    if (behind !== undefined) return `this region has not finished copying the data of region ${behind.name}`;
+    if (behind !== undefined)
+      return rejected('copy-incomplete', `this region has not finished copying the data of region ${behind.name}`);
     const missing = links.all
       .flatMap(({ ring }) => ring?.links ?? [])
       .find(({ clusterId }) => clusterId !== links.own.clusterId && links.byClusterId(clusterId) === undefined);
-    return missing === undefined ? null : `this region is not linked to region ${missing.name} yet`;
+    return missing === undefined ? null : rejected('link-missing', `this region is not linked to region ${missing.name} yet`);
   }
 }

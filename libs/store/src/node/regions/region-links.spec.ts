@@ -5,6 +5,7 @@ import type { RegionRequest } from '../../ports/region-transport.js';
 import { favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import { testRegions } from '../../testing/test-regions.js';
+import { errorWith } from '../../../../contracts/src/testing/error-with.js';
 import type { LinkedRegion } from './linked-region.js';
 
 const REGIONS = ['us', 'eu'];
@@ -38,7 +39,7 @@ describe('links between regions', () => {
     const world = testRegions({ regions: REGIONS, linked: false });
     const us = world.region('us');
     us.crash('c1');
-    expect(() => world.link('us', 'eu')).toThrow('waiting for c1');
+    expect(() => world.link('us', 'eu')).toThrow(errorWith('MEMBERSHIP_REFUSED', 'feature-unavailable', 'waiting for c1'));
     expect(us.membership.features).toBeUndefined();
     us.start('c1');
     world.link('us', 'eu');
@@ -69,22 +70,24 @@ describe('links between regions', () => {
   });
 
   it.each([
-    [{ storeId: 'other' }, 'has the store id other, but this region has us'],
-    [{ clusterId: 'us' }, 'both regions have the cluster id us'],
-    [{ name: 'us' }, 'both regions are named us'],
-    [{ clusterId: 'eu-again' }, 'the name eu belongs to the linked cluster eu'],
-    [{ name: 'e u' }, 'malformed name "e u"'],
-    [{ contacts: [] }, 'no contact addresses'],
-  ])('rejects a link with %j', (mistake, reason) => {
+    [{ storeId: 'other' }, 'store-id', 'has the store id other, but this region has us'],
+    [{ clusterId: 'us' }, 'cluster-id-conflict', 'both regions have the cluster id us'],
+    [{ name: 'us' }, 'name-taken', 'both regions are named us'],
+    [{ clusterId: 'eu-again' }, 'name-taken', 'the name eu belongs to the linked cluster eu'],
+    [{ name: 'e u' }, 'invalid-link', 'malformed name "e u"'],
+    [{ contacts: [] }, 'invalid-link', 'no contact addresses'],
+  ] as const)('rejects a link with %j', (mistake, reasonCode, mentions) => {
     const world = testRegions({ regions: REGIONS });
-    expect(() => world.change('us', { kind: 'link', link: { ...world.status('eu'), ...mistake } })).toThrow(reason);
+    expect(() => world.change('us', { kind: 'link', link: { ...world.status('eu'), ...mistake } })).toThrow(
+      errorWith('MEMBERSHIP_REFUSED', reasonCode, mentions),
+    );
   });
 
   it('rejects the requests of a cluster that is not linked', () => {
     const world = testRegions({ regions: REGIONS });
     const us = world.region('us');
     expect(ask(us, 'eu', { kind: 'ping' })).toMatchObject({ kind: 'pong' });
-    expect(() => ask(us, 'asia', { kind: 'ring' })).toThrow('not linked to cluster asia');
+    expect(() => ask(us, 'asia', { kind: 'ring' })).toThrow(errorWith('ACCESS_DENIED', 'not-linked', 'cluster asia'));
     world.unlink('us', 'eu');
     world.advance(5_000);
     expect(world.status('eu').links).toMatchObject([{ reachable: false, problem: 'region us is not linked to cluster eu' }]);
@@ -141,7 +144,7 @@ describe('links between regions', () => {
     const world = testRegions({ regions: ['us', 'eu', 'asia'], linked: false });
     world.link('eu', 'asia');
     expect(world.clock.runUntil(() => world.status('eu').links[0]!.watermarkMs !== null, 20_000)).toBe(true);
-    expect(() => world.serve('eu')).toThrow('every linked region is still joining');
+    expect(() => world.serve('eu')).toThrow(errorWith('MEMBERSHIP_REFUSED', 'all-regions-joining'));
   });
 
   it('reaches all nodes of the other region again after the link has recorded outdated addresses', () => {
@@ -161,8 +164,8 @@ describe('links between regions', () => {
       eu.run(node.prepare({ table: 'catalog', row, item: 'x', operation: { kind: 'remove' } }, eu.context()));
     expect(eu.run(node.list({ table: 'catalog', row: 'films', limit: 1 }, eu.context())).items).toEqual([]);
     expect(remove('settings').delta).toBeNull();
-    expect(() => remove('films')).toThrow('region eu is joining');
-    expect(node.backupRejection()?.message).toContain('region eu is joining');
+    expect(() => remove('films')).toThrow(errorWith('STORE_NOT_SYNCED', 'region-joining', 'region eu'));
+    expect(node.backupRejection()).toEqual(errorWith('STORE_NOT_SYNCED', 'region-joining', 'region eu'));
   });
 
   it('a table crosses only if both regions use it', () => {
@@ -186,12 +189,12 @@ describe('links between regions', () => {
   it('[G9] a new region rejects clients until it has copied every linked region', () => {
     const world = testRegions({ regions: REGIONS, linked: false });
     const eu = world.region('eu');
-    expect(() => eu.remove('ann', 'film')).toThrow('region eu is joining');
-    expect(() => world.serve('eu')).toThrow('not linked to any other region');
+    expect(() => eu.remove('ann', 'film')).toThrow(errorWith('STORE_NOT_SYNCED', 'region-joining', 'region eu'));
+    expect(() => world.serve('eu')).toThrow(errorWith('MEMBERSHIP_REFUSED', 'not-linked'));
     world.change('eu', { kind: 'link', link: world.status('us') });
     world.advance(15_000);
-    expect(() => world.serve('eu')).toThrow('has not finished copying the data of region us');
-    expect(() => eu.list('ann')).toThrow('region eu is joining');
+    expect(() => world.serve('eu')).toThrow(errorWith('MEMBERSHIP_REFUSED', 'copy-incomplete', 'region us'));
+    expect(() => eu.list('ann')).toThrow(errorWith('STORE_NOT_SYNCED', 'region-joining', 'region eu'));
     world.serve('eu', { force: true });
     expect(eu.list('ann')).toEqual([]);
   });

@@ -85,7 +85,7 @@ export class RegionParts {
     if (!links.isJoining || links.isRegional(key)) return null;
     if (isRead && this.ports.tables.get(key.table)?.regionalRows !== undefined) return null;
     const message = `region ${links.own.name} is joining, and serves clients only after it has copied the other regions`;
-    return new TriptychError('STORE_NOT_SYNCED', message, { node: this.ports.view.self });
+    return new TriptychError('STORE_NOT_SYNCED', message, { node: this.ports.view.self }, { reasonCode: 'region-joining' });
   }
 
   status(): RegionsStatus {

@@ -292,4 +292,5 @@ export const tableWaiting = (table: string): TriptychError =>
     'STORE_TABLE_UNKNOWN',
     `table ${table} is not active yet: the cluster activates it once every store node is up and supports it`,
     { table },
+    { reasonCode: 'table-not-active' },
   );

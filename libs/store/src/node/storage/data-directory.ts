@@ -6,7 +6,7 @@
  * point leaves the directory marked unclean. The fingerprint distinguishes a copy from the original, because a copy of a cleanly
  * stopped directory may be outdated despite its marker.
  */
-import { TriptychError } from '@app/contracts';
+import { type ReasonCode, TriptychError } from '@app/contracts';
 import type { Disk } from '../../ports/disk.js';
 import type { TableCache } from '../../ports/ordered-table.js';
 import type { Recovery } from '../../ports/storage-engine.js';
@@ -154,6 +154,6 @@ function writeIdentity(disk: Disk, identity: Identity): void {
   );
 }
 
-function refused(reason: string, what: string): TriptychError {
+function refused(reason: ReasonCode, what: string): TriptychError {
   return new TriptychError('STORE_FAILED', `data directory refused: ${what}`, { reason });
 }
