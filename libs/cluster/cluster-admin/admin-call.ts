@@ -25,7 +25,8 @@ export interface ClusterAccess extends AdminConnection {
   network(): WireNetwork;
   /**
    * Sends a call that concerns the whole cluster to any store node.
-   * @throws CommandError if the call is rejected or fails. If there was a response, `cause.status` is its HTTP status.
+   * @throws CommandError if the call is rejected or fails. If there was a response, `cause.status` is its HTTP status, and
+   *   `reasonCodeOf` returns its reason code.
    */
   call<T>(call: AdminCall): Promise<T>;
 }
@@ -46,12 +47,11 @@ export async function adminCall<T>(
     ...(body !== undefined && { body: JSON.stringify(body) }),
     signal: AbortSignal.timeout(timeoutMs),
   });
-  const result = (await response.json()) as T & { readonly detail?: string };
+  const result = (await response.json()) as T & { readonly detail?: string; readonly reasonCode?: string };
   if (response.ok) return result;
+  const cause = { status: response.status, reasonCode: result.reasonCode };
   if (response.status < 500)
-    throw new CommandError(result.detail ?? `${name} responded with status ${response.status}`, {
-      cause: { status: response.status },
-    });
+    throw new CommandError(result.detail ?? `${name} responded with status ${response.status}`, { cause });
   const detail = result.detail === undefined ? '' : `: ${result.detail}`;
-  throw new Error(`${name} responded with status ${response.status}${detail}`, { cause: { status: response.status } });
+  throw new Error(`${name} responded with status ${response.status}${detail}`, { cause });
 }

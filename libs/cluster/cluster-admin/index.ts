@@ -37,6 +37,7 @@ export { listMembers, memberListLines } from './membership/member-list.js';
 export { readMembers } from './membership/read-members.js';
 export { pollProcesses, runningProcesses } from './poll-processes.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
+export { reasonCodeOf } from './reason-code.js';
 export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';
 export { certificateIssuer, replaceAuthority, retireTokenSecrets, rotateTokenSecret } from './rotation/rotate-keys.js';
 export { linkRegions, serveRegion } from './regions/link-regions.js';

@@ -100,7 +100,10 @@ describe('a context', () => {
     const { a, addContext, environment, run } = await operated();
     const bob = await addContext('bob', '--read-only');
     const [, b1] = (await bob.status()).processes;
-    const denied = { cause: { status: 403 }, message: expect.stringContaining('bob has the role read-only') };
+    const denied = {
+      cause: { status: 403, reasonCode: 'role-not-allowed' },
+      message: expect.stringContaining('bob has the role read-only'),
+    };
     await expect(bob.admin(b1!, { method: 'POST', path: 'change', timeoutMs })).rejects.toMatchObject(denied);
     await expect(bob.admin(b1!, { method: 'GET', path: 'private', timeoutMs })).rejects.toMatchObject(denied);
     expect(await run('invite')).toMatchObject({ code: 1, out: '' });

@@ -3,11 +3,13 @@
  * zone. See docs/operate/upgrade.md.
  */
 import type { Features, StoreReport } from '@app/admin-api';
+import type { ReasonCode } from '@app/contracts';
 import { latestFirst } from '@app/store';
 import { commandTo } from '@app/terminal';
 import type { AdminConnection } from './admin-call.js';
 import type { ProcessRecord } from './cluster-file.js';
 import { POLL_TIMEOUT_MS, pollProcesses, runningProcesses } from './poll-processes.js';
+import { reasonCodeOf } from './reason-code.js';
 import { catchUpProblem, storeFault } from './status/process-faults.js';
 
 type StoreStats = NonNullable<StoreReport['store']>;
@@ -43,17 +45,25 @@ function storeProblem(name: string, states: ReadonlyMap<string, StoreReport | nu
 
 async function gatewayProblem(gateway: ProcessRecord): Promise<string | null> {
   const reason = await gatewayNotReadyReason(gateway, AbortSignal.timeout(POLL_TIMEOUT_MS));
-  return reason === null ? null : `${gateway.name} is not ready${reason && `: ${reason}`}`;
+  return reason === null ? null : `${gateway.name} is not ready${reason.message && `: ${reason.message}`}`;
 }
 
-/** Returns null if the gateway is ready. Otherwise returns the reason that it gives, or '' if it gives none. */
-export async function gatewayNotReadyReason({ host, port }: ProcessRecord, signal: AbortSignal): Promise<string | null> {
+export interface NotReadyReason {
+  /** Empty if the gateway gives no reason. */
+  readonly message: string;
+  readonly reasonCode?: ReasonCode | undefined;
+}
+
+/** Returns null if the gateway is ready. */
+export async function gatewayNotReadyReason({ host, port }: ProcessRecord, signal: AbortSignal): Promise<NotReadyReason | null> {
   try {
     const response = await fetch(`http://${host}:${port}/health/ready`, { signal });
     const text = await response.text();
-    return response.ok ? null : ((JSON.parse(text) as { detail?: string }).detail ?? '');
+    if (response.ok) return null;
+    const { detail: message = '', reasonCode } = JSON.parse(text) as { detail?: string; reasonCode?: string };
+    return { message, reasonCode: reasonCodeOf({ message, reasonCode }) };
   } catch {
-    return '';
+    return { message: '' };
   }
 }
 

@@ -4,7 +4,8 @@ import { request, type IncomingMessage } from 'node:http';
 import path from 'node:path';
 import { CommandError, commandTo, type Output, type Progress } from '@app/terminal';
 import type { ClusterRecord } from './cluster-file.js';
-import { PROGRESS_HEADER, socketPathOf, type StreamedLine, type SupervisorApi, UNKNOWN_REQUEST } from './supervisor-protocol.js';
+import { reasonCodeOf } from './reason-code.js';
+import { PROGRESS_HEADER, socketPathOf, type StreamedLine, type SupervisorApi } from './supervisor-protocol.js';
 
 export function supervisorClient(socket: string): SupervisorApi & { status(): Promise<ClusterRecord> } {
   const call = async <T>(url: string, body?: object): Promise<T> => bodyOf<T>(await send(socket, url, body));
@@ -37,9 +38,10 @@ async function send(socket: string, url: string, body?: object): Promise<Incomin
 async function bodyOf<T>(response: IncomingMessage): Promise<T> {
   let text = '';
   for await (const chunk of chunksOf(response)) text += chunk;
-  const body = JSON.parse(text) as T & { error: string };
+  const body = JSON.parse(text) as T & { error: string; reasonCode?: string };
   if (response.statusCode === 200) return body;
-  if (body.error !== UNKNOWN_REQUEST) throw new CommandError(body.error);
+  const error = failure(body.error, body.reasonCode);
+  if (reasonCodeOf(error) !== 'unknown-supervisor-call') throw error;
   throw new CommandError(`this cluster was started by an older release: stop it and run ${commandTo('start')}`);
 }
 
@@ -59,7 +61,7 @@ async function follow(response: IncomingMessage, output: Output): Promise<void> 
           progress?.end();
           progress = line.task && output.progress(line.task);
         } else if (line.end === null) return;
-        else throw new CommandError(line.end);
+        else throw failure(line.end, line.reasonCode);
       }
     }
   } finally {
@@ -75,6 +77,9 @@ async function* chunksOf(response: IncomingMessage): AsyncGenerator<string> {
     throw supervisorGone();
   }
 }
+
+const failure = (message: string, reasonCode: string | undefined): CommandError =>
+  new CommandError(message, reasonCode === undefined ? {} : { cause: { reasonCode } });
 
 function supervisorGone(): CommandError {
   const remedy = `start the cluster again, then check ${commandTo('status')} and ${commandTo('members', 'history')}`;

@@ -73,6 +73,7 @@ export const REASON_CODES = {
     'removed',
     'never-started',
     'unknown-call',
+    'unknown-supervisor-call',
     'unknown-fault',
     'faults-disabled',
     'fault-unsupported',

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminSocketIn, type AdminConnection, connectCluster, type SupervisorApi } from '@app/cluster-admin';
-import { type Output, plainOutput } from '@app/terminal';
+import { CommandError, type Output, plainOutput } from '@app/terminal';
 import { serveAdmin } from './admin-socket.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-socket-'));
@@ -24,7 +24,13 @@ beforeAll(async () => {
     progress.end();
     output.print('done');
   };
-  close = await serveAdmin(adminSocketIn(directory), cluster as unknown as AdminConnection, { upgrade } as SupervisorApi);
+  const changeMembers: SupervisorApi['changeMembers'] = () =>
+    Promise.reject(new CommandError('no', { cause: { reasonCode: 'node-is-up' } }));
+  close = await serveAdmin(
+    adminSocketIn(directory),
+    cluster as unknown as AdminConnection,
+    { upgrade, changeMembers } as SupervisorApi,
+  );
 });
 afterAll(() => {
   close();
@@ -47,6 +53,20 @@ it('relays the progress of a long operation to the command', async () => {
     .supervisor()
     .upgrade({ build: null }, { ...plainOutput((line) => seen.push(line)), progress });
   expect(seen).toEqual([{ label: 'restarting zone-a' }, { detail: 'a1 does not respond' }, 'end', 'done']);
+});
+
+it('relays the reason code of an error', async () => {
+  const changed = connectCluster(directory, {})
+    .supervisor()
+    .changeMembers(
+      { kind: 'cancel' },
+      plainOutput(() => {}),
+    );
+  await expect(changed).rejects.toMatchObject({ message: 'no', cause: { reasonCode: 'node-is-up' } });
+  expect(JSON.parse(await oldRequest('POST', '/new', '{}'))).toEqual({
+    error: 'unknown request',
+    reasonCode: 'unknown-supervisor-call',
+  });
 });
 
 it('serves the commands of older releases', async () => {

@@ -8,6 +8,7 @@ import {
   PROGRESS_HEADER,
   readFeatures,
   readMembers,
+  reasonCodeOf,
   socketPathOf,
   type StreamedLine,
   type SupervisorApi,
@@ -40,7 +41,7 @@ export async function serveAdmin(socket: string, cluster: AdminConnection, super
     if (route === 'GET /features')
       return (await readFeatures(cluster)) ?? Promise.reject(new CommandError('no store node responds'));
     const action = ACTIONS.find((candidate) => route === `POST /${candidate}`);
-    if (action === undefined) throw new CommandError(UNKNOWN_REQUEST);
+    if (action === undefined) throw new CommandError(UNKNOWN_REQUEST, { cause: { reasonCode: 'unknown-supervisor-call' } });
     return supervisor.act(action, (await bodyOf<{ target: string }>(request)).target);
   };
   const server = createServer((request, response) => {
@@ -50,7 +51,9 @@ export async function serveAdmin(socket: string, cluster: AdminConnection, super
     respond(route, request).then(
       (body) => response.end(JSON.stringify(body)),
       (error: Error) =>
-        response.writeHead(error instanceof CommandError ? 409 : 500).end(JSON.stringify({ error: error.message })),
+        response
+          .writeHead(error instanceof CommandError ? 409 : 500)
+          .end(JSON.stringify({ error: error.message, reasonCode: reasonCodeOf(error) })),
     );
   });
   // The caller holds the directory's lock, so an existing socket belongs to a supervisor that was killed.
@@ -77,7 +80,7 @@ async function stream(operation: Operation, request: IncomingMessage, response: 
     await operation(await bodyOf<never>(request), output, disconnected.signal);
     send({ end: null });
   } catch (error) {
-    send({ end: (error as Error).message });
+    send({ end: (error as Error).message, reasonCode: reasonCodeOf(error as Error) });
   }
   response.end();
 }

@@ -1,22 +1,26 @@
 /** Membership commands over the admin ports of stub store nodes. */
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { zoneId } from '@app/contracts';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { CommandError, plainOutput } from '@app/terminal';
 import { adminCall } from '../admin-call.js';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
+import { reasonCodeOf } from '../reason-code.js';
 import type { MemberCommand } from '../supervisor-protocol.js';
 import { readMembers } from './read-members.js';
 import { changeMembers } from './change-members.js';
-import { RETRYABLE, type StepPorts } from './change-steps.js';
+import type { StepPorts } from './change-steps.js';
 import { localNodes, type StoreProcesses } from './local-nodes.js';
 
+const NOT_A_MEMBER = { detail: 'b2 is not a member', reasonCode: 'not-a-member' };
+
+/** The successive responses to requests for a change. The last one is repeated. */
+let rejections: object[];
 let directory: string;
 let servers: Server[];
 /** The successive responses of the nodes. The last one is repeated. */
@@ -50,6 +54,7 @@ beforeEach(async () => {
   const adminTokenFile = path.join(directory, 'token');
   writeFileSync(adminTokenFile, 'secret');
   [servers, states, statesAfterRequest, done] = [[], [stable], null, []];
+  rejections = [NOT_A_MEMBER];
   stores = [await store('a1'), await store('b2')];
   cluster = {
     status: async () => ({ processes: stores }) as unknown as ClusterRecord,
@@ -80,7 +85,7 @@ async function store(name: string): Promise<ProcessRecord> {
     if (incoming.method === 'GET') return void outgoing.end(JSON.stringify(states.length > 1 ? states.shift() : states[0]));
     done.push(`${incoming.method} ${incoming.url}`);
     states = statesAfterRequest ?? states;
-    outgoing.writeHead(409).end('{"detail":"b2 is not a member"}');
+    outgoing.writeHead(409).end(JSON.stringify(rejections.length > 1 ? rejections.shift() : rejections[0]));
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -145,16 +150,20 @@ it('deletes a removed node from the cluster state after it has stopped', async (
 
 it('stops the new node if its change is refused', async () => {
   host = { ...host, addStore: () => store('b3') };
-  await expect(change({ kind: 'add', zone: 'zone-a' }, () => {})).rejects.toThrow('b2 is not a member');
+  await expect(change({ kind: 'add', zone: 'zone-a' }, () => {})).rejects.toMatchObject({
+    message: NOT_A_MEMBER.detail,
+    cause: { reasonCode: 'not-a-member' },
+  });
   expect(done).toEqual(['POST /admin/members', 'b3 stopped']);
 });
 
-it('retries refusals by words that store nodes really use', () => {
-  const membership = fileURLToPath(new URL('../../../store/src/node/membership', import.meta.url));
-  const sources = readdirSync(membership).filter((name) => !name.endsWith('.spec.ts'));
-  const lines = sources.flatMap((name) => readFileSync(path.join(membership, name), 'utf8').split('\n'));
-  const code = lines.filter((line) => !/^\s*(\*|\/)/.test(line));
-  for (const words of RETRYABLE) expect(code).toContainEqual(expect.stringContaining(words));
+it.each([
+  ['a reason code', { detail: 'any wording', reasonCode: 'members-behind' }],
+  ['the message of an earlier release', { detail: 'c1 is not known to have left the epoch before 3' }],
+])('retries a temporary rejection that it recognizes by %s, but not a permanent one', async (_, temporary) => {
+  rejections = [temporary, NOT_A_MEMBER];
+  const error = await change({ kind: 'drain', node: 'b2' }, () => {}).catch((thrown: unknown) => thrown);
+  expect([reasonCodeOf(error as Error), done]).toEqual(['not-a-member', ['POST /admin/members', 'POST /admin/members']]);
 });
 
 it('the members can be read without waiting for a node that hangs', async () => {

@@ -1,5 +1,5 @@
 /** The steps that membership commands share: starting a change, and waiting for it and for the hints of a node that has left. */
-import { type NodeId, nodeId, type RingMember } from '@app/contracts';
+import { type NodeId, nodeId, type ReasonCode, type RingMember } from '@app/contracts';
 import { retried, waitUntil } from '@app/runtime';
 import type { MemberChange } from '@app/store';
 import { CommandError, counted, type Output, userName } from '@app/terminal';
@@ -7,6 +7,7 @@ import type { AdminCall, AdminConnection } from '../admin-call.js';
 import type { ClusterConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses } from '../poll-processes.js';
+import { reasonCodeOf } from '../reason-code.js';
 import { includes, type MembersPoll, type MembersState, pollMembers } from './read-members.js';
 
 export interface StepPorts {
@@ -31,13 +32,17 @@ export const RESPONSE_TIMEOUT_MS = 15_000;
  */
 const BEGIN_TIMEOUT_MS = 30_000;
 const HANDOVER_TIMEOUT_MS = 30_000;
-/** Fragments of the error messages in libs/store/src/node/membership that indicate a temporary condition. */
-export const RETRYABLE = [
-  'not known to have left',
-  'no majority of the members',
-  'has not heard of its cluster',
-  'does not respond at',
-];
+const TEMPORARY = new Set<ReasonCode | undefined>([
+  'not-bootstrapped',
+  'members-behind',
+  'new-node-unreachable',
+  'no-majority',
+  'copy-incomplete',
+]);
+
+/** Returns whether the members rejected a change for a reason that usually ends without intervention. */
+export const isTemporaryRejection = (error: Error): boolean =>
+  error instanceof CommandError && TEMPORARY.has(reasonCodeOf(error));
 
 /** Asks the members to agree on a change. */
 export async function begin({ cluster, output, signal }: StepPorts, change: MemberChange): Promise<void> {
@@ -47,8 +52,7 @@ export async function begin({ cluster, output, signal }: StepPorts, change: Memb
     intervalMs: POLL_MS,
     timeoutMs: BEGIN_TIMEOUT_MS,
     // When the cluster stops, the command reports why the members rejected the change.
-    isTemporary: (error) =>
-      !signal?.aborted && error instanceof CommandError && RETRYABLE.some((text) => error.message.includes(text)),
+    isTemporary: (error) => !signal?.aborted && isTemporaryRejection(error),
   }).catch(async (error: unknown) => {
     if (newNode === null) throw error;
     // The change may have begun despite the error. If the first node that was called died after the members agreed, the next

@@ -3,7 +3,7 @@ import type { UnreachedRegion } from '@app/cluster-agent';
 import { retried, waitUntil } from '@app/runtime';
 import { CommandError, type Output, type Progress } from '@app/terminal';
 import type { ClusterConnection } from '../cluster-connection.js';
-import { callAnyMember, RETRYABLE } from '../membership/change-steps.js';
+import { callAnyMember, isTemporaryRejection } from '../membership/change-steps.js';
 import { readRegions, type RegionsView } from './read-regions.js';
 
 export type RegionConnection = Pick<ClusterConnection, 'status' | 'admin' | 'call' | 'needsTlsBetweenRegions'>;
@@ -19,7 +19,7 @@ export const RETRY_POLICY = { intervalMs: POLL_MS, timeoutMs: 20_000 };
 export function changeRegion(cluster: RegionConnection, { name }: RegionsView, change: string, body: object): Promise<void> {
   return retried(() => callAnyMember(cluster, null, { method: 'POST', path: `regions/${change}`, body }), {
     ...RETRY_POLICY,
-    isTemporary: ({ message }) => [...RETRYABLE, 'has not finished copying'].some((text) => message.includes(text)),
+    isTemporary: isTemporaryRejection,
   }).catch((error: Error) => {
     throw new CommandError(`region ${name}: ${error.message}`, { cause: error });
   });

@@ -104,4 +104,4 @@ export class EntryPoint {
   }
 }
 
-const wasRemoved = (error: unknown): boolean => error instanceof TriptychError && error.details['reason'] === 'removed';
+const wasRemoved = (error: unknown): boolean => error instanceof TriptychError && error.reasonCode === 'removed';

@@ -31,10 +31,10 @@ export function remoteAccess(entry: EntryPoint, wire: WireAccess | null): Cluste
 const isRejection = (error: unknown): error is TriptychError =>
   error instanceof TriptychError && PROBLEMS[error.code].status < 500;
 
-/** The cause of the returned error has the HTTP `status`, if there was a response. */
+/** The cause of the returned error has the HTTP `status` and the `reasonCode`, if there was a response. */
 export function asCommandError(error: unknown): CommandError {
   if (error instanceof CommandError) return error;
-  const cause = error instanceof TriptychError ? { status: PROBLEMS[error.code].status } : error;
+  const cause = error instanceof TriptychError ? { status: PROBLEMS[error.code].status, reasonCode: error.reasonCode } : error;
   return new CommandError((error as Error).message, { cause });
 }
 

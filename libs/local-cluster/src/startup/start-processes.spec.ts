@@ -3,6 +3,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import type { AdminConnection, ClusterRecord } from '@app/cluster-admin';
+import { RESTORE_PENDING } from '@app/cluster-agent';
 import { type Output, plainOutput } from '@app/terminal';
 import type { SupervisedProcess } from '../supervisor/supervised-process.js';
 import { startProcesses } from './start-processes.js';
@@ -11,10 +12,10 @@ let server: Server;
 afterEach(() => server.close().closeAllConnections());
 
 /** Starts two fake store nodes and a gateway, which is ready once `reason` returns null. Returns the progress reports. */
-async function start(reason: () => string | null, timeoutMs: number): Promise<string[]> {
+async function start(reason: () => string | null, timeoutMs: number, reasonCode?: string): Promise<string[]> {
   server = createServer((_, response) => {
     const detail = reason();
-    response.writeHead(detail === null ? 200 : 503).end(JSON.stringify({ detail }));
+    response.writeHead(detail === null ? 200 : 503).end(JSON.stringify({ detail, reasonCode }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
@@ -38,6 +39,12 @@ it('reports the processes that it is waiting for', async () => {
 
 it('fails if a gateway makes no progress', async () => {
   await expect(start(() => 'stuck', 100)).rejects.toThrow('gateway-a listens but was not ready in 0.1 s; see its log');
+});
+
+it('does not wait for a gateway that waits for a restore, whichever release it runs', async () => {
+  await expect(start(() => 'any wording', 5_000, 'restore-pending')).resolves.toContain('waiting for gateway-a');
+  server.close().closeAllConnections();
+  await expect(start(() => RESTORE_PENDING, 5_000)).resolves.toContain('waiting for gateway-a');
 });
 
 it('waits beyond the timeout while a gateway makes progress, and reports that progress', async () => {

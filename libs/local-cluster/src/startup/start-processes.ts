@@ -55,12 +55,13 @@ export function gatewaysReady({ children, connection, timeoutMs, output, signal 
   };
   const check = async (): Promise<string | void> => {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs - performance.now())))]);
-    await Promise.all(waiting.map(async (gateway) => note(gateway.name, await gatewayNotReadyReason(gateway, limit))));
+    const reasons = await Promise.all(waiting.map((gateway) => gatewayNotReadyReason(gateway, limit)));
+    waiting.forEach(({ name }, index) => note(name, reasons[index]?.message ?? null));
     signal.throwIfAborted();
     waiting = waiting.filter(({ name }) => reports.get(name) !== null);
     if (waiting[0] === undefined) return;
     // Do not fail the start: an interrupted restore can be completed only while the cluster is running.
-    if (waiting.every(({ name }) => reports.get(name) === RESTORE_PENDING)) {
+    if (reasons.every((reason) => reason === null || reason.reasonCode === 'restore-pending')) {
       output.warn(`warning: ${RESTORE_PENDING}`);
       return;
     }

@@ -1,0 +1,29 @@
+/** Reads the reason code of an error that came from another process, which may run an earlier release. */
+import { knownReasonCode, type ReasonCode } from '@app/contracts';
+
+/**
+ * For releases up to 4ea50b27, which send no reason codes. This is the only place that may match on a message of Triptych. Those
+ * releases match on the same texts, so current messages must keep them too; reason-code.spec.ts checks this.
+ */
+const MESSAGES_OF_EARLIER_RELEASES: readonly (readonly [RegExp, ReasonCode])[] = [
+  [/has not heard of its cluster/, 'not-bootstrapped'],
+  [/not known to have left/, 'members-behind'],
+  [/no majority of the members/, 'no-majority'],
+  [/does not respond at/, 'new-node-unreachable'],
+  [/has not finished copying/, 'copy-incomplete'],
+  [/^the cluster serves no lists until its restore from a backup is complete$/, 'restore-pending'],
+  [/^unknown request$/, 'unknown-supervisor-call'],
+];
+
+interface Failure {
+  readonly message?: string | undefined;
+  readonly reasonCode?: unknown;
+  readonly cause?: unknown;
+}
+
+/** Returns the reason code of the failure or of its nearest cause that has one, or undefined if there is none. */
+export function reasonCodeOf(failure: Failure): ReasonCode | undefined {
+  for (let next: Failure | undefined = failure; next; next = next.cause as Failure | undefined)
+    if (next.reasonCode !== undefined) return knownReasonCode(next.reasonCode);
+  return MESSAGES_OF_EARLIER_RELEASES.find(([pattern]) => pattern.test(failure.message ?? ''))?.[1];
+}
