@@ -23,7 +23,7 @@ export type {
 export { ADMISSION_PRIORITIES, AdmissionQueue } from './limiter/admission-queue.js';
 export type { LimitPolicy, LimitSample } from './limiter/concurrency-limit.js';
 export { ConcurrencyLimit } from './limiter/concurrency-limit.js';
-export { circuitMakerFor, manualCircuit } from './machine-choice.js';
+export { circuitMakerFor, machineFor, manualCircuit } from './machine-choice.js';
 export type { BulkheadPolicy, BulkheadStatistics } from './operators/bulkhead.js';
 export { Bulkhead, shortLine, throughBulkhead } from './operators/bulkhead.js';
 export { deferMap, deferThen } from './operators/call-steps.js';

@@ -9,7 +9,7 @@ import type { CircuitState, CircuitStatistics } from './circuit.js';
 import { opossumCircuitOn, opossumManualCircuit } from './opossum-circuit.js';
 import { ownCircuit } from './own-circuit.js';
 
-const machineFor = (clock: Clock): CircuitStatistics['machine'] => (clock.after === systemClock.after ? 'opossum' : 'own');
+export const machineFor = (clock: Clock): CircuitStatistics['machine'] => (clock.after === systemClock.after ? 'opossum' : 'own');
 
 /** @param machine overrides the choice. Timeouts and windows always follow `clock`, but opossum stays open for a real `openMs`. */
 export function circuitMakerFor(clock: Clock, machine = machineFor(clock)): CircuitMaker {

@@ -24,8 +24,7 @@ import type { FilmRows } from './request-services.js';
 export interface ServiceLayerPorts extends Omit<ClientEnvironment, 'makeCircuit' | 'requireAccess' | 'log'> {
   /** The implementations of the built-in services, each an object or a `Transport`. */
   readonly services: Readonly<Record<keyof Services, object>>;
-  /** Default: opossum, unless `clock` is virtual. */
-  readonly circuitMachine?: CircuitStatistics['machine'];
+  readonly circuitMachine: CircuitStatistics['machine'];
   readonly accessPolicy: AccessPolicy;
   readonly sessionMemory?: SessionMemory;
   readonly log: Log;

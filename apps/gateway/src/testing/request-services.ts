@@ -1,4 +1,5 @@
 /** Builds an endpoint's services from the fakes in @app/services/testing, with the real circuits, collapsers and caches. */
+import { machineFor } from '@app/circuit';
 import { type AccessPolicy, type ConsistencyLevel, type Principal, zoneId } from '@app/contracts';
 import { SessionToken } from '@app/list-store';
 import { countingSessionMemory } from '@app/list-store/testing';
@@ -32,6 +33,7 @@ export function serviceLayerOver(
     settings: { current: DEFAULT_SETTINGS },
     log: { debug: ignore, info: ignore, warn: ignore, error: ignore, ...log },
     tracing: null,
+    circuitMachine: machineFor(clock),
     // Fakes open no connections.
     wire: undefined as never,
   });
