@@ -4,6 +4,15 @@ import { brokenTypes } from './broken-types.js';
 import { packedDeclarations } from './declarations.js';
 import { recorded } from './records.js';
 
+/**
+ * Accepted changes to internal parts that an export happens to expose, by the end of the finding. A type that the package exports
+ * by name, or that the docs describe, does not belong here.
+ */
+const INTERNAL: readonly string[] = [
+  // Only the node's own code for regions amends a membership. The package exports neither `Membership` nor `ChangeVerdict`.
+  '.members.amend(argument 1)().reasonCode: is now required',
+];
+
 let today: string;
 beforeAll(async () => {
   today = await packedDeclarations();
@@ -12,5 +21,5 @@ beforeAll(async () => {
 it.each(recorded('declarations.txt'))('the types of the package are compatible with %s', (at) => {
   const released = readSource(at).text;
   expect(released).toContain('// FILE nest.d.cts');
-  expect(brokenTypes(released, today)).toEqual([]);
+  expect(brokenTypes(released, today).filter((change) => !INTERNAL.some((end) => change.endsWith(end)))).toEqual([]);
 });
