@@ -1,14 +1,18 @@
 import { defaultExclude } from 'vitest/config';
+import { COMMIT } from './test/support/commit-under-test.js';
 import { filesOfOtherTurns } from './test/support/rotation.js';
 import { testConfig } from './vitest.config.base.js';
+
+const { TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env;
 
 /** The long tests. Part of `npm run test:long`; they need the build. */
 export default testConfig({
   include: ['{apps,libs,test,bench}/**/*.long-spec.ts'],
   // Only the whole suite rotates, so that a file that is run by name always runs.
-  exclude: [...defaultExclude, ...(process.env.TRIPTYCH_ROTATE === '1' ? filesOfOtherTurns() : [])],
+  exclude: [...defaultExclude, ...(TRIPTYCH_ROTATE === '1' ? filesOfOtherTurns(Number(TRIPTYCH_TURN || COMMIT.count)) : [])],
   // These tests start hundreds of processes. drain.e2e-spec.ts and test/overload cover the warm-up.
   env: { TRIPTYCH_WARM_UP: 'off' },
+  globalSetup: ['test/support/run-directory.ts'],
   fileParallelism: false,
   // For tests marked `concurrent`: one for each core of CI.
   maxConcurrency: 2,

@@ -8,13 +8,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import ts from 'typescript';
 import { ROOT } from '../repository/source-tree.js';
-import { packInto } from '../support/installed-package.js';
 
-/** Packs the package, and returns its declarations without comments. */
-export async function packedDeclarations(): Promise<string> {
+/** Returns the declarations in a tarball of the package, without comments. */
+export function packedDeclarations(tarball: string): string {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-declarations-'));
   try {
-    execFileSync('tar', ['-xzf', await packInto(directory), '-C', directory, 'package/dist/libraries']);
+    execFileSync('tar', ['-xzf', tarball, '-C', directory, 'package/dist/libraries']);
     return declarationsIn(path.join(directory, 'package/dist/libraries'));
   } finally {
     rmSync(directory, { recursive: true });

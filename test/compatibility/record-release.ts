@@ -4,6 +4,7 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ROOT } from '../repository/source-tree.js';
+import { packInto } from '../support/installed-package.js';
 import { currentInterface } from './current-interface.js';
 import { packedDeclarations } from './declarations.js';
 import { recordData } from './record-data.js';
@@ -24,6 +25,7 @@ const jsonLines = (object: object): string =>
 
 // A run that fails must not leave a partial record, which could not be replaced.
 const draft = mkdtempSync(path.join(tmpdir(), 'triptych-record-'));
+const packed = mkdtempSync(path.join(tmpdir(), 'triptych-packed-'));
 try {
   const { names, exports, routes, adminRoutes, commands } = await currentInterface();
   const files = {
@@ -33,7 +35,7 @@ try {
     'commands.json': jsonLines(commands),
     'package-exports.txt': exports.join('\n'),
     // Packing also builds the programs that write the data.
-    'declarations.txt': await packedDeclarations(),
+    'declarations.txt': packedDeclarations(await packInto(packed)),
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(draft, name), `${text.trimEnd()}\n`);
   await recordData(draft);
@@ -41,5 +43,5 @@ try {
   cpSync(draft, path.join(ROOT, folder), { recursive: true });
   console.log(`Recorded the release in ${folder}. Commit that folder.`);
 } finally {
-  rmSync(draft, { recursive: true });
+  for (const directory of [draft, packed]) rmSync(directory, { recursive: true });
 }

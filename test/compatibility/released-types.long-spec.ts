@@ -1,5 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 import { readSource } from '../repository/source-tree.js';
+import { packedTarball } from '../support/installed-package.js';
 import { brokenTypes } from './broken-types.js';
 import { packedDeclarations } from './declarations.js';
 import { recorded } from './records.js';
@@ -15,7 +16,7 @@ const INTERNAL: readonly string[] = [
 
 let today: string;
 beforeAll(async () => {
-  today = await packedDeclarations();
+  today = packedDeclarations(await packedTarball());
 });
 
 it.each(recorded('declarations.txt'))('the types of the package are compatible with %s', (at) => {

@@ -1,11 +1,11 @@
 /** The steps of deploy/Containerfile in an empty Debian, and then its programs as a container runs them. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';
 import { DebianRoot } from '../support/debian-root.js';
+import { packedTarball } from '../support/installed-package.js';
 
 const steps = readFileSync('deploy/Containerfile', 'utf8')
   .split('\n')
@@ -15,23 +15,18 @@ const argumentsOf = (name: string): string => steps.find(([step]) => step === na
 const suite = /^docker\.io\/library\/node:\d+-([a-z]+)-slim$/.exec(argumentsOf('FROM'))![1]!;
 
 let root: DebianRoot | null = null;
-let packed = '';
 beforeAll(async () => {
   root = await DebianRoot.make(suite).catch((error: Error) => {
     lacks('debian', `an empty one cannot be made: ${error.message.slice(0, 500)}`);
     return null;
   });
   await root?.addNode();
-  packed = mkdtempSync(path.join(tmpdir(), 'triptych-packed-'));
 }, 300_000);
-afterAll(() => {
-  root?.remove();
-  if (packed !== '') rmSync(packed, { recursive: true, force: true });
-});
+afterAll(() => root?.remove());
 
 it('the image is built by its steps, and runs without a network and without root', async ({ skip }) => {
   if (root === null) return skip();
-  execFileSync('npm', ['pack', '--pack-destination', packed, '--loglevel=error'], { stdio: 'ignore' });
+  const tarball = await packedTarball();
   // How this machine reaches the registry of npm.
   const network: Record<string, string> = {
     npm_config_registry: execFileSync('npm', ['config', 'get', 'registry'], { encoding: 'utf8' }).trim(),
@@ -51,9 +46,8 @@ it('the image is built by its steps, and runs without a network and without root
       image.environment[name] = value;
     } else if (step === 'COPY') {
       const [from, to] = words.split(' ') as [string, string];
-      const files = readdirSync(packed).filter((file) => path.matchesGlob(file, from));
-      expect(files).toHaveLength(1);
-      root.copy(path.join(packed, files[0]!), path.join(image.directory, to));
+      expect(path.matchesGlob(path.basename(tarball), from)).toBe(true);
+      root.copy(tarball, path.join(image.directory, to));
     } else expect(['FROM', 'ENTRYPOINT', 'CMD']).toContain(step);
   }
   const [program] = JSON.parse(argumentsOf('ENTRYPOINT')) as [string];

@@ -1,7 +1,7 @@
 /**
  * Runs `triptych drill --all` on temporary clusters, at 30% of this machine's capacity. Every drill must uphold all guarantees.
- * The zone kill and the zone partition always run, and the other drills run in rotation (rotation.ts). Latency goals are not
- * asserted, because they depend on the machine and its load; docs/operate/drill.md has measurements from an idle machine.
+ * Latency goals are not asserted, because they depend on the machine and its load; docs/operate/drill.md has measurements from
+ * an idle machine.
  * Set TRIPTYCH_DRILL_REPORT to a directory to keep the reports.
  */
 import { spawn } from 'node:child_process';
@@ -10,10 +10,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hasTurn } from '../support/rotation.js';
 
-const ALWAYS = ['zone-kill', 'zone-partition'];
-const IN_TURN = [
+const DRILLS = [
+  'zone-kill',
+  'zone-partition',
   'zone-partition-one-way',
   'zone-slow',
   'zone-pause',
@@ -26,7 +26,6 @@ const IN_TURN = [
   'lossy-link',
   'overload',
 ];
-const DRILLS = [...ALWAYS, ...IN_TURN.filter((_, index) => hasTurn(index))];
 /** The measurements that do not depend on the machine's speed. */
 const PROMISES = /^(promises\.|divergence\.|undo\.)/;
 

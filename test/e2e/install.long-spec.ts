@@ -6,7 +6,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ClusterRecord } from '../../libs/cluster/cluster-admin/cluster-file.js';
 import { lacksNode20, NODE_20 } from '../support/node-20.js';
-import { compileAsUser, installPackage, type InstalledPackage } from '../support/installed-package.js';
+import { compileAsUser, installFromGit, installPackage, type InstalledPackage } from '../support/installed-package.js';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
 
@@ -100,7 +100,7 @@ it.each([
 });
 
 it('installs the same from a git URL', async () => {
-  const fromGit = await installPackage('git');
+  const fromGit = await installFromGit();
   try {
     const files = (from: InstalledPackage) =>
       readdirSync(path.join(from.project, 'node_modules', NAME), { recursive: true, encoding: 'utf8' }).toSorted((a, b) =>

@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import supertest from 'supertest';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterRecord } from '../../libs/cluster/cluster-admin/cluster-file.js';
-import { compileAsUser, type InstalledPackage, installProject, packInto } from '../support/installed-package.js';
+import { compileAsUser, type InstalledPackage, installProject, packedTarball } from '../support/installed-package.js';
 import { eventually, type LocalCluster, localCluster } from '../support/local-cluster.js';
 import { lacksNode20, NODE_20 } from '../support/node-20.js';
 
@@ -86,7 +86,7 @@ let projects: InstalledPackage[];
 let environment: Record<string, string>;
 
 beforeAll(async () => {
-  tarball = await packInto(directory);
+  tarball = await packedTarball();
   const installing = APPLICATIONS.map(({ type, nest, platform }) => {
     const packages = ['common', 'core', 'testing', `platform-${platform}`].map((name) => `@nestjs/${name}@${nest}`);
     // This rxjs is older than ours, and its types must still match.

@@ -164,7 +164,7 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     network = await HostNetwork.create(directory);
     laptop = await network.add('laptop.example', environmentWith(installed.project));
     dialer = new Dialer(await network.add('devices.example', process.env));
-    devices = await RemoteDevices.create(dialer, path.join(directory, 'keys.json'), new SeededRandom(COMMIT.number));
+    devices = await RemoteDevices.create(dialer, path.join(directory, 'keys.json'), new SeededRandom(COMMIT.seed));
   });
 
   beforeEach(({ skip, onTestFailed }) => {

@@ -25,7 +25,7 @@ const DEVICES: readonly DeviceKind[] = [
 ];
 const ZONES = ['zone-a', 'zone-b', 'zone-c'];
 
-const seed = COMMIT.number;
+const seed = COMMIT.seed;
 const random = new SeededRandom(seed);
 let cluster: LocalCluster;
 

@@ -216,7 +216,7 @@ describe.skipIf(isSkipped)('two regions on production hosts', () => {
     await network.allowOnly(us, eu, [3001, 3002]);
     await network.allowOnly(eu, us, [4000, 4001]);
     const dialer = new Dialer(await network.add('devices.example', process.env));
-    const devices = await RemoteDevices.create(dialer, inDirectory('keys.json'), new SeededRandom(COMMIT.number));
+    const devices = await RemoteDevices.create(dialer, inDirectory('keys.json'), new SeededRandom(COMMIT.seed));
     usDevices = devices.forUsers(['ann', 'bob', 'cay'], RETRIES);
     euDevices = devices.forUsers(['ines', 'jan'], RETRIES);
   });

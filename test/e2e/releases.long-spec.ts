@@ -51,7 +51,7 @@ interface Unfinished {
 }
 
 describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and today's programs`, () => {
-  const seed = COMMIT.number;
+  const seed = COMMIT.seed;
   const today = path.resolve('dist/apps');
   const running = new Map<string, SupervisedProcess>();
   let scratch: string;

@@ -71,7 +71,7 @@ function strangerAt(port: number): Promise<number> {
 }
 
 it('TLS is turned on, the keys are rotated, and TLS is turned off while the cluster serves: no request of a device that tries a second gateway fails, and connections without it are refused', async () => {
-  const seed = COMMIT.number;
+  const seed = COMMIT.seed;
   const devices = new RecordedDevices({
     gateways: ZONES.map((zone) => cluster.gateway(zone)),
     users: ['ann', 'bob'],

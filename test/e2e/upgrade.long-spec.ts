@@ -54,7 +54,7 @@ async function releases(): Promise<Set<unknown>> {
 it('an upgrade and the way back lose nothing, and fail no request of a device that tries a second gateway', async () => {
   const { release: first } = JSON.parse(readFileSync(path.join(FIRST, 'build.json'), 'utf8')) as { release: string };
   expect(await releases()).toEqual(new Set([first]));
-  const seed = COMMIT.number;
+  const seed = COMMIT.seed;
   const devices = new RecordedDevices({
     gateways: ZONES.map((zone) => cluster.gateway(zone)),
     users: ['ann', 'bob'],

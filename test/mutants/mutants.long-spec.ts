@@ -1,28 +1,15 @@
 /**
  * Plants each bug, runs the test file that must find it, and prints the first test that failed. A bug that survives fails the suite.
- * A bug is planted if its source file, its test or its definition has changed, and otherwise on a third of all commits (rotation.ts).
- * TRIPTYCH_ALL_MUTANTS=1, or `npm run sim:mutants`, plants all of them. TRIPTYCH_ALSO_SEEDS=50 also simulates 50 seeds with each bug, to
- * measure how many the simulator finds.
+ * TRIPTYCH_ALSO_SEEDS=50 also simulates 50 seeds with each bug, to measure how many the simulator finds.
  */
-import { globSync, readFileSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
-import { COMMIT } from '../support/commit-under-test.js';
-import { hasTurn } from '../support/rotation.js';
 import { BROKEN_RULES } from './broken-rules.js';
 import { MutantRunner, type MutantRun } from './mutant-runner.js';
 import { SEEDS, type Mutant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
 
-const { TRIPTYCH_ALL_MUTANTS: plantsAll, TRIPTYCH_ALSO_SEEDS: alsoSeeds } = process.env;
+const { TRIPTYCH_ALSO_SEEDS: alsoSeeds } = process.env;
 const RUNNERS = 2;
-
-const definitions = globSync('test/mutants/*-mutants.ts').map((file) => ({ file, text: readFileSync(file, 'utf8') }));
-const coveredBy = ({ name, file, foundBy }: Mutant): string[] => [
-  file,
-  foundBy,
-  ...definitions.filter(({ text }) => text.includes(`'${name}'`)).map((definition) => definition.file),
-];
-const SELECTED = MUTANTS.filter((mutant, index) => plantsAll === '1' || hasTurn(index) || COMMIT.hasChanged(coveredBy(mutant)));
 
 const runners = Array.from({ length: RUNNERS }, () => new MutantRunner());
 const idle = [...runners];
@@ -49,7 +36,7 @@ it('a runner removes the previous bug, so that it cannot fail the next run', asy
 });
 
 describe.concurrent('planted bugs', () => {
-  it.each(SELECTED)('$name is found: $breaks', async (mutant) => {
+  it.each(MUTANTS)('$name is found: $breaks', async (mutant) => {
     const result = await run(mutant, mutant.foundBy);
     const finding = mutant.foundBy === SEEDS ? seedOf(result) : result.failure?.test;
     const cells = [mutant.name, mutant.breaks, finding ? `${mutant.foundBy.split('/').at(-1)}: ${finding}` : '**survived**'];
@@ -71,6 +58,5 @@ describe.concurrent('planted bugs', () => {
 
 afterAll(async () => {
   await Promise.all(runners.map((runner) => runner.close()));
-  console.log(`Selected ${SELECTED.length} of ${MUTANTS.length} bugs; base of the comparison: ${COMMIT.base ?? 'none'}\n`);
   console.log(['| planted bug | broken rule | found by |', '|---|---|---|', ...table].join('\n'));
 });

@@ -3,10 +3,12 @@
  * Node.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify, stripVTControlCharacters } from 'node:util';
+import { oncePerRun } from './once-per-run.js';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 
@@ -31,28 +33,48 @@ export interface InstalledPackage {
   remove(): void;
 }
 
+/** Runs `npm pack`, and returns the path of the tarball. Tests call `packedTarball` instead. */
+export async function packInto(directory: string): Promise<string> {
+  await runIn(ROOT, userEnvironment(directory), 'npm', ['pack', '--pack-destination', directory, '--loglevel=error']);
+  return tarballIn(directory);
+}
+
+/** Returns the path of the tarball that all tests of a run share. */
+export const packedTarball = async (): Promise<string> => tarballIn(await oncePerRun('packed', packInto));
+
+const tarballIn = (directory: string): string => globSync(path.join(directory, '*.tgz'))[0]!;
+
 /**
- * @param from whether to install the tarball of `npm pack`, or the git URL of this clone
+ * Returns a project with the tarball installed. The tarball is installed once per run, and each caller gets its own copy of the project.
  * @throws Error if npm cannot pack or install it
  */
-export async function installPackage(from: 'file' | 'git' = 'file'): Promise<InstalledPackage> {
+export async function installPackage(): Promise<InstalledPackage> {
+  const tarball = await packedTarball();
+  const original = await oncePerRun('installed', async (into) => {
+    // The project refers to the tarball by a relative path, so the tarball must be copied with it.
+    const copy = path.join(into, path.basename(tarball));
+    await cp(tarball, copy);
+    const { project, installMs } = await installProject(into, 'module', [copy]);
+    writeFileSync(path.join(into, 'installed.json'), JSON.stringify({ name: path.basename(project), installMs }));
+  });
+  const directory = mkdtempSync(path.join(tmpdir(), 'triptych-installed-'));
+  await cp(original, directory, { recursive: true, verbatimSymlinks: true });
+  const { name, installMs } = JSON.parse(readFileSync(path.join(directory, 'installed.json'), 'utf8'));
+  return projectAt(directory, path.join(directory, name), installMs);
+}
+
+/**
+ * Returns a project that has installed the package from the git URL of this clone.
+ * @throws Error if npm cannot install it
+ */
+export async function installFromGit(): Promise<InstalledPackage> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-installed-'));
   try {
-    const source = from === 'file' ? [await packInto(directory)] : ['--allow-git=root', `git+file://${ROOT}`];
-    return await installProject(directory, 'module', source);
+    return await installProject(directory, 'module', ['--allow-git=root', `git+file://${ROOT}`]);
   } catch (error) {
     rmSync(directory, { recursive: true, force: true });
     throw error;
   }
-}
-
-/** Runs `npm pack`, and returns the path of the tarball. */
-export async function packInto(directory: string): Promise<string> {
-  await runIn(ROOT, userEnvironment(directory), 'npm', ['pack', '--pack-destination', directory, '--loglevel=error']);
-  return path.join(
-    directory,
-    readdirSync(directory).find((name) => name.endsWith('.tgz'))!,
-  );
 }
 
 /**

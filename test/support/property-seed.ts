@@ -2,4 +2,4 @@
 import fc from 'fast-check';
 
 const isLong = Boolean(process.env['TRIPTYCH_PROPERTY_FACTOR']);
-fc.configureGlobal({ seed: isLong ? (await import('./commit-under-test.js')).COMMIT.number : 1 });
+fc.configureGlobal({ seed: isLong ? (await import('./commit-under-test.js')).COMMIT.seed : 1 });

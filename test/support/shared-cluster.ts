@@ -15,7 +15,7 @@ let cluster: LocalCluster | undefined;
  */
 export async function sharedCluster(): Promise<LocalCluster> {
   cluster ??= await localCluster({
-    dataDirectory: inject('sharedClusterDirectory'),
+    dataDirectory: path.join(inject('runDirectory'), 'shared-cluster'),
     environment: {
       ...process.env,
       TRIPTYCH_LOG_LEVEL: 'info',

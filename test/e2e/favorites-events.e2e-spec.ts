@@ -5,7 +5,8 @@ import { adminToken, type Current, type StoreNodeState } from '@app/admin-api';
 import { ZoneFaults } from '../../libs/local-cluster/console-server/zone-faults.js';
 import { notServingReason } from '../../libs/cluster/cluster-admin/process-health.js';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
-import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { sharedCluster } from '../support/shared-cluster.js';
 
 const ZONES = ['a', 'b', 'c'] as const;
 /** From the reply to the PUT until the event arrives; the event usually arrives first. */
@@ -23,14 +24,14 @@ let patientSinceMs: number;
 const listeners: EventListener[] = [];
 
 beforeAll(async () => {
-  cluster = await localCluster();
+  cluster = await sharedCluster();
   patient = new EventListener(`${cluster.gateway('b')}/v1/users/patient/favorites/events`);
   patientSinceMs = performance.now();
 });
 afterEach(() => {
   for (const listener of listeners.splice(0)) listener.disconnect();
 });
-afterAll(() => cluster.end());
+afterAll(() => patient?.disconnect());
 
 function listen(user: string, zone: string, lastId?: string): EventListener {
   const listener = new EventListener(`${cluster.gateway(zone)}/v1/users/${user}/favorites/events`, { lastId });
@@ -107,14 +108,14 @@ const added = (listener: EventListener): string[] => listener.received.filter((e
 
 describe('the events of a list', () => {
   it('reach subscribers in every zone, with a median of at most 100 ms', async () => {
-    const subscribers = ZONES.map((zone) => listen('ann', zone));
+    const subscribers = ZONES.map((zone) => listen('alma', zone));
     await began(subscribers);
     const [fromSending, fromAnswer]: [number[], number[]] = [[], []];
     for (const zone of ZONES) {
       for (let at = 0; at < 30; at++) {
         const film = `film-${zone}-${at}`;
         const sentMs = performance.now();
-        await write('PUT', zone, 'ann', film);
+        await write('PUT', zone, 'alma', film);
         const answeredMs = performance.now();
         await eventually(() => subscribers.every(({ list }) => list.has(film)), 5_000, `${film} everywhere`);
         for (const { events } of subscribers) {
@@ -134,15 +135,15 @@ describe('the events of a list', () => {
   });
 
   it('include moves and removals, so a subscriber has the list in its order', async () => {
-    const subscribers = ZONES.map((zone) => listen('bob', zone));
+    const subscribers = ZONES.map((zone) => listen('boris', zone));
     await began(subscribers);
-    for (const film of ['x', 'y', 'z']) await write('PUT', 'a', 'bob', film);
-    await write('PATCH', 'b', 'bob', 'z', { position: { before: 'y' } });
-    await write('DELETE', 'c', 'bob', 'x');
+    for (const film of ['x', 'y', 'z']) await write('PUT', 'a', 'boris', film);
+    await write('PATCH', 'b', 'boris', 'z', { position: { before: 'y' } });
+    await write('DELETE', 'c', 'boris', 'x');
     for (const listener of subscribers) {
       await eventually(() => listener.events.length === 6, 5_000, 'all events');
       expect(listener.received).toEqual(['list', 'added x', 'added y', 'added z', 'moved z', 'removed x']);
-      expect(listener.films).toEqual(await cluster.films('a', 'bob'));
+      expect(listener.films).toEqual(await cluster.films('a', 'boris'));
     }
   });
 

@@ -1,4 +1,4 @@
-/** Global setup of the end-to-end tests: creates the data directory of the shared cluster, and removes it after the last file. */
+/** Global setup of the tests with real processes: creates a directory that all files share, and removes it after the last file. */
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,13 +7,13 @@ import type { TestProject } from 'vitest/node';
 
 declare module 'vitest' {
   export interface ProvidedContext {
-    sharedClusterDirectory: string;
+    runDirectory: string;
   }
 }
 
 export function setup(project: TestProject): () => Promise<void> {
-  const directory = mkdtempSync(path.join(tmpdir(), 'triptych-shared-'));
-  project.provide('sharedClusterDirectory', directory);
+  const directory = mkdtempSync(path.join(tmpdir(), 'triptych-run-'));
+  project.provide('runDirectory', directory);
   // Store nodes that are still exiting may write a last file.
   return () => rm(directory, { recursive: true, force: true, maxRetries: 10 });
 }

@@ -1,12 +1,10 @@
-/** Runs `npm run sim` over more seeds than simulation.spec.ts does. Needs the build. */
+/** Runs `npm run sim` over more seeds than first-seeds.long-spec.ts does. Needs the build. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { COMMIT } from '../support/commit-under-test.js';
-import { RUNS_ALL_TURNS } from '../support/rotation.js';
 
-/** Every commit runs a tenth of the seeds 1,001 to 3,000, chosen by its hash. TRIPTYCH_ALL_DRILLS=1 runs all of them. */
-const ROTATING = RUNS_ALL_TURNS ? { from: 1_001, count: 2_000 } : { from: 1_001 + 200 * (COMMIT.number % 10), count: 200 };
+/** `npm run test:release` simulates ten times as many of the later seeds. */
+const LATER_SEEDS = process.env['TRIPTYCH_RELEASE_TESTS'] === '1' ? 2_000 : 200;
 
 it.each([
   // test/mutants plants bugs in the first seeds, and relies on their passing without one.
@@ -16,7 +14,7 @@ it.each([
   { from: 41, count: 6, flags: ['--backups', '--batches'] },
   { from: 5, count: 16, flags: ['--erasures'] },
   { from: 3, count: 48, flags: ['--regions'] },
-  { ...ROTATING, flags: [] },
+  { from: 1_001, count: LATER_SEEDS, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',
   { timeout: 40 * 60_000 },
