@@ -1,6 +1,6 @@
 import { testConfig } from './vitest.config.base.js';
 
-/** Speed measurements: `npm run test:load`, after `npm run build`. They need an idle machine, so CI does not run them. */
+/** Speed measurements: `npm run test:load`. They need an idle machine, so they run before a release but not in CI. */
 export default testConfig({
   include: ['{apps,libs,test,bench}/**/*.load-spec.ts'],
   fileParallelism: false,

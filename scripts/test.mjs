@@ -1,6 +1,7 @@
 /**
- * Runs a test suite: `npm test`, `npm run test:long` or `npm run sim:mutants`. Every stage runs, even if another one fails. The summary lists
- * the slowest files, the time of each stage, each failure, and `N passed, N failed`. The build, lint and format stages count as one test each.
+ * Runs a test suite: `npm test`, `npm run test:long`, `npm run test:load` or `npm run sim:mutants`. Every stage runs, even if another
+ * one fails. The summary lists the slowest files, the time of each stage, each failure, and `N passed, N failed`. The build, lint and format
+ * stages count as one test each.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,6 +14,8 @@ import { SetupError } from './setup-error.mjs';
 import { environment, pinnedNode, root, setUp } from './setup.mjs';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
+/** Set by `npm run test:release`: no test waits for its turn, and the simulator runs more seeds. */
+const IS_RELEASE = process.env.TRIPTYCH_RELEASE_TESTS === '1';
 /** The long suite runs each property this many times as often as `npm test`. */
 const LONG_PROPERTY_FACTOR = 5;
 
@@ -21,7 +24,7 @@ const SLOWEST_FILES_SHOWN = 10;
 const BACKGROUND_NICENESS = 10;
 
 /** A stage that takes longer is stuck, for example in a busy loop, which a test's own timeout cannot interrupt. */
-const STAGE_TIMEOUT_MS = { short: 25 * 60_000, long: 70 * 60_000, mutants: 50 * 60_000 };
+const STAGE_TIMEOUT_MS = { short: 25 * 60_000, long: (IS_RELEASE ? 180 : 70) * 60_000, load: 50 * 60_000, mutants: 50 * 60_000 };
 
 /** Process groups of the running stages. */
 const groups = new Set();
@@ -130,17 +133,20 @@ const PROPERTY_FOLDERS = [
   'libs/circuit/src',
   'libs/wire/src/frame',
 ];
-/** Only long tests run the bench. */
-const groupsToBuild = Object.keys(PROGRAMS).filter((group) => group !== 'bench' || process.argv[2] === 'long');
+/** Only long tests and speed measurements run the bench. */
+const groupsToBuild = Object.keys(PROGRAMS).filter((group) => group !== 'bench' || ['long', 'load'].includes(process.argv[2]));
 const build = check('build', pinnedNode, 'scripts/build.mjs', ...groupsToBuild);
 /** The linter needs the types anyway, so it reports type errors too, which saves a separate run of the compiler. */
 const lint = check('lint and type check', 'oxlint', '--type-aware', '--type-check');
 const format = check('format', 'oxfmt', '--check');
 
+const END_TO_END = ['--config', 'vitest.config.e2e.ts'];
 const LONG = ['--config', 'vitest.config.long.ts'];
+const excluding = (prefixes) => prefixes.map((prefix) => `--exclude=${prefix}*{,/**}`);
+/** The end-to-end tests of `npm test`: the main use case, and the loss of a zone. */
+const MAIN_JOB = ['test/e2e/favorites.e2e-spec.ts', 'test/e2e/zone-kill.e2e-spec.ts'];
 /** Long tests that are purely computational, so load cannot change their result. */
 const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
-const NOT_COMPUTING = COMPUTING.map((prefix) => `--exclude=${prefix}*{,/**}`);
 
 /**
  * After the build, a suite's lanes run in parallel, and each lane's stages run in order. Background lanes use the CPU time that
@@ -150,11 +156,15 @@ const NOT_COMPUTING = COMPUTING.map((prefix) => `--exclude=${prefix}*{,/**}`);
 const SUITES = {
   short: [
     { stages: [tests('unit tests', [])] },
-    { stages: [tests('end-to-end tests', ['--config', 'vitest.config.e2e.ts'])] },
-    { stages: [lint, format], isBackground: true },
+    { stages: [tests('main job and zone loss', [...END_TO_END, ...MAIN_JOB]), lint, format] },
   ],
   long: [
-    { stages: [tests('long tests with real processes', [...LONG, ...NOT_COMPUTING], { TRIPTYCH_ROTATE: '1' })] },
+    {
+      stages: [
+        tests('end-to-end tests', [...END_TO_END, ...excluding(MAIN_JOB)]),
+        tests('long tests with real processes', [...LONG, ...excluding(COMPUTING)], { TRIPTYCH_ROTATE: IS_RELEASE ? '0' : '1' }),
+      ],
+    },
     {
       stages: [
         tests('properties, more runs', PROPERTY_FOLDERS, { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),
@@ -163,7 +173,8 @@ const SUITES = {
       isBackground: true,
     },
   ],
-  mutants: [{ stages: [tests('every planted bug', [...LONG, 'test/mutants/'], { TRIPTYCH_ALL_MUTANTS: '1' })] }],
+  load: [{ stages: [tests('speed measurements', ['--config', 'vitest.config.load.ts'])] }],
+  mutants: [{ stages: [tests('every planted bug', [...LONG, 'test/mutants/'])] }],
 };
 
 const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
@@ -185,7 +196,7 @@ async function runLane({ stages, isBackground = false }, isLive) {
   return results;
 }
 
-const USAGE = `Usage: npm test, npm run test:long, or npm run sim:mutants
+const USAGE = `Usage: npm test, npm run test:long, npm run test:load, or npm run sim:mutants
 Runs the whole suite. For a part of it: npx vitest run FOLDER`;
 
 async function main() {

@@ -1,6 +1,6 @@
 /**
  * Tests the order of an upgrade's steps, and when an upgrade is rejected. The processes exist only as records and admin ports;
- * kept-builds.spec.ts uses real processes.
+ * kept-builds.e2e-spec.ts uses real processes.
  */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The other process of across-processes.spec.ts: a Nest microservice that hosts the films. */
+/** The other process of across-processes.e2e-spec.ts: a Nest microservice that hosts the films. */
 import 'reflect-metadata';
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';

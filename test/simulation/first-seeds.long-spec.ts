@@ -1,12 +1,10 @@
 /**
- * Simulates all seeds once, in one worker thread that runs the bundle of `npm run sim`. The bundle takes about half as long for a seed as
+ * Simulates the first seeds of each kind once, in one worker thread that runs the bundle of `npm run sim`. The bundle takes about half as long for a seed as
  * vitest's modules do, and a single thread optimizes the code only once.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { requireCurrentBuild } from '../support/current-build.js';
 import { FAULTS } from './faults.js';
-import { ORDINARY } from './habits.js';
-import { PAST_SEEDS } from './past-seeds.js';
 import { RunTally } from './run-figures.js';
 import { SHORTEST_RUN } from './run-record.js';
 import { runSeeds, type SeedReport, type SeedRun } from './seed-pool.js';
@@ -64,7 +62,7 @@ const MECHANISMS = [
 
 const firstSeeds = (count: number, options: SimulationOptions): SeedRun[] =>
   Array.from({ length: count }, (_, index) => ({ seed: index + 1, options }));
-/** simulation.long-spec.ts continues both series. */
+/** later-seeds.long-spec.ts continues these series. */
 const PLAIN_RUNS = firstSeeds(60, {});
 const MANY_ADDS_RUNS = firstSeeds(20, MANY_ADDS);
 const BATCH_RUNS = firstSeeds(12, BATCHES);
@@ -73,17 +71,12 @@ const ERASURE_RUNS = firstSeeds(4, ERASURES);
 const REGION_RUNS = [1, 2, 18, 37].map((seed) => ({ seed, options: REGIONS }));
 /** Few plain seeds take backups. */
 const BACKUP_RUNS = firstSeeds(4, { hasBackups: true });
-const PAST_RUNS = PAST_SEEDS.map(({ seed, found, isErratic }) => ({
-  seed,
-  found,
-  options: isErratic ? {} : { habits: ORDINARY },
-}));
 
 const reports = new Map<SeedRun, SeedReport>();
 beforeAll(async () => {
   await requireCurrentBuild('sim');
   await runSeeds({
-    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...ERASURE_RUNS, ...BACKUP_RUNS, ...REGION_RUNS, ...PAST_RUNS],
+    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...ERASURE_RUNS, ...BACKUP_RUNS, ...REGION_RUNS],
     workerCount: 1,
     script: new URL('../../dist/apps/sim/run.js', import.meta.url),
     onSeed: (report, run) => reports.set(run, report),
@@ -156,9 +149,5 @@ describe('simulated clusters', () => {
     const coverage = expectClean(REGION_RUNS, ' --regions');
     const replies = ['shipped', 'fetched', 'compared', 'differences'];
     expect(replies.filter((kind) => !(coverage[`reply between regions: ${kind}`]! > 0))).toEqual([]);
-  });
-
-  it.each(PAST_RUNS)('pass with seed $seed, which once failed: $found', (run) => {
-    expect(reports.get(run)!.violations).toEqual([]);
   });
 });
