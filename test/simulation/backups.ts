@@ -2,6 +2,7 @@
  * Performs the steps of `triptych backup` on simulated disks while the cluster is under load and faults. A backup can fail or be
  * interrupted at any point, and the next one resumes from the files that it left.
  */
+import { reasonCodeOf } from '@app/cluster-admin';
 import { judgeMark, latestOf, markNode, type Mark, type MarkAnswer } from '@app/store';
 import type { TestCluster } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
@@ -111,7 +112,7 @@ export class Backups {
       this.scene.count('restored to a time between two moments');
       return { chains, span: { fromMs: fromMs + sinceMs - CUT_TOLERANCE_MS, toMs: toMs + sinceMs + CUT_TOLERANCE_MS } };
     } catch (error) {
-      if (!/choose one of these two/.test((error as Error).message)) throw error;
+      if (reasonCodeOf(error as Error) !== 'time-not-restorable') throw error;
       this.scene.count('time between two moments refused');
       return null;
     }

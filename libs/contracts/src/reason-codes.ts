@@ -88,7 +88,7 @@ export const REASON_CODES = {
     'log-trimmed',
     'backup-incomplete',
     'undecryptable',
-    'clock-changed',
+    'time-not-restorable',
     'restore-pending',
     'restore-in-progress',
     'restore-not-pending',

@@ -53,8 +53,14 @@ describe.concurrent('a restore into a running cluster', () => {
     await old.add('alien');
     await old.backUp();
 
-    await expect(restore()).rejects.toThrow(`has part of the lists of cluster far at ${new Date(firstMs).toISOString()}`);
-    await expect(cancel()).rejects.toThrow('has part of the lists');
+    await expect(restore()).rejects.toMatchObject({
+      message: expect.stringContaining(`has part of the lists of cluster far at ${new Date(firstMs).toISOString()}`),
+      cause: { reasonCode: 'restore-in-progress' },
+    });
+    await expect(cancel()).rejects.toMatchObject({
+      message: expect.stringContaining('has part of the lists'),
+      cause: { reasonCode: 'restore-in-progress' },
+    });
     await expect(fresh.list()).rejects.toThrow(errorWith('STORE_NOT_SYNCED', 'restore-pending'));
     await restore(firstMs);
     expect(await fresh.list()).toEqual(['heat']);

@@ -217,7 +217,9 @@ function cutAt(points: readonly RestorePoint[], atMs: number, backup: string, ti
       : withoutFolders(next, wereUp)(new Set())
         ? 'nodes trimmed their logs before they were backed up (back up more often)'
         : 'too few nodes stayed available and up to date';
-    throw new CommandError(`${periodOf([point, next])}, ${why}: choose one of these two times with ${timeOption}`);
+    throw new CommandError(`${periodOf([point, next])}, ${why}: choose one of these two times with ${timeOption}`, {
+      cause: { reasonCode: 'time-not-restorable' },
+    });
   }
   const cut = { after: point.mark, before: next.mark, atMs };
   const cutChains = chainsAt(points, next)

@@ -116,9 +116,10 @@ describe.concurrent('a production deployment', () => {
     const restore = restoreFrom(old, restored);
     fs.writeFileSync(old.in('secret'), 'key 1\n');
     await old.backUp();
-    await expect(restore('a1', { dataDirectory: old.in('a1') })).rejects.toThrow(
-      /a restore needs an empty data directory, but .* contains/,
-    );
+    await expect(restore('a1', { dataDirectory: old.in('a1') })).rejects.toMatchObject({
+      message: expect.stringMatching(/a restore needs an empty data directory, but .* contains/),
+      cause: { reasonCode: 'not-empty' },
+    });
     await expect(restore('d1')).rejects.toThrow('d1 is not in TRIPTYCH_MEMBERS');
     fs.writeFileSync(restored.in('secret'), 'key 2\n');
     await restore('a1', { clusterId: CLUSTER_ID });

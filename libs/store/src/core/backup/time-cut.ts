@@ -46,7 +46,7 @@ export class TimeCut {
         'STORE_FAILED',
         `the clock of this node was changed by about ${seconds} s between ${textOf(this.after)} and ${textOf(this.before)}: choose one of these two times`,
         {},
-        { reasonCode: 'clock-changed' },
+        { reasonCode: 'time-not-restorable' },
       );
     }
     this.#latestMs = Math.max(this.#latestMs, wallMs);
