@@ -38,8 +38,10 @@ describe.each([
     ['in capitals', `${first},${second}`.toUpperCase()],
   ])('a header that is repeated %s is skipped', async (_, row) => expect(await around(row)).toEqual(['a b', 'c d']));
 
-  it('a header with another column order is rejected', () =>
-    expect(around(`${second},${first.toUpperCase()}`)).rejects.toThrow(/line 3: this looks like a header/));
+  it.each([`${second},${first.toUpperCase()}`, `'${second},'${first}`, `"=""${second}""","=""${first}"""`])(
+    'a header with another column order is rejected: %s',
+    (row) => expect(around(row)).rejects.toThrow(/line 3: this looks like a header/),
+  );
 
   it.each([
     ['one name of the header', `${first},x`],

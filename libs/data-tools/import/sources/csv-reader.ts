@@ -84,10 +84,14 @@ export class CsvReader {
 
   #keyOf(name: string): string {
     // In a single column, "Name" can be a title.
-    const keepsCase = this.options.isExact === true || this.header.cells.length === 1;
-    return keepsCase ? bare(name) : bare(name).toLowerCase();
+    const isExact = this.options.isExact === true || this.header.cells.length === 1;
+    return isExact ? bare(name) : withoutTextMarks(bare(name)).toLowerCase();
   }
 }
+
+/** Removes the marks in `="007"` and `'007` that stop a spreadsheet from reformatting a value. */
+export const withoutTextMarks = (text: string): string =>
+  text[0] === '=' || text[0] === "'" ? text.replace(/^="(.*)"$/, '$1').replace(/^'/, '') : text;
 
 /** Returns whether `all` contains each key at least as often as `keys` does. */
 function isAmong(keys: readonly string[], all: readonly string[]): boolean {

@@ -4,7 +4,7 @@
 import { ID_PATTERN } from '@app/contracts';
 import { columnsOf, type Field } from './columns.js';
 import { type HeaderRule, headerOf } from './csv-header.js';
-import { CsvReader } from './csv-reader.js';
+import { CsvReader, withoutTextMarks } from './csv-reader.js';
 import type { CsvRecord } from './csv-records.js';
 import { looksLikeDate } from './date-order.js';
 import { asksForDate, type FieldRow, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
@@ -68,12 +68,11 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
 
 const isId = (field: Field): boolean => field === 'user' || field === 'film';
 
-/** Removes padding, and the markers in `="007"` and `'007` that stop a spreadsheet from reformatting an id. */
+/** Removes padding, and a spreadsheet's marks around an id. */
 function clean(field: Field, text: string, exactIds: boolean): string {
   const content = bare(text);
   if (field === 'device' && isPlaceholder(content)) return '';
-  const isMarked = isId(field) && !exactIds && (content[0] === '=' || content[0] === "'");
-  return isMarked ? content.replace(/^="(.*)"$/, '$1').replace(/^'/, '') : content;
+  return isId(field) && !exactIds ? withoutTextMarks(content) : content;
 }
 
 /** Returns the note to print for a text that `clean` has changed, or undefined if the change needs no note. */

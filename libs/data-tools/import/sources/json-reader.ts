@@ -19,7 +19,7 @@ const CACHED_LENGTH_MAX = 10_000_000;
 
 /** Objects with the same keys share one layout, of the type `L`. */
 export class JsonReader<F extends string, L extends { readonly columns: ColumnsOf<F> }> {
-  /** The fields in `named` whose key has occurred in at least one object. */
+  /** The keys in `named` that have occurred in at least one object. */
   readonly matched = new Set<string>();
   readonly #layouts = new Map<string, L>();
   #cachedLength = 0;
@@ -44,7 +44,7 @@ export class JsonReader<F extends string, L extends { readonly columns: ColumnsO
     const known = this.#layouts.get(shape);
     if (known !== undefined) return known;
     const layout = this.newLayout(keys);
-    for (const field of Object.keys(this.named)) if (field in layout.columns) this.matched.add(field);
+    for (const [field, key] of Object.entries(this.named)) if (field in layout.columns) this.matched.add(key as string);
     if (this.#layouts.size === LAYOUTS_CACHED || this.#cachedLength > CACHED_LENGTH_MAX) {
       this.#layouts.clear();
       this.#cachedLength = 0;
@@ -61,7 +61,7 @@ interface Matches {
 
 /** Describes a `--column` key that has not appeared in any object yet, or returns null if there is none. */
 export function missingKey(named: NamesOf<string>, readers: readonly Matches[]): string | null {
-  const missing = Object.entries(named).find(([field]) => !readers.some(({ matched }) => matched.has(field)));
+  const missing = Object.entries(named).find(([, key]) => !readers.some(({ matched }) => matched.has(key!)));
   return missing === undefined ? null : `the key ${quoted(missing[1]!)} of --column ${missing[0]}`;
 }
 

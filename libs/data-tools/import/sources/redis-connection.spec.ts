@@ -130,4 +130,11 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
     await redis.rpush('f:u', ...entries);
     await expect(listsOf(`redis://${at}`, `${UNDATED} ${options}`)).rejects.toThrow(message);
   });
+
+  it('rejects --column film for a hash, whose fields are the films', async () => {
+    await redis.hset('f:u', '17', '{"movie_key":"heat-1995"}');
+    await expect(listsOf(`redis://${at}`, `${UNDATED} --column film=movie_key`)).rejects.toThrow(
+      /no entry .* has the key "movie_key" of --column film/,
+    );
+  });
 });
