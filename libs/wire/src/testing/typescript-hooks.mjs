@@ -7,7 +7,8 @@ import { registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { experiments } from '@rspack/core';
 
-const libs = new URL('../../../', import.meta.url);
+const root = new URL('../../../../', import.meta.url);
+const { paths } = JSON.parse(readFileSync(new URL('tsconfig.json', root), 'utf8')).compilerOptions;
 const jsc = {
   target: 'es2023',
   parser: { syntax: 'typescript', decorators: true },
@@ -16,8 +17,7 @@ const jsc = {
 
 registerHooks({
   resolve(specifier, context, next) {
-    const [, library, folder = ''] = /^@app\/([^/]+)(\/testing|\/nest)?$/.exec(specifier) ?? [];
-    if (library !== undefined) return next(new URL(`${library}/src${folder}/index.ts`, libs).href, context);
+    if (Object.hasOwn(paths, specifier)) return next(new URL(paths[specifier][0], root).href, context);
     if (/^\.{1,2}\/.*\.js$/.test(specifier)) {
       const source = new URL(specifier.replace(/\.js$/, '.ts'), context.parentURL);
       if (existsSync(source)) return next(source.href, context);
