@@ -21,7 +21,7 @@ export function packedDeclarations(tarball: string): string {
 }
 
 /** @param folder what scripts/libraries.mjs writes */
-function declarationsIn(folder: string): string {
+export function declarationsIn(folder: string): string {
   const printer = ts.createPrinter({ removeComments: true });
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.d\.cts$|^types\/.*\.d\.ts$/.test(name))

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { ROOT } from '../repository/source-tree.js';
 import { packInto } from '../support/installed-package.js';
-import { packInto } from '../support/installed-package.js';
 import { currentInterface } from './current-interface.js';
 import { packedDeclarations } from './declarations.js';
 import { recordData } from './record-data.js';
@@ -28,8 +27,6 @@ const jsonLines = (object: object): string =>
 const draft = mkdtempSync(path.join(tmpdir(), 'triptych-record-'));
 const packed = mkdtempSync(path.join(tmpdir(), 'triptych-packed-'));
 try {
-  // Packing also builds the programs that write the data.
-  const tarball = await packInto(draft);
   const { names, exports, routes, adminRoutes, commands } = await currentInterface();
   const files = {
     'settings-and-calls.txt': names.join('\n'),
@@ -37,10 +34,10 @@ try {
     'admin-routes.json': jsonLines(adminRoutes),
     'commands.json': jsonLines(commands),
     'package-exports.txt': exports.join('\n'),
+    // Packing also builds the programs that write the data.
     'declarations.txt': packedDeclarations(await packInto(packed)),
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(draft, name), `${text.trimEnd()}\n`);
-  rmSync(tarball);
   await recordData(draft);
   const folder = path.join(RELEASES, commit.slice(0, 8));
   cpSync(draft, path.join(ROOT, folder), { recursive: true });

@@ -1,7 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 import { readSource } from '../repository/source-tree.js';
 import { packedTarball } from '../support/installed-package.js';
-import { packedTarball } from '../support/installed-package.js';
 import { brokenTypes } from './broken-types.js';
 import { packedDeclarations } from './declarations.js';
 import { recorded } from './records.js';
