@@ -1,9 +1,13 @@
 import { defaultExclude } from 'vitest/config';
 import { COMMIT } from './test/support/commit-under-test.js';
+import { earlyFilesFirst } from './test/support/file-order.js';
 import { filesOfOtherTurns } from './test/support/rotation.js';
 import { testConfig } from './vitest.config.base.js';
 
 const { TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env;
+
+/** Files that are slow although they are small. Started last, they would run alone while the other worker has nothing to do. */
+const SLOW = /\/(drill-all|drill-regions|mutants|later-seeds)\.long-spec/;
 
 /** The long tests. Part of `npm run test:long`; they need the build. */
 export default testConfig({
@@ -13,7 +17,9 @@ export default testConfig({
   // These tests start hundreds of processes. drain.e2e-spec.ts and test/overload cover the warm-up.
   env: { TRIPTYCH_WARM_UP: 'off' },
   globalSetup: ['test/support/run-directory.ts'],
-  fileParallelism: false,
+  // Most of these tests wait for their processes about half of the time.
+  maxWorkers: 2,
+  sequence: { sequencer: earlyFilesFirst((file) => SLOW.test(file)) },
   // For tests marked `concurrent`: one for each core of CI.
   maxConcurrency: 2,
   testTimeout: 30 * 60_000,

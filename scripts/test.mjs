@@ -4,7 +4,7 @@
  * stages count as one test each.
  */
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -133,6 +133,11 @@ const PROPERTY_FOLDERS = [
   'libs/circuit/src',
   'libs/wire/src/frame',
 ];
+/** Returns the files in these folders that test properties, directly or through a contract suite. */
+const propertyFiles = () =>
+  PROPERTY_FOLDERS.flatMap((folder) =>
+    readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`),
+  ).filter((file) => file.endsWith('.spec.ts') && /fast-check|Contract\(/.test(readFileSync(path.join(root, file), 'utf8')));
 /** Only long tests and speed measurements run the bench. */
 const groupsToBuild = Object.keys(PROGRAMS).filter((group) => group !== 'bench' || ['long', 'load'].includes(process.argv[2]));
 const build = check('build', pinnedNode, 'scripts/build.mjs', ...groupsToBuild);
@@ -167,7 +172,7 @@ const SUITES = {
     },
     {
       stages: [
-        tests('properties, more runs', PROPERTY_FOLDERS, { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),
+        tests('properties, more runs', propertyFiles(), { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),
         tests('planted bugs and simulations', [...LONG, ...COMPUTING]),
       ],
       isBackground: true,

@@ -81,7 +81,7 @@ beforeAll(async () => {
     script: new URL('../../dist/apps/sim/run.js', import.meta.url),
     onSeed: (report, run) => reports.set(run, report),
   });
-}, 15 * 60_000);
+}, 40 * 60_000);
 
 /** Expects every run to be long enough and free of violations. Returns the coverage counters of all runs together. */
 function expectClean(runs: readonly SeedRun[], flag = ''): Record<string, number> {

@@ -10,6 +10,7 @@ const AT_ONCE = 20;
 const MOST = { list: 3_550, add: 6_950, batch: 120_000 };
 /** A young cluster compares its replicas and takes checkpoints beside the requests. It has this long to come to rest, ms. */
 const RESTS_WITHIN_MS = 120_000;
+const TIMEOUT_MS = 600_000;
 
 let cluster: LocalCluster;
 beforeAll(
@@ -47,7 +48,7 @@ async function fill(round: string): Promise<void> {
   }
 }
 
-it('an add to a list of 20 films, and the list, cost no more calls than before', async () => {
+it('an add to a list of 20 films, and the list, cost no more calls than before', { timeout: TIMEOUT_MS }, async () => {
   const debuggers = await debuggersOf(cluster);
   const least = { list: Infinity, add: Infinity };
   const deadlineMs = performance.now() + RESTS_WITHIN_MS;
@@ -66,7 +67,7 @@ it('an add to a list of 20 films, and the list, cost no more calls than before',
   expect(least.add).toBeGreaterThan(1_000);
 });
 
-it('a batch of 100 adds costs no more calls than before', async () => {
+it('a batch of 100 adds costs no more calls than before', { timeout: TIMEOUT_MS }, async () => {
   const debuggers = await debuggersOf(cluster);
   const body = JSON.stringify({ add: Array.from({ length: 100 }, (_, film) => `film-${film}`) });
   let least = Infinity;
