@@ -125,7 +125,7 @@ const tests = (name, args, variables = {}) => ({
   },
 });
 
-const PROPERTY_FOLDERS = [
+const PROPERTY_PREFIXES = [
   'libs/store/src/core',
   'libs/store/src/node',
   'libs/contracts/list-store',
@@ -133,11 +133,11 @@ const PROPERTY_FOLDERS = [
   'libs/circuit/src',
   'libs/wire/src/frame',
 ];
-/** Returns the files in these folders that test properties, directly or through a contract suite. */
-const propertyFiles = () =>
-  PROPERTY_FOLDERS.flatMap((folder) =>
-    readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`),
-  ).filter((file) => file.endsWith('.spec.ts') && /fast-check|Contract\(/.test(readFileSync(path.join(root, file), 'utf8')));
+/** The files with these prefixes that test properties, directly or through a contract suite. */
+const PROPERTY_FILES = readdirSync(path.join(root, 'libs'), { recursive: true })
+  .map((name) => `libs/${name}`)
+  .filter((file) => file.endsWith('.spec.ts') && PROPERTY_PREFIXES.some((prefix) => file.startsWith(prefix)))
+  .filter((file) => /fast-check|Contract\(/.test(readFileSync(path.join(root, file), 'utf8')));
 /** Only long tests and speed measurements run the bench. */
 const groupsToBuild = Object.keys(PROGRAMS).filter((group) => group !== 'bench' || ['long', 'load'].includes(process.argv[2]));
 const build = check('build', pinnedNode, 'scripts/build.mjs', ...groupsToBuild);
@@ -161,7 +161,8 @@ const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/gro
 const SUITES = {
   short: [
     { stages: [tests('unit tests', [])] },
-    { stages: [tests('main job and zone loss', [...END_TO_END, ...MAIN_JOB]), lint, format] },
+    { stages: [tests('main job and zone loss', [...END_TO_END, ...MAIN_JOB])] },
+    { stages: [lint, format], isBackground: true },
   ],
   long: [
     {
@@ -172,7 +173,7 @@ const SUITES = {
     },
     {
       stages: [
-        tests('properties, more runs', propertyFiles(), { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),
+        tests('properties, more runs', PROPERTY_FILES, { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),
         tests('planted bugs and simulations', [...LONG, ...COMPUTING]),
       ],
       isBackground: true,
