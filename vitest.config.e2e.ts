@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs';
 import { earlyFilesFirst } from './test/support/file-order.js';
 import { testConfig } from './vitest.config.base.js';
 
-/** End-to-end tests with real processes, sockets and disks. They need the build. scripts/test.mjs divides them between the suites. */
+/**
+ * End-to-end tests with real processes, sockets and disks. They need the build. scripts/test.mjs divides them between the suites.
+ */
 export default testConfig({
   include: ['{apps,libs,test}/**/*.e2e-spec.ts'],
   // The warm-up nearly doubles the cost of starting a process. drain.e2e-spec.ts and test/overload turn it on.

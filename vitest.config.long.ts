@@ -6,7 +6,7 @@ import { testConfig } from './vitest.config.base.js';
 
 const { TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env;
 
-/** Files that are slow although they are small. Started last, they would run alone while the other worker has nothing to do. */
+/** Small but slow files. Vitest starts small files last, so these would otherwise run alone while the other worker is idle. */
 const SLOW = /\/(drill-all|drill-regions|mutants|later-seeds)\.long-spec/;
 
 /** The long tests. Part of `npm run test:long`; they need the build. */
@@ -17,7 +17,7 @@ export default testConfig({
   // These tests start hundreds of processes. drain.e2e-spec.ts and test/overload cover the warm-up.
   env: { TRIPTYCH_WARM_UP: 'off' },
   globalSetup: ['test/support/run-directory.ts'],
-  // Most of these tests wait for their processes about half of the time.
+  // Most of these tests spend about half of their time waiting for their processes.
   maxWorkers: 2,
   sequence: { sequencer: earlyFilesFirst((file) => SLOW.test(file)) },
   // For tests marked `concurrent`: one for each core of CI.

@@ -1,7 +1,7 @@
 /**
- * Runs a test suite: `npm test`, `npm run test:long`, `npm run test:load` or `npm run sim:mutants`. Every stage runs, even if another
- * one fails. The summary lists the slowest files, the time of each stage, each failure, and `N passed, N failed`. The build, lint and format
- * stages count as one test each.
+ * Runs a test suite: `npm test`, `npm run test:long`, `npm run test:load` or `npm run sim:mutants`. Every stage runs, even if
+ * another one fails. The summary lists the slowest files, the time of each stage, each failure, and `N passed, N failed`. The
+ * build, lint and format stages count as one test each.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { SetupError } from './setup-error.mjs';
 import { environment, pinnedNode, root, setUp } from './setup.mjs';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
-/** Set by `npm run test:release`: no test waits for its turn, and the simulator runs more seeds. */
+/** Set by `npm run test:release`, which runs all rotating tests and more simulator seeds. */
 const IS_RELEASE = process.env.TRIPTYCH_RELEASE_TESTS === '1';
 /** The long suite runs each property this many times as often as `npm test`. */
 const LONG_PROPERTY_FACTOR = 5;

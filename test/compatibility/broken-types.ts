@@ -1,9 +1,9 @@
 /**
  * Finds the changes between two versions of the package's declarations that could break a program.
  *
- * The compiler's own test of assignability does not fit. It accepts the removal of an optional property and a narrower parameter
- * of a method, and it rejects every class with a private member, because the two versions declare the class separately. The types
- * are therefore walked side by side, and the compiler compares only the leaves.
+ * The compiler's assignability check is not suitable. It accepts the removal of an optional property and a narrower method
+ * parameter, and it rejects every class with a private member, because the two versions declare the class separately. This module
+ * therefore traverses both types in parallel, and uses the compiler to compare only the leaves.
  */
 import ts from 'typescript';
 import { loadDeclarations } from './declarations.js';
@@ -28,7 +28,8 @@ export function brokenTypes(released: string, today: string, options?: ts.Compil
     const current = exportsOf(loaded.entryPoints[1]!.get(entry));
     return [...exportsOf(file)].map(([name, before]) => ({ name: `${entry} ${name}`, before, now: current.get(name) }));
   });
-  // Values come first: checking a type tries both directions, and a failed try can leave optimistic results in the cache.
+  // Values are checked first, because a type is checked in both directions, and a failed check can leave optimistic results in
+  // the cache.
   const changes = (['value', 'type'] as const).flatMap((meaning) =>
     pairs.flatMap(({ name, before, now }) => {
       if (before.declarations === undefined) return [`${name}: cannot be resolved in the release`];
@@ -55,7 +56,10 @@ class Comparison {
     return this.#types(this.checker.getTypeOfSymbol(before), this.checker.getTypeOfSymbol(now), 'out');
   }
 
-  /** A type alone has no direction, so either will do. The functions and classes that use it are checked in their direction. */
+  /**
+   * An exported type has no direction of its own, so it passes if it is compatible in either direction. The functions and classes
+   * that use the type are checked in their own direction.
+   */
   type(before: ts.Symbol, now: ts.Symbol): string[] {
     if (!(before.flags & ts.SymbolFlags.Type)) return [];
     if (!(now.flags & ts.SymbolFlags.Type)) return [': is no longer a type'];
@@ -67,7 +71,7 @@ class Comparison {
   #types(before: ts.Type, now: ts.Type, direction: Direction): string[] {
     const key = `${this.#idOf(before)} ${this.#idOf(now)} ${direction}`;
     if (!this.#results.has(key)) {
-      // A recursive type is assumed to be compatible where it meets itself.
+      // A recursive reference to the type is assumed to be compatible.
       this.#results.set(key, []);
       this.#results.set(key, this.#compare(before, now, direction).slice(0, 5));
     }
@@ -119,7 +123,7 @@ class Comparison {
       hasFlag(type, ts.ObjectFlags.Reference) ? (type as ts.TypeReference).target : undefined,
     );
     if (generic !== undefined && generic === currentGeneric) {
-      // Arrays, tuples, promises and other containers of a dependency.
+      // This handles arrays, tuples, promises and other generic containers that a dependency declares.
       const [old, current] = [before, now].map((type) => checker.getTypeArguments(type as ts.TypeReference));
       return (generic.typeParameters ?? []).flatMap((_, at) =>
         this.#types(old![at]!, current![at]!, direction).map((change) => `<${at + 1}>${change}`),
@@ -132,7 +136,7 @@ class Comparison {
 
     if ([before, now].some(isOfDependency)) return checker.isTypeAssignableTo(source, target) ? [] : changed();
 
-    // A generic type can expand without end, as in `map<U>(): List<U>`.
+    // A generic type can expand infinitely, as in `map<U>(): List<U>`.
     const symbol = before.getSymbol();
     const enclosing = this.#open.filter((open) => open !== before && open.getSymbol() === symbol);
     if (enclosing.length >= NESTING_MAX || enclosing.some((open) => this.#textOf(open) === this.#textOf(before))) return [];
@@ -181,7 +185,7 @@ class Comparison {
     return new Map(visible.map((property) => [property.name.replace(/^(__@.*)@\d+$/, '$1'), property]));
   }
 
-  /** Each released overload needs a compatible one today. */
+  /** Each released overload must have a compatible overload in the current version. */
   #signatures(before: readonly ts.Signature[], now: readonly ts.Signature[], direction: Direction): string[] {
     return before.flatMap((signature, at) => {
       const attempts = now.map((current) => this.#signature(signature, current, direction));

@@ -10,7 +10,7 @@ export interface InputShape {
   readonly choices?: readonly string[];
 }
 
-/** By command, such as `triptych members add`, and then by input, such as `argument 1`, `--data` or `-h`. */
+/** Keyed by command, such as `triptych members add`, and then by input, such as `argument 1`, `--data` or `-h`. */
 export type CommandShapes = Readonly<Record<string, Readonly<Record<string, InputShape>>>>;
 
 export function commandShapes(command: CommandUnknownOpts, name: string = command.name()): CommandShapes {
@@ -22,7 +22,7 @@ export function commandShapes(command: CommandUnknownOpts, name: string = comman
   const inputs: Record<string, InputShape> = {};
   for (const [at, { variadic, required, argChoices }] of command.registeredArguments.entries())
     inputs[`argument ${at + 1}`] = shapeOf(variadic ? 'many' : 'one', required, argChoices);
-  // Only the second list has the help option.
+  // Only `visibleOptions` includes the help option.
   for (const option of [...command.options, ...command.createHelp().visibleOptions(command)]) {
     const value = option.variadic ? 'many' : option.required ? 'one' : option.optional ? 'optional' : 'none';
     // The program checks required options itself, and marks them in their description.

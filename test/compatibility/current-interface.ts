@@ -51,7 +51,7 @@ function names(): string[] {
   const settings = configurationPage().split('\n## Runtime settings')[1]!;
   const lines = [
     ...variablesAndFlagsIn(sources),
-    // A mention in the source does not show that a program still reads the variable, but its schema does.
+    // A mention in the source does not prove that a program still reads the variable, but an entry in its schema does.
     ...Object.entries(PROGRAMS).flatMap(([program, schema]) =>
       Object.keys(schema).map((name) => `variable ${name} of ${program}`),
     ),

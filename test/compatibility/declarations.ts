@@ -1,6 +1,6 @@
 /**
- * Holds the package's type declarations as one text, and loads two such texts into one compiler. In the text, a line such as
- * `// FILE store.d.cts` begins each file.
+ * Concatenates the package's type declarations into one text, and loads two such texts into one TypeScript program. In the text,
+ * each file begins with a line such as `// FILE store.d.cts`.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ export function packedDeclarations(tarball: string): string {
   }
 }
 
-/** @param folder what scripts/libraries.mjs writes */
+/** @param folder the output directory of scripts/libraries.mjs */
 export function declarationsIn(folder: string): string {
   const printer = ts.createPrinter({ removeComments: true });
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
@@ -39,7 +39,7 @@ export interface LoadedDeclarations {
   readonly entryPoints: readonly ReadonlyMap<string, ts.SourceFile>[];
 }
 
-/** The files appear to be in the repository, so that all texts share the types of its dependencies. */
+/** The virtual files are located in the repository, so that all texts share the types of its dependencies. */
 const VIRTUAL = path.join(ROOT, 'declarations');
 
 export function loadDeclarations(texts: readonly string[], overrides: ts.CompilerOptions = {}): LoadedDeclarations {

@@ -1,4 +1,4 @@
-/** Writes the data of a release with the release's own programs: two linked regions of hosts, a backup, and what they contain. */
+/** Uses a release's own programs to write its data: two linked regions of hosts, a backup, and their expected contents. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -110,7 +110,7 @@ async function writeBeforeLink(regions: TwoRegions, catalogFile: string): Promis
   for (const write of writes) await succeed(regions, 'us-a', { method: 'PUT', ...write });
 }
 
-/** Freezes two zones during an add, and removes the film afterwards. Returns the retry of the add. */
+/** Freezes two zones during an add, and removes the film afterwards. Returns the request that retries the add. */
 async function addWithUnknownOutcome(regions: TwoRegions): Promise<ApiRequest> {
   const add = { method: 'PUT', path: '/v1/users/bob/favorites/heat-1995' };
   for (const host of ['us-b', 'us-c'] as const) regions.signal(host, 'SIGSTOP');
@@ -122,7 +122,7 @@ async function addWithUnknownOutcome(regions: TwoRegions): Promise<ApiRequest> {
   return { ...add, headers: { ...session, 'Retry-Token': headers.get('Retry-Token')! } };
 }
 
-/** Writes in both regions, and returns the reads that find all data. */
+/** Writes in both regions, and returns read requests that cover all the data, with their response bodies. */
 async function writeAfterLink(regions: TwoRegions): Promise<ExpectedOfHosts['reads']> {
   const write = (host: HostName, method: string, route: string, body?: unknown): Promise<ApiResponse> =>
     succeed(regions, host, { method, path: route, body, headers: { Consistency: 'each_quorum' } });

@@ -23,7 +23,7 @@ const jsonLines = (object: object): string =>
     .map(([key, value]) => ` ${JSON.stringify(key)}: ${JSON.stringify(value)}`)
     .join(',\n')}\n}`;
 
-// A run that fails must not leave a partial record, which could not be replaced.
+// The record is written to a temporary directory first, because a partial record from a failed run could not be replaced.
 const draft = mkdtempSync(path.join(tmpdir(), 'triptych-record-'));
 const packed = mkdtempSync(path.join(tmpdir(), 'triptych-packed-'));
 try {

@@ -1,6 +1,6 @@
 /**
- * Today's programs start on the host directories that a release left behind: two linked regions, in data format 5. Each region
- * first runs alone, so that the other cannot supply what it has lost. Each test depends on those before it.
+ * Starts the current programs on the host directories that a release recorded: two linked regions, in data format 5. Each region
+ * first runs alone, so that replication from the other region cannot hide data loss. Each test depends on the previous tests.
  */
 import { X509Certificate } from 'node:crypto';
 import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ function copyOf(source: string): string {
   for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true }))
     chmodSync(path.join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600);
   for (const host of HOSTS) {
-    // A node recognizes its directory by the inode and age of the lock file.
+    // A node recognizes its directory by the inode and creation time of the lock file.
     const { ino, birthtimeMs } = statSync(path.join(directory, host, 'store/LOCK'));
     const file = path.join(directory, host, 'store/identity.json');
     const identity = JSON.parse(readFileSync(file, 'utf8')) as { format: number };
@@ -38,8 +38,8 @@ function copyOf(source: string): string {
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 /**
- * The hosts renew their own certificates, but a CA lasts ten years. An operator would have rotated it by then. In the copy, it
- * gets new dates instead, and keeps its key.
+ * The hosts renew their own certificates, but a CA expires after ten years, and an operator would have rotated it by then. If the
+ * CA in the copy has expired or is about to, this function gives it new validity dates instead, and keeps its key.
  */
 function extendExpiringAuthority(directory: string, region: Region): void {
   const agent = path.join(directory, `${region}-a/cluster/store`);
@@ -94,7 +94,7 @@ describe.each(recorded('hosts'))('the deployment in %s', (at) => {
     await regions.stop(hostsOf('eu'), 'SIGTERM');
   });
 
-  it('does the same in the first region', async () => {
+  it('serves all data in the first region, and accepts the cursors and session tokens of both regions', async () => {
     await start('us');
     await expectAllData('us');
   });

@@ -6,11 +6,11 @@ import { packedDeclarations } from './declarations.js';
 import { recorded } from './records.js';
 
 /**
- * Accepted changes to internal parts that an export happens to expose, by the end of the finding. A type that the package exports
- * by name, or that the docs describe, does not belong here.
+ * Accepted changes to internal types that an export exposes. Each entry matches the end of a finding. Do not list a type that the
+ * package exports by name, or that the docs describe.
  */
 const INTERNAL: readonly string[] = [
-  // Only the node's own code for regions amends a membership. The package exports neither `Membership` nor `ChangeVerdict`.
+  // Only the node's region code amends a membership. The package exports neither `Membership` nor `ChangeVerdict`.
   '.members.amend(argument 1)().reasonCode: is now required',
 ];
 

@@ -1,6 +1,6 @@
 /**
- * Simulates the first seeds of each kind once, in one worker thread that runs the bundle of `npm run sim`. The bundle takes about half as long for a seed as
- * vitest's modules do, and a single thread optimizes the code only once.
+ * Simulates the first seeds of each kind once, in one worker thread that runs the bundle of `npm run sim`. The bundle takes about
+ * half as long per seed as vitest's modules do, and a single thread optimizes the code only once.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { requireCurrentBuild } from '../support/current-build.js';

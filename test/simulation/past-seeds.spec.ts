@@ -1,4 +1,7 @@
-/** Replays the seeds that once failed. Like first-seeds.long-spec.ts, it runs the bundle of `npm run sim`, which is twice as fast. */
+/**
+ * Replays the seeds that once failed. Like first-seeds.long-spec.ts, it runs the bundle of `npm run sim`, which is about twice as
+ * fast as vitest's modules.
+ */
 import { beforeAll, expect, it } from 'vitest';
 import { requireCurrentBuild } from '../support/current-build.js';
 import { ORDINARY } from './habits.js';

@@ -8,6 +8,6 @@ const git = (...args: string[]): string =>
 export const COMMIT = {
   /** A random seed from 0 to 999,999, derived from the commit hash. */
   seed: Number.parseInt(git('log', '-1', '--format=%H').slice(0, 8), 16) % 1_000_000,
-  /** The number of commits on this branch. It grows by one with each commit or merge. */
+  /** The number of first-parent commits. It increases by one with each commit or merge. */
   count: Number(git('rev-list', '--count', '--first-parent', 'HEAD')),
 } as const;

@@ -45,7 +45,8 @@ export const packedTarball = async (): Promise<string> => tarballIn(await oncePe
 const tarballIn = (directory: string): string => globSync(path.join(directory, '*.tgz'))[0]!;
 
 /**
- * Returns a project with the tarball installed. The tarball is installed once per run, and each caller gets its own copy of the project.
+ * Returns a project with the tarball installed. The tarball is installed once per run, and each caller gets its own copy of the
+ * project.
  * @throws Error if npm cannot pack or install it
  */
 export async function installPackage(): Promise<InstalledPackage> {

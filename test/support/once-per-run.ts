@@ -4,7 +4,8 @@ import { inject } from 'vitest';
 import { withLock } from '../../scripts/with-lock.mjs';
 
 /**
- * Returns a directory that is filled only once in a test run, however many test files ask for it. Callers must not change its contents.
+ * Returns a directory that is filled only once in a test run, however many test files ask for it. Callers must not change its
+ * contents.
  * @param name identifies the directory within the run
  * @param fill receives the empty directory. If it fails, the next caller tries again.
  */

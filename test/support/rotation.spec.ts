@@ -10,7 +10,7 @@ describe('a rotating file', () => {
     expect(run.toSorted()).toEqual([...new Set(files)].toSorted());
   });
 
-  it('is not skipped because of an invalid counter', () => {
+  it('is never skipped silently, because an invalid counter throws', () => {
     for (const counter of [Number('next'), -1, 0.5]) expect(() => filesOfOtherTurns(counter)).toThrow(RangeError);
   });
 

@@ -1,9 +1,9 @@
 /**
- * The slow tests of packaging, deployment files and benchmarks take turns in `npm run test:long`. Every other test runs every time. In
- * particular, a test that could notice a lost add or a removed film that returns must never be listed here.
+ * The slow tests of packaging, deployment files and benchmarks run in rotation in `npm run test:long`. All other tests run every
+ * time. Never list a test here that could detect a lost add or a removed film that reappears.
  */
 
-/** The files of each turn. The turns take about equally long. */
+/** The files of each turn. All turns take about the same time. */
 export const ROTATING_FILES: readonly (readonly string[])[] = [
   ['test/deploy/container.long-spec.ts', 'test/e2e/bench-release.long-spec.ts', 'test/repository/nest-build.long-spec.ts'],
   ['test/deploy/kubernetes.long-spec.ts', 'test/e2e/bench.long-spec.ts', 'test/e2e/nest-applications.long-spec.ts'],
@@ -11,8 +11,8 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
 ];
 
 /**
- * Returns the files that a run leaves out.
- * @param counter an integer >= 0 that grows by one from run to run
+ * Returns the files that a run skips.
+ * @param counter an integer >= 0 that increases by one with each run
  */
 export function filesOfOtherTurns(counter: number): string[] {
   if (!Number.isSafeInteger(counter) || counter < 0) throw new RangeError(`the turn must be an integer >= 0, not ${counter}`);

@@ -1,4 +1,4 @@
-/** Global setup of the tests with real processes: creates a directory that all files share, and removes it after the last file. */
+/** Global setup for tests with real processes. Creates a directory that all files share, and removes it after the last file. */
 import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

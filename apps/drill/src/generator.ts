@@ -160,7 +160,7 @@ class Generator implements GeneratorCalls {
     let attempts = 0;
     const read = async (): Promise<string[] | null | false> => {
       if (attempts++ > 0) await this.#pace();
-      // A read that has no time left would enter the history as rejected.
+      // A read that started after the deadline would be recorded in the history as rejected.
       if (clock.monotonicMs() >= untilMs) return null;
       const record =
         level === 'QUORUM' ? this.#recorder.beginRead({ session: `afterwards-${gateway}`, user, level: asked }) : null;

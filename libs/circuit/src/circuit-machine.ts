@@ -22,7 +22,7 @@ export const REFUSED = -1;
 /** Called after the machine has entered the new state, so a listener may safely use the circuit. */
 export type TransitionListener = (from: CircuitState, to: CircuitState) => void;
 
-/** A circuit that counts no calls. Its owner detects failures and sends probes itself, as a cache node does with its connection. */
+/** A circuit that does not count calls. Its owner detects failures and sends probes, as a cache node does for its connection. */
 export interface ManualCircuit {
   state(): CircuitState;
   /** Opens the circuit, which becomes half-open after `openMs`. Does nothing if the circuit is already open. */

@@ -1,6 +1,7 @@
 /**
- * Chooses the state machine of a circuit. The clock decides, not an option, so production code cannot get the wrong machine by
- * omission: it is opossum on the system's timers, and the built-in one in virtual time, which opossum's timer cannot follow.
+ * Chooses the state machine of a circuit. The choice follows from the clock, so production code cannot get the wrong machine by
+ * omitting an option. A clock with the system's timers selects opossum. A virtual clock selects the built-in machine, because
+ * opossum's timer cannot follow virtual time.
  */
 import { type Cancel, type Clock, systemClock } from '@app/time';
 import type { ManualCircuit } from './circuit-machine.js';
@@ -11,7 +12,9 @@ import { ownCircuit } from './own-circuit.js';
 
 export const machineFor = (clock: Clock): CircuitStatistics['machine'] => (clock.after === systemClock.after ? 'opossum' : 'own');
 
-/** @param machine overrides the choice. Timeouts and windows always follow `clock`, but opossum stays open for a real `openMs`. */
+/**
+ * @param machine overrides the choice. Timeouts and windows always follow `clock`, but opossum measures `openMs` in real time.
+ */
 export function circuitMakerFor(clock: Clock, machine = machineFor(clock)): CircuitMaker {
   const make = machine === 'own' ? ownCircuit : opossumCircuitOn;
   return (name, policy) => make(name, policy, clock);

@@ -44,7 +44,8 @@ export function opossumCircuitOn(name: string, policy: CircuitPolicy, clock: Clo
 }
 
 export function opossumManualCircuit(name: string, onHalfOpen: () => void): ManualCircuit {
-  // opossum keeps this object, and reads `resetTimeout` each time it opens. The idle controller replaces its interval timer.
+  // opossum keeps this object, and reads `resetTimeout` each time the circuit opens. The `rotateBucketController` never emits; it
+  // only prevents opossum from starting an interval timer.
   const options = { name, resetTimeout: 0, rotateBucketController: new EventEmitter(), enableSnapshots: false };
   const breaker = new CircuitBreaker(() => SUCCEEDED, options);
   breaker.on('halfOpen', onHalfOpen);

@@ -1,6 +1,6 @@
 /**
- * A circuit with the built-in state machine (circuit-phase.ts and call-window.ts). It takes all time from an injected clock,
- * so it replaces opossum in virtual time. It needs no timer while idle or open.
+ * A circuit with the built-in state machine (circuit-phase.ts and call-window.ts). It uses only the injected clock, so it can
+ * replace opossum in virtual time. It needs no timer while idle or open.
  */
 import type { Clock } from '@app/time';
 import type { Evidence } from './call-outcome.js';

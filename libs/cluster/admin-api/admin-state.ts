@@ -2,8 +2,8 @@
  * The responses to `GET /admin/state`. Every producer and every reader uses these types, so a field that is renamed on one side
  * fails to compile.
  *
- * During a rolling upgrade, a reader meets processes of older releases. A field that an older release may lack is therefore
- * optional, and so must be every new field. Nested objects declare only the fields that some reader uses.
+ * During a rolling upgrade, a reader also receives the state of older releases. A field that an older release may lack is
+ * therefore optional, and every new field must be optional too. Nested objects declare only the fields that some reader uses.
  */
 import type { CacheState } from '@app/cache';
 import type { RingMember } from '@app/contracts';
@@ -104,12 +104,12 @@ export interface GatewayState extends CommonState {
     readonly answered: Readonly<Record<string, number>>;
     readonly abandoned: number;
   };
-  /** The number of requests since the start, without health checks. */
+  /** The number of requests since the process started, excluding health checks. */
   readonly clientRequests?: number;
-  /** By status class. */
+  /** The latency histograms, by status class. */
   readonly latencies: Readonly<Record<string, LatencyCounts>>;
   readonly admission: object;
-  /** Null without cache nodes. */
+  /** Null if the gateway has no cache nodes. */
   readonly cache?: CacheState | null;
   readonly store: {
     readonly nodes?: readonly { readonly node: string; readonly connection: string }[];

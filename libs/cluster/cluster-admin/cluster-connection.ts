@@ -1,6 +1,7 @@
 /**
- * How every command reaches a cluster. Whatever differs between a local cluster (local-connection.ts) and a production deployment
- * (production-connection.ts) is a member of this interface, so that a command need not ask which kind it has.
+ * The interface through which every command reaches a cluster. It covers all differences between a local cluster
+ * (local-connection.ts) and a production deployment (production-connection.ts), so that a command need not check the kind of
+ * cluster.
  */
 import type { KeyStage } from '@app/admin-api';
 import type { CreatedInvitation, Grant, NamedProcess } from '@app/cluster-agent';
@@ -42,17 +43,17 @@ export interface ClusterConnection extends ClusterAccess {
   stoppedDirectory(): Promise<string | null>;
   /** Formats the processes for `triptych status`. */
   processLines(survey: Survey): string[];
-  /** Returns `known`, or the current processes if the cluster reports their pids. */
+  /** Returns the current processes if the cluster reports their pids, and otherwise `known`. */
   withCurrentPids(known: readonly ProcessRecord[]): Promise<readonly ProcessRecord[]>;
   isGatewayReady(gateway: ProcessRecord): Promise<boolean>;
-  /** Returns the wire addresses of store nodes, from which a client learns the others. */
+  /** Returns the wire addresses of store nodes, from which a client discovers the other nodes. */
   storeSeeds(): Promise<readonly Address[]>;
 
   /** @throws CommandError with the reason. A change that has already begun remains in progress. */
   changeMembers(command: MemberCommand, output: Output): Promise<void>;
   /** Returns the processes that hosts have enrolled, including store nodes that are not members. */
   enrolledProcesses(): Promise<readonly NamedProcess[]>;
-  /** @throws CommandError if the cluster cannot grant this, or does not respond */
+  /** @throws CommandError if the cluster cannot issue the invitation, or does not respond */
   invite(grant: Grant & { readonly expiresInMs?: number | undefined }, output: Output): Promise<CreatedInvitation>;
   /** Whether the link to another region leaves the machine, and therefore needs TLS with managed certificates. */
   readonly needsTlsBetweenRegions: boolean;
@@ -71,6 +72,6 @@ export interface ClusterConnection extends ClusterAccess {
   /** Returns what `recordBackup` has stored for `triptych status`, which is nothing in a production deployment. */
   recordedBackups(): BackupReport;
   recordBackup(location: string, change: Partial<BackupState>): void;
-  /** Returns where a continuous backup must serve its own metrics, if anywhere. */
+  /** Returns the address at which a continuous backup must serve its own metrics, or undefined if there is none. */
   backupMetricsAddress(): Address | undefined;
 }

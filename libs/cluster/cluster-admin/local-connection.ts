@@ -48,7 +48,7 @@ export function localConnection(dataDirectory: string, environment: Environment)
       return null;
     },
     async audit(body) {
-      // A cluster without store nodes, and older releases, have no audit log.
+      // Failures are ignored, because a cluster has no audit log if it has no store nodes or runs an older release.
       await this.call({ method: 'POST', path: 'audit', body, timeoutMs: CALL_TIMEOUT_MS }).catch(() => {});
     },
 

@@ -6,7 +6,7 @@ import { CommandError } from '@app/terminal';
 import { reasonCodeOf } from './reason-code.js';
 import { UNKNOWN_REQUEST } from './supervisor-protocol.js';
 
-it('a reason code is found behind any number of wrapping errors, and outranks the message', () => {
+it('a reason code is found at any depth in the chain of causes, and takes precedence over the message', () => {
   const cause = new TriptychError('MEMBERSHIP_REFUSED', 'no majority of the members', {}, { reasonCode: 'not-stored' });
   expect(reasonCodeOf(new CommandError(cause.message, { cause: new Error('wrapped', { cause }) }))).toBe('not-stored');
   expect(reasonCodeOf({ message: cause.message, reasonCode: 'of-a-newer-release' })).toBeUndefined();

@@ -2,8 +2,8 @@
 import { knownReasonCode, type ReasonCode } from '@app/contracts';
 
 /**
- * For releases up to 4ea50b27, which send no reason codes. This is the only place that may match on a message of Triptych. Those
- * releases match on the same texts, so current messages must keep them too; reason-code.spec.ts checks this.
+ * Maps messages to reason codes for releases up to 4ea50b27, which send none. No other code may match on a Triptych message.
+ * Those releases match on the same texts, so current messages must keep them too; reason-code.spec.ts checks this.
  */
 const MESSAGES_OF_EARLIER_RELEASES: readonly (readonly [RegExp, ReasonCode])[] = [
   [/has not heard of its cluster/, 'not-bootstrapped'],
@@ -21,7 +21,10 @@ interface Failure {
   readonly cause?: unknown;
 }
 
-/** Returns the reason code of the failure or of its nearest cause that has one, or undefined if there is none. */
+/**
+ * Returns the reason code of the failure or of its nearest cause that has one. If none has one, it is derived from the message,
+ * as earlier releases require. Returns undefined if there is no reason code, or if this release does not know it.
+ */
 export function reasonCodeOf(failure: Failure): ReasonCode | undefined {
   for (let next: Failure | undefined = failure; next; next = next.cause as Failure | undefined)
     if (next.reasonCode !== undefined) return knownReasonCode(next.reasonCode);

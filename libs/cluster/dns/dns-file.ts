@@ -113,7 +113,7 @@ function readFile<T>(file: string, parse: (text: string) => T): T {
   }
 }
 
-/** Reports only the position of an error. `JSON.parse` quotes the input, which would leak a key file that was passed by mistake. */
+/** Reports only the position of an error. `JSON.parse` quotes the input, which would leak a key file passed by mistake. */
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);

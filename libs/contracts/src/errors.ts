@@ -84,8 +84,9 @@ export type ErrorDetails = Readonly<Record<string, string | number | boolean | r
 export class TriptychError extends Error {
   override readonly name = 'TriptychError';
   /**
-   * The cause, if `code` covers several (docs/use/errors.md). It crosses the wire and the admin API, but is not sent to devices. It
-   * defaults to `details.reason` if that is a reason code, and then to the reason code of a `cause` that has the same `code`.
+   * Distinguishes the causes that share `code` (docs/use/errors.md). It is sent over the wire protocol and the admin API, but not
+   * to devices. It defaults to `details.reason` if that is a reason code, and otherwise to the reason code of a `cause` that has
+   * the same `code`.
    */
   declare readonly reasonCode?: ReasonCode;
 

@@ -1,5 +1,5 @@
 /**
- * A reason code tells apart the causes that share an error code, so that no program has to match on a message. Released reason
+ * A reason code distinguishes the causes that share an error code, so that no program has to match on a message. Released reason
  * codes never change. A test keeps this table in sync with docs/use/errors.md.
  */
 export const REASON_CODES = {

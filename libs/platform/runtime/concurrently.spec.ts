@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { concurrently } from './concurrently.js';
 
-it('keeps the limit, and returns the results in the order of the items', async () => {
+it('respects the concurrency limit, and returns the results in the order of the items', async () => {
   let [running, peak] = [0, 0];
   const results = await concurrently([3, 1, 2, 0, 1], 2, async (turns, index) => {
     peak = Math.max(peak, ++running);

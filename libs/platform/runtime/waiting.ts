@@ -1,4 +1,4 @@
-/** How commands wait: `sleep` for a time, `waitUntil` for a condition, and `retried` for a call that may fail temporarily. */
+/** Helpers for commands: `sleep` waits for a duration, `waitUntil` polls a condition, and `retried` retries a failing call. */
 import type { Progress } from '@app/terminal';
 import { type Cancel, type Clock, systemClock } from '@app/time';
 import { unlessAborted } from './unless-aborted.js';
@@ -13,16 +13,16 @@ interface WaitPorts {
 interface Polling<Ending> extends WaitPorts {
   /** The pause between two checks. */
   readonly intervalMs: number;
-  /** Shows the reason for waiting as its detail, and is ended when the wait ends. */
+  /** Shows the reason for waiting as its detail. `waitUntil` ends the progress when the wait ends. */
   readonly progress?: Progress;
-  /** Returns the result or throws. Default: throws the reason of `signal`. */
+  /** Called if `signal` is aborted. Returns the result of the wait, or throws. Default: throws the reason of `signal`. */
   readonly onAbort?: () => Ending;
 }
 
 type Timeout<Ending> =
   | { readonly timeoutMs?: never; readonly onTimeout?: never }
   | {
-      /** Tested after each check, so even a timeout of 0 allows one check. */
+      /** The timeout is tested after each check, so even a timeout of 0 allows one check. */
       readonly timeoutMs: number;
       /** Receives the last reason for waiting. Returns the result or throws. */
       readonly onTimeout: (reason: string) => Ending;
@@ -31,7 +31,7 @@ type Timeout<Ending> =
 interface Retrying extends WaitPorts {
   /** The pause between two attempts. */
   readonly intervalMs: number;
-  /** No attempt follows one that failed after this time. Default: no limit. */
+  /** An attempt that fails after this timeout is not retried. Default: no timeout. */
   readonly timeoutMs?: number;
   /** Default: no limit. */
   readonly attemptsMax?: number;
@@ -77,7 +77,7 @@ export async function waitUntil<Checked, Ending = never>(
 
 /**
  * Repeats `attempt` until it succeeds.
- * @param attempt receives its number, starting at 1
+ * @param attempt receives the number of the attempt, starting at 1
  * @throws the error of the last attempt; the reason of `signal` if it is aborted before a retry
  */
 export async function retried<T>(attempt: (count: number) => Promise<T>, options: Retrying): Promise<T> {

@@ -286,7 +286,7 @@ export const DEFAULT_SETTINGS: Settings = settingsFrom(new Map(), {
   addressLimit: Infinity,
 });
 
-/** The fields of `Target` for which a table has a row with a default. A field without such a row fails to compile. */
+/** The fields of `Target` for which a table has a row with a default. A field without such a row causes a compile error. */
 type Filled<Target, Rows extends Definitions> = Pick<
   Target,
   Extract<Rows[keyof Rows], { field: keyof Target; byDefault: unknown }>['field']

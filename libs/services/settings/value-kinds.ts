@@ -112,7 +112,7 @@ export function choice<Word extends string>(...words: readonly Word[]): ValueKin
   };
 }
 
-/** One of two words, parsed as true and false. */
+/** Accepts one of two words: `yes` is parsed as true, and `no` as false. */
 export function toggle(yes: string, no: string): ValueKind<boolean> {
   const words = choice(yes, no);
   return {

@@ -11,7 +11,7 @@ it('a reason code follows the four elements that older releases read', () => {
   expect(decodeError(payload)).toMatchObject({ reasonCode: 'not-linked', details: { reason: 'free text' } });
 });
 
-it('a reason code that the details hold is not sent twice', () => {
+it('a reason code that is already in the details is not sent twice', () => {
   const payload = sent(new TriptychError('WIRE_HANDSHAKE_REFUSED', 'no', { reason: 'revoked' }));
   expect(payload).toEqual(['WIRE_HANDSHAKE_REFUSED', 'no', { reason: 'revoked' }, 'no']);
   expect(decodeError(payload).reasonCode).toBe('revoked');

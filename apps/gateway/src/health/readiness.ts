@@ -19,7 +19,8 @@ export class Readiness {
   /** Returns an error while the cluster waits for a restore, and otherwise null. */
   pendingRestore(): TriptychError | null {
     if (!this.agent || !isRestorePending(this.agent.state)) return null;
-    // The REST API sends only the details, and `triptych start` reads this reason code from /health/ready.
+    // The reason code is also in the details, because the REST API omits `reasonCode` and `triptych start` reads it from
+    // /health/ready.
     const reason = { reasonCode: 'restore-pending' } as const;
     return new TriptychError('GATEWAY_STARTING', RESTORE_PENDING, reason, reason);
   }

@@ -35,7 +35,7 @@ it('a favorites request passes through an opossum breaker, which a dead store no
   const { members } = node.node.ring();
   const [reads, writes] = [`store-read/${members[0]!.node}`, `store-write/${members[0]!.node}`];
 
-  // Only the sources of the variables and the secrets differ from a production gateway.
+  // This gateway differs from a production gateway only in where it reads its variables and secrets.
   const variables = {
     TRIPTYCH_SEEDS: `${HOST}:${port}`,
     TRIPTYCH_MEMBERS: JSON.stringify(members),

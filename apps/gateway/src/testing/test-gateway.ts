@@ -78,7 +78,10 @@ export interface TestGatewayOptions extends Pick<ModuleMetadata, 'imports' | 'co
   readonly accessPolicy?: AccessPolicy;
   readonly admission?: GatewayAdmissionPolicy;
   readonly drain?: Drain;
-  /** Circuits are opossum's, and stay open for a real second. Pass 'own' if a circuit must stay open or recover in virtual time. */
+  /**
+   * By default, circuits use opossum and stay open for their `openMs` (usually one second) in real time. Pass 'own' if a circuit
+   * must stay open or recover in virtual time.
+   */
   readonly circuitMachine?: 'own';
   readonly settings?: Pick<LiveSettings, 'current' | 'version'>;
   readonly secrets?: readonly SealSecret[];

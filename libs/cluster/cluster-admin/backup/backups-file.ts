@@ -1,4 +1,4 @@
-/** `backups.json` in the data directory of a local cluster holds the state of its backups, for `triptych status` and the metrics. */
+/** A local cluster keeps the state of its backups in `backups.json` in its data directory, for `triptych status` and metrics. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { replaceFile } from '@app/files';

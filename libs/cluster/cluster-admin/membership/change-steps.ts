@@ -51,7 +51,7 @@ export async function begin({ cluster, output, signal }: StepPorts, change: Memb
   await retried(() => callAnyMember(cluster, skipped, { method: 'POST', path: 'members', body: { change, by: userName() } }), {
     intervalMs: POLL_MS,
     timeoutMs: BEGIN_TIMEOUT_MS,
-    // When the cluster stops, the command reports why the members rejected the change.
+    // If the cluster is stopping, do not retry, so that the command reports why the members rejected the change.
     isTemporary: (error) => !signal?.aborted && isTemporaryRejection(error),
   }).catch(async (error: unknown) => {
     if (newNode === null) throw error;

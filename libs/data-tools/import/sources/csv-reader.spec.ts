@@ -1,4 +1,4 @@
-/** Imports of lists and of films tell a repeated header from data by the same rule. */
+/** Imports of lists and of films use the same rule to distinguish a repeated header from data. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -33,7 +33,7 @@ describe.each([
   const around = (row: string): Promise<string[]> => rowsOf(`${first},${second}\na,b\n${row}\nc,d\n`);
 
   it.each([
-    ['as it is', `${first},${second}`],
+    ['exactly', `${first},${second}`],
     ['with a byte order mark and spaces', `\uFEFF${first}, ${second} `],
     ['in capitals', `${first},${second}`.toUpperCase()],
   ])('a header that is repeated %s is skipped', async (_, row) => expect(await around(row)).toEqual(['a b', 'c d']));
@@ -69,6 +69,6 @@ describe('a repeated header', () => {
   it('must match exactly in a single column', async () =>
     expect(await filmRows('name\nName\nname\nHeat\n')).toEqual(['Name', 'Heat']));
 
-  it('is not mistaken for a row without ids below columns without names', async () =>
+  it('is not detected in a row whose empty ids match unnamed columns', async () =>
     expect(await listRows('user,film,,\na,b,,\n,,x,y\n')).toEqual(['a b']));
 });

@@ -10,18 +10,18 @@ import { nameOf, type TextFile } from './text-file.js';
 export interface CsvReaderOptions {
   /** The indexes of the imported columns. */
   readonly imported: readonly number[];
-  /** The indexes of the imported columns that tell a header from data. At least one. */
+  /** The indexes of the imported columns that distinguish a header from data. There must be at least one. */
   readonly identifying: readonly number[];
   /** Whether every row is data unless it repeats the header exactly. Default: false. */
   readonly isExact?: boolean | undefined;
-  /** How backslashes are read, or the arguments with which `escapesOf` detects that. */
+  /** How backslashes are read, or the arguments that `escapesOf` needs to detect the escaping style. */
   readonly escapes: Escapes | { readonly compared: readonly number[]; readonly lastLine?: number };
   /** See `CsvDialect`. */
   readonly isUnquoted?: boolean;
 }
 
 export class CsvReader {
-  /** Null until the reader has met a backslash, or if the options say how to read backslashes. */
+  /** Null until the reader encounters a backslash. Always null if the options specify how to read backslashes. */
   detectedEscapes: Escapes | null = null;
   readonly #names: readonly string[];
 

@@ -65,7 +65,7 @@ export async function restartZone(context: RestartContext, { operation, zone, na
     const processes = (): ProcessRecord[] => inZones(context.processes()).filter((process) => process.zone !== exceptZone);
     const check = async (): Promise<string | null> => {
       const reason = await notServingReason(cluster, processes());
-      // The progress also covers the restart between the two waits.
+      // The progress is updated here because `waitUntil` would end it, and it also covers the restart between the two waits.
       progress.update({ detail: reason ?? '' });
       if (reason !== null && processes().some(({ state }) => state !== 'running'))
         throw new CommandError(`${failure}: ${reason}`);

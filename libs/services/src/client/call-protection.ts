@@ -1,8 +1,8 @@
-/** Decides what protects a service call. docs/extend/services.md shows the outcomes as a table, which a test keeps true. */
+/** Decides what protects a service call. docs/extend/services.md lists the results in a table, which a test verifies. */
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
 
 export interface CallFacts {
-  /** `direct-route` if the call is the only one of its route (`CallScope.isDirect`), and `job` if it belongs to no request. */
+  /** `direct-route` if the call is the only one in its route (`CallScope.isDirect`), and `job` if it belongs to no request. */
   readonly caller: 'direct-route' | 'request' | 'job';
   /** Whether the implementation runs in this process. */
   readonly isLocal: boolean;
@@ -20,8 +20,8 @@ export interface CallProtection {
    * - `switch`: only the operator's setting that holds the circuit open. All the guards below include it.
    * - `deadline`: the caller's deadline.
    * - `bulkhead`: the deadline and the bulkhead.
-   * - `circuit`: those, the circuit and retries. The first timeout ends the call.
-   * - `circuit-per-attempt`: the same, but an attempt that times out can be retried.
+   * - `circuit`: the deadline, the bulkhead, the circuit and retries. The first timeout ends the call.
+   * - `circuit-per-attempt`: the same as `circuit`, but an attempt that times out can be retried.
    */
   readonly guard: 'direct' | 'none' | 'switch' | 'deadline' | 'bulkhead' | 'circuit' | 'circuit-per-attempt';
   /** Whether an idempotent call may be hedged. */

@@ -29,8 +29,8 @@ import type { ClientEnvironment } from './client-environment.js';
 import type { ServiceProtection } from './service-protection.js';
 
 /**
- * The early deadline of a write, as a fraction of the circuit's timeout or of the caller's remaining time, whichever is shorter. A
- * store write that the implementation makes then ends before it is cancelled, and can report its retry token. The circuit still
+ * The early deadline of a write, as a fraction of the circuit's timeout or of the caller's remaining time, whichever is shorter.
+ * A store write that the implementation makes then ends before it is cancelled, and can report its retry token. The circuit still
  * counts the call as a timeout, because its threshold is 0.95.
  */
 const WRITE_TIME_SHARE = 0.97;

@@ -26,7 +26,9 @@ export interface ListStoreConnectionOptions {
   /** The build that this process runs, as reported to the nodes. */
   readonly release?: string;
   readonly policy?: ListStorePolicy;
-  /** Creates the circuits of each node. Default: `opossumCircuit`, or `ownCircuit` if `clock` does not use the system's timers. */
+  /**
+   * Creates the circuits of each node. Default: `opossumCircuit`, or `ownCircuit` if `clock` does not use the system's timers.
+   */
   readonly circuitMaker?: CircuitMaker;
   readonly clock?: Clock;
   readonly random?: Random;
