@@ -1,6 +1,6 @@
 /**
  * The slow tests of packaging, deployment files and benchmarks run in rotation in `npm run test:long`. All other tests run every
- * time. Never list a test here that could detect a lost add or a removed film that reappears.
+ * time. Never list a test here whose subject is that no add is lost, or that no removed film reappears.
  */
 
 /** The files of each turn. All turns take about the same time. */
