@@ -150,6 +150,18 @@ const LONG = ['--config', 'vitest.config.long.ts'];
 const excluding = (prefixes) => prefixes.map((prefix) => `--exclude=${prefix}*{,/**}`);
 /** The end-to-end tests of `npm test`: the main use case, and the loss of a zone. */
 const MAIN_JOB = ['test/e2e/favorites.e2e-spec.ts', 'test/e2e/zone-kill.e2e-spec.ts'];
+/** In-process tests that would take a quarter of the time of `npm test`. The long suite runs them instead. */
+const SLOW_UNIT_TESTS = [
+  'apps/drill/src/faults/operator-faults.spec.ts',
+  'libs/cluster/cluster-admin/open-cluster.spec.ts',
+  'libs/cluster/cluster-agent/cluster-agent.spec.ts',
+  'libs/data-tools/import/catalog/catalog-jobs.spec.ts',
+  'libs/store/src/node/membership/cluster-members.spec.ts',
+  'libs/store/src/node/storage/log-engine.spec.ts',
+  'test/deploy/members.spec.ts',
+  'test/simulation/member-changes.spec.ts',
+  'test/simulation/past-seeds.spec.ts',
+];
 /** Long tests that are purely computational, so load cannot change their result. */
 const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
 
@@ -160,13 +172,14 @@ const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/gro
  */
 const SUITES = {
   short: [
-    { stages: [tests('unit tests', [])] },
+    { stages: [tests('unit tests', excluding(SLOW_UNIT_TESTS))] },
     { stages: [tests('main job and zone loss', [...END_TO_END, ...MAIN_JOB])] },
     { stages: [lint, format], isBackground: true },
   ],
   long: [
     {
       stages: [
+        tests('slow unit tests', SLOW_UNIT_TESTS),
         tests('end-to-end tests', [...END_TO_END, ...excluding(MAIN_JOB)]),
         tests('long tests with real processes', [...LONG, ...excluding(COMPUTING)], { TRIPTYCH_ROTATE: IS_RELEASE ? '0' : '1' }),
       ],
