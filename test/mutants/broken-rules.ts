@@ -5,7 +5,14 @@
 import type { Rule } from '@app/history';
 
 /** Rules that are not checked against a history. */
-type NotInHistory = 'erased-came-back' | 'false-claim' | 'context-grew' | 'no-progress' | 'leak' | 'broken-invariant';
+type NotInHistory =
+  | 'late-write'
+  | 'erased-came-back'
+  | 'false-claim'
+  | 'context-grew'
+  | 'no-progress'
+  | 'leak'
+  | 'broken-invariant';
 
 export const BROKEN_RULES: Readonly<Record<Exclude<Rule, NotInHistory>, string>> = {
   'add-lost': 'actor-kept-over-a-crash',

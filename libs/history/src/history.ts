@@ -33,6 +33,11 @@ export interface WriteOperation extends OperationBase {
   readonly film: string;
   /** The value that an add sets in a last-write-wins table. Unique within the history. */
   readonly value?: string;
+  /**
+   * For an abandoned write: the time at which its client gave up, plus the request timeout. If the outcome is unknown, the write
+   * must not undo a write that begins later (late-writes.ts). Omit it if more than one zone was faulty, and clear it on a retry.
+   */
+  settledByMs?: number | undefined;
 }
 
 export interface ReadOperation extends OperationBase {

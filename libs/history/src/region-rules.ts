@@ -4,8 +4,9 @@
  * rule. A premature watermark therefore appears as a lost add or as a removed film that came back.
  */
 import { Arrivals, type WatermarkSample } from './arrivals.js';
-import { addsLost, fromNowhere, quorumReadsOf, readsWentBack, removedCameBack, shownTwice } from './checkers.js';
+import { addsLost, fromNowhere, quorumReadsOf, readsWentBack, removedCameBack, shownTwice } from './list-rules.js';
 import { isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';
+import { checkLateWrites } from './late-writes.js';
 import { checkRegisters } from './register-rules.js';
 import { checkSessions } from './session-rules.js';
 import type { Violation } from './violation.js';
@@ -67,6 +68,7 @@ function checkRegion(
     allReads.filter((read) => read.regions?.at(-1) === region || (read.level === 'EACH_QUORUM' && isLinked(read))),
   );
   const isOwn = ({ regions: origins }: WriteOperation): boolean => origins?.length === 1 && origins[0] === region;
+  const local = [...ownReads, ...writes.map((write) => (isOwn(write) ? write : endingAt(write, Infinity)))];
   return [
     // However late a remove arrives, it cannot undo an add that began after the remove was acknowledged.
     ...addsLost({ reads: bound, writesByFilm: byFilm([...arrivedAdds, ...removes]) }),
@@ -75,7 +77,8 @@ function checkRegion(
       return removedCameBack({ reads: bound, writesByFilm: byFilm([...knownAdds, ...group.map(arrived)]) });
     }),
     ...readsWentBack({ reads, writesByFilm: byFilm([...arrivedAdds, ...settledRemoves]) }),
-    ...checkRegisters([...ownReads, ...writes.map((write) => (isOwn(write) ? write : endingAt(write, Infinity)))]),
+    ...checkRegisters(local),
+    ...checkLateWrites(local),
   ].map((violation) => ({ ...violation, what: `in ${region}: ${violation.what}` }));
 }
 
@@ -84,6 +87,6 @@ const knownToRemoveMs = (arrivals: Arrivals, add: WriteOperation, remove: WriteO
   remove.level === 'EACH_QUORUM' ? lastEffectMs(add) : arrivals.arrivedMs(add, remove.regions ?? []);
 
 const endingAt = (write: WriteOperation, endMs: number): WriteOperation =>
-  endMs === Infinity ? { ...write, outcome: 'unknown' } : { ...write, endMs };
+  endMs === Infinity ? { ...write, outcome: 'unknown', settledByMs: undefined } : { ...write, endMs };
 
 const byFilm = (writes: readonly WriteOperation[]): Map<string, WriteOperation[]> => Map.groupBy(writes, ({ film }) => film);

@@ -9,6 +9,8 @@ export type Rule =
   | 'add-lost'
   | 'removed-came-back'
   | 'read-went-back'
+  // Abandoned writes
+  | 'late-write'
   // Erasures
   | 'erased-came-back'
   // All reads
