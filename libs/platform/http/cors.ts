@@ -15,6 +15,7 @@ export const EXPOSED_HEADERS = [
   'Retry-After',
   'Trace-Id',
   'Served-By',
+  'Gateway-Time',
   'Consistency-Achieved',
   'ETag',
   'Cache-Control',

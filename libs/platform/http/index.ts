@@ -1,6 +1,7 @@
 export { Cors, EXPOSED_HEADERS } from './cors.js';
 export { readRestBeforeClosing } from './early-response.js';
 export { acceptsEvents, EVENT_STREAM, EVENT_STREAM_HEADERS, unavailableStream } from './event-stream.js';
+export { hasHungUp, unlessHungUp } from './hang-up.js';
 export { acceptJsonOnly } from './json-body.js';
 export {
   type ErrorLog,
@@ -14,7 +15,7 @@ export {
   type SchemaIssue,
 } from './problem.js';
 export { ProtocolErrors } from './protocol-errors.js';
-export { keepRequestOrder } from './request-order.js';
+export { isSafeMethod, keepRequestOrder } from './request-order.js';
 export { listenOnSharedPort } from './shared-port.js';
 export { type TraceIdOf, traceIds, traceParentOf } from './trace-id.js';
 export { sendWarmUpRequests, type WarmUpCounts } from './warm-up-requests.js';

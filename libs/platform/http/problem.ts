@@ -28,6 +28,7 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   ROUTE_UNKNOWN: { status: 404, title: 'No such resource' },
   ITEM_NOT_FOUND: { status: 404, title: 'Not found' },
   REQUEST_CONFLICT: { status: 409, title: 'The request conflicts with the current state' },
+  WRITE_EXPIRED: { status: 412, title: 'The write has expired' },
   NEIGHBOUR_NOT_FOUND: { status: 409, title: 'The neighboring item is not in the list' },
   LIST_FULL: { status: 409, title: 'The list is full' },
   POSITION_EXHAUSTED: { status: 409, title: 'No position is left between these two items' },

@@ -9,6 +9,9 @@ import type { Socket } from 'node:net';
 
 const SAFE: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 
+/** Whether a request with this method only reads (RFC 9110, 9.2.1). */
+export const isSafeMethod = (method: string): boolean => SAFE.has(method);
+
 interface Latest {
   any: ServerResponse;
   write: ServerResponse | undefined;
@@ -24,7 +27,7 @@ export function keepRequestOrder(server: Server): void {
   server.removeAllListeners('request');
   server.on('request', (request: IncomingMessage, response) => {
     const { socket } = request;
-    const isWrite = !SAFE.has(request.method!);
+    const isWrite = !isSafeMethod(request.method!);
     const latest = latestOf.get(socket);
     latestOf.set(socket, { any: response, write: isWrite ? response : latest?.write });
     const before = isWrite ? latest?.any : latest?.write;

@@ -72,7 +72,10 @@ export interface AdmissionPorts {
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** Monotonic time at which the headers arrived, updated when the body arrives. The deadline is counted from this time. */
+    /**
+     * Monotonic time at which the headers arrived, updated when the body arrives. The deadline is counted from this time. For a
+     * write, a wait inside the gateway does not postpone it.
+     */
     arrivedMs: number;
   }
 }
@@ -106,7 +109,7 @@ export class Admission {
     const { settings } = this.ports;
     const atBody = (request: FastifyRequest, reply: FastifyReply, done: () => void): void => {
       const priority = priorityOf(request.raw);
-      request.arrivedMs = this.ports.clock.monotonicMs();
+      request.arrivedMs = request.write?.waitingSinceMs ?? this.ports.clock.monotonicMs();
       const timeMs = timeLimitOf(route, settings.current);
       const patienceMs = timeoutMsOf(request, timeMs);
       const visit = this.#queue.enter(priority, request.arrivedMs + patienceMs, (why) => {
@@ -119,11 +122,22 @@ export class Admission {
       const isWeighty = weight !== undefined && weight(request.body) > 1;
       raw.on('close', () => {
         const isHeavy = isWeighty || request.requestContext?.scope.isHeavy === true;
-        visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, patienceMs < timeMs, isHeavy) : 'left');
+        const isImpatient = patienceMs < timeMs || (request.write?.expiresMs ?? Infinity) < request.arrivedMs + timeMs;
+        visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, isImpatient, isHeavy) : 'left');
       });
       if (isStream || acceptsEvents(request.headers)) this.#followStream(reply, visit);
     };
     route.preValidation = [...[route.preValidation ?? []].flat(), atBody];
+  }
+
+  /** Rejects a request whose deadline has passed before its handler began, and returns whether it did. */
+  refuseIfLate(route: RouteOptions, request: FastifyRequest, reply: FastifyReply): boolean {
+    const { clock, settings } = this.ports;
+    if (clock.monotonicMs() < request.arrivedMs + timeLimitOf(route, settings.current)) return false;
+    const priority = priorityOf(request.raw);
+    this.#refusedLate[priority]++;
+    sendRefusal(request, reply, this.#refusal(priority, 'deadline', request.raw));
+    return true;
   }
 
   /** Whether a request can be rejected before it is routed. */

@@ -62,7 +62,8 @@ it.each([LIST, `${LIST}/f1`, `${LIST}?ids=f1`, '/v1/users/ann/ratings', '/v1/use
     const again = await get(url, matching(first));
     expect(kept['cache-control']).toBe(CATALOG.includes(url) ? 'public, max-age=5' : 'private, no-cache');
     expect([again.status, again.text]).toEqual([304, '']);
-    expect(again.headers).toEqual({ ...kept, 'trace-id': expect.any(String), date: expect.any(String) });
+    const time = CATALOG.includes(url) ? {} : { 'gateway-time': expect.any(String) };
+    expect(again.headers).toEqual({ ...kept, ...time, 'trace-id': expect.any(String), date: expect.any(String) });
   },
 );
 

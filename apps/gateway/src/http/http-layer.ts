@@ -1,7 +1,7 @@
 /**
  * Every request passes through this layer before it reaches Nest. The layer handles counting, tracing, rate limits,
- * authentication, admission control and the common response headers. It uses Fastify hooks instead of Nest guards, so that a
- * rejection is cheap and no controller can opt out.
+ * authentication, admission control, abandoned writes and the common response headers. It uses Fastify hooks instead of Nest
+ * guards, so that a rejection is cheap and no controller can opt out.
  */
 import { Inject, Injectable, MethodNotAllowedException, type OnModuleInit } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
@@ -20,6 +20,7 @@ import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
 import { Readiness } from '../health/readiness.js';
 import { RequestContexts } from '../request/request-contexts.js';
 import { CLOCK, ProcessName, RANDOM, TRACING } from '../tokens.js';
+import { AbandonedWrites } from './abandoned-writes.js';
 import { Admission } from './admission.js';
 import { allowCaching } from './caching.js';
 import { compressLongAnswers } from './compression.js';
@@ -89,6 +90,7 @@ export class HttpLayer implements OnModuleInit {
   install(server: FastifyInstance): void {
     const { access, admission, fairUse, counters, traceIdOf, drain } = this;
     const { authenticator } = access;
+    const abandonedWrites = new AbandonedWrites(this.clock, admission);
     this.#isInstalled = true;
     server.server.keepAliveTimeout = this.configuration.keepAliveMs;
     server.decorateRequest('arrivedMs', 0);
@@ -102,6 +104,7 @@ export class HttpLayer implements OnModuleInit {
       this.#routes.add(route.url, route.method);
       labelRequests(route, counters);
       route.bodyLimit = route.config?.operation?.bodyMaxBytes ?? route.bodyLimit;
+      abandonedWrites.guard(route);
       fairUse.weigh(route);
       admission.guard(route);
       allowCaching(route);
@@ -112,6 +115,7 @@ export class HttpLayer implements OnModuleInit {
     refuseEarly(server.server, { admission, fairUse, authenticator, counters, traceIdOf, servedBy, drain, cors });
     keepRequestOrder(server.server);
     this.protocolErrors.follow(server.server);
+    abandonedWrites.install(server);
   }
 
   onRequest(request: FastifyRequest, reply: FastifyReply, done: (error?: Error) => void): void {

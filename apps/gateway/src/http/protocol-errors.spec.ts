@@ -125,7 +125,8 @@ describe('requests sent at once on one connection', () => {
     ['PUT', 'PATCH', 'DELETE'],
     ['GET', 'PUT', 'GET'],
   ])('take effect in their order: %s, %s, %s', async (...methods) => {
-    gateway.store.delayMs = 1_000;
+    // All three must end within the request timeout, which counts from their arrival.
+    gateway.store.delayMs = 500;
     const socket = client();
     const body = '{"position":"first"}';
     const sent = methods.map((method) => {
@@ -137,7 +138,7 @@ describe('requests sent at once on one connection', () => {
     for (const at of methods.keys()) {
       await until(() => gateway.clock.pending === 1);
       expect(answers()).toHaveLength(at);
-      gateway.clock.advance(1_000);
+      gateway.clock.advance(500);
       await until(() => answers().length === at + 1);
     }
     expect(answers()).toEqual(methods.map((method) => `HTTP/1.1 ${method === 'DELETE' ? 204 : 200}`));

@@ -41,12 +41,26 @@ export const RETRY_TOKEN_HEADER: ParameterObject = {
   schema: { type: 'string' },
 };
 
+export const WRITE_EXPIRES_HEADER: ParameterObject = {
+  name: 'Write-Expires',
+  in: 'header',
+  required: false,
+  description:
+    "The time at which the client gives up this attempt, in Unix milliseconds on the gateway's clock (see `Gateway-Time`). A write " +
+    'that has not begun by then is rejected with WRITE_EXPIRED, and has no effect.',
+  schema: { type: 'integer', format: 'int64', minimum: 0, maximum: Number.MAX_SAFE_INTEGER },
+};
+
 export const text = (description: string) => ({ description, schema: { type: 'string' } });
 
 /** Headers that every gateway response includes. */
 export const GATEWAY_HEADERS = {
   'Trace-Id': text('Identifies this request in all logs.'),
   'Served-By': text('zone=<zone of the gateway>; gateway=<id>; and, if one store node responded, node=<its id>'),
+  'Gateway-Time': {
+    description: "The gateway's clock in Unix milliseconds, for `Write-Expires`. Absent if the response has a `max-age`.",
+    schema: { type: 'integer', format: 'int64' },
+  },
 };
 
 /** Headers that every request may include. */

@@ -1,6 +1,6 @@
 /** Describes the errors of a route in OpenAPI: statuses, codes and headers. All routes share one schema. */
 import type { ResponseObject, SchemaObject } from '@nestjs/swagger';
-import { PROBLEM_JSON, PROBLEMS } from '@app/http';
+import { isSafeMethod, PROBLEM_JSON, PROBLEMS } from '@app/http';
 import { isPublic } from '../http/routed-path.js';
 import { ANSWER_HEADERS, GATEWAY_HEADERS, RETRY_TOKEN_HEADER, text } from './documented-headers.js';
 import type { DocumentedRoute } from './documented-route.js';
@@ -16,6 +16,11 @@ export const PROBLEM_SCHEMA: SchemaObject = {
     detail: { type: 'string' },
     instance: { type: 'string', description: 'The trace id.' },
     code: { type: 'string', enum: Object.keys(PROBLEMS) },
+    gatewayTime: {
+      type: 'integer',
+      format: 'int64',
+      description: "Sent with WRITE_EXPIRED: the gateway's clock in Unix milliseconds.",
+    },
     retryToken: {
       type: 'string',
       description: 'Sent if the outcome of a batch or a clear is unknown. Retry the request with this token.',
@@ -45,6 +50,7 @@ export function errorResponsesOf(route: DocumentedRoute): Record<number, Respons
     ...(isPublic(url) ? [] : [401, 429]),
     // These statuses can occur even if the route takes no body, because the gateway reads the body anyway.
     ...(method === 'GET' ? [] : [413, 415]),
+    ...(isSafeMethod(method) ? [] : [412]),
     ...(refusals.length === 0 ? [] : [...refusals, 500]),
   ];
   const content = { [PROBLEM_JSON]: { schema: PROBLEM_REFERENCE } };

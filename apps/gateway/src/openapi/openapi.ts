@@ -1,9 +1,16 @@
 /** Generates the OpenAPI description from the zod schemas of the routes. */
 import type { OpenAPIObject, OperationObject, ParameterObject, ResponseObject, SchemaObject } from '@nestjs/swagger';
 import type { ZodType } from 'zod';
-import { EVENT_STREAM } from '@app/http';
+import { EVENT_STREAM, isSafeMethod } from '@app/http';
 import { isPublic } from '../http/routed-path.js';
-import { CACHE_HEADERS, GATEWAY_HEADERS, IF_NONE_MATCH_HEADER, PRIORITY_HEADER, TRACE_HEADERS } from './documented-headers.js';
+import {
+  CACHE_HEADERS,
+  GATEWAY_HEADERS,
+  IF_NONE_MATCH_HEADER,
+  PRIORITY_HEADER,
+  TRACE_HEADERS,
+  WRITE_EXPIRES_HEADER,
+} from './documented-headers.js';
 import type { DocumentedRoute } from './documented-route.js';
 import { errorResponsesOf, PROBLEM_REFERENCE, PROBLEM_SCHEMA } from './openapi-errors.js';
 
@@ -53,6 +60,8 @@ function operationOf(route: DocumentedRoute, schemas: Schemas): OperationObject 
       ...(isCached ? [IF_NONE_MATCH_HEADER] : []),
       ...(isRead ? [PRIORITY_HEADER] : []),
       ...TRACE_HEADERS,
+      // Generated clients take their arguments in this order, so a new header goes last.
+      ...(isSafeMethod(method) ? [] : [WRITE_EXPIRES_HEADER]),
     ],
     ...(body && {
       requestBody: {

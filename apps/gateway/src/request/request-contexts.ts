@@ -88,14 +88,14 @@ export class RequestContexts {
   }
 
   create(request: FastifyRequest): RequestContext {
-    const { headers, terms, trace } = request;
+    const { headers, terms, trace, write } = request;
     const settings = this.settings.current;
     const deadlineMs = terms?.deadlineMs;
     const timeoutMs =
       deadlineMs === undefined ? settings.requestTimeoutMs : timeLeftMs(headers['deadline-ms'], settings.pageTime * deadlineMs);
     const priority: Priority = priorityOf(request.raw);
     const context: CallContext = {
-      deadlineMs: request.arrivedMs + timeoutMs,
+      deadlineMs: Math.min(request.arrivedMs + timeoutMs, write?.expiresMs ?? Infinity),
       traceId: request.id,
       priority,
       principal: request.caller.principal,
@@ -107,6 +107,7 @@ export class RequestContexts {
       isDirect: terms?.direct === true,
       retries: () => openRetryTokens(request, this.secrets),
       owners: () => ownersOf(request),
+      isAbandoned: write?.isAbandoned,
     });
     return new RequestContext(trace === undefined ? context : { ...context, ...trace }, scope, this.clock.monotonicMs());
   }

@@ -24,6 +24,8 @@ export interface RequestTerms {
   readonly retries?: () => readonly PendingWrite[];
   /** Lists the callers for which the request's tokens and cursors may have been sealed (owners.ts). */
   readonly owners?: () => Iterable<string>;
+  /** Whether the client hung up before the response was sent. */
+  readonly isAbandoned?: (() => boolean) | undefined;
 }
 
 export class RequestScope implements CallScope {
@@ -61,6 +63,11 @@ export class RequestScope implements CallScope {
     const ofTables: Readonly<Record<string, RequestedLevels>> = action === 'write' ? settings.writeLevels : settings.readLevels;
     const { level, fallback } = levels.level === undefined ? (ofTables[row.table] ?? levels) : levels;
     return { level, fallback, seen: this.session.seenOf(row) };
+  }
+
+  /** A handler can still run after a hang-up: if a guard or a pipe kept it waiting, or if it uses promises. */
+  checkWrite(): void {
+    if (this.terms.isAbandoned?.() === true) throw new TriptychError('WRITE_EXPIRED', 'the client has disconnected');
   }
 
   /** A request with several writes may carry tokens for only some of them. A direct request has one write, which must match. */

@@ -46,8 +46,8 @@ const AT_ONE: ConsistencyOptions = { level: 'ONE' };
 export function servicesFor(layer: ServiceLayer, context: RequestContext): BoundServices {
   const { scope, startMs } = context;
   if (!scope.isDirect) return new BoundServices(layer, context, context);
-  const { levels, settings } = scope.terms;
-  const aside = new RequestContext(context, new RequestScope({ levels, settings, session: scope.session }), startMs);
+  const { levels, settings, isAbandoned } = scope.terms;
+  const aside = new RequestContext(context, new RequestScope({ levels, settings, isAbandoned, session: scope.session }), startMs);
   return new BoundServices(layer, aside, aside);
 }
 

@@ -28,6 +28,7 @@ export function indirect(context: ScopedContext): ScopedContext {
   const aside: CallScope = {
     isDirect: false,
     consistencyOf: (action, row) => scope.consistencyOf(action, row),
+    checkWrite: () => scope.checkWrite?.(),
     pendingOf: (row, item) => scope.pendingOf(row, item),
     recordReply: (action, row, reply, item) => action === 'write' && scope.recordReply(action, row, reply, item),
     recordFailure: (row, error) => scope.recordFailure(row, error),

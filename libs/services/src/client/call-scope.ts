@@ -13,6 +13,11 @@ export interface CallScope {
   /** Returns the consistency options of a call on this row. */
   consistencyOf(action: 'read' | 'write', row: RowKey): ConsistencyOptions;
   /**
+   * Called before each write.
+   * @throws WRITE_EXPIRED if the client has disconnected
+   */
+  checkWrite?(): void;
+  /**
    * Returns the earlier write of this item that the client is retrying, if any.
    * @throws RETRY_TOKEN_INVALID
    */

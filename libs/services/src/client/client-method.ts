@@ -86,6 +86,7 @@ export class ClientMethod {
     if (given?.scope?.isDirect === true && this.#protectionOf('direct-route', false).guard === 'direct')
       return this.#callDirectly(request, given, given.scope);
     return defer(() => {
+      if (method.kind === 'write') given?.scope?.checkWrite?.();
       const context = given === undefined ? processContext(environment, this.#defaultTimeoutMs()) : indirect(given);
       const valid = method.request
         ? parsed(method.request, request, 'REQUEST_INVALID', `the request to ${this.#pattern}`)
@@ -111,7 +112,10 @@ export class ClientMethod {
 
   /** Calls without protection, on the hot path of the REST API. The scope is removed, so that nested calls are not direct. */
   #callDirectly(request: any, context: CallContext, scope: CallScope): Observable<unknown> {
-    const row = (): RowKey => this.#allowedRow(request, context);
+    const row = (): RowKey => {
+      if (this.#action === 'write') scope.checkWrite?.();
+      return this.#allowedRow(request, context);
+    };
     const send = (sent: unknown): Observable<any> => this.#invoke(sent, unscoped(context, this.#priorityOf(context)));
     if (this.method.row !== undefined && this.method.kind !== 'stream') return inSession(this.method, row, scope, request, send);
     return defer(() => {

@@ -1,0 +1,110 @@
+/**
+ * Stops a write that its client has given up, because it could undo a later write that went through another zone. Such a write
+ * arrives when a network cut ends, or was waiting when the process was frozen. Any request with an unsafe method counts as a write.
+ *
+ * The last step before a route's handler checks three things: the connection is still open, the deadline has not passed, and
+ * neither has the time in `Write-Expires`. That header works through proxies that do not pass a hang-up on. A client computes it
+ * from `Gateway-Time`, so its own clock does not matter.
+ */
+import type { IncomingMessage } from 'node:http';
+import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
+import { TriptychError } from '@app/contracts';
+import { hasHungUp, isSafeMethod, PROBLEM_JSON, unlessHungUp } from '@app/http';
+import type { Clock } from '@app/time';
+import type { Admission } from './admission.js';
+import { preparedProblem, sendRefusal } from './refusal.js';
+
+/** The state of a write request. Times are monotonic, in ms. */
+export interface WriteRequest {
+  /** When the headers arrived, if the whole request then had to wait. Undefined if the gateway had to wait for the body. */
+  readonly waitingSinceMs: number | undefined;
+  /** Infinity without `Write-Expires`. */
+  expiresMs: number;
+  /** Whether the client hung up before the response was sent. */
+  readonly isAbandoned: () => boolean;
+}
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Undefined for a read. */
+    write: WriteRequest | undefined;
+  }
+}
+
+type Done = (error?: Error) => void;
+
+export class AbandonedWrites {
+  readonly #parsedMs = new WeakMap<IncomingMessage, number>();
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly admission: Admission,
+  ) {}
+
+  /** Call it after the server's request listeners have been wrapped, because the wrappers delay requests. */
+  install(server: FastifyInstance): void {
+    server.decorateRequest('write');
+    server.server.prependListener('request', (request: IncomingMessage) => {
+      if (!isSafeMethod(request.method!)) this.#parsedMs.set(request, this.clock.monotonicMs());
+    });
+    server.addHook('onSend', (_, reply, payload, done) => {
+      // A cache would replay the time.
+      if (!String(reply.getHeader('cache-control')).includes('max-age'))
+        void reply.header('gateway-time', String(Math.floor(this.clock.wallMs())));
+      done(null, payload);
+    });
+  }
+
+  /** Adds the checks to a route that can write. Call it when Fastify registers the route, before the other hooks are added. */
+  guard(route: RouteOptions): void {
+    if ([route.method].flat().every(isSafeMethod)) return;
+    route.preParsing = [
+      ...[route.preParsing ?? []].flat(),
+      (request, reply, payload, done) => {
+        if (!isSafeMethod(request.method)) request.write = this.#writeOf(request, reply);
+        done(null, payload);
+      },
+    ];
+    route.preValidation = [...[route.preValidation ?? []].flat(), (request, reply, done) => this.#atBody(request, reply, done)];
+    route.preHandler = [
+      ...[route.preHandler ?? []].flat(),
+      (request, reply, done) => {
+        if (request.write === undefined) return done();
+        unlessHungUp(request.raw.socket, () => {
+          if (this.#refuseIfExpired(request, reply) || this.admission.refuseIfLate(route, request, reply)) return;
+          done();
+        });
+      },
+    ];
+  }
+
+  #writeOf({ raw, arrivedMs }: FastifyRequest, reply: FastifyReply): WriteRequest {
+    const { socket } = raw;
+    return {
+      waitingSinceMs: raw.complete ? (this.#parsedMs.get(raw) ?? arrivedMs) : undefined,
+      expiresMs: Infinity,
+      isAbandoned: () => hasHungUp(socket) && !reply.raw.writableFinished,
+    };
+  }
+
+  /** Rejects an expired write before it queues for admission, because a client sends one to learn the time. */
+  #atBody(request: FastifyRequest, reply: FastifyReply, done: Done): void {
+    const { write, headers } = request;
+    const expires = headers['write-expires'];
+    if (write === undefined || !expires) return done();
+    if (!/^\d{1,16}$/.test(String(expires)))
+      return done(new TriptychError('REQUEST_INVALID', 'Write-Expires must be a Unix time in whole milliseconds'));
+    write.expiresMs = this.clock.monotonicMs() + (Number(expires) - this.clock.wallMs());
+    if (!this.#refuseIfExpired(request, reply)) done();
+  }
+
+  #refuseIfExpired(request: FastifyRequest, reply: FastifyReply): boolean {
+    if (this.clock.monotonicMs() < request.write!.expiresMs) return false;
+    const gatewayTime = Math.floor(this.clock.wallMs());
+    const { status, textFor } = preparedProblem(
+      new TriptychError('WRITE_EXPIRED', 'the time in Write-Expires has passed', { gatewayTime }),
+    );
+    sendRefusal(request, reply, { status, headers: { 'content-type': PROBLEM_JSON }, bodyFor: textFor });
+    return true;
+  }
+}

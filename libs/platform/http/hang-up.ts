@@ -1,0 +1,31 @@
+/**
+ * Detects that a client has already closed its connection. After a network cut or a freeze, the kernel holds a request together
+ * with the FIN or RST that followed it. Node dispatches the request first, and reads the hang-up in a later turn of the event loop.
+ */
+import { Socket } from 'node:net';
+
+/** Stops waiting for a client that keeps sending. A turn reads 64 KiB or more, if that much has arrived. */
+const TURNS_MAX = 16;
+
+/** A half-closed connection counts as closed, because Node sends no response on it. */
+export const hasHungUp = (socket: Socket): boolean => socket.destroyed || socket.readableEnded;
+
+/**
+ * Calls `then` once everything that has arrived on the connection has been read, unless the client has hung up. This usually
+ * takes two turns of the event loop, which is microseconds on an idle loop.
+ */
+export function unlessHungUp(socket: Socket, then: () => void): void {
+  // A request that a test injects has no connection.
+  if (socket instanceof Socket) setImmediate(check, socket, then, -1, TURNS_MAX);
+  else then();
+}
+
+/** The event loop polls the sockets between two calls. A poll that reads no bytes has reached the end of what has arrived. */
+function check(socket: Socket, then: () => void, bytesBefore: number, turnsLeft: number): void {
+  if (hasHungUp(socket)) return;
+  const { bytesRead } = socket;
+  if (bytesRead === bytesBefore || turnsLeft === 0) return then();
+  // Node stops reading when the body of a pipelined request fills its buffer, which would hide a hang-up behind that body.
+  if (socket.isPaused()) socket.resume();
+  setImmediate(check, socket, then, bytesRead, turnsLeft - 1);
+}
