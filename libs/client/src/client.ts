@@ -9,6 +9,7 @@ import { isSameList } from './core/followed-list.js';
 import type { Cancel } from './core/index.js';
 import { type Asked, type CallEnvironment, SLOW_MS } from './flight.js';
 import { type Following, makeFollow } from './follow.js';
+import { gatewayTimes } from './gateway-times.js';
 import type { AllOptions, Client, ClientOptions, Favorites, Marks, Query } from './interfaces.js';
 import { batchOf } from './list-writes.js';
 import type { ClientPorts } from './ports.js';
@@ -39,10 +40,11 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
   const ports = portsOf([...regionOf.keys()]);
   const board = openStatusBoard(regionOf, ports.clock, ports.random());
   const session = openSession(ports.storage, `triptych.session.${user}`);
+  const times = gatewayTimes(ports.clock);
   const running = new Set<Cancel>();
   const userPath = `/v1/users/${user}`;
   const listPath = `${userPath}/favorites`;
-  const environment = { listPath, device, ports, http: conditionalReads(ports.http), board, session, deadlineMs, running };
+  const environment = { listPath, device, ports, http: conditionalReads(ports.http), board, session, times, deadlineMs, running };
   const ask = makeAsk(environment);
 
   /**

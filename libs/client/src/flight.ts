@@ -11,6 +11,7 @@ import {
   runCall,
   type Verdict,
 } from './core/index.js';
+import type { GatewayTimes } from './gateway-times.js';
 import { type Outcome, outcomeOf, parsed } from './outcome.js';
 import { platform } from './platform.js';
 import type { ClientPorts } from './ports.js';
@@ -84,6 +85,7 @@ export interface CallEnvironment {
   readonly http: HttpPort;
   readonly board: StatusBoard;
   readonly session: Session;
+  readonly times: GatewayTimes;
   readonly deadlineMs: number;
   readonly listPath: string;
   readonly device: string | undefined;
@@ -91,8 +93,8 @@ export interface CallEnvironment {
   readonly running: Set<Cancel>;
 }
 
-/** GATEWAY_OVERLOADED, GATEWAY_STARTING and SESSION_TOKEN_INVALID reject a request before any handler runs. */
-const UNDELIVERED = /^(GATEWAY|SESSION)_/;
+/** GATEWAY_OVERLOADED, GATEWAY_STARTING, SESSION_TOKEN_INVALID and WRITE_EXPIRED reject a request before any handler runs. */
+const UNDELIVERED = /^(GATEWAY|SESSION|WRITE)_/;
 /** Browsers do not tell a script why a request failed. */
 const HINT = platform.location ? '. If the gateways are up, check that they allow this origin (CORS).' : '';
 
@@ -102,7 +104,7 @@ const HINT = platform.location ? '. If the gateways are up, check that they allo
  * @param stalled called after each failed attempt, once there have been as many attempts as gateways
  */
 export function fly(
-  { ports, http, board, session }: CallEnvironment,
+  { ports, http, board, session, times }: CallEnvironment,
   { asked, retryToken }: Pick<Ticket, 'asked' | 'retryToken'>,
   tickets: readonly Ticket[],
   ended: (outcome: Outcome) => void,
@@ -145,7 +147,7 @@ export function fly(
   let sent = session.forRequest(asked);
   let sessionToken = sent.token;
   cancel = runCall(call, http, clock, {
-    request() {
+    request({ gateway, sentMs, patienceMs: timeoutMs }) {
       const headers = { ...asked.headers };
       const now = session.forRequest(asked);
       const token = call.retryToken;
@@ -156,6 +158,7 @@ export function fly(
       if (token && !isBatch) headers['retry-token'] = token;
       const levels = isWrite ? consistency : session.levelsOf(asked, consistency);
       if (levels) headers['consistency'] = levels;
+      if (isWrite) headers['write-expires'] = String(times.after(gateway, Math.min(timeoutMs, deadlineMs - sentMs)));
       if (prefetch) headers['priority'] = 'u=5';
       const json = JSON.stringify(token && isBatch ? { ...(body as object), retryToken: token } : body);
       return { method, path, headers, body: json, redirect };
@@ -163,6 +166,8 @@ export function fly(
     answered(attempt, result, verdict) {
       const { next, code } = verdict;
       if (result.kind === 'answer') {
+        times.learn(attempt.gateway, result);
+        if (!call.attempts.includes(attempt)) return;
         const { 'session-token': token, 'consistency-achieved': achieved } = result.headers;
         session.keep(asked, sent, { token, achieved, isUnsure: next !== 'done' && verdict.mayHaveApplied });
         if (next !== 'done') {

@@ -23,7 +23,7 @@ describe('a request to a custom route', () => {
     expect(gateways.sent[1]!.request).toEqual({
       method: 'POST',
       path: `${NOTES}?x=1&a%20b=c%26d`,
-      headers: { 'x-team': 'tv', 'session-token': 's1' },
+      headers: { 'x-team': 'tv', 'session-token': 's1', 'write-expires': '0' },
       body: '{"text":"hi"}',
       redirect: 'manual',
     });

@@ -48,6 +48,9 @@ export type Step =
   | { readonly do: 'wait'; readonly untilMs: number }
   | { readonly do: 'end' };
 
+/** An expired write may need several repetitions, because each gateway behind one URL may have a different time. */
+const EXPIRIES_MAX = 3;
+
 export class Call {
   readonly attempts: Attempt[] = [];
   /** The most recent Retry-Token received. */
@@ -64,9 +67,11 @@ export class Call {
   private strangers = 0;
   /** When the last attempt failed or timed out. */
   private failedMs = 0;
-  /** The gateway that rejected the session token. */
+  /** The gateway that rejected the session token or the expiry, and gets the request again immediately. */
   private refuser: number | null = null;
   private hasRenewed = false;
+  /** How often in a row an expired write has been repeated at once. */
+  private expiries = 0;
 
   constructor(
     readonly plan: CallPlan,
@@ -99,7 +104,12 @@ export class Call {
     const verdict = verdictOn(result);
     const { next } = verdict;
     if (result.kind === 'answer') this.retryToken = result.headers['retry-token'] || this.retryToken;
-    if (next === 'done') {
+    this.expiries = next === 'new-expiry' && this.expiries < EXPIRIES_MAX ? this.expiries + 1 : 0;
+    if (this.expiries > 0) {
+      // This is how a client learns the time, so it counts neither as an attempt nor against the gateway.
+      this.attempts.pop();
+      this.refuser = attempt.gateway;
+    } else if (next === 'done') {
       this.answer = result as HttpAnswer;
       // A gateway of a drained region still serves, but asks devices to leave.
       if (/drained=yes/.test(this.answer.headers['served-by']!)) noteFailure(gateway, policy, nowMs);
@@ -112,8 +122,10 @@ export class Call {
       if (plan.isWrite && verdict.mayHaveApplied) this.mayHaveApplied = true;
       // During an upgrade, a gateway may lack the route of a write that another gateway has begun.
       const isTooOld = (result as HttpAnswer).status === 405 && this.retryToken;
-      if (next === 'new-session' && plan.canRenewSession && !this.hasRenewed) this.refuser = attempt.gateway;
-      else if ((next === 'stop' && !isTooOld) || next === 'new-session') this.isOver = true;
+      if (next === 'new-session' && plan.canRenewSession && !this.hasRenewed) {
+        this.refuser = attempt.gateway;
+        this.hasRenewed = true;
+      } else if ((next === 'stop' && !isTooOld) || next === 'new-session') this.isOver = true;
       else {
         noteFailure(gateway, policy, nowMs);
         this.closedUntilMs.set(attempt.gateway, nowMs + verdict.retryAfterMs);
@@ -134,7 +146,6 @@ export class Call {
     const { refuser, policy } = this;
     if (refuser !== null) {
       this.refuser = null;
-      this.hasRenewed = true;
       return this.send(refuser, nowMs);
     }
     const { order, deadlineMs, draw } = this.plan;

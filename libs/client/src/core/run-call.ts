@@ -5,7 +5,7 @@ import type { Verdict } from './verdict.js';
 
 export interface CallHooks {
   /** Called before each attempt, so that every attempt carries the latest tokens. */
-  request(): HttpRequest;
+  request(attempt: Attempt): HttpRequest;
   /** Called when an attempt has a result. */
   answered?(attempt: Attempt, result: HttpResult, verdict: Verdict): void;
   /** Called when an attempt times out and another gateway is tried. The attempt remains in flight unless its state is `over`. */
@@ -47,7 +47,7 @@ export function runCall(call: Call, http: HttpPort, clock: ClientClock, hooks: C
       if (hooks.answered) hooks.answered(attempt, result, verdict);
       proceed();
     };
-    waiting.set(attempt, http.send(attempt.gateway, hooks.request(), take));
+    waiting.set(attempt, http.send(attempt.gateway, hooks.request(attempt), take));
   };
   const proceed = (): void => {
     cancelTimer();

@@ -10,9 +10,10 @@ export interface Verdict {
    * - `elsewhere`: try another gateway.
    * - `stop`: every gateway would return the same error.
    * - `new-session`: repeat the request without the session token.
+   * - `new-expiry`: repeat the write with an expiry that is based on the time in this response.
    * - `stranger`: the response is not from a gateway. If that is true of every URL, the URLs are wrong.
    */
-  readonly next: 'done' | 'elsewhere' | 'stop' | 'new-session' | 'stranger';
+  readonly next: 'done' | 'elsewhere' | 'stop' | 'new-session' | 'new-expiry' | 'stranger';
   /** Whether a write may have taken effect. */
   readonly mayHaveApplied: boolean;
   readonly code: string | null;
@@ -46,6 +47,7 @@ export function verdictOn(result: HttpResult): Verdict {
 
 function nextAfter(code: string | null, isTemporary: boolean): Verdict['next'] {
   if (code === 'SESSION_TOKEN_INVALID') return 'new-session';
+  if (code === 'WRITE_EXPIRED') return 'new-expiry';
   // The response would be too large on every gateway.
   if (code === 'WIRE_ANSWER_TOO_LARGE') return 'stop';
   if (isTemporary) return 'elsewhere';
