@@ -1,7 +1,7 @@
 /** deploy/haproxy.cfg in front of gateways that are ready, draining, or hang or die in the middle of a request. */
 import { once } from 'node:events';
 import { createServer, get, type IncomingMessage, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import { RETRY_TOKEN_MAX_LENGTH } from '@app/list-store';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';
@@ -103,6 +103,20 @@ describe.skipIf(lacks('haproxy', NO_HAPROXY))('the balancer', { timeout: 60_000 
     b.hangs = false;
     expect(b.received.length).toBeGreaterThan(0);
     expect(statuses.filter((status) => status !== 200)).toEqual([]);
+  });
+
+  it('resets the connection of a write whose device hangs up, so that nothing is delivered later', async () => {
+    gateways.forEach((gateway) => (gateway.hangs = true));
+    const arrived = new Promise<IncomingMessage>((resolve) => {
+      for (const { server } of gateways) server.on('request', (request) => request.method === 'PUT' && resolve(request));
+    });
+    const device = connect(Number(new URL(balancer.url).port), '127.0.0.1');
+    device.write('PUT /v1/users/ann/favorites/heat HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n');
+    const { socket } = await arrived;
+    gateways.forEach((gateway) => (gateway.hangs = false));
+    device.destroy();
+    await eventually(() => socket.destroyed, 10_000, 'the connection to the gateway ends');
+    expect(socket.errored).toMatchObject({ code: 'ECONNRESET' });
   });
 
   it('gives event streams and writes more time than reads', async () => {

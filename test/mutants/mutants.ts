@@ -1,3 +1,4 @@
+import { ABANDONED_WRITE_MUTANTS } from './abandoned-write-mutants.js';
 import { BACKUP_MUTANTS } from './backup-mutants.js';
 import { BATCH_MUTANTS } from './batch-mutants.js';
 import { CACHE_MUTANTS } from './cache-mutants.js';
@@ -45,4 +46,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...BATCH_MUTANTS,
   ...CACHE_MUTANTS,
   ...DNS_MUTANTS,
+  ...ABANDONED_WRITE_MUTANTS,
 ];

@@ -4,19 +4,33 @@
  *
  * It balances requests rather than connections, because clients keep their connections open and would otherwise depend on one
  * gateway. A request that has been sent is never retried, because its write may have been applied.
+ *
+ * A write that has been given up must not reach a gateway later. The end of a write is therefore forwarded only if its client is
+ * still connected, and a connection that is given up is reset, so that the kernel discards what it has not delivered.
  */
-import { Agent, createServer, request as httpRequest, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import {
+  Agent,
+  type ClientRequest,
+  createServer,
+  request as httpRequest,
+  type IncomingMessage,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
+import { Transform } from 'node:stream';
 import {
   acceptsEvents,
   Cors,
   EVENT_STREAM,
   EVENT_STREAM_HEADERS,
+  isSafeMethod,
   keepRequestOrder,
   PROBLEM_JSON,
   ProtocolErrors,
   readRestBeforeClosing,
   traceIds,
   unavailableStream,
+  unlessHungUp,
 } from '@app/http';
 import type { ErrorCode } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
@@ -90,14 +104,14 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
     const leave = () => {
       // A gateway may respond before it has read the whole request body. Read and discard the rest of the body, because some
       // clients do not read the response until they have finished sending.
-      incoming.unpipe(upstream).resume();
-      upstream.destroy();
+      incoming.unpipe().resume();
+      giveUp(upstream);
     };
     outgoing.once('close', leave);
     let timedOut = false;
     upstream.on('timeout', () => {
       timedOut = true;
-      upstream.destroy();
+      giveUp(upstream);
     });
     upstream.on('response', (answer) => {
       settle('response');
@@ -132,7 +146,8 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
           'the connection was lost before the gateway responded; the request may have taken effect',
         );
     });
-    if (hasBody(incoming)) whenConnected(upstream, () => incoming.pipe(upstream));
+    if (!isSafeMethod(incoming.method!)) whenConnected(upstream, () => sendWrite(incoming, upstream));
+    else if (hasBody(incoming)) whenConnected(upstream, () => incoming.pipe(upstream));
     else upstream.end();
   }
 
@@ -157,7 +172,30 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
  */
 const mayBeShed = ({ method, url = '' }: IncomingMessage): boolean => method !== 'OPTIONS' && !url.startsWith('/health');
 
-function whenConnected(upstream: ReturnType<typeof httpRequest>, then: () => void): void {
+/** Holds back whatever completes the request: its headers, the last piece of its body, or the end of a chunked body. */
+function sendWrite(incoming: IncomingMessage, upstream: ClientRequest): void {
+  const { socket, headers } = incoming;
+  if (!hasBody(incoming)) return unlessHungUp(socket, () => upstream.end());
+  let bytesLeft = Number(headers['content-length'] ?? Infinity);
+  const gate = new Transform({
+    transform(piece: Buffer, _, done) {
+      bytesLeft -= piece.length;
+      if (bytesLeft > 0) done(null, piece);
+      else unlessHungUp(socket, () => done(null, piece));
+    },
+    flush: (done) => (bytesLeft > 0 ? unlessHungUp(socket, done) : done()),
+  });
+  incoming.pipe(gate).pipe(upstream);
+}
+
+function giveUp(upstream: ClientRequest): void {
+  const { socket, destroyed } = upstream;
+  // The request counts as destroyed once its connection is back in the pool.
+  if (!destroyed && socket !== null && !socket.connecting && !socket.destroyed) socket.resetAndDestroy();
+  upstream.destroy();
+}
+
+function whenConnected(upstream: ClientRequest, then: () => void): void {
   upstream.once('socket', (socket) => {
     if (socket.connecting) socket.once('connect', then);
     else then();
