@@ -243,6 +243,37 @@ it("never takes another catalog's id if the row names another film", async () =>
   expect(await bench.list()).toEqual(['3 2023-01-01']);
 });
 
+describe('the type of an entry', () => {
+  const kindsOf = async (types: string): Promise<unknown[]> => {
+    const rows = types.split('|').map((type) => `Brazil,1985,${type}\n`);
+    const { missing } = await (await withCatalog()).importList(`title,year,title type\n${rows.join('')}`);
+    return rows.map((_, at) => missing.find(({ line }) => line === at + 2)?.kind ?? 'film');
+  };
+
+  it.each([
+    [
+      'film',
+      'Movie|Video|Film|Spielfilm|Fernsehfilm|Película|Cortometraje|Vídeo|Téléfilm|Court-métrage|Curta|Especial de TV|फ़िल्म',
+    ],
+    ['series', 'TV Mini Series|Fernsehserie|Miniserie|Serie de TV|Série télévisée|Minissérie de televisão|टीवी सीरीज़'],
+    ['other', 'Fernsehepisode|Episodio de TV|Épisode télévisé|Podcast-Serie|Staffel|Temporada|टीवी एपिसोड'],
+    ['other', 'Video Game|Videospiel|Videojuego|Jeu vidéo|Videogioco|Music Video|Musikvideo|Vídeo musical|Videoclipe'],
+    ['unknown', 'Сериал|Videopeli|Hörspiel'],
+  ])('is %s for %s', async (kind, types) => expect(await kindsOf(types)).toEqual(types.split('|').map(() => kind)));
+
+  it('matches only by id if it is unknown, also when the report is imported', async () => {
+    const bench = await withCatalog();
+    // TMDB's id 275 is a film, and also an unrelated series.
+    const list = 'title,year,type,imdb,tmdb\nRan,1985,Фильм,tt0089881,\nBrazil,1985,Сериал,,\nOther,1985,Сериал,,275\n';
+    await bench.importList(list, `--undated 2023-01-01 --report ${bench.pathOf('r')}`);
+    expect(bench.said).toContain(
+      'line 3: "Brazil" (1985) has an unknown type, so it can match only by id; similar: brazil ("Brazil", 1985)',
+    );
+    await bench.importList(readFileSync(bench.pathOf('r')));
+    expect(await bench.list()).toEqual(['ran 2023-01-01']);
+  });
+});
+
 describe('films that are not found', () => {
   const LIST =
     'title,year,date\nRan,1985,2023-01-01\nSolaris,,2023-01-02\nBrazil,1986,2023-01-03\n=1+1,2000,2023-01-04\nFargo,1996,2023-01-05\n';

@@ -38,7 +38,7 @@ export function unmatchedOf(matches: readonly Match[], status: 'missing' | 'ambi
   });
 }
 
-const KIND_TEXTS = { film: null, series: 'a series', other: 'not a film' };
+const KIND_TEXTS = { film: null, series: 'a series', other: 'not a film', unknown: null };
 
 const details = (...parts: readonly (string | number | null)[]): string => {
   const known = parts.filter((part) => part !== null);
@@ -52,10 +52,11 @@ export function unmatchedLine(
   const name = quoted(film ?? (title || Object.values(externalIds).join(' '))) + details(year, kind && KIND_TEXTS[kind]);
   const choices = candidates.map(({ id, title: other, year: otherYear }) => id + details(quoted(other), otherYear)).join(' or ');
   if (status === 'ambiguous') return `line ${line}: ${name} is ambiguous: it could be ${choices}`;
-  return `line ${line}: ${name} is not in the catalog${choices === '' ? '' : `; similar: ${choices}`}`;
+  const cause = kind === 'unknown' && film === null ? 'has an unknown type, so it can match only by id' : 'is not in the catalog';
+  return `line ${line}: ${name} ${cause}${choices === '' ? '' : `; similar: ${choices}`}`;
 }
 
-const TYPES = { film: 'movie', series: 'series', other: 'episode' };
+const TYPES = { film: 'movie', series: 'series', other: 'episode', unknown: 'unrecognized' };
 
 /**
  * Returns the whole list as CSV, with the films that need a decision first. It includes the films that were found, because their

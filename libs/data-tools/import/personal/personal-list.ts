@@ -35,8 +35,8 @@ export interface Description {
   readonly title: string;
   readonly originalTitle: string;
   readonly year: number | null;
-  /** Null if the file does not specify it. */
-  readonly kind: Kind | null;
+  /** Null if the file does not specify it, and `unknown` if the file has a type that is not recognized. */
+  readonly kind: Kind | 'unknown' | null;
   readonly externalIds: ExternalIds;
 }
 
@@ -210,13 +210,18 @@ function descriptionOf(row: Row, { column }: PersonalOptions): Description {
     isChosen: row.verbatim('film') !== '' && (column?.film !== undefined || plainName(row.nameOf('film')) === 'film'),
     ...(year === null ? splitYear(written) : { title: written, year }),
     originalTitle: row.verbatim('original-title'),
-    // Letterboxd does not state the type, because it lists only films.
-    kind: kindOf(row.text('type')) ?? (row.has('letterboxd') || linked?.[0] === 'letterboxd' ? 'film' : null),
+    kind: kindIn(row.text('type'), row.has('letterboxd') || linked?.[0] === 'letterboxd'),
     externalIds: Object.fromEntries(linked === null ? ids : [linked, ...ids]),
   } as const;
   if (description.film + written + description.originalTitle === '' && ids.length === 0 && linked === null)
     throw new SourceError('the row has neither a title nor an id');
   return description;
+}
+
+/** Letterboxd does not state the type, because it lists only films. */
+function kindIn(type: string, isFromLetterboxd: boolean): Description['kind'] {
+  if (type !== '') return kindOf(type) ?? 'unknown';
+  return isFromLetterboxd ? 'film' : null;
 }
 
 /** Returns the fields that every import has. The film is not known yet. */

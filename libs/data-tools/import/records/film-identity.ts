@@ -3,19 +3,24 @@ import type { Film } from '@app/films';
 import { plainName } from '../sources/vocabulary.js';
 import { ORIGINAL_TITLE_NAMES, TYPE_NAMES } from './film-names.js';
 
-/** `other` covers seasons, episodes, games and people. */
+/** `other` covers seasons, episodes, games, music videos and people. */
 export type Kind = 'film' | 'series' | 'other';
 export type ExternalIds = Readonly<Record<string, string>>;
 
 export const ID_SYSTEMS = ['imdb', 'tmdb', 'trakt', 'letterboxd', 'netflix'] as const;
 
+/**
+ * IMDb writes the type in the language of the account: English, French, German, Hindi, Italian, Portuguese or Spanish. The
+ * patterns apply to `plainName`, which also drops Hindi's vowel signs. The first match counts.
+ */
 const KINDS: readonly (readonly [RegExp, Kind])[] = [
-  [/episode|season|game|podcast|person/, 'other'],
-  [/series|show|^tv$|^serie$/, 'series'],
-  [/movie|film|feature|short|video|special|documentary/, 'film'],
+  [/episod|folge|एपसड|season|saison|staffel|stagione|temporada|podcast|person/, 'other'],
+  [/game|videospiel|jeuvideo|gioco|juego|jogo|musi[ck]video|videomusical|clip/, 'other'],
+  [/serie|सरज|show|^tv$/, 'series'],
+  [/movie|film|फलम|pelicula|feature|short|metra[gj]|^(?:corto|curta)|video$|special|especial|documenta/, 'film'],
 ];
 
-/** Reads a type such as `Movie`, `tvMiniSeries` or `TV Episode`. Returns null if it is unknown. */
+/** Reads a type such as `Movie`, `tvMiniSeries` or `Fernsehepisode`. Returns null if it is unknown. */
 export function kindOf(type: string): Kind | null {
   const name = plainName(type);
   return KINDS.find(([pattern]) => pattern.test(name))?.[1] ?? null;
@@ -103,7 +108,7 @@ export function usualId(system: string, text: string): string {
 }
 
 /** Returns one key for each id. TMDB and Trakt number films and series separately, so the kind is part of their keys. */
-export const idKeys = (ids: ExternalIds | undefined, kind: Kind): string[] =>
+export const idKeys = (ids: ExternalIds | undefined, kind: Kind | 'unknown'): string[] =>
   Object.entries(ids ?? {}).map(
     ([system, id]) => `${system} ${system === 'tmdb' || system === 'trakt' ? kind : ''} ${usualId(system, id)}`,
   );
