@@ -62,10 +62,14 @@ export function catalogFile(unmapped: readonly string[]): FilmFileRule<CatalogFi
     columnsOf(cells, named) {
       const isNamed = isAmong(Object.values(named));
       const names = cells.map((name) => (!isNamed(name) && (isUnmapped(name) || memberOf(name) !== null) ? '' : name));
+      const plain = names.map(plainName);
+      // IMDb's data sets have the key `tconst`. In other files, an average rating has an unknown source and scale.
+      const isImdb = plain.includes('tconst');
+      const ratingAt = isImdb && !plain.some((name) => /^imdb(?:rating|score)$/.test(name)) ? plain.indexOf('averagerating') : -1;
       return VOCABULARY.columnsOf(
-        names,
+        ratingAt === -1 || isNamed(names[ratingAt]!) ? names : names.with(ratingAt, 'imdbrating'),
         named,
-        (has) => (has('title') || has('id')) && (Object.keys(named) as CatalogField[]).every(has),
+        (has) => (has('title') || has('id') || isImdb) && (Object.keys(named) as CatalogField[]).every(has),
       );
     },
     isFilm: describesFilm,

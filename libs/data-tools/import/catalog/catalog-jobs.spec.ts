@@ -245,6 +245,28 @@ describe('a catalog file', () => {
 });
 
 describe('an import', () => {
+  it("adds IMDb's ratings to the films of IMDb", async () => {
+    const bench = new FilmBench();
+    await bench.importCatalog(IMDB);
+    expect(await bench.importCatalog('tconst\taverageRating\tnumVotes\ntt0000102\t6.5\t1200\n')).toMatchObject({ changed: 1 });
+    expect((await bench.films())[1]).toMatchObject({ title: '"Open', imdbRating: 6.5, imdbVotes: 1200 });
+  });
+
+  it("does not take another source's average rating for IMDb's, or IMDb's ids of people for names", async () => {
+    const bench = new FilmBench();
+    await bench.importCatalog('id,title,averageRating\ntt0000101,A,4.5\n');
+    await expect(bench.importCatalog('tconst\tdirectors\ntt0000101\tnm0000007,nm0000008\n')).rejects.toThrow(
+      'directors: "nm0000007,nm0000008" has IMDb ids instead of names',
+    );
+    expect(await bench.films()).toMatchObject([{ imdbRating: null, director: null, custom: { averageRating: '4.5' } }]);
+  });
+
+  it('reads a runtime or an IMDb rating of 0 as unknown', async () => {
+    const bench = new FilmBench();
+    await bench.importCatalog([{ ...TMDB.results[0], runtime: 0, imdb_rating: 0, tomatometer: 0 }]);
+    expect(await bench.films()).toMatchObject([{ runtimeMinutes: null, imdbRating: null, rottenTomatoes: 0 }]);
+  });
+
   it('changes only the columns that the file has, and --replace makes the catalog equal to the file', async () => {
     const bench = new FilmBench();
     await bench.importCatalog('id,title,year,director,shelf,box\na,A,1990,X,1,2\nb,B,1991,,,\nc,C,1992,,,\n');

@@ -61,8 +61,11 @@ export function filmOfRecord(
       ) ?? []
     );
   };
-  const text = (field: CatalogField): string | null =>
-    isList(row.value(field)) ? names(field).join(', ') || null : read(field, String);
+  const text = (field: CatalogField, check: (text: string) => string = String): string | null =>
+    isList(row.value(field)) ? names(field).join(', ') || null : read(field, check);
+
+  /** TMDB and others write 0 for an unknown value. An export of this catalog is read exactly. */
+  const unlessZero = (value: number | null): number | null => (value === 0 && !row.layout.isOwn ? null : value);
 
   const id = idIn(row, options);
   const hasTitle = row.has('title');
@@ -80,11 +83,11 @@ export function filmOfRecord(
     title,
     year,
     genres: genres.length === 0 && plan.genreIdsAt !== -1 ? tmdbGenres(row.values[plan.genreIdsAt]) : genres,
-    director: text('director'),
-    runtimeMinutes: read('runtime', (value) => minutesIn(value, options.decimal)),
+    director: text('director', rejectPersonIds),
+    runtimeMinutes: unlessZero(read('runtime', (value) => minutesIn(value, options.decimal))),
     mpaaRating: text('age-rating'),
     distributor: text('distributor'),
-    imdbRating: read('imdb-rating', (value) => scoreIn(value, 10)),
+    imdbRating: unlessZero(read('imdb-rating', (value) => scoreIn(value, 10))),
     imdbVotes: read('imdb-votes', countIn),
     rottenTomatoes: read('rotten-tomatoes', (value) => scoreIn(value, 100)),
     posterUrl: read('poster', (value) =>
@@ -124,6 +127,12 @@ function idIn(row: Row, { exactIds }: ValueOptions): string | null {
   const field = !row.has('id') && plainName(row.nameOf('imdb')) === 'tconst' ? 'imdb' : 'id';
   const text = exactIds ? row.verbatim(field) : row.text(field);
   return text === '' ? null : idOf('id', text, { exactIds: exactIds || row.isLiteral(field) });
+}
+
+/** IMDb's `title.crew.tsv` has the ids of the directors, which must not replace their names. */
+function rejectPersonIds(names: string): string {
+  if (/^nm\d{7}/.test(names)) throw new SourceError(`${quoted(names)} has IMDb ids instead of names`);
+  return names;
 }
 
 function posterUrlOf(text: string, base: string | undefined): string {
