@@ -91,6 +91,24 @@ describe('a backup in a bucket', { timeout: 20_000 }, () => {
     expect(warnings.match(/If-None-Match/g)).toHaveLength(1);
   });
 
+  it('detects a server that ignores If-None-Match, warns once, and does not overwrite what another run wrote', async () => {
+    server.ignoresConditions = true;
+    for (const name of ['first', 'later']) server.objects.set(`b/${name}`, { bytes, metadata: {} });
+    await expect(storage.write('first', Buffer.from('other'), { isNew: true })).rejects.toThrow('another backup');
+    await storage.write('one', bytes, { isNew: true });
+    await storage.write('two', bytes, { isNew: true });
+    await expect(storage.write('later', Buffer.from('other'), { isNew: true })).rejects.toThrow('another backup');
+    expect(['first', 'one', 'two', 'later'].map(stored)).toEqual([bytes, bytes, bytes, bytes]);
+    expect(warnings.match(/If-None-Match/g)).toHaveLength(1);
+  });
+
+  it('probes a server that supports If-None-Match only once, and does not warn', async () => {
+    await storage.write('one', bytes, { isNew: true });
+    server.requests.length = 0;
+    await storage.write('two', bytes, { isNew: true });
+    expect([server.requests, warnings]).toEqual([['PUT b/two'], '']);
+  });
+
   it('does not retry what the server has not implemented', async () => {
     server.faultFor = () => s3Error(501, 'NotImplemented');
     await expect(storage.list('')).rejects.toThrow('NotImplemented');

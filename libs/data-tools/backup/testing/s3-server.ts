@@ -63,6 +63,8 @@ export class S3Server {
   readonly requests: string[] = [];
   /** Chooses the fault for each request. The `request` argument has the same format as the entries of `requests`. */
   faultFor: (request: string, headers: IncomingHttpHeaders) => Fault | null = () => null;
+  /** Whether a write with If-None-Match replaces an existing object. */
+  ignoresConditions = false;
 
   private constructor(private readonly server: Server) {}
 
@@ -133,7 +135,7 @@ export class S3Server {
           upload.parts.set(Number(query.get('partNumber')), body);
           return [200, Buffer.alloc(0), { etag: `"${query.get('partNumber')}"` }];
         }
-        if (request.headers['if-none-match'] === '*' && this.objects.has(key))
+        if (request.headers['if-none-match'] === '*' && !this.ignoresConditions && this.objects.has(key))
           return [412, Buffer.from('<Error><Code>PreconditionFailed</Code></Error>')];
         this.objects.set(key, { bytes: body, metadata });
         return [200, Buffer.alloc(0), { etag: '"whole"' }];

@@ -28,7 +28,7 @@ export interface ObjectHead {
 }
 
 export class SdkBucket {
-  #hasConditionalWrites = true;
+  #conditionalWrites: 'untested' | 'enforced' | 'unsupported' = 'untested';
 
   private constructor(private readonly connection: BucketConnection) {}
 
@@ -80,22 +80,14 @@ export class SdkBucket {
 
   /** Creates an object. Returns false if it already exists with different content. */
   async create(key: string, bytes: Uint8Array): Promise<boolean> {
-    if (this.#hasConditionalWrites) {
-      try {
-        await this.#put(key, bytes, { IfNoneMatch: '*' });
-        return true;
-      } catch (error) {
-        const { details, isNotImplemented, message } = error as BucketFailure;
-        // Identical content means that an earlier attempt succeeded, but its response was lost.
-        if (details.status === 412) return (await this.get(key))?.equals(bytes) === true;
-        if (!isNotImplemented && !(details.status === 400 && /If-None-Match/i.test(message))) throw error;
-        this.#hasConditionalWrites = false;
-        this.connection.warn('the server does not support If-None-Match: make sure that only one backup runs at a time');
-      }
+    if (this.#conditionalWrites !== 'enforced') {
+      const existing = await this.get(key);
+      if (existing !== null) return existing.equals(bytes);
     }
-    const existing = await this.get(key);
-    if (existing === null) await this.put(key, bytes);
-    return existing?.equals(bytes) ?? true;
+    // Identical content means that an earlier attempt succeeded, but its response was lost.
+    if (!(await this.#putIfAbsent(key, bytes))) return (await this.get(key))?.equals(bytes) === true;
+    if (this.#conditionalWrites === 'untested') await this.#probe(key, bytes);
+    return true;
   }
 
   /** Removes an object if it exists. */
@@ -147,6 +139,42 @@ export class SdkBucket {
 
   close(): void {
     this.connection.close();
+  }
+
+  /** Returns false if the server rejects the write because the object exists. */
+  async #putIfAbsent(key: string, bytes: Uint8Array): Promise<boolean> {
+    if (this.#conditionalWrites !== 'unsupported') {
+      try {
+        await this.#put(key, bytes, { IfNoneMatch: '*' });
+        return true;
+      } catch (error) {
+        const { details, isNotImplemented, message } = error as BucketFailure;
+        if (details.status === 412) return false;
+        if (!isNotImplemented && !(details.status === 400 && /If-None-Match/i.test(message))) throw error;
+        this.#fallBack();
+      }
+    }
+    await this.put(key, bytes);
+    return true;
+  }
+
+  /**
+   * Some servers accept If-None-Match but ignore it. Repeating a conditional write reveals them. Unlike a separate test object,
+   * this leaves nothing behind, and needs no permission to delete.
+   */
+  async #probe(key: string, bytes: Uint8Array): Promise<void> {
+    try {
+      await this.#put(key, bytes, { IfNoneMatch: '*' });
+      this.#fallBack();
+    } catch (error) {
+      // The object is already stored, so any other failure only postpones the probe.
+      if ((error as BucketFailure).details?.status === 412) this.#conditionalWrites = 'enforced';
+    }
+  }
+
+  #fallBack(): void {
+    this.#conditionalWrites = 'unsupported';
+    this.connection.warn('the server does not support If-None-Match: make sure that only one backup runs at a time');
   }
 
   async #put(
