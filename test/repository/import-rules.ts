@@ -96,7 +96,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'store-client',
     'time',
   ],
-  environment: ['contracts', 'terminal'],
+  environment: ['contracts', 'files', 'terminal'],
   files: [],
   films: ['circuit', 'contracts', 'list-store', 'time'],
   history: ['contracts'],

@@ -4,8 +4,9 @@
  *
  * The runtime settings cannot serve this purpose, because the abandoned store never learns that dual writes have ended.
  */
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { replaceFile } from '@app/files';
 import type { Engine } from './engine-variables.js';
 import type { Address } from './values.js';
 
@@ -45,10 +46,8 @@ function parse(text: string): Partial<EnginesRecord> | null {
   }
 }
 
-/** Replaces the file atomically. Several processes may call this concurrently. */
+/** Replaces the file atomically and durably. Several processes may call this concurrently. */
 export function writeEnginesFile(directory: string, record: EnginesRecord): void {
   const file = path.join(directory, ENGINES_FILE);
-  const next = `${file}.${process.pid}.next`;
-  writeFileSync(next, `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600, flush: true });
-  renameSync(next, file);
+  replaceFile(file, `${JSON.stringify(record, null, 2)}\n`, 0o600, `${file}.${process.pid}.next`);
 }

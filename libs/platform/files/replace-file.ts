@@ -3,11 +3,15 @@ import path from 'node:path';
 
 /**
  * Creates or replaces a file atomically and durably: readers see either the old content or the new, also after a power loss.
- * The content is first written to `<file>.next`, so only one process at a time may replace a given file.
  * @param mode the permissions of the new file; by default, only the owner can read it
+ * @param next the file to which the content is first written. Processes that replace a file concurrently each need their own.
  */
-export function replaceFile(file: string, content: string | Uint8Array, mode: number = 0o600): void {
-  const next = `${file}.next`;
+export function replaceFile(
+  file: string,
+  content: string | Uint8Array,
+  mode: number = 0o600,
+  next: string = `${file}.next`,
+): void {
   // A file left by an interrupted attempt would keep its old permissions.
   rmSync(next, { force: true });
   writeFileSync(next, content, { mode, flush: true });

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { clusterSecrets } from '@app/admin-api';
+import { syncDirectory } from '@app/files';
 import { ArchiveCipher } from '@app/store/adapters';
 import { CommandError, orFail } from '@app/terminal';
 
@@ -19,8 +20,13 @@ export async function readKey(file: string): Promise<ArchiveCipher> {
 export async function readOrCreateKey(file: string, warn: (line: string) => void): Promise<ArchiveCipher> {
   if (existsSync(file)) return readKey(file);
   await orFail(`the key file ${file}`, () => {
-    mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
+    const directory = path.resolve(path.dirname(file));
+    const firstCreated = mkdirSync(directory, { recursive: true, mode: 0o700 });
     writeFileSync(file, `${randomBytes(32).toString('hex')}\n`, { flag: 'wx', mode: 0o600, flush: true });
+    // A backup that survives a power loss is useless if its key does not.
+    syncDirectory(directory);
+    for (let at = directory; firstCreated !== undefined && at.startsWith(firstCreated); at = path.dirname(at))
+      syncDirectory(path.dirname(at));
   });
   warn(`created ${file}, the key of this backup: keep a copy on another host, because the backup cannot be restored without it`);
   return readKey(file);

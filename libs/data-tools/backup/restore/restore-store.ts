@@ -2,8 +2,9 @@
  * Fills the data directory of one store node from a backup, before the first start of a new production deployment. It runs on
  * the host of each node, with that node's settings.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { StoreConfiguration } from '@app/environment';
+import { replaceFile } from '@app/files';
 import { restoreDirectory } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
 import { readSecret } from '../format/backup.js';
@@ -64,12 +65,12 @@ function restoreKeys(secret: Uint8Array | null, file: string, { print, warn }: O
   if (secret === null)
     return warn(`The backup has no keys. Unless ${file} comes from the old cluster, devices need new session tokens.`);
   if (!existsSync(file)) {
-    writeFileSync(file, secret, { mode: 0o600, flush: true });
+    replaceFile(file, secret);
     return print(`Wrote the keys of the old cluster to ${file}: every gateway and store node needs the same file.`);
   }
   const known = keysIn(readFileSync(file));
   if (keysIn(secret).every((key) => known.includes(key))) return;
-  writeFileSync(`${file}.restored`, secret, { mode: 0o600, flush: true });
+  replaceFile(`${file}.restored`, secret);
   warn(
     `${file} lacks keys of the old cluster. To keep session tokens valid, add the lines of ${file}.restored to it on every gateway.`,
   );
