@@ -1,11 +1,12 @@
 /**
  * A memcached node and its circuit. The circuit opens when the connection closes or stalls, and commands then fail immediately.
  * The node reconnects in the background, and closes the circuit once a probe gets a timely reply, so no caller waits for a probe.
+ * A server that ends an idle connection has missed no write, so that connection is replaced without opening the circuit.
  */
 import { type CircuitState, type ManualCircuit, manualCircuit } from '@app/circuit';
 import { addressOfCacheNode, type CacheNodeAddress } from '@app/contracts';
 import { backoffMs, type Cancel, type Random } from '@app/time';
-import { Connection, type ConnectionPorts } from './connection.js';
+import { CAS_DISABLED, Connection, type ConnectionPorts } from './connection.js';
 
 export interface CacheNodeState {
   readonly address: string;
@@ -20,6 +21,7 @@ export interface NodePorts extends ConnectionPorts {
   readonly onCircuit: (state: CacheNodeState) => void;
 }
 
+const NEVER_REPLIED = 'the node has never replied, so it may require TLS, or SASL, which is not supported';
 const CONNECT_TIMEOUT_MS = 2_000;
 const RETRY_FIRST_MS = 100;
 const RETRY_LONGEST_MS = 2_000;
@@ -27,7 +29,7 @@ const RETRY_LONGEST_MS = 2_000;
 const STABLE_AFTER_MS = 10_000;
 
 export class CacheNode {
-  /** Replaced after each outage. */
+  /** Replaced after each outage, and when the server closes it as idle. */
   connection: Connection;
   /** When the last outage ended, on the monotonic clock. */
   recoveredAtMs = -Infinity;
@@ -37,6 +39,8 @@ export class CacheNode {
   #lastFailure: string | null = null;
   #cancelTimer: Cancel = () => {};
   #isStopped = false;
+  /** Whether any closed connection had a reply. */
+  #hasReplied = false;
 
   constructor(
     private readonly address: CacheNodeAddress,
@@ -52,7 +56,11 @@ export class CacheNode {
 
   state(): CacheNodeState {
     const address = addressOfCacheNode(this.address);
-    return { address, circuit: this.circuit, failures: this.#failures, lastFailure: this.#lastFailure };
+    // A server that expects another protocol does not say so.
+    const isMute = !this.#hasReplied && !this.connection.hasReplied;
+    const isSilence = /^no reply|closed the connection|ECONNRESET/.test(this.#lastFailure ?? '');
+    const lastFailure = isMute && isSilence ? `${this.#lastFailure}; ${NEVER_REPLIED}` : this.#lastFailure;
+    return { address, circuit: this.circuit, failures: this.#failures, lastFailure };
   }
 
   stop(): void {
@@ -72,7 +80,12 @@ export class CacheNode {
         this.#failures++;
         this.#lastFailure = reason;
       },
-      closed: (reason) => this.#open(reason),
+      closed: (reason, wasIdle) => {
+        this.#hasReplied ||= connection.hasReplied;
+        if (!wasIdle || this.circuit !== 'closed') return this.#open(reason);
+        this.#cancelTimer();
+        this.connection = this.#connect();
+      },
     });
     this.#cancelTimer = this.ports.clock.after(CONNECT_TIMEOUT_MS, () => connection.close('connecting timed out'));
     return connection;
@@ -90,7 +103,8 @@ export class CacheNode {
   }
 
   #probe(connection: Connection): void {
-    connection.send('mg probe', (reply) => {
+    // Only a lease shows whether CAS is enabled. A cache that takes no leases works without it.
+    connection.send(this.#lastFailure === CAS_DISABLED ? 'mg probe N1 c' : 'mg probe', (reply) => {
       if (reply === null) return connection.close(this.#lastFailure!);
       this.#circuit.close();
       this.recoveredAtMs = this.ports.clock.monotonicMs();

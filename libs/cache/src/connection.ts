@@ -4,6 +4,7 @@
  *
  * A command that times out keeps its place in the queue, so that its late reply is recognized. Each command carries a number (the opaque)
  * that its reply must repeat. Any mismatch closes the connection, so that a value never reaches the wrong caller.
+ * Before memcached 1.6.18, a miss has no opaque. It has no value either, so it is accepted for any `mg`.
  */
 import type { Cancel, Clock } from '@app/time';
 import type { ByteChannel, WireAddress, WireNetwork } from '@app/wire';
@@ -21,8 +22,8 @@ export interface ConnectionEvents {
   opened(): void;
   /** Called for each command that has no usable reply, before its callback. */
   failed(reason: string): void;
-  /** Called once, before the remaining commands fail. */
-  closed(reason: string): void;
+  /** Called once, before the remaining commands fail. `wasIdle` is true if the server ended a connection that was not in use. */
+  closed(reason: string, wasIdle: boolean): void;
 }
 
 /** Receives null if the command failed. A failed write may still take effect. */
@@ -30,6 +31,7 @@ export type OnReply = (reply: Reply | null) => void;
 
 interface Command {
   readonly opaque: number;
+  readonly isGet: boolean;
   readonly done: OnReply;
   readonly late: OnReply | undefined;
   /** Shared by the commands of one write. */
@@ -42,9 +44,17 @@ const UNSENT_MAX_BYTES = 16 * 2 ** 20;
 const OPAQUES = 100_000;
 /** A connection is closed if all commands time out for this multiple of the timeout. */
 const STALL_TIMEOUTS = 4;
+/** The shortest `idle_timeout` of memcached. */
+const IDLE_MIN_MS = 1_000;
+
+export const CAS_DISABLED = 'the server has CAS disabled, so fetched values cannot be stored; start memcached without -C';
+
+const isReplyTo = ({ opaque, isGet }: Command, reply: Reply): boolean =>
+  reply.opaque === opaque || reply.status === 'error' || (isGet && reply.status === 'absent' && reply.opaque === -1);
 
 export class Connection {
   isClosed = false;
+  hasReplied = false;
   readonly #channel: ByteChannel;
   /** The queue of commands without a reply. Those before `#awaited` have timed out. */
   #first: Command | null = null;
@@ -59,16 +69,21 @@ export class Connection {
   #text = '';
   #cancelTimer: Cancel | null = null;
   #stalledSinceMs = Infinity;
+  #usedAtMs: number;
 
   constructor(
     address: WireAddress,
     private readonly ports: ConnectionPorts,
     private readonly events: ConnectionEvents,
   ) {
+    this.#usedAtMs = ports.clock.monotonicMs();
     const parser = new ReplyParser((reply) => this.#take(reply));
     this.#channel = ports.network.connect(address, {
       opened: () => events.opened(),
-      closed: (error) => this.close(error?.message ?? 'the server closed the connection'),
+      closed: (error) => {
+        const isUnused = this.#count === 0 && ports.clock.monotonicMs() - this.#usedAtMs >= IDLE_MIN_MS;
+        this.close(error?.message ?? 'the server closed the connection', error === undefined && isUnused);
+      },
       received: (bytes) => {
         try {
           if (!this.isClosed) parser.push(Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes));
@@ -94,7 +109,7 @@ export class Connection {
       this.ports.network.defer(this.#flush);
     }
     const opaque = (this.#opaque = (this.#opaque + 1) % OPAQUES);
-    const command: Command = { opaque, done, late, batch: this.#batch, next: null };
+    const command: Command = { opaque, isGet: line.startsWith('mg '), done, late, batch: this.#batch, next: null };
     if (this.#first === null) this.#first = command;
     else this.#last!.next = command;
     this.#last = command;
@@ -108,19 +123,19 @@ export class Connection {
   }
 
   /** Fails the remaining commands. Idempotent. */
-  close(reason: string): void {
+  close(reason: string, wasIdle = false): void {
     if (this.isClosed) return;
     this.isClosed = true;
     this.#cancelTimer?.();
     this.#channel.destroy();
-    this.events.closed(reason);
+    this.events.closed(reason, wasIdle);
     this.#failWhile(() => true, reason);
   }
 
   readonly #flush = (): void => {
     if (this.isClosed) return;
     const { clock, timeoutMs } = this.ports;
-    const nowMs = clock.monotonicMs();
+    const nowMs = (this.#usedAtMs = clock.monotonicMs());
     const text = Buffer.from(this.#text, 'latin1');
     this.#channel.send(this.#parts.length === 0 ? text : Buffer.concat([...this.#parts.splice(0), text]));
     this.#batch!.dueMs = nowMs + timeoutMs();
@@ -133,8 +148,9 @@ export class Connection {
   #take(reply: Reply): void {
     if (this.isClosed) return;
     const command = this.#first;
-    if (command === null || (reply.opaque !== command.opaque && reply.status !== 'error'))
-      throw new ProtocolError('a reply does not match its command');
+    if (command === null || !isReplyTo(command, reply)) throw new ProtocolError('a reply does not match its command');
+    if (reply.cas === '0') throw new ProtocolError(CAS_DISABLED);
+    this.hasReplied = true;
     this.#first = command.next;
     this.#count--;
     if (command !== this.#awaited) return command.late?.(reply);

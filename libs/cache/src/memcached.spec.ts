@@ -1,10 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Test } from '@nestjs/testing';
-import { firstValueFrom as run, map, type Observable, timer } from 'rxjs';
+import { firstValueFrom as run, map, type Observable, of, timer } from 'rxjs';
 import { SimClock } from '@app/time';
 import { lacksMemcached, startMemcached } from '../../../test/support/memcached.js';
 import { bytesCodec, type CacheApp, type CacheOptions, connectCache, ZonedCache } from './index.js';
@@ -78,6 +79,54 @@ describe.skipIf(lacksMemcached())('with real memcached', { timeout: 30_000 }, ()
     expect([...during, ...(await fetchAll())].filter(({ result }) => result !== 'hit' && result !== 'fallback')).toEqual([]);
     await server([], servers[0]!.port);
     await expect.poll(() => caches[0]!.state().zones[0]!.nodes[0]!.circuit, { timeout: 10_000 }).toBe('closed');
+  });
+
+  /** Fetches until a probe has failed too, and returns the state of the node. */
+  async function failedNode(address: string, timeout = timeoutMs) {
+    const cache = cacheOf({ zone: 'a', nodes: `a=${address}`, timeoutMs: timeout });
+    const app = cache.app<string>({ name: 'x', ttlMs: 9_000 });
+    const node = () => cache.state().zones[0]!.nodes[0]!;
+    expect((await run(app.fetch('k', () => of('v')))).value).toBe('v');
+    await expect.poll(async () => (await run(app.get('k')), node().circuit), { timeout: 10_000 }).not.toBe('closed');
+    const { failures } = node();
+    await expect.poll(() => node().failures, { timeout: 10_000 }).toBeGreaterThan(failures);
+    expect(node().circuit).not.toBe('closed');
+    return node();
+  }
+
+  it('reports a server without CAS, on which no fetch could store its value', async () => {
+    expect((await failedNode((await server(['-C'])).address)).lastFailure).toContain('start memcached without -C');
+  });
+
+  it('reports a server that requires authentication', async () => {
+    const directory = mkdtempSync(path.join(tmpdir(), 'triptych-cache-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    writeFileSync(path.join(directory, 'users'), 'ann:secret\n');
+    const { address } = await server(['-Y', path.join(directory, 'users')]);
+    expect((await failedNode(address)).lastFailure).toContain('the server requires authentication');
+  });
+
+  it('reports a server that speaks only the binary protocol, as it does with SASL', async () => {
+    expect((await failedNode((await server(['-B', 'binary'])).address, 50)).lastFailure).toContain('SASL');
+  });
+
+  it('reports a server at its connection limit', async () => {
+    const { address, port } = await server(['-c', '30']);
+    const others = Array.from({ length: 30 }, () => connect(port, '127.0.0.1').on('error', () => {}));
+    onTestFinished(() => others.forEach((socket) => socket.destroy()));
+    await Promise.any(others.map((socket) => once(socket, 'data')));
+    const cache = cacheOf({ zone: 'a', nodes: `a=${address}` });
+    await expect.poll(() => cache.state().zones[0]!.nodes[0]!.lastFailure, { timeout: 10_000 }).toContain('connection limit');
+  });
+
+  it('starts no quarantine when the server closes an idle connection', async () => {
+    const { address, port } = await server(['-o', 'idle_timeout=2']);
+    const app = cacheOf({ zone: 'a', nodes: `a=${address}` }).app({ name: 'x', ttlMs: 60_000, quarantineMs: 60_000 });
+    await run(app.set('k', 'v'));
+    const stats = async () => (await connect(port, '127.0.0.1').end('stats\r\n').toArray()).join('');
+    // The second connection is the one that asks.
+    await expect.poll(stats, { timeout: 20_000, interval: 100 }).toMatch(/curr_connections 2\r.*idle_kicks [1-9]/s);
+    expect((await run(app.lookUp('k'))).result).toBe('hit');
   });
 
   it('uses TLS, and rejects a server that it does not trust', async () => {

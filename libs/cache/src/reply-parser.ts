@@ -19,6 +19,13 @@ const STATUSES = new Map<number, Status>([
   ...['EN', 'NF', 'NS', 'EX'].map((letters) => [codeOf(letters), 'absent'] as const),
 ]);
 
+/** The lines with which memcached rejects this client. Before 1.6.10, `HD` was `OK`, and `ms` had another syntax. */
+const CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/^ERROR Too many open connections/, 'the server is at its connection limit; raise --conn-limit'],
+  [/^CLIENT_ERROR unauthenticated/, 'the server requires authentication, which is not supported; use TLS client certificates'],
+  [/^(?:ERROR$|OK(?: |$)|CLIENT_ERROR )/, 'the server does not support the meta commands; use memcached 1.6.10 or later'],
+];
+
 export class Reply {
   /** The number that the command carried, or -1. An `error` never has one. */
   opaque = -1;
@@ -90,9 +97,7 @@ function replyOf(bytes: Buffer, start: number, end: number): Reply {
     const line = bytes.toString('latin1', start, end);
     if (line.startsWith('SERVER_ERROR')) return new Reply('error');
     // The line is not quoted, because it may be part of a user's value.
-    throw new ProtocolError(
-      line === 'ERROR' ? 'the server does not support meta commands; use memcached 1.6.10 or later' : 'a reply is invalid',
-    );
+    throw new ProtocolError(CAUSES.find(([pattern]) => pattern.test(line))?.[1] ?? 'a reply is invalid');
   }
   const reply = new Reply(status);
   for (let at = start + 3; at < end;) {

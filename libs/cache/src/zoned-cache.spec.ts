@@ -180,6 +180,61 @@ describe('a faulty node', () => {
   });
 });
 
+describe('memcached 1.6.10', () => {
+  it('serves misses, fetches and deletes without a failure', () => {
+    const { app, cache, run, source, a, b, c } = scene();
+    for (const server of [a, b, c]) server.isOldest = true;
+    run(app.set('k', 'v'));
+    expect(run(app.getBulk(['none', 'k', 'other']))).toEqual(new Map([['k', 'v']]));
+    expect(run(app.getAndTouch('none'))).toBeUndefined();
+    expect([run(app.fetch('new', source)).result, run(app.fetch('new', source)).result]).toEqual(['miss', 'hit']);
+    for (const key of ['k', 'none']) expect(run(app.delete(key)).failed).toEqual([]);
+    expect(cache.state().zones.flatMap(({ nodes }) => nodes)).toMatchObject(Array(3).fill({ circuit: 'closed', failures: 0 }));
+  });
+
+  it('passes the probe after an outage', () => {
+    const { cache, clock, a } = scene();
+    a.isOldest = true;
+    a.kill();
+    a.start();
+    clock.advance(3_000);
+    expect(cache.state().zones[0]!.nodes[0]!.circuit).toBe('closed');
+  });
+
+  it('cannot confirm a write with the reply to a miss', () => {
+    const { app, run, a } = scene();
+    a.distort = () => 'EN\r\n';
+    expect(run(app.delete('k')).failed).toEqual(['a']);
+  });
+
+  it.each(['ERROR', 'OK O1', 'CLIENT_ERROR invalid flag'])('is recommended if an older server replies %s', (reply) => {
+    const { app, cache, run, a } = scene();
+    a.distort = () => `${reply}\r\n`;
+    run(app.set('k', 'v'));
+    expect(cache.state().zones[0]!.nodes[0]!.lastFailure).toContain('use memcached 1.6.10 or later');
+  });
+});
+
+describe('a connection that the server closes', () => {
+  function closedAfter(idleMs: number, close: (server: ReturnType<typeof scene>['a']) => void) {
+    const given = scene({ ttlMs: 100_000, quarantineMs: 100_000 });
+    given.run(given.app.set('k', 'v'));
+    given.clock.advance(idleMs);
+    close(given.a);
+    given.clock.advance(3_000);
+    return { result: given.run(given.app.lookUp('k')).result, ...given.cache.state().zones[0]!.nodes[0]! };
+  }
+
+  it('is replaced without an outage or a quarantine if it was idle', () =>
+    expect(closedAfter(1_000, (a) => a.hangUp())).toMatchObject({ result: 'hit', circuit: 'closed', lastFailure: null }));
+
+  it('is an outage if it was in use', () =>
+    expect(closedAfter(10, (a) => a.hangUp())).toMatchObject({ result: 'fallback', circuit: 'closed' }));
+
+  it('is an outage if no new connection is possible', () =>
+    expect(closedAfter(1_000, (a) => (a.hangUp(), a.disconnect()))).toMatchObject({ result: 'fallback', lastFailure: 'reset' }));
+});
+
 describe('fetch', () => {
   it('calls the source at most once per zone for a thousand concurrent misses in twelve processes', () => {
     const { appIn, start, source, clock } = scene();

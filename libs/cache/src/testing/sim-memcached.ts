@@ -19,17 +19,24 @@ export class SimMemcached {
   /** The delay in each direction. Infinity loses the bytes. */
   delayMs = 0.5;
   isFull = false;
+  /** Whether to reply like memcached 1.6.10 to 1.6.17: a miss has no flags, and two spaces follow the status of a delete. */
+  isOldest = false;
   /** Alters the replies to a write. */
   distort = (replies: string): string => replies;
   #isUp = true;
   #cas = 0;
-  readonly #connections = new Set<() => void>();
+  readonly #connections = new Set<(error?: Error) => void>();
 
   constructor(private readonly clock: SimClock) {}
 
   /** Closes the connections and rejects new ones, but keeps the items. */
   disconnect(): void {
     this.#isUp = false;
+    for (const close of this.#connections) close(new Error('reset'));
+  }
+
+  /** Closes the connections in an orderly way, as `idle_timeout` does. */
+  hangUp(): void {
     for (const close of this.#connections) close();
   }
 
@@ -45,7 +52,7 @@ export class SimMemcached {
 
   accept(events: ChannelEvents): ByteChannel {
     const { clock } = this;
-    const close = (): void => void (this.#connections.delete(close) && clock.after(0, () => events.closed(new Error('reset'))));
+    const close = (error?: Error): void => void (this.#connections.delete(close) && clock.after(0, () => events.closed(error)));
     let lastMs = 0;
     const later = (task: () => void): void => {
       if (this.delayMs === Infinity) return;
@@ -54,7 +61,7 @@ export class SimMemcached {
     };
     this.#connections.add(close);
     if (this.#isUp) later(() => events.opened());
-    else close();
+    else close(new Error('reset'));
     const send = (bytes: Uint8Array): void =>
       later(() => {
         const replies = this.distort(this.execute(Buffer.from(bytes).toString('latin1')));
@@ -80,7 +87,7 @@ export class SimMemcached {
 
   #reply(verb: string, key: string, flags: ReadonlyMap<string, number>, value: string): string {
     const now = Math.floor(this.clock.monotonicMs() / 1_000);
-    const opaque = `O${flags.get('O')}`;
+    const opaque = `${this.isOldest && verb === 'md' ? ' ' : ''}O${flags.get('O')}`;
     if (this.items.has(key) && this.items.get(key)!.expiresAtSeconds <= now) this.items.delete(key);
     const found = this.items.get(key);
     const create = (ttl: number): Item => {
@@ -96,7 +103,7 @@ export class SimMemcached {
       else this.items.delete(key);
       return `HD ${opaque}`;
     }
-    if (found === undefined && (!flags.has('N') || this.isFull)) return `EN ${opaque}`;
+    if (found === undefined && (!flags.has('N') || this.isFull)) return this.isOldest ? 'EN' : `EN ${opaque}`;
     const item = found ?? create(flags.get('N')!);
     if (flags.has('T')) item.expiresAtSeconds = now + flags.get('T')!;
     const ttl = item.expiresAtSeconds - now;
