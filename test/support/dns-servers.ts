@@ -16,8 +16,9 @@ const missing = ['/usr/sbin/knotd', '/usr/sbin/pdns_server', PDNS_SCHEMA, '/usr/
 export const NO_DNS_SERVERS: string | null = missing === undefined ? null : `${missing} does not exist`;
 
 const SECRET = randomBytes(32).toString('base64');
+const KEY_NAME = 'ddns-key.api.eu.example.test';
 /** The key that may update the zone. */
-export const TSIG_KEY = `hmac-sha256:triptych:${SECRET}`;
+export const TSIG_KEY = `hmac-sha256:${KEY_NAME}:${SECRET}`;
 
 const ZONE = `$ORIGIN example.test.
 $TTL 60
@@ -46,12 +47,12 @@ export const startKnot = (): Promise<DnsServer> =>
 database:
   storage: ${directory}
 key:
-  - id: triptych
+  - id: ${KEY_NAME}
     algorithm: hmac-sha256
     secret: ${SECRET}
 acl:
   - id: triptych
-    key: triptych
+    key: ${KEY_NAME}
     action: update
 zone:
   - domain: example.test
@@ -83,8 +84,8 @@ enable-lua-records=yes
     );
     const pdnsutil = (...args: string[]) => execFileSync('pdnsutil', [`--config-dir=${directory}`, ...args], { stdio: 'pipe' });
     pdnsutil('load-zone', 'example.test', write('zone', ZONE));
-    pdnsutil('import-tsig-key', 'triptych', 'hmac-sha256', SECRET);
-    pdnsutil('set-meta', 'example.test', 'TSIG-ALLOW-DNSUPDATE', 'triptych');
+    pdnsutil('import-tsig-key', KEY_NAME, 'hmac-sha256', SECRET);
+    pdnsutil('set-meta', 'example.test', 'TSIG-ALLOW-DNSUPDATE', KEY_NAME);
     return ['/usr/sbin/pdns_server', `--config-dir=${directory}`];
   });
 

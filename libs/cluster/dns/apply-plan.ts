@@ -62,14 +62,12 @@ export async function applyPlan(name: string, plan: Plan, waiting: Waiting): Pro
     const servers = (await Promise.all(changes.map((change) => change.servers()))).flat();
     const named = (wanted: string): string[] => servers.filter(({ state }) => state === wanted).map(({ server }) => server);
     // An unreachable server may be in the drained region, and cannot serve stale addresses.
-    silent = named('silent');
+    silent = servers.flatMap(({ server, state, cause }) => (state === 'silent' ? `${server}: ${cause ?? 'no response'}` : []));
     if (named('stale').length > 0) return `the change is not served by ${named('stale').join(', ')}`;
-    return silent.length === servers.length ? 'no name server responds' : null;
+    return silent.length === servers.length ? `the change was written, but is not confirmed by ${silent.join('; ')}` : null;
   });
   print(
-    silent.length === 0
-      ? 'all name servers serve the change'
-      : `the name servers serve the change, except ${silent.join(', ')}: no response`,
+    silent.length === 0 ? 'all name servers serve the change' : `the name servers serve the change, except ${silent.join('; ')}`,
   );
   return changes.length === plan.steps.length && plan.failures.length === 0;
 }

@@ -146,3 +146,10 @@ it.each([
   );
   expect(await probeRegion(new URL(`http://api.example.test:${port}/health/region`), US)).toBe(problem);
 });
+
+it('accepts any domain name as the name of a key', () => {
+  const nameIn = (name: string) => readTsigKey(KEY.replace('triptych', name))?.name;
+  const longest = ['a'.repeat(61), ...Array<string>(3).fill('b'.repeat(63))].join('.');
+  expect([nameIn('DDNS-key.api.example.co.uk.'), nameIn(longest)]).toEqual(['ddns-key.api.example.co.uk', longest]);
+  for (const name of [`a${longest}`, 'a'.repeat(64), 'a..b', '']) expect(nameIn(name)).toBeUndefined();
+});

@@ -21,7 +21,14 @@ export interface DnsProvider {
 
 export interface Change {
   /** Asks each authoritative server whether it serves the change. Never rejects: a server that fails is `silent`. */
-  servers(): Promise<readonly { readonly server: string; readonly state: 'current' | 'stale' | 'silent' }[]>;
+  servers(): Promise<readonly ServerState[]>;
+}
+
+export interface ServerState {
+  readonly server: string;
+  readonly state: 'current' | 'stale' | 'silent';
+  /** Why a `silent` server could not be asked. */
+  readonly cause?: string;
 }
 
 /**

@@ -68,6 +68,13 @@ describe('a drain', () => {
     expect(lines).toContain('the name servers serve the change, except ns2: no response');
   });
 
+  it('names the cause if no name server confirms the change', async () => {
+    provider.servers = async () => [{ server: 'Route 53', state: 'silent', cause: 'GetChange failed: AccessDenied' }];
+    await expect(drainRegion(await plan('drain'), drain)).rejects.toThrow(
+      'the change was written, but is not confirmed by Route 53: GetChange failed: AccessDenied',
+    );
+  });
+
   it('needs nothing from a region that is down', async () => {
     unhealthy.add('eu');
     expect([await drainRegion(await plan('drain'), { ...drain, gateways: null }), published()]).toEqual([true, ['us']]);

@@ -15,6 +15,7 @@ export interface SignedRequest {
 
 /** The maximum accepted clock skew. */
 const FUDGE_S = 300;
+const NAME_LENGTH_MAX = 253;
 const ADDITIONAL_COUNT_OFFSET = 10;
 const ERRORS: Readonly<Record<number, string>> = {
   16: "BADSIG: the key's secret or algorithm differs from the server's",
@@ -24,8 +25,9 @@ const ERRORS: Readonly<Record<number, string>> = {
 
 /** Reads `ALGORITHM:NAME:SECRET`, the form that `nsupdate -y` takes. Returns null for any other text. */
 export function readTsigKey(text: string): TsigKey | null {
-  const match = /^(hmac-sha(?:256|384|512)):((?:[\w-]{1,63}\.){0,3}[\w-]{1,61})\.?:([a-z\d+/]{16,}={0,2})$/i.exec(text.trim());
-  return match && { algorithm: match[1]!.toLowerCase(), name: match[2]!.toLowerCase(), secret: Buffer.from(match[3]!, 'base64') };
+  const match = /^(hmac-sha(?:256|384|512)):((?:[\w-]{1,63}\.)*[\w-]{1,63})\.?:([a-z\d+/]{16,}={0,2})$/i.exec(text.trim());
+  if (match === null || match[2]!.length > NAME_LENGTH_MAX) return null;
+  return { algorithm: match[1]!.toLowerCase(), name: match[2]!.toLowerCase(), secret: Buffer.from(match[3]!, 'base64') };
 }
 
 /** @param message has no additional records */

@@ -6,7 +6,7 @@ import { randomInt } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type Address, textOfAddresses } from '@app/environment';
 import type { Clock } from '@app/time';
-import { type Change, conflictAt, DnsError, type DnsProvider, foreignAt } from '../dns-provider.js';
+import { type Change, conflictAt, DnsError, type DnsProvider, foreignAt, type ServerState } from '../dns-provider.js';
 import {
   ADDRESS_TYPES,
   addressTypeOf,
@@ -104,13 +104,13 @@ export class UpdateProvider implements DnsProvider {
     if (rcode === 'YXRRSET') throw foreignAt(name);
     if (rcode === 'SERVFAIL') throw new DnsError('uncertain', 'the server failed (SERVFAIL): see its log');
     if (rcode !== 'NOERROR') throw new DnsError('rejected', `the server rejected the update (${rcode}): ${this.#advice}`);
-    const stateOf = async (server: Address) => ({
-      server: textOfAddresses([server]),
-      state: await this.#serves(server, name, after).then(
-        (isCurrent) => (isCurrent ? ('current' as const) : ('stale' as const)),
-        () => 'silent' as const,
-      ),
-    });
+    const stateOf = (address: Address): Promise<ServerState> => {
+      const server = textOfAddresses([address]);
+      return this.#serves(address, name, after).then(
+        (isCurrent) => ({ server, state: isCurrent ? 'current' : 'stale' }),
+        (error: Error) => ({ server, state: 'silent', cause: causeOf(error) }),
+      );
+    };
     return { servers: () => Promise.all(nameServers.map(stateOf)) };
   }
 
@@ -138,7 +138,7 @@ export class UpdateProvider implements DnsProvider {
       response = parseResponse(bytes);
       problem = signatureProblem(bytes, response, request, key);
     } catch (error) {
-      throw new DnsError('uncertain', error instanceof RangeError ? 'the response is not valid DNS' : (error as Error).message);
+      throw new DnsError('uncertain', causeOf(error as Error));
     }
     if (problem === null) return response;
     if (response.rcode === 'NOERROR') throw new DnsError('uncertain', problem);
@@ -152,6 +152,8 @@ export class UpdateProvider implements DnsProvider {
     return `check that the key ${this.options.key.name} may update the zone ${this.options.zone}, and that the clocks agree`;
   }
 }
+
+const causeOf = (error: Error): string => (error instanceof RangeError ? 'the response is not valid DNS' : error.message);
 
 const queryOf = (name: string, type: number): Buffer =>
   encodeRequest({ id: randomInt(2 ** 16), opcode: OPCODE.QUERY, name, type });

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { FakeRoute53, field } from '../testing/fake-route53.js';
 import { providerContract, routing, target } from '../testing/provider-contract.js';
 import { Route53Provider } from './route53-provider.js';
@@ -46,4 +46,20 @@ it.each(['Throttling', 'PriorRequestNotComplete'])('retries after %s', async (co
 it('names the cause of a rejection', async () => {
   const other = new Route53Provider({ hostedZoneId: 'Z2', healthChecks: {} });
   await expect(other.read('api.example.test')).rejects.toMatchObject({ reason: 'rejected', message: 'NoSuchHostedZone: no' });
+});
+
+it('names the cause if it cannot ask whether a change is served', async () => {
+  const change = await provider.replace('denied.example.test', null, routing(1, target('us', '192.0.2.1')));
+  fake.failures.push('AccessDenied');
+  expect(await change.servers()).toEqual([{ server: 'Route 53', state: 'silent', cause: 'GetChange failed: AccessDenied: no' }]);
+});
+
+it('says so if a call fails at an endpoint that was set for all services', async () => {
+  const endpoint = process.env['AWS_ENDPOINT_URL_ROUTE_53'];
+  onTestFinished(() => void vi.stubEnv('AWS_ENDPOINT_URL_ROUTE_53', endpoint).stubEnv('AWS_ENDPOINT_URL', undefined));
+  vi.stubEnv('AWS_ENDPOINT_URL', endpoint).stubEnv('AWS_ENDPOINT_URL_ROUTE_53', undefined);
+  fake.failures.push('NoSuchBucket');
+  await expect(new Route53Provider({ hostedZoneId: 'Z1', healthChecks: {} }).read('api.example.test')).rejects.toThrow(
+    /^NoSuchBucket: no; .* use AWS_ENDPOINT_URL_S3/,
+  );
 });

@@ -55,12 +55,13 @@ export class Route53Provider implements DnsProvider {
       // Route 53 reports a failed condition like any other invalid batch.
       throw error.reason === 'rejected' && !isDeepStrictEqual(await this.read(name), before) ? conflictAt(name) : error;
     });
-    const state = () =>
+    const server = 'Route 53';
+    const servers: Change['servers'] = () =>
       this.#call((api) => api.isInSync(id)).then(
-        (isInSync) => (isInSync ? ('current' as const) : ('stale' as const)),
-        () => 'silent' as const,
+        (isInSync) => [{ server, state: isInSync ? 'current' : 'stale' }],
+        ({ message }: Error) => [{ server, state: 'silent', cause: `GetChange failed: ${message}` }],
       );
-    return { servers: async () => [{ server: 'Route 53', state: await state() }] };
+    return { servers };
   }
 
   async #call<T>(call: (api: Route53Api) => Promise<T>): Promise<T> {
@@ -68,10 +69,16 @@ export class Route53Provider implements DnsProvider {
     return call(await this.#api).catch((error: Error & { $fault?: string; code?: string; messages?: string[] }) => {
       const isRejected = error.$fault === 'client' || error.name === 'CredentialsProviderError';
       const detail = error.messages?.join('; ') || error.message || error.code;
-      throw new DnsError(isRejected ? 'rejected' : 'uncertain', `${error.name}: ${detail}`);
+      throw new DnsError(isRejected ? 'rejected' : 'uncertain', `${error.name}: ${detail}${endpointAdvice()}`);
     });
   }
 }
+
+/** The variable is not ignored, because an emulator of all AWS services needs it. */
+const endpointAdvice = (): string =>
+  process.env['AWS_ENDPOINT_URL'] && !process.env['AWS_ENDPOINT_URL_ROUTE_53']
+    ? '; AWS_ENDPOINT_URL also redirects Route 53 calls, so use AWS_ENDPOINT_URL_S3 for a backup server'
+    : '';
 
 const routingIn = (sets: readonly RecordSet[]): Routing | null =>
   decodeRouting(
