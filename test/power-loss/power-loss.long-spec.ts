@@ -11,7 +11,7 @@ import { LoopMachine, whyNoLoop } from '../support/loop-machine.js';
 import { buildWriter, Writer } from './writer-process.js';
 
 const RELEASE = '8aafa1c';
-const IDENTIFIES_CACHE = ['/proc/thread-self/io', '/sys/dev/block', '/sys/fs/ext4'].every((name) => fs.existsSync(name));
+const IDENTIFIES_CACHE = ['/proc/thread-self/io', '/sys/class/block', '/sys/fs/ext4'].every((name) => fs.existsSync(name));
 /** A reason for a rebuild that a test cannot prevent. The kernel may evict a page at any time. */
 const SYSTEM_REASON = IDENTIFIES_CACHE ? /evicted from the page cache/ : /cannot be verified on this/;
 

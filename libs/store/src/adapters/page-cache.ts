@@ -22,7 +22,8 @@ export function cacheOf(file: string): TableCache | null {
     if (fileSystem === undefined) return null;
     bytesFetched(); // `checkWriteBack` needs this counter
     const { dev, ino, birthtimeNs, mtimeNs, ctimeNs } = fs.statSync(file, { bigint: true });
-    const device = path.basename(fs.readlinkSync(`/sys/dev/block/${deviceNumbers(dev)}`));
+    const device = fs.readdirSync(`/sys/fs/${fileSystem}`).find((name) => isDevice(name, dev));
+    if (device === undefined) return null;
     // A program that copies old files over these keeps their inodes. It either also overwrites the lock file, or restores the
     // file's modification time, which otherwise equals the time of the inode's last change.
     const lock = fs.statSync(path.join(path.dirname(file), LOCK_FILE), { bigint: true });
@@ -62,6 +63,16 @@ export function checkWriteBack(file: string): void {
 /** Returns the number of bytes that this thread has read from disks, as opposed to the page cache. */
 function bytesFetched(): number {
   return Number(/^read_bytes: (\d+)/m.exec(fs.readFileSync('/proc/thread-self/io', 'latin1'))![1]);
+}
+
+/** /sys/dev/block would give the device's name directly, but Podman hides that directory. */
+function isDevice(name: string, dev: bigint): boolean {
+  try {
+    return fs.readFileSync(`/sys/class/block/${name}/dev`, 'latin1').trim() === deviceNumbers(dev);
+  } catch {
+    // Not every entry of /sys/fs is a device.
+    return false;
+  }
 }
 
 /** Formats a device id as `major:minor`. See makedev(3). */

@@ -81,7 +81,8 @@ export class TableTrust {
   }
 }
 
-const UNKNOWN_CACHE = 'the table cannot be verified on this operating system or file system';
+const UNKNOWN_CACHE =
+  'the table cannot be verified on this system: that needs Linux, ext4 or XFS, and access to /proc, /sys/fs and /sys/class/block';
 const REPEATED_CRASHES = `the process crashed more than ${CRASHES_MAX} times within an hour, possibly because of the table`;
 
 function changeOf(before: TableCache, now: TableCache): string | null {
