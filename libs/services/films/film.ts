@@ -32,6 +32,16 @@ export interface Film {
   readonly custom?: Record<string, Json>;
 }
 
+/** Returns the text of custom fields such as `originalTitle`, `original_name` or `Original Title`. */
+export function originalTitlesOf({ custom }: Pick<Film, 'custom'>): string[] {
+  return Object.entries(custom ?? {}).flatMap(([name, value]) =>
+    typeof value === 'string' && ORIGINAL_TITLE.test(name) ? value : [],
+  );
+}
+
+const ORIGINAL_TITLE =
+  /^[^\p{L}\p{N}]*(?:original[^\p{L}\p{N}]*(?:title|titel|name)|title[^\p{L}\p{N}]*original)[^\p{L}\p{N}]*$/iu;
+
 /** Lengths are in UTF-16 code units. */
 export const FILM_LIMITS = {
   /** The whole film as JSON in UTF-8. */

@@ -20,7 +20,7 @@ export {
 } from './catalog-rows.js';
 export { parseFilms, readFilms, slugOf } from './film-catalog.js';
 export { byOrder, type CatalogEntry, FilmCollection, type KnownGenre } from './film-collection.js';
-export { checkFilm, type Film, FILM_LIMITS, type FilmProblem, type Json } from './film.js';
+export { checkFilm, type Film, FILM_LIMITS, type FilmProblem, type Json, originalTitlesOf } from './film.js';
 export { FollowedCatalog } from './followed-catalog.js';
 export { genreIdOf, genreKey, genreKeyOf, genreSlug } from './genre-ids.js';
 export { GENRES, type Genre } from './genres.js';

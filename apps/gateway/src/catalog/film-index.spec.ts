@@ -58,6 +58,46 @@ describe('a search by title', () => {
     foreign.put(aFilm('b', '七人の侍'));
     expect([foreign.search('сталкр', 5), foreign.search('七人', 5)]).toEqual([['a'], ['b']]);
   });
+
+  describe('in a script without spaces', () => {
+    const titles = {
+      kiki: '魔女の宅急便',
+      ponyo: '崖の上のポニョ',
+      ultraman: 'シン・ウルトラマン',
+      wolf: '战狼',
+      wolf2: '战狼2',
+      lantern: '大红灯笼高高挂',
+      mak: 'พี่มากพระโขนง',
+      stone: 'แฮร์รี่พอตเตอร์กับศิลาอาถรรพ์',
+      goblet: 'แฮร์รี่พอตเตอร์กับถ้วยอัคนี',
+    };
+    const unspaced = new FilmIndex();
+    for (const [id, title] of Object.entries(titles)) unspaced.put(aFilm(id, title));
+
+    it.each([
+      ['ポニョ', 'ponyo'],
+      ['ぽにょ', 'ponyo'],
+      ['ﾎﾟﾆｮ', 'ponyo'],
+      ['宅急便', 'kiki'],
+      ['魔女 宅急便', 'kiki'],
+      ['魔女の宅配便', 'kiki'],
+      ['シンウルトラマン', 'ultraman'],
+      ['灯笼', 'lantern'],
+      ['狼', 'wolf wolf2'],
+      ['战狼 2', 'wolf2'],
+      ['พระโขนง', 'mak'],
+      [titles.goblet, 'goblet'],
+    ])('finds %s at any position', (typed, ids) => expect(unspaced.search(typed, 5).join(' ')).toBe(ids));
+  });
+
+  it('finds a film by its original title, until that title changes', () => {
+    const own = new FilmIndex();
+    own.put(aFilm('run', 'Run Lola Run', { custom: { 'Original Title': 'Lola rennt', shelf: 'Oben' } }));
+    own.put(aFilm('ikiru', 'To Live', { custom: { original_title: '生きる', originalName: 7 } }));
+    expect(['rennt', 'run', 'oben', '生きる'].map((typed) => own.search(typed, 5))).toEqual([['run'], ['run'], [], ['ikiru']]);
+    own.put(aFilm('run', 'Run Lola Run', { custom: { originalTitle: 'Cours' } }));
+    expect(['rennt', 'cours'].map((typed) => own.search(typed, 5))).toEqual([[], ['run']]);
+  });
 });
 
 it('after changes and removals, ranks like an index that was built anew', () => {

@@ -5,13 +5,11 @@
  * an object for every match, which makes a common word in a large catalog cost many milliseconds.
  */
 import { ID_PATTERN } from '@app/contracts';
-import { type Film, firstWhere } from '@app/films';
+import { type Film, firstWhere, originalTitlesOf } from '@app/films';
 import { bitCount } from './letter-sets.js';
 import { type Term, TermDictionary } from './term-dictionary.js';
 import { termsOfTitle, typedTerms } from './title-terms.js';
 
-/** Bounds the cost of a search. No title needs more terms to be found. */
-const TYPED_TERMS_MAX = 8;
 /** If at most this many films match the earlier words, the next word is compared with their terms and not with all terms. */
 const NARROWED_FILMS_MAX = 200;
 const COSTLY = { filmsMin: 500, resultsMax: 2_000 };
@@ -48,7 +46,7 @@ export class FilmIndex {
   #termCountSum = 0;
   #scores = new Float64Array(0);
   /** Bit n is set if the film matches the nth typed term. */
-  #matched = new Uint8Array(0);
+  #matched = new Int32Array(0);
 
   /** The number of films that all searches have scored. */
   get scored(): number {
@@ -64,19 +62,21 @@ export class FilmIndex {
   }
 
   /**
-   * Adds or updates a film, and returns whether its title had to be indexed.
+   * Adds or updates a film, and returns whether its titles had to be indexed.
    * @param order the film's position in the catalog, which breaks ties between matches
    */
   put(film: Film, order = this.size): boolean {
     let slot = this.#slots.get(film.id);
-    const hasNewTitle = slot === undefined || this.#films[slot]!.title !== film.title;
+    const titles = titlesOf(film);
+    const hasNewTitle = slot === undefined || titlesOf(this.#films[slot]!).join('\n') !== titles.join('\n');
     if (slot === undefined || hasNewTitle) {
       // Search results are looked up in one batch, and one invalid id would fail the whole batch.
       if (typeof film.id !== 'string' || !ID_PATTERN.test(film.id)) return false;
       this.remove(film.id);
       slot = this.#freeSlots.pop() ?? this.#films.length;
       this.#slots.set(film.id, slot);
-      const terms = (this.#terms[slot] = termsOfTitle(titleOf(film)).map((text) => this.#dictionary.add(text, slot!)));
+      const texts = titles.length === 1 ? termsOfTitle(titles[0]!) : [...new Set(titles.flatMap(termsOfTitle))];
+      const terms = (this.#terms[slot] = texts.map((text) => this.#dictionary.add(text, slot!)));
       this.#termCountSum += this.#termCounts[slot] = terms.length;
     }
     this.#forgetResults();
@@ -100,7 +100,7 @@ export class FilmIndex {
 
   /** Returns the ids of the wanted films, best match first. */
   search(text: string, limit: number, isWanted?: (film: Film) => boolean): readonly string[] {
-    const terms = typedTerms(text).slice(0, TYPED_TERMS_MAX);
+    const terms = typedTerms(text);
     if (terms.length === 0) return [];
     if (isWanted !== undefined) return this.#search(terms, limit, isWanted);
     const key = `${limit} ${terms.join(' ')}`;
@@ -127,7 +127,7 @@ export class FilmIndex {
   #find(typed: readonly string[], pass: Pass, limit: number, isWanted: (film: Film) => boolean): string[] {
     if (this.#scores.length < this.#films.length) {
       this.#scores = new Float64Array(2 * this.#films.length);
-      this.#matched = new Uint8Array(2 * this.#films.length);
+      this.#matched = new Int32Array(2 * this.#films.length);
     }
     const [scores, matched, orders] = [this.#scores, this.#matched, this.#orders];
     const touched: number[] = [];
@@ -208,4 +208,4 @@ export class FilmIndex {
 }
 
 /** A hosted films service may return a number, or no title. */
-const titleOf = ({ title }: Film): string => String(title ?? '');
+const titlesOf = (film: Film): string[] => [String(film.title ?? ''), ...originalTitlesOf(film)];

@@ -1,6 +1,9 @@
 /**
  * Normalizes titles and queries into search terms, ignoring case, accents and apostrophes. A title also gets terms for
  * alternative spellings: `11` for "Ocean's Eleven", and `spiderman` for "Spider-Man".
+ *
+ * Chinese, Japanese, Thai and some other languages have no spaces between words, so their terms are the overlapping pairs of
+ * characters. A dictionary such as `Intl.Segmenter`'s would split names differently in a title and in a query.
  */
 
 /** Equivalent spellings of each number. */
@@ -27,6 +30,16 @@ const LETTERS: Readonly<Record<string, string>> = { ß: 'ss', æ: 'ae', œ: 'oe'
 /** Stop words, which users often omit. */
 const SMALL_WORDS = new Set(['a', 'an', 'the', 'and', 'of']);
 
+/** Bounds the cost of a search. No title needs more words, or more pairs of characters, to be found. */
+const TYPED_WORDS_MAX = 8;
+/** The index keeps one bit for each term of a query. */
+const TYPED_TERMS_MAX = 30;
+
+/** Includes the kana marks for long vowels and voicing, which belong to no single script. */
+const UNSPACED = /(?:[\p{sc=Han}\p{sc=Hira}\p{sc=Kana}\p{sc=Thai}\p{sc=Laoo}\p{sc=Khmr}\p{sc=Mymr}]|\u30fc|\u3099|\u309a)+/u;
+const UNSPACED_RUNS = new RegExp(UNSPACED, 'gu');
+const HIRAGANA_TO_KATAKANA = 0x60;
+
 /** Returns the distinct terms of a title. */
 export function termsOfTitle(title: string): string[] {
   const parts = title.split(/\s+/).map(wordsOf);
@@ -37,12 +50,25 @@ export function termsOfTitle(title: string): string[] {
   for (const part of parts) if (part.length > 1) terms.add(part.join(''));
   // Matches queries such as `starwars`.
   terms.add(mainWords(words).slice(0, 2).join(''));
+  // Pairs span separators, which users often omit, as in "シン・ゴジラ".
+  const unspaced = words.filter((word) => UNSPACED.test(word)).join('');
+  for (const term of [...Array.from(unspaced), ...pairsOf(unspaced)]) terms.add(term);
   terms.delete('');
   return [...terms];
 }
 
 /** Returns the distinct terms of a query. Stop words are dropped, unless the query has no other words. */
-export const typedTerms = (text: string): string[] => [...new Set(mainWords(wordsOf(text.replaceAll(APOSTROPHES, ''))))];
+export function typedTerms(text: string): string[] {
+  const words = [...new Set(mainWords(wordsOf(text.replaceAll(APOSTROPHES, ''))))].slice(0, TYPED_WORDS_MAX);
+  if (!words.some((word) => UNSPACED.test(word))) return words;
+  return [...new Set(words.flatMap((word) => (UNSPACED.test(word) ? pairsOf(word) : word)))].slice(0, TYPED_TERMS_MAX);
+}
+
+/** A single character is returned as it is. */
+function pairsOf(text: string): string[] {
+  const characters = Array.from(text);
+  return characters.length < 2 ? characters : characters.slice(1).map((character, at) => characters[at] + character);
+}
 
 function mainWords(words: readonly string[]): readonly string[] {
   const main = words.filter((word) => !SMALL_WORDS.has(word));
@@ -57,6 +83,8 @@ function wordsOf(text: string): string[] {
     .normalize('NFKD')
     .replaceAll(/[\u0300-\u036f]/g, '')
     .toLowerCase()
-    .replaceAll(/[ßæœøðþłđı]/g, (letter) => LETTERS[letter]!);
+    .replaceAll(/[ßæœøðþłđı]/g, (letter) => LETTERS[letter]!)
+    .replaceAll(/[ぁ-ゖ]/g, (kana) => String.fromCharCode(kana.charCodeAt(0) + HIRAGANA_TO_KATAKANA))
+    .replaceAll(UNSPACED_RUNS, (run) => ` ${run.normalize('NFC')} `);
   return plain.split(/[^\p{L}\p{N}\p{M}]+/u).filter((word) => word !== '');
 }

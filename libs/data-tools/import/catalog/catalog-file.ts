@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { CATALOG_BYTES_MAX, CATALOG_FILMS_MAX, type Film } from '@app/films';
 import { counted } from '@app/terminal';
 import { type FilmFileOptions, openFilmFile } from '../records/film-file.js';
-import { idKeys, traitsOf } from '../records/film-identity.js';
+import { idKeys, kindOfFilm } from '../records/film-identity.js';
 import { columnsLine, type Layout } from '../records/named-record.js';
 import { ErrorCollector } from '../sources/error-collector.js';
 import { within } from '../sources/field-rows.js';
@@ -118,7 +118,7 @@ class DistinctFilms {
     // A substring keeps its whole chunk of the file in memory, including the ignored columns, so store a copy instead.
     const row = { ...read, film: JSON.parse(JSON.stringify(read.film)) as Film };
     const { film, hasId } = row;
-    const keys = hasId ? [`the id ${film.id}`] : idKeys(film.externalIds, traitsOf(film).kind);
+    const keys = hasId ? [`the id ${film.id}`] : idKeys(film.externalIds, kindOfFilm(film));
     if (keys.length === 0) keys.push(contentKey(film));
     const shared = keys.find((key) => this.#places.has(key));
     const at = shared === undefined ? this.rows.length : this.#places.get(shared)!;

@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { type Film, slugOf } from '@app/films';
-import { haveOtherIds, idKeys, indexBy, splitYear, titleKey, traitsOf, wordsOf } from '../records/film-identity.js';
+import { haveOtherIds, idKeys, indexBy, kindOfFilm, splitYear, titleKey, wordsOf } from '../records/film-identity.js';
 import { ErrorCollector } from '../sources/error-collector.js';
 import { within } from '../sources/field-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
@@ -19,11 +19,11 @@ const RIVALS_EXAMINED = 50;
 /** `/favorites/events` is the event stream, so it cannot address a film. */
 const RESERVED = ['events'];
 
-export const externalKeys = (film: Film): string[] => idKeys(film.externalIds, traitsOf(film).kind);
+export const externalKeys = (film: Film): string[] => idKeys(film.externalIds, kindOfFilm(film));
 
 function nameKey(film: Film): string {
   const { title, year } = splitYear(film.title);
-  return `${titleKey(year === film.year ? title : film.title)} ${film.year} ${traitsOf(film).kind}`;
+  return `${titleKey(year === film.year ? title : film.title)} ${film.year} ${kindOfFilm(film)}`;
 }
 
 /**

@@ -2,8 +2,8 @@
  * Matches an entry of a person's list to a film in the catalog. A wrong film in a list is worse than a missing one, so only a
  * unique match is accepted. Near matches are reported as candidates for the person to choose from.
  */
-import type { Film } from '@app/films';
-import { haveOtherIds, idKeys, indexBy, type Kind, splitYear, titleKey, traitsOf, wordsOf } from '../records/film-identity.js';
+import { type Film, originalTitlesOf } from '@app/films';
+import { haveOtherIds, idKeys, indexBy, type Kind, kindOfFilm, splitYear, titleKey, wordsOf } from '../records/film-identity.js';
 import type { Description } from './personal-list.js';
 
 export type Finding =
@@ -28,8 +28,8 @@ export class FilmFinder {
 
   constructor(catalog: readonly Film[]) {
     const known = catalog.map((film): Known => {
-      const { kind, originalTitles } = traitsOf(film);
-      const titles = [film.title, ...originalTitles];
+      const kind = kindOfFilm(film);
+      const titles = [film.title, ...originalTitlesOf(film)];
       return { film, kind, keys: titles.flatMap((title) => keysOf(title, film.year)), aliases: aliasesOf(film.title) };
     });
     this.#byId = new Map(catalog.map((film) => [film.id, film]));

@@ -1,7 +1,7 @@
 /** Compares two descriptions of a film by title, kind and external ids. */
 import type { Film } from '@app/films';
 import { plainName } from '../sources/vocabulary.js';
-import { ORIGINAL_TITLE_NAMES, TYPE_NAMES } from './film-names.js';
+import { TYPE_NAMES } from './film-names.js';
 
 /** `other` covers seasons, episodes, games, music videos and people. */
 export type Kind = 'film' | 'series' | 'other';
@@ -26,19 +26,14 @@ export function kindOf(type: string): Kind | null {
   return KINDS.find(([pattern]) => pattern.test(name))?.[1] ?? null;
 }
 
-const namesIn = (names: string): ReadonlySet<string> => new Set(names.split(/[ >]+/));
-const [ORIGINAL_TITLES, TYPES] = [namesIn(ORIGINAL_TITLE_NAMES), namesIn(TYPE_NAMES)];
+const TYPES: ReadonlySet<string> = new Set(TYPE_NAMES.split(/[ >]+/));
 
-/** A catalog keeps the kind and the original title of a film in custom fields. Without a known type, it is a film. */
-export function traitsOf({ custom = {} }: Pick<Film, 'custom'>): { readonly kind: Kind; readonly originalTitles: string[] } {
+/** A catalog keeps the kind of a film in a custom field. Without a known type, it is a film. */
+export function kindOfFilm({ custom = {} }: Pick<Film, 'custom'>): Kind {
   let kind: Kind | null = null;
-  const originalTitles: string[] = [];
-  for (const [name, value] of Object.entries(custom)) {
-    if (typeof value !== 'string' || !/type|kind|original/i.test(name)) continue;
-    if (TYPES.has(plainName(name))) kind ??= kindOf(value);
-    if (ORIGINAL_TITLES.has(plainName(name))) originalTitles.push(value);
-  }
-  return { kind: kind ?? 'film', originalTitles };
+  for (const [name, value] of Object.entries(custom))
+    if (typeof value === 'string' && /type|kind/i.test(name) && TYPES.has(plainName(name))) kind ??= kindOf(value);
+  return kind ?? 'film';
 }
 
 const TRAILING_ARTICLE = /^(.+), ?(the|an?|l[ae]s?|l'|los|el|il|lo|gli|der|die|das|une?|una|eine?|de|het|o|os)$/;
