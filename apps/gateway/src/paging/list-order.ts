@@ -18,10 +18,18 @@ export interface SortKey {
   /** Empty when sorting by title. Dates need it, because the films of a batch share one date but have an order. */
   readonly position: string;
   readonly item: string;
+  /**
+   * Set in a cursor whose order ignores the leading punctuation of titles. Earlier releases did not ignore it, and paging that
+   * began there must continue in that order, or it would skip films.
+   */
+  readonly isTrimmed?: true;
 }
 
 /** Titles are compared by this many UTF-16 code units, so that a cursor has a bounded size. */
 export const TITLE_KEY_LENGTH = 200;
+
+/** Removes leading punctuation and symbols, unless the title has nothing else. */
+export const trimmedTitle = (title: string): string => title.replace(/^[^\p{L}\p{N}]+(?=[\p{L}\p{N}])/u, '');
 
 /** The locale is fixed, because all gateways must agree. English uses Unicode's default order, without tailoring. */
 const { compare: compareTitles } = new Intl.Collator('en', { numeric: true, sensitivity: 'base' });

@@ -5,8 +5,11 @@ import { serviceContext, TriptychError } from '@app/contracts';
 import { defineList } from '@app/services';
 import { aFilm, catalogWrites } from '@app/services/testing';
 import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
+import { ANONYMOUS } from '../access/caller.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
+import { SECRETS } from '../configuration/gateway-options.js';
 import { ListsModule } from '../lists/lists.module.js';
+import { sealCursor } from '../request/cursor.js';
 import { IdentityProvider } from '../testing/identity-provider.js';
 import { askOverTime, type Reply, testGateway, type TestGateway } from '../testing/test-gateway.js';
 
@@ -91,6 +94,34 @@ describe.each(Object.keys(BODIES))('the list %s', (list) => {
       expect([sort, await walk(`${url}?sort=${sort}`)]).toEqual([sort, ids]);
       expect([sort, await walk(`${url}?sort=${sort}&order=desc`)]).toEqual([sort, ids.toReversed()]);
     }
+  });
+});
+
+describe('titles that begin with punctuation', () => {
+  const titles = { rec: '[REC]', amigos: '¡Three Amigos!', dollar: '$', heat: 'Heat', seven: '’71', up: 'Up', sicko: 'Sicko' };
+  let own: TestGateway;
+  beforeAll(async () => {
+    own = await testGateway();
+    for (const write of catalogWrites(Object.entries(titles).map(([id, title]) => aFilm(id, { title }))))
+      own.store.write(write, context).subscribe();
+    own.app.get(CatalogReader).following$.subscribe();
+    for (const id of Object.keys(titles)) await own.ask('PUT', `${LIST}/${id}`);
+  });
+  afterAll(() => own.close());
+
+  async function idsAfter(cursor: string | null): Promise<string[]> {
+    const page = await get(`${LIST}?sort=title&limit=1${cursor === null ? '' : `&cursor=${cursor}`}`, {}, own);
+    return [...idsOf(page), ...(page.body.nextCursor === null ? [] : await idsAfter(page.body.nextCursor))];
+  }
+
+  it('are sorted by their first letter or digit', async () =>
+    expect(await idsAfter(null)).toEqual(['dollar', 'seven', 'heat', 'rec', 'sicko', 'amigos', 'up']));
+
+  it('keep their former places for a cursor of an earlier release, so that no film is skipped', async () => {
+    const key = { value: titles.amigos, position: '', item: 'amigos' };
+    const order = { sort: 'title', order: 'asc' } as const;
+    const cursor = sealCursor(key, { table: 'favorites', row: 'ann' }, ANONYMOUS, own.app.get(SECRETS), order);
+    expect(await idsAfter(cursor)).toEqual(['seven', 'rec', 'dollar', 'heat', 'sicko', 'up']);
   });
 });
 

@@ -20,7 +20,7 @@ import type { RowPage } from '../request/pages.js';
 import type { RequestContext } from '../request/request-context.js';
 import { ServiceLayer } from '../services/service-layer.js';
 import { CLOCK } from '../tokens.js';
-import { type ListOrder, type SortKey, TITLE_KEY_LENGTH } from './list-order.js';
+import { type ListOrder, type SortKey, TITLE_KEY_LENGTH, trimmedTitle } from './list-order.js';
 import type { ListQuery } from './list-query.js';
 import { PageSelection } from './page-selection.js';
 import { scanList } from './scan-list.js';
@@ -130,12 +130,17 @@ export class ListPages {
       concatMap(() => {
         const films = this.catalog.fresh;
         if (films === null) throw noTitles();
+        const isTrimmed = wanted.after === undefined || wanted.after.isTrimmed === true;
         const titleOf = (entry: T): string | null => {
           const film = films.entry(source.idOf(entry))?.film;
+          if (film === undefined) return null;
           // A custom films service may omit the title.
-          return film === undefined ? null : String(film.title ?? '').slice(0, TITLE_KEY_LENGTH);
+          const title = String(film.title ?? '').slice(0, TITLE_KEY_LENGTH);
+          return isTrimmed ? trimmedTitle(title) : title;
         };
-        return this.#scan(source, wanted, titleOf, context);
+        return this.#scan(source, wanted, titleOf, context).pipe(
+          map((found) => (isTrimmed && found.next !== null ? { ...found, next: { ...found.next, isTrimmed } } : found)),
+        );
       }),
     );
   }

@@ -6,7 +6,7 @@
  * Format, before base64url: a version byte, an HMAC-SHA256 truncated to 16 bytes, then the body in UTF-8.
  * - Version 1 is for ascending list order, and all releases read it. The body is position, NUL and item.
  * - Version 2 is for every other order, which the HMAC also covers. The body is the sort key, as JSON: [value, position, item].
- *   Earlier releases reject this version.
+ *   Releases without sorting reject this version. A fourth element, `true`, stands for `isTrimmed`; older readers ignore it.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { type ListRequest, type RowKey, TriptychError } from '@app/contracts';
@@ -34,9 +34,10 @@ export function sealCursor(
 ): string {
   const [secret] = secrets;
   if (secret === undefined) throw new RangeError('a cursor needs a secret');
-  const { value = null, position, item } = end as Partial<SortKey>;
+  const { value = null, position, item, isTrimmed } = end as Partial<SortKey>;
   const version = versionOf(order);
-  const body = Buffer.from(version === 1 ? `${position}\0${item}` : JSON.stringify([value, position, item]));
+  const key = isTrimmed ? [value, position, item, true] : [value, position, item];
+  const body = Buffer.from(version === 1 ? `${position}\0${item}` : JSON.stringify(key));
   return Buffer.concat([Buffer.of(version), macOf(body, order, row, owner, secret), body]).toString('base64url');
 }
 
@@ -62,8 +63,8 @@ export function openCursor(
     secrets.some((secret) => timingSafeEqual(macOf(body, order, row, name, secret), mac));
   if (!isSealedFor(owner) && !isSealedFor(ANONYMOUS)) throw invalid();
   if (bytes[0] === 2) {
-    const [value, position, item] = JSON.parse(body.toString()) as [string | null, string, string];
-    return { value, position, item };
+    const [value, position, item, isTrimmed] = JSON.parse(body.toString()) as [string | null, string, string, true?];
+    return { value, position, item, ...(isTrimmed && { isTrimmed }) };
   }
   const [position, item] = body.toString().split('\0');
   if (position === undefined || item === undefined) throw invalid();
