@@ -213,9 +213,13 @@ export class NodeParts {
         renewActor: () => minter.renewActor(),
         onUnsynced: () => roundTimes.drop(),
         isDirectoryKnown: () => this.witness.isKnown,
+        tree,
         isTreeReady: () => tree.isReady,
-        // The tree excludes damaged rows, so its hashes are usable only when no row is damaged.
-        treeOver: (slots) => (tree.isReady && this.rebuild.waitingCount === 0 ? tree.over(slots) : null),
+        // The tree excludes damaged rows, so its hashes are usable only when no row is damaged. Reading it may find damage.
+        treeOver: (slots) => {
+          const hashes = tree.isReady ? tree.over(slots) : null;
+          return this.rebuild.waitingCount === 0 ? hashes : null;
+        },
       },
       options.slotSync,
     );

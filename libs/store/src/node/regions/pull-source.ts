@@ -78,8 +78,11 @@ export class PullSource {
       throw new TriptychError('REQUEST_INVALID', `cannot list ${leaves.length} leaves at once`);
     const slots = slotMap(leaves.map(slotOfLeaf));
     this.#checkVote(slots);
-    const { rows, more } = this.ports.tree.list(leaves, request.after, null, ROWS_PER_LISTING);
-    return { kind: 'listed', rows: encodeLeafRows(rows), more, isIntact: this.#isIntact(slots) };
+    const { tree } = this.ports;
+    const page = tree.list(leaves, request.after, null, ROWS_PER_LISTING);
+    const ranges = leaves.map((leaf) => ({ start: leaf, end: leaf + 1 }));
+    const isIntact = tree.isComplete(ranges, request.after, page) && this.#isIntact(slots);
+    return { kind: 'listed', rows: encodeLeafRows(page.rows), more: page.more, isIntact };
   }
 
   #pull(request: Request<'pull'>): PullReplyBody {

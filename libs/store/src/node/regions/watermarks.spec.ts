@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { tokenIndexKey } from '../../core/row/token-index.js';
 import { FILM_TABLES } from '@app/contracts';
 import { stopLocalRepair, WithoutShipping } from '../../testing/without-shipping.js';
 
@@ -54,6 +55,14 @@ describe('[G7] a round is incomplete', () => {
     world.advance(100);
     damage(world, 'us', 'a1');
     expectStalled(world, addedAtMs);
+  });
+
+  it("while a source's token index lacks a row", () => {
+    const { world, us, addedAtMs } = afterUncrossedAdd();
+    world.wan.down('us/b1');
+    us.table('a1').apply([{ key: tokenIndexKey({ table: 'favorites', row: 'ann' }), value: null }]);
+    world.clock.runUntil(() => world.linkAt().watermarkMs! >= addedAtMs, 10 * ROUNDS_MS);
+    expect(NODES.flatMap((node) => world.eu.locally(node, 'ann'))).toContain('x');
   });
 
   /** Replaces a1 and then b1 of `us`. Both keep running in their last epochs, and `eu` knows only the first ring. */

@@ -11,11 +11,12 @@
  * records can be ahead of the changes reported so far.
  */
 import type { RowKey } from '@app/contracts';
+import type { LeafRange } from '../../core/merkle/leaf-ranges.js';
 import type { LeafRow } from '../../core/merkle/leaf-rows.js';
 import type { SharedTree } from '../../core/merkle/merkle-diff.js';
 import { EMPTY_HASH, firstTokenOf, LEAF_COUNT, leafOf, MerkleTree, rowHash, slotOfLeaf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
-import { HASH_BYTES, xorInto, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
+import { HASH_BYTES, sameBytes, xorInto, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
 import { rowId } from '../rows/row-records.js';
 import { isEmpty, type RowStore } from '../rows/row-store.js';
@@ -41,11 +42,15 @@ export class RowTree {
   /** Caches hashes by header, because the `after` header of one write is the `before` header of the next. */
   readonly #hashes = new WeakMap<RowHeader, Uint8Array>();
 
-  /** @param hashKey 16 bytes, identical on all nodes of the cluster */
+  /**
+   * @param hashKey 16 bytes, identical on all nodes of the cluster
+   * @param onMismatch called if a leaf disagrees with the rows that the token index lists for it. Either may be wrong.
+   */
   constructor(
     private readonly rows: RowStore,
     private readonly hasher: RowHasher,
     private readonly hashKey: Uint8Array,
+    private readonly onMismatch: () => void = () => {},
   ) {}
 
   get isReady(): boolean {
@@ -106,7 +111,7 @@ export class RowTree {
    * @param limit maximum number of rows
    */
   list(leaves: readonly number[], after: RowKey | null, until: RowKey | null, limit: number): LeafPage {
-    const afterLeaf = after === null ? -1 : leafOf(tokenOf(after.table, after.row));
+    const afterLeaf = after === null ? -1 : leafOfRow(after);
     const untilEntry = until === null ? null : tokenIndexKey(until);
     const keys: RowKey[] = [];
     let more = false;
@@ -121,6 +126,33 @@ export class RowTree {
       });
     }
     return { rows: keys.map((key) => ({ key, digest: this.digest(key) })), more };
+  }
+
+  /**
+   * Checks a page of rows from the token index against the leaves that end within the page. A row whose index entry is lost is
+   * still in the tree, which is built from the records. Returns true if the tree is not ready. Must not be called inside an engine
+   * callback.
+   * @param after the row after which the page begins, or null if it begins with the ranges
+   */
+  isComplete(ranges: readonly LeafRange[], after: RowKey | null, { rows, more }: LeafPage): boolean {
+    if (!this.#isReady) return true;
+    const from = after === null ? 0 : leafOfRow(after);
+    const upTo = more ? leafOfRow(rows.at(-1)!.key) : LEAF_COUNT;
+    const earlier = after === null || from === upTo ? [] : this.list([from], null, after, Infinity).rows;
+    this.#refresh();
+    const sums = new Map<number, Uint8Array>();
+    for (const { key, digest } of [...earlier, ...rows]) {
+      const leaf = leafOfRow(key);
+      if (!sums.has(leaf)) sums.set(leaf, new Uint8Array(HASH_BYTES));
+      if (digest !== null) xorInto(sums.get(leaf)!, rowHash(this.hashKey, key.table, key.row, digest));
+    }
+    for (const { start, end } of ranges)
+      for (let leaf = Math.max(start, from); leaf < Math.min(end, upTo); leaf++) {
+        if (sameBytes(sums.get(leaf) ?? EMPTY_HASH, this.#tree.leaf(leaf))) continue;
+        this.onMismatch();
+        return false;
+      }
+    return true;
   }
 
   digest(key: RowKey): Uint8Array | null {
@@ -165,6 +197,7 @@ export class RowTree {
       this.#tree.overwriteLeaf(leaf, sum);
       putRight++;
     }
+    if (putRight > 0) this.onMismatch();
     for (let slot = slotOfLeaf(from); slot <= slotOfLeaf(upTo - 1); slot++) if (this.#tree.recomputeSlot(slot)) putRight++;
     return { putRight, rows: rows.length, upTo };
   }
@@ -202,4 +235,5 @@ export class RowTree {
   }
 }
 
+const leafOfRow = ({ table, row }: RowKey): number => leafOf(tokenOf(table, row));
 const hasHash = (header: RowHeader): boolean => !header.isDamaged && !isEmpty(header);

@@ -3,7 +3,7 @@
  * can restart at any time. Each response says whether the source has a vote in the slots at that moment.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
-import { decodeRanges, encodeLeafHashes, rangesOfSlots, slotsOfRanges } from '../../core/merkle/leaf-ranges.js';
+import { decodeRanges, encodeLeafHashes, type LeafRange, rangesOfSlots, slotsOfRanges } from '../../core/merkle/leaf-ranges.js';
 import { decodeLeafRows, encodeLeafRows, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import type { SharedTree } from '../../core/merkle/merkle-diff.js';
 import { sameBytes } from '../../core/row/row-header.js';
@@ -12,11 +12,13 @@ import type { Compressor } from '../../ports/compressor.js';
 import type { PeerReplyBody, SlotsRequestBody, StreamRequestBody } from '../../ports/transport.js';
 import type { RowStore } from '../rows/row-store.js';
 import type { StoredRow } from '../rows/stored-row.js';
+import type { LeafPage, RowTree } from './row-tree.js';
 import { rowsInRanges } from './rows-in-ranges.js';
 import { encodePage } from './stream-page.js';
 
 export interface SlotSourcePorts {
   readonly rows: RowStore;
+  readonly tree: Pick<RowTree, 'isComplete'>;
   readonly compressor: Compressor | undefined;
   readonly isDirectoryKnown: () => boolean;
   /**
@@ -52,7 +54,7 @@ export class SlotSource {
   /**
    * A node cannot be a source until its peers have confirmed its data directory. Before then, it may have lost data, or may hold
    * rows that its peers reject, such as rows from another restore point.
-   * @throws TriptychError STORE_NOT_SYNCED if the directory is not confirmed yet
+   * @throws TriptychError STORE_NOT_SYNCED if the directory is not confirmed yet; STORE_RECORD_CORRUPT if a row may be missing
    */
   answer(request: SlotsRequestBody | StreamRequestBody): PeerReplyBody {
     if (!this.ports.isDirectoryKnown())
@@ -74,11 +76,13 @@ export class SlotSource {
     // The peer runs an earlier release, and pulls each row that differs.
     const listed: LeafRow[] = [];
     let more = false;
-    for (const key of rowsInRanges(this.ports.rows, rangesOfSlots(slots), request.after)) {
+    const ranges = rangesOfSlots(slots);
+    for (const key of rowsInRanges(this.ports.rows, ranges, request.after)) {
       more = listed.length === ROWS_PER_ANSWER;
       if (more) break;
       listed.push(this.ports.rows.listed(key));
     }
+    this.#checkComplete(ranges, request.after, { rows: listed, more });
     return { kind: 'slots', ...standing, rows: encodeLeafRows(listed), more };
   }
 
@@ -88,9 +92,9 @@ export class SlotSource {
     const held = new Map(decodeLeafRows(request.held).map(({ key, digest }) => [idOf(key), digest]));
     const whole: StoredRow[] = [];
     const listed: LeafRow[] = [];
+    const examined: LeafRow[] = [];
     const fullBytes = this.pageBytes * this.share();
     let byteCount = 0;
-    let rowCount = 0;
     let last: RowKey | null = null;
     for (const key of rowsInRanges(rows, ranges, request.after)) {
       const theirs = held.size === 0 ? undefined : held.get(idOf(key));
@@ -100,13 +104,21 @@ export class SlotSource {
         if (row === null) listed.push(rows.listed(key));
         else whole.push(row);
         byteCount += row?.byteCount ?? 0;
-      }
-      if (++rowCount < ROWS_PER_ANSWER && byteCount < fullBytes) continue;
+        examined.push(row === null ? listed.at(-1)! : rows.listed(key, row.header));
+      } else examined.push({ key, digest: theirs });
+      if (examined.length < ROWS_PER_ANSWER && byteCount < fullBytes) continue;
       last = key;
       break;
     }
+    this.#checkComplete(ranges, request.after, { rows: examined, more: last !== null });
     const standing = this.standingIn(slotsOfRanges(ranges));
     return { kind: 'page', ...standing, records: encodePage(whole, compressor), rows: encodeLeafRows(listed), last };
+  }
+
+  /** The peer would regain its vote without a row that is missing from the token index. It retries after the index is repaired. */
+  #checkComplete(ranges: readonly LeafRange[], after: RowKey | null, page: LeafPage): void {
+    if (!this.ports.tree.isComplete(ranges, after, page))
+      throw new TriptychError('STORE_RECORD_CORRUPT', 'the token index disagrees with the Merkle tree, and is being checked');
   }
 }
 

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
 import { slotOf } from '../../core/ring/token-allocator.js';
 import { tokenOf } from '../../core/ring/token.js';
+import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { PeerReply } from '../../ports/transport.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
@@ -295,6 +296,74 @@ describe('[W13] damage', () => {
     cluster.advance(LONGEST_WRITE_MS + 30_000);
     expect([cluster.node('b1').stats().damagedRows, syncOf(cluster).waitingSlots]).toEqual([1, 1]);
     expect(cluster.digestAt('a1', ANN)).toBe(cluster.digestAt('c1', ANN));
+  });
+
+  const leafOfUser = (user: string): number => leafOf(tokenOf('favorites', user));
+  /** Three users whose rows share a leaf, in token order. With one row per page, the leaf spans three pages. */
+  const NEIGHBORS = Array.from({ length: 200_000 }, (_, i) => `neighbor-${i}`)
+    .filter((user) => leafOfUser(user) === 1)
+    .sort((a, b) => Number(tokenOf('favorites', a) - tokenOf('favorites', b)))
+    .slice(0, 3);
+
+  /** Only a1 and b1 have the rows of NEIGHBORS. */
+  function withoutC1(options: TestClusterOptions = {}): TestCluster {
+    const cluster = filled(options);
+    cluster.isolate('c1');
+    for (const user of NEIGHBORS) cluster.add(user, 'y', { via: 'a1' });
+    cluster.advance(3_000);
+    cluster.heal();
+    return cluster;
+  }
+  const loseEntry = (cluster: TestCluster, user: string): void =>
+    cluster.table('b1').apply([{ key: tokenIndexKey(favorites(user)), value: null }]);
+
+  it.each([0, 1, 2].flatMap((index) => [1, 100_000].map((pageBytes) => [index, pageBytes])))(
+    'to the token index of the only source does not hide row %i of a leaf, with pages of %i bytes',
+    (index, pageBytes) => {
+      const cluster = withoutC1({ settings: { slotSync: { pageBytes } } });
+      loseEntry(cluster, NEIGHBORS[index]!);
+      wipe(cluster);
+      expectRebuilt(cluster, 'b1', [...USERS, ...NEIGHBORS]);
+      expect(NEIGHBORS.map((user) => cluster.locally('a1', user))).toEqual([['y'], ['y'], ['y']]);
+    },
+  );
+
+  it('to the token index does not hide a row from a node of an earlier release', () => {
+    const cluster = withoutC1();
+    loseEntry(cluster, NEIGHBORS[1]!);
+    const source = cluster.node('b1');
+    const answer = source.peer.bind(source);
+    source.peer = (request, ...rest) => answer(request.kind === 'slots' ? { ...request, canStream: false } : request, ...rest);
+    wipe(cluster);
+    expectRebuilt(cluster, 'b1', NEIGHBORS);
+    expect(syncOf(cluster).rowsPulled - syncOf(cluster).rowsStreamed).toBeGreaterThanOrEqual(3);
+  });
+
+  it("to the token index is repaired when the scrubber's tree check finds it, and the tree keeps the row", () => {
+    const cluster = withoutC1();
+    const { tree } = cluster.node('b1').summary;
+    const leaf = Buffer.from(tree.leaves().leaf(1));
+    loseEntry(cluster, NEIGHBORS[1]!);
+    tree.recheck(0);
+    cluster.advance(5_000);
+    expect(cluster.engine('b1').get(tokenIndexKey(favorites(NEIGHBORS[1]!)))).toBeDefined();
+    expect(Buffer.from(tree.leaves().leaf(1))).toEqual(leaf);
+  });
+
+  it('that the source finds while it prepares its hashes is not omitted from its response', () => {
+    const cluster = withoutC1();
+    cluster.restart('b1'); // empties its cache of headers
+    cluster.advance(3_000);
+    for (const user of NEIGHBORS) cluster.table('b1').rot(keysOf(favorites(user)).header());
+    // As after the repair of another row in this leaf.
+    cluster.node('b1').summary.tree.rereadLeafOf(favorites(NEIGHBORS[0]!));
+    const replies: PeerReply[] = [];
+    cluster.node('a1').syncSlots([0], 'regained', () => {});
+    editReplies(cluster, (reply) => (replies.push(reply), reply));
+    cluster.network.onDelivery = ({ kind, to }) => !(kind === 'slots' && to === 'c1');
+    cluster.advance(4_000);
+    expect(cluster.node('b1').stats().damagedRows).toBe(3);
+    expect(replies.find(({ kind }) => kind === 'hashes')).toMatchObject({ leaves: null });
   });
 });
 

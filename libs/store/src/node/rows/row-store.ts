@@ -124,8 +124,7 @@ export class RowStore {
   }
 
   /** Returns the row's entry in a listing for a peer, without caching the header. */
-  listed(key: RowKey): LeafRow {
-    const header = this.header(key, false);
+  listed(key: RowKey, header = this.header(key, false)): LeafRow {
     return { key, digest: header.isDamaged ? null : this.hasher.digest(header) };
   }
 
@@ -402,6 +401,11 @@ export class RowStore {
       this.#pages.forget(rowId(key));
       settle(error);
     });
+  }
+
+  /** Restores the row's token index entry if it is missing or corrupt. */
+  ensureTokenEntry(key: RowKey): void {
+    if (unlessCorrupt(() => this.engine.get(tokenIndexKey(key)) === undefined, true)) this.rewriteIndexes(key, () => {});
   }
 
   /** Deletes a dangling token index entry, unless its row has a write in flight. */

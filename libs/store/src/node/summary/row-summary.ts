@@ -8,7 +8,7 @@
  *
  * A scan also runs when the replica sets change, one minute after damage is found, and after a stored summary is loaded. The scan
  * after a load is throttled. It prevents an error from persisting across restarts, and finds rows that were corrupted while the
- * node was down. The previous values are served until a scan ends.
+ * node was down. If the tree and the token index disagree, a scan repairs both. The previous values are served until a scan ends.
  */
 import { TriptychError, type CountReply, type CountRequest, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -91,7 +91,9 @@ export class RowSummary {
     private readonly settings: SummarySettings = SUMMARY_SETTINGS,
   ) {
     const { engine, rows, hasher, hashKey, clock } = ports;
-    this.tree = new RowTree(rows, hasher, hashKey);
+    this.tree = new RowTree(rows, hasher, hashKey, () => {
+      if (!this.#isStopped && this.#scan?.repairsIndex !== true) this.#beginScan(true);
+    });
     this.#scope = this.#scopeOfRing();
     const note = engine.takeStopNote();
     const stored = note === null ? null : decodeSummary(note, hashKey, this.#scope);
@@ -168,9 +170,9 @@ export class RowSummary {
     return ring === null ? null : { division: replicaSets(ring), self, tables, seed: Buffer.from(hashKey).readInt32LE() };
   }
 
-  #beginScan(): void {
+  #beginScan(repairsIndex = this.#scan?.repairsIndex): void {
     const scope = this.#scope;
-    const scan = (this.#scan = new SummaryScan(this.ports, scope === null ? null : new ItemCounts(scope)));
+    const scan = (this.#scan = new SummaryScan(this.ports, scope === null ? null : new ItemCounts(scope), repairsIndex));
     // The damage marks of these rows may not be on disk yet.
     for (const key of this.ports.damagedRows()) scan.tree.rereadLeafOf(key);
     this.#stepAfter(0, scan, this.#damageCount);

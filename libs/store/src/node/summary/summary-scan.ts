@@ -36,11 +36,16 @@ export class SummaryScan {
   /** The id of the last row that was read. Ids sort like the keys of their records. */
   #lastId = '';
   #workLeft = 0;
+  readonly #uncheckedRows: RowKey[] = [];
 
-  /** @param counts empty, or null to build only the tree */
+  /**
+   * @param counts empty, or null to build only the tree
+   * @param repairsIndex whether to restore missing token index entries, which costs a random read per row
+   */
   constructor(
     private readonly ports: SummaryScanPorts,
     readonly counts: ItemCounts | null,
+    readonly repairsIndex = false,
   ) {
     this.tree = new RowTree(ports.rows, ports.hasher, ports.hashKey);
     this.tree.load();
@@ -62,7 +67,8 @@ export class SummaryScan {
       const { next, failing, isAtEnd } = this.#readInlineRows();
       for (const key of failing) this.#reportDamage(key);
       if (next !== null) this.#readRow(next);
-      else if (isAtEnd) return true;
+      for (const key of this.#uncheckedRows.splice(0)) this.ports.rows.ensureTokenEntry(key);
+      if (next === null && isAtEnd) return true;
     }
     return false;
   }
@@ -125,5 +131,6 @@ export class SummaryScan {
   #passed(key: RowNames): void {
     this.#lastId = key.id;
     this.rowCount++;
+    if (this.repairsIndex) this.#uncheckedRows.push(key);
   }
 }
