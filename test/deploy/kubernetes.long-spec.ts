@@ -65,7 +65,7 @@ const dnsNameOf = ({ spec }: any): string => `${spec.hostname}.${spec.subdomain}
 const SECRETS = { 'cluster.secret': randomBytes(32).toString('hex'), 'admin.token': randomBytes(32).toString('hex') };
 
 /** Does the kubelet's work: runs the container's command on a host of its own. Its volumes are below the host's directory. */
-async function startPod(network: HostNetwork, pod: any) {
+async function startPod(network: HostNetwork, pod: any, provider: IdentityProvider) {
   const [{ command, readinessProbe, volumeMounts }] = pod.spec.containers;
   const host = await network.add(dnsNameOf(pod), environmentOf({}));
   const mounts: string[] = volumeMounts.map(({ mountPath }: any) => mountPath);
@@ -73,7 +73,7 @@ async function startPod(network: HostNetwork, pod: any) {
   const write = (file: string, text: string, mode = 0o644) => writeFileSync(path.join(host.directory, file), text, { mode });
   for (const mount of mounts) mkdirSync(mounted(mount), { recursive: true });
   for (const [name, value] of Object.entries(SECRETS)) write(`secrets/${name}`, value);
-  write('keys.json', (await IdentityProvider.withKey(systemClock)).keySet);
+  write('keys.json', provider.keySet);
   write(
     'triptych',
     `#!/bin/sh\n[ "$1" = serve ] && exec node ${PROGRAMS}/server/main.js\nexec node ${PROGRAMS}/cli/main.js "$@"\n`,
@@ -82,11 +82,18 @@ async function startPod(network: HostNetwork, pod: any) {
   host.environment = environmentOf({
     ...Object.fromEntries(Object.entries(variablesOf(pod)).map(([name, value]) => [name, mounted(value)])),
     TRIPTYCH_AUTH_KEYS: path.join(host.directory, 'keys.json'),
+    TRIPTYCH_FAULTS: 'on',
     PATH: [host.directory, path.dirname(process.execPath), process.env['PATH']].join(path.delimiter),
   });
   const container = host.start(...command.map(mounted));
   const isReady = async (): Promise<boolean> => (await host.start(...readinessProbe.exec.command).ended).code === 0;
-  return { host, isReady, output: () => container.output() };
+  const fillDisk = async (): Promise<void> => {
+    const headers = { authorization: `Bearer ${SECRETS['admin.token']}`, 'content-type': 'application/json' };
+    const { dispatcher } = new Dialer(host);
+    const request = { method: 'POST', headers, body: '{"disk":"full"}', dispatcher };
+    expect((await fetch('http://127.0.0.1:4001/admin/faults', request)).ok).toBe(true);
+  };
+  return { host, isReady, fillDisk, output: () => container.output() };
 }
 
 describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () => {
@@ -180,15 +187,16 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
   });
 
   it.skipIf(lacks('namespaces', whyNoNamespaces()))(
-    'starts a cluster with TLS, access control and metrics',
+    'starts a cluster with TLS, access control and metrics, which serves reads once all its volumes are full',
     { timeout: 180_000 },
     async () => {
       const network = await HostNetwork.create(mkdtempSync(path.join(directory, 'pods-')));
       onTestFinished(() => network.destroy());
       const [first, ...others] = all('StatefulSet').map((set) => podOf(set));
-      const { host, isReady, output } = await startPod(network, first);
+      const provider = await IdentityProvider.withKey(systemClock);
+      const { host, isReady, fillDisk, output } = await startPod(network, first, provider);
       expect(await isReady()).toBe(false);
-      const pods = await Promise.all(others.map((pod) => startPod(network, pod)));
+      const pods = await Promise.all(others.map((pod) => startPod(network, pod, provider)));
       // As with `kubectl exec`.
       const status = await host.start('triptych', 'status', '--wait', '2m').ended;
       expect(status.output, output()).toContain('verdict: survives the loss of any zone');
@@ -203,6 +211,56 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
       expect((await get('metrics', '/health/live')).status).toBe(200);
       for (const port of ['metrics', 'gateway-metrics'])
         expect(await (await get(port, '/metrics')).text()).toContain('triptych_tls_');
+
+      const headers = { authorization: `Bearer ${await provider.tokenFor('ann')}` };
+      const send = (method: string, film = '') =>
+        fetch(`http://${host.name}:3000/v1/users/ann/favorites${film}`, { method, headers, dispatcher });
+      const readiness = () => Promise.all([{ isReady }, ...pods].map((pod) => pod.isReady()));
+      // While the other two accept writes, the disruption budget must count the read-only pod as unavailable.
+      await fillDisk();
+      expect((await send('PUT', '/alien-1979')).ok).toBe(true);
+      await expect.poll(readiness, { timeout: 30_000 }).toEqual([false, true, true]);
+      for (const pod of pods) await pod.fillDisk();
+      const isFull = async () => (await send('PUT', '/heat-1995'), (await get('metrics', '/health/ready')).status === 503);
+      await eventually(isFull, 30_000, 'the last node is read-only');
+      await expect.poll(readiness, { timeout: 30_000 }).toEqual([true, true, true]);
+      expect(await (await send('GET')).text()).toContain('alien-1979');
     },
   );
+
+  // A store node is ready only with a quorum, which can include the second pods of the zones. Here, no pod ever becomes ready.
+  it('creates all pods of a scaled zone at once, also after the documented change from ordered pods', async () => {
+    const kubectl = async (...args: string[]) => (await api.kubectl(['-n', NAMESPACE, ...args])).stdout;
+    const podsOf = async () => JSON.parse(await kubectl('get', 'pods', '-o', 'json')).items as any[];
+    const names = async () => (await podsOf()).map(({ metadata }) => metadata.name);
+    const scaled = ['a-0', 'a-1', 'b-0', 'b-1', 'c-0', 'c-1'].map((name) => `store-${name}`);
+    api.startControllers();
+    await kubectl('scale', 'statefulset', '--all', '--replicas=2');
+    await kubectl('delete', 'pods', '--all', '--wait=false');
+    await expect.poll(names, { timeout: 60_000, interval: 500 }).toEqual(scaled);
+
+    const uids = async () => (await podsOf()).map(({ metadata }) => metadata.uid);
+    const before = await uids();
+    const [, annotate, get, from, to, replace] =
+      /kubectl (annotate .*)\nkubectl (.*) \| sed s\/(\w+)\/(\w+)\/ \| kubectl (.*)/.exec(
+        readFileSync('docs/operate/kubernetes.md', 'utf8'),
+      ) ?? [];
+    const recreate = async (policy: string, into: string) => {
+      await kubectl(...annotate!.split(' '));
+      const sets = (await kubectl(...get!.split(' '))).replaceAll(policy, into);
+      await api.kubectl(['-n', NAMESPACE, ...replace!.split(' ')], JSON.parse(sets));
+    };
+    const base = path.join(directory, 'copy/base/statefulset.yaml');
+    const current = readFileSync(base, 'utf8');
+    const apply = (manifest: string) => (writeFileSync(base, manifest), api.kubectl(['apply', '-k', 'copy']));
+    await recreate(to!, from!);
+    await apply(current.replace('podManagementPolicy: Parallel', ''));
+
+    await expect(apply(current)).rejects.toThrow(/Forbidden|immutable/);
+    await recreate(from!, to!);
+    await apply(current);
+    const replicas = () => kubectl('get', 'statefulsets', '-o', 'jsonpath={.items[*].spec.replicas} {.items[*].status.replicas}');
+    await expect.poll(replicas, { timeout: 60_000, interval: 500 }).toBe('2 2 2 2 2 2');
+    expect(await uids()).toEqual(before);
+  });
 });

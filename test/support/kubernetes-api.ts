@@ -1,4 +1,4 @@
-/** A real Kubernetes API server and its etcd, on loopback. There are no controllers or nodes, so objects are validated and stored, but never run. */
+/** A real Kubernetes API server and its etcd, on loopback. There are no nodes, so pods are validated and stored, but never run. */
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -13,11 +13,13 @@ const HOST = '127.0.0.1';
 export interface KubernetesApi {
   /** Rejects with kubectl's error output if the exit code is not 0. */
   kubectl(args: readonly string[], input?: object): Promise<{ readonly stdout: string; readonly stderr: string }>;
+  /** Starts the controller of StatefulSets and the garbage collector. */
+  startControllers(): void;
   stop(): Promise<void>;
 }
 
 export function whyNoKubernetes(): string | null {
-  const missing = ['kube-apiserver', 'kubectl', 'etcd'].filter(
+  const missing = ['kube-apiserver', 'kube-controller-manager', 'kubectl', 'etcd'].filter(
     (name) => spawnSync('sh', ['-c', `command -v ${name}`]).status !== 0,
   );
   return missing.length === 0 ? null : `${missing.join(', ')} not found on PATH`;
@@ -64,6 +66,23 @@ export async function startKubernetesApi(directory: string): Promise<KubernetesA
       const running = promisify(execFile)('kubectl', [...connection, ...args], { cwd: directory, env });
       running.child.stdin!.end(input && JSON.stringify(input));
       return running;
+    },
+    startControllers() {
+      const kubeconfig = {
+        'current-context': 'test',
+        contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
+        clusters: [{ name: 'test', cluster: { server: `https://${HOST}:${port}`, 'certificate-authority': 'apiserver.crt' } }],
+        users: [{ name: 'test', user: { token } }],
+      };
+      writeFileSync(path.join(directory, 'controllers.json'), JSON.stringify(kubeconfig));
+      servers.push(
+        start('kube-controller-manager', {
+          kubeconfig: 'controllers.json',
+          controllers: 'statefulset,garbagecollector',
+          'leader-elect': 'false',
+          'secure-port': 0,
+        }),
+      );
     },
     async stop() {
       for (const { child } of servers) child.kill('SIGKILL');

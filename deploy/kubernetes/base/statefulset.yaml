@@ -6,6 +6,9 @@ metadata:
 spec:
   # There is no `replicas` field, so `kubectl apply` does not undo `kubectl scale`. The default is 1.
   serviceName: store
+  # A store node becomes ready only with a quorum, which can include the later pods of the zones. With the default policy, those pods
+  # would wait for the first ones, and a scaled cluster would never recover from a restart of all pods.
+  podManagementPolicy: Parallel
   # With RollingUpdate, one `kubectl apply` would restart all three zones at once. Delete the pods of one zone at a time instead.
   updateStrategy:
     type: OnDelete
@@ -73,6 +76,7 @@ spec:
                  {"node": "store-b-0", "zone": "zone-b", "region": "$(TRIPTYCH_REGION)", "host": "store-b-0.$(DOMAIN)", "port": 4000, "weight": 1},
                  {"node": "store-c-0", "zone": "zone-c", "region": "$(TRIPTYCH_REGION)", "host": "store-c-0.$(DOMAIN)", "port": 4000, "weight": 1}]
             - { name: TRIPTYCH_SURVIVE, value: zone }
+            # A pod's IP address changes, so it listens on all addresses, and its peers use its DNS name.
             - { name: TRIPTYCH_HOST, value: 0.0.0.0 }
             - { name: TRIPTYCH_PORT_HTTP, value: '3000' }
             - { name: TRIPTYCH_PORT_WIRE, value: '4000' }
@@ -99,17 +103,23 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 360
           # The Service needs a ready gateway, and the disruption budget needs a store node that is a member and has all its rows.
-          # A restart does not help with either, so the other probes use /health/live.
+          # A restart does not help with either, so the other probes use /health/live. Equal volumes fill up together, so a read-only
+          # node counts as ready once the zones have no write quorum to protect. Otherwise the Service would stop serving reads too.
           readinessProbe:
             exec:
               command:
                 - node
+                - --input-type=module
                 - -e
                 - |
-                  for (const port of [4003, 4004])
-                    http.get({ host: '127.0.0.1', port, path: '/health/ready' }, (response) => {
-                      if (response.resume().statusCode !== 200) process.exit(1);
-                    });
+                  const get = (address, path) => fetch(`http://${address}${path}`, { signal: AbortSignal.timeout(2000) });
+                  const isReady = (address) => get(address, '/health/ready').then(({ ok }) => ok, () => false);
+                  if (!(await isReady('127.0.0.1:4004'))) process.exit(1);
+                  if (await isReady('127.0.0.1:4003')) process.exit(0);
+                  const metrics = await (await get('127.0.0.1:4003', '/metrics')).text();
+                  if (!/^triptych_storage_open 0$/m.test(metrics)) process.exit(1);
+                  const zones = await Promise.all(process.env.TRIPTYCH_SEEDS.replaceAll(':4000', ':4003').split(',').map(isReady));
+                  process.exit(2 * zones.filter(Boolean).length > zones.length ? 1 : 0);
             timeoutSeconds: 5
           livenessProbe:
             httpGet: { path: /health/live, port: metrics }
