@@ -102,8 +102,8 @@ export const SHIPPING_MUTANTS: readonly Mutant[] = [
     name: 'sweep-stays-in-its-region',
     breaks: 'an erasure stays open until every region has been swept',
     file: 'libs/services/privacy/sweep.ts',
-    find: "(level === 'ALL' ? inEveryRegion(reader) : reader)",
-    replace: 'reader',
+    find: 'inEveryRegion(stores.store)',
+    replace: 'stores.store',
     foundBy: 'libs/services/privacy/across-regions.spec.ts',
   },
   {

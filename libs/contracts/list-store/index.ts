@@ -4,6 +4,7 @@ export type {
   AddAllReply,
   ClearReply,
   ClearRequest,
+  LimitedClearRequest,
   GetReply,
   ItemCount,
   ItemResult,

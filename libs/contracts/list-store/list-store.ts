@@ -112,6 +112,14 @@ export interface ClearRequest extends ListStoreRequest {
   readonly pending?: PendingBatch;
 }
 
+export interface LimitedClearRequest extends ClearRequest {
+  /**
+   * Limits the clear to the writes that these `seen` values of the row record. Values from another engine are ignored. Such a clear
+   * needs no `pending`, because it never removes a later write. `removed` may be too low if the row has later writes.
+   */
+  readonly within?: readonly Uint8Array[];
+}
+
 /** Names 1 to BATCH_ITEMS_MAX distinct items, in `add` and `remove` together. */
 export interface WriteAllRequest extends ClearRequest {
   /**
@@ -205,7 +213,7 @@ export interface ListStore {
    * Removes every item that a quorum had when the call began. It is not atomic, and fails like `writeAll`. A retry with `pending`
    * never removes an item that was added after the first attempt had read the row.
    */
-  clear(request: ClearRequest, context: CallContext): Observable<ClearReply>;
+  clear(request: LimitedClearRequest, context: CallContext): Observable<ClearReply>;
   /**
    * Adds a batch of items to a row at the cost of a few writes, outside any session. Intended for imports. Fails like `write`,
    * but without `pending`: after an unknown outcome, some items may have been added or may still arrive. A retry is a new

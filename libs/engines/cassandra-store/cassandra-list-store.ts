@@ -16,7 +16,7 @@ import {
 import type {
   AddAllReply,
   ClearReply,
-  ClearRequest,
+  LimitedClearRequest,
   GetReply,
   ItemCount,
   ListReply,
@@ -89,7 +89,7 @@ export class CassandraListStore implements ListStore, TableScan {
     );
   }
 
-  clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
+  clear(request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
     return this.#writing(request, () => this.#inSession(request, context, (local) => clearRow(this.#steps, local, context)));
   }
 

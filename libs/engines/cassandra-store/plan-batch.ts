@@ -54,12 +54,20 @@ export function planBatch({ add = [], remove = [] }: WriteAllRequest, read: RowC
  * can remove it.
  * The head advances even if the list is empty, so that later writes are ordered after the clear.
  * @param nextStamp returns a new stamp that exceeds the given one
+ * @param limit the stamp to use instead, for a clear that is limited to earlier writes
  */
-export function planClear({ head, places }: RowPlaces, seen: Seen, nextStamp: (after: number) => number): PlannedClear {
-  const stamp = Math.max(1, head.stamp, seen.stamp, seen.pending);
+export function planClear(
+  { head, places }: RowPlaces,
+  seen: Seen,
+  nextStamp: (after: number) => number,
+  limit?: number,
+): PlannedClear {
+  const highest = Math.max(1, head.stamp, seen.stamp, seen.pending);
+  const stamp = limit ?? highest;
+  const isWhole = head.stamp <= stamp;
   return {
-    mutation: { stamp, head: { stamp: nextStamp(stamp), itemCount: 0 }, changes: [{ kind: 'clear' }] },
-    removed: places.length,
+    mutation: { stamp, head: { stamp: nextStamp(highest), itemCount: isWhole ? 0 : null }, changes: [{ kind: 'clear' }] },
+    removed: isWhole ? places.length : 0,
   };
 }
 

@@ -5,6 +5,7 @@ import {
   batchItems,
   type ClearReply,
   type ClearRequest,
+  type LimitedClearRequest,
   pendingBatch,
   resumedState,
   type RowReply,
@@ -105,7 +106,7 @@ function withPlan<T>(
   );
 }
 
-export function clearRow(steps: WriteSteps, request: ClearRequest, context: CallContext): Observable<ClearReply> {
+export function clearRow(steps: WriteSteps, request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
   const { cells, clock } = steps.options;
   const [levels, seen, state] = [levelsOf(request), decodeSeen(request.seen), resumedState(request)];
   const nextStamp = (after: number): number => steps.stamps.next(after);
@@ -122,14 +123,17 @@ export function clearRow(steps: WriteSteps, request: ClearRequest, context: Call
       cells.readPlaces(request, { consistency, timeoutMs }),
     ),
   );
-  const sessionStamp = Math.max(seen.stamp, seen.pending);
+  const limit = request.within && Math.max(1, ...request.within.map(decodeSeen).flatMap((one) => [one.stamp, one.pending]));
+  const sessionStamp = limit ?? Math.max(seen.stamp, seen.pending);
   return read$.pipe(
     concatMap((first) =>
       first.value.head.stamp >= sessionStamp
         ? of(first)
         : advanceHead(steps, request, sessionStamp, levels, context).pipe(concatMap(() => read$)),
     ),
-    concatMap(({ value: read, ...at }) => commit(planClear(read, seen, nextStamp), isAtOne ? levels : afterReading(at, levels))),
+    concatMap(({ value: read, ...at }) =>
+      commit(planClear(read, seen, nextStamp, limit), isAtOne ? levels : afterReading(at, levels)),
+    ),
   );
 }
 

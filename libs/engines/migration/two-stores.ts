@@ -15,7 +15,7 @@ import {
 import type {
   AddAllReply,
   ClearReply,
-  ClearRequest,
+  LimitedClearRequest,
   GetReply,
   ItemCount,
   ListReply,
@@ -80,10 +80,12 @@ export class TwoStores implements ListStore {
     });
   }
 
-  clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
+  /** A limited clear at ALL, as in the sweep of an erasure, covers the other store in every phase. */
+  clear(request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
     return this.#underPlan(context, ({ serving, writesBoth }) => {
       const { sides } = this.ports;
-      if (writesBoth) return dualClear(sides[serving], sides[otherSide(serving)], request, context);
+      if (writesBoth || (request.within !== undefined && request.level === 'ALL'))
+        return dualClear(sides[serving], sides[otherSide(serving)], request, context);
       return clearInOne(sides[serving], request, context).pipe(tap(() => this.shadow.clear(request)));
     });
   }

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { type TestCluster, testRegions } from '@app/store/testing';
 import { clientOf } from '../../store/store-client/testing/client-of-cluster.js';
 import { openErasures } from './erasure-records.js';
-import { sweepEngine, sweepErasure } from './sweep.js';
-import { FAVORITES, TestUser } from './testing/test-user.js';
+import { sweepEngine, sweepErasure } from './dated-sweep.js';
+import { FAVORITES, sessionWith, TestUser } from './testing/test-user.js';
 
 function userInTwoRegions() {
   const world = testRegions({ regions: ['us', 'eu'] });
@@ -28,11 +28,59 @@ describe('an erasure in a store with two regions', () => {
     expect([inEu.items(), inEu.erasures()]).toEqual([[], [{ ...erasure, isOpen: true }]]);
   });
 
-  it('stays open during a cut, and then removes the adds and lists that had not crossed, but no later add', () => {
+  it.each(['every replica is up', 'a replica is down'])('removes the adds and lists that had not crossed yet, if %s', (state) => {
+    const { world, inUs, inEu } = userInTwoRegions();
+    world.wan.onDelivery = ({ kind }) => kind !== 'ship';
+    if (state === 'a replica is down') world.region('eu').crash('c1');
+    inEu.fill('old');
+    inUs.erase();
+    world.advance(60_000);
+    expect([inUs.items(), inEu.items()]).toEqual([[], []]);
+  });
+
+  it('keeps a film that is added again in a region that is cut off, and reports it', () => {
+    const { world, inUs, inEu, openCount } = userInTwoRegions();
+    inUs.add('x');
+    inUs.add('y');
+    world.advance(500);
+    world.cut('us', 'eu');
+    inUs.erase();
+    world.advance(5_000);
+    inEu.add('x');
+    world.heal();
+    inUs.sweep();
+    inEu.sweep();
+    expect([inUs.items(), inEu.items(), openCount(), inUs.keptItems()]).toEqual([['x'], ['x'], 0, 1]);
+  });
+
+  it('is visible to its session in the other region at once', () => {
+    const { world, inUs, inEu } = userInTwoRegions();
+    inUs.add('x');
+    world.advance(500);
+    world.wan.onDelivery = ({ kind }) => kind !== 'ship';
+    const session = sessionWith();
+    inUs.erase(inUs.store, session);
+    expect(inEu.run(inEu.store.list({ ...FAVORITES, limit: 9, seen: session.seen }, inEu.context())).items).toEqual([]);
+  });
+
+  it('removes everything that its session has seen in a region that is cut off, but no later add', () => {
+    const { world, inUs, inEu } = userInTwoRegions();
+    world.cut('us', 'eu');
+    inEu.add('old');
+    const { seen } = inEu.run(inEu.store.list({ ...FAVORITES, limit: 9 }, inEu.context()));
+    inUs.erase(inUs.store, sessionWith(seen));
+    inEu.add('new');
+    expect(inUs.sweep()).toBeGreaterThan(0);
+    world.heal();
+    inUs.sweep();
+    expect([inUs.items(), inEu.items(), inUs.keptItems()]).toEqual([['new'], ['new'], 0]);
+  });
+
+  it('of an older release stays open during a cut, and then removes the adds and lists that had not crossed', () => {
     const { world, inUs, inEu, openCount } = userInTwoRegions();
     world.cut('us', 'eu');
     inEu.fill('old');
-    inUs.erase();
+    inUs.eraseAsOlderRelease();
     inEu.add('new');
     expect(inUs.sweep()).toBeGreaterThan(0);
     expect(openCount()).toBe(1);
@@ -51,10 +99,10 @@ describe('an erasure in a store with two regions', () => {
   });
 });
 
-describe('an import that closed an erasure in one region, while the other region still has it open', () => {
+describe('an import that closed an erasure of an older release in one region, while the other region still has it open', () => {
   function importedInUs() {
     const { world, inUs, inEu } = userInTwoRegions();
-    inUs.erase();
+    inUs.eraseAsOlderRelease();
     world.advance(500);
     world.wan.onDelivery = ({ kind }) => kind !== 'ship';
     for (const film of ['x', 'y']) inUs.add(film, { writtenAtMs: 1_000 });

@@ -7,9 +7,12 @@ import { MemoryListStore } from '@app/list-store/testing';
 import { addOf, testCluster } from '@app/store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { clientOf } from '../../store/store-client/testing/client-of-cluster.js';
+import { sweepErasure } from './dated-sweep.js';
 import { ErasedInBackup } from './erased-in-backup.js';
 import { openErasures } from './erasure-records.js';
-import { FAVORITES, TestUser } from './testing/test-user.js';
+import { openErasureIn, openRowOf } from './erasure-rows.js';
+import { rowsOfUser } from './list-registry.js';
+import { FAVORITES, sessionWith, TestUser } from './testing/test-user.js';
 
 const UNAVAILABLE = () => throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no quorum'));
 const OLD_DATE = { writtenAtMs: 1_000 };
@@ -75,6 +78,35 @@ describe.each<[string, () => TestUser]>([
     expect(user.erasures()).toMatchObject([{ user: 'ann', isOpen: false }]);
   });
 
+  it('is finished by a sweep if an older release was interrupted', () => {
+    const user = open();
+    user.fill('alien');
+    user.eraseAsOlderRelease(true);
+    user.add('brazil');
+    user.sweep();
+    expect([user.items(), user.erasures()]).toMatchObject([['brazil'], [{ isOpen: false }]]);
+  });
+
+  it('is finished by a sweep if the bases of its rows do not fit into one value', () => {
+    const user = open();
+    for (let at = 0; at < 150; at++) user.add('alien', { table: 'user-sets', row: `ann:${'list'.repeat(8)}-${at}` });
+    const clear: ListStore['clear'] = (request, context) =>
+      request.row.endsWith('-0') ? UNAVAILABLE() : user.store.clear(request, context);
+    expect(() => user.erase({ ...user.store, clear })).toThrow('no quorum');
+    user.sweep();
+    const left = user
+      .run(rowsOfUser(user.store, 'ann', user.context))
+      .flatMap((key) => user.run(readList(user.store, key, user.context)));
+    expect(left).toEqual([]);
+  });
+
+  it("is later than the user's items and previous erasure, although the gateway's clock is behind", () => {
+    const user = open();
+    const { writtenAtMs } = user.add('alien').item!;
+    const [first, second] = [1, 2].map(() => user.erase(user.store, undefined, -300_000).erasedAtMs);
+    expect([first! > writtenAtMs, second! > first!]).toEqual([true, true]);
+  });
+
   it('removes nothing before it is recorded', () => {
     const user = open();
     user.fill('alien');
@@ -111,7 +143,7 @@ describe.each<[string, () => TestUser]>([
   });
 });
 
-describe('an unacknowledged add in a cut-off zone', () => {
+describe('an unacknowledged add in a cut-off zone, after an erasure by an older release', () => {
   function erasedDuringPartition() {
     const { cluster, user, transport } = onCluster();
     user.add('alien');
@@ -121,7 +153,7 @@ describe('an unacknowledged add in a cut-off zone', () => {
     for (const { result } of prepared) cluster.commit('ann', result.delta!, { via: 'c1' });
     cluster.advance(3_000);
     expect(cluster.locally('c1', 'ann')).toEqual(['alien', 'brazil', 'contact']);
-    user.erase();
+    user.eraseAsOlderRelease();
     return { cluster, user, transport };
   }
 
@@ -176,7 +208,67 @@ describe('an unacknowledged add in a cut-off zone', () => {
   });
 });
 
+describe('an erasure while a zone is cut off', () => {
+  it("removes the session's unacknowledged add, however late it arrives", () => {
+    const { cluster, user } = onCluster();
+    const prepared = cluster.prepare('ann', 'alien', addOf(), { via: 'c1' });
+    cluster.advance(10);
+    cluster.isolate('c1');
+    user.erase(user.store, sessionWith(prepared.result.seen));
+    cluster.heal();
+    user.sweep();
+    cluster.commit('ann', prepared.result.delta!, { via: 'c1' });
+    cluster.advance(3_000);
+    expect(cluster.nodes.map((node) => cluster.locally(node, 'ann'))).toEqual([[], [], []]);
+  });
+
+  it('stays open, and keeps a film that is added again at ONE in that zone', () => {
+    const { cluster, user } = onCluster();
+    user.add('alien');
+    user.add('brazil');
+    cluster.advance(100);
+    cluster.isolate('c1');
+    user.erase();
+    cluster.add('ann', 'alien', { via: 'c1', level: 'ONE' });
+    expect(user.sweep()).toBeGreaterThan(0);
+    expect(user.erasures()).toMatchObject([{ isOpen: true }]);
+    cluster.heal();
+    user.sweep();
+    expect(cluster.nodes.map((node) => cluster.locally(node, 'ann'))).toEqual([['alien'], ['alien'], ['alien']]);
+  });
+
+  it('does not delay an import', () => {
+    const { cluster, user } = onCluster();
+    cluster.isolate('c1');
+    user.erase();
+    user.add('dune', OLD_DATE);
+    cluster.heal();
+    user.sweep();
+    expect(user.items()).toEqual(['dune']);
+  });
+});
+
 describe('new data survives the sweep', () => {
+  it('if the erasure went through a host whose gateway and node are five minutes ahead', () => {
+    const { cluster, user } = onCluster();
+    cluster.skew('a1', 300_000);
+    user.erase(user.store, undefined, 300_000);
+    cluster.add('ann', 'alien', { via: 'b1' });
+    user.sweep();
+    expect(user.items()).toEqual(['alien']);
+  });
+
+  it('of an older release, which ignores the bases', () => {
+    const { user } = onCluster();
+    user.erase(user.store, undefined, 300_000);
+    user.add('alien', { writtenAtMs: 2 });
+    const [item] = user.run(readList(user.store, openRowOf('ann'), user.context));
+    const { bases: _, ...known } = JSON.parse(Buffer.from(item!.value).toString('utf8', 1));
+    const erasure = openErasureIn({ ...item!, value: Buffer.from(`\u0001${JSON.stringify(known)}`) });
+    user.run(sweepErasure({ store: user.store }, erasure, user.context));
+    expect(user.items()).toEqual(['alien']);
+  });
+
   it('if the erasure went through a node whose clock is a day ahead', () => {
     const { cluster, user } = onCluster();
     cluster.skew('a1', 86_400_000);
@@ -261,4 +353,9 @@ it('a backup that is later than an erasure but lacks its record keeps the newer 
   const cutoffAt = (atMs: number): number =>
     new ErasedInBackup({ rowsOf: () => [], items: () => [] }, atMs, [{ user: 'ann', erasedAtMs: 1_000 }]).cutoffOf('ann');
   expect([cutoffAt(500), cutoffAt(2_000), cutoffAt(600_000)]).toEqual([Infinity, Infinity, 1_000]);
+});
+
+it('a backup that lacks a later erasure of its own cluster keeps no items, whatever the clocks said', () => {
+  const erasures = [{ user: 'ann', erasedAtMs: 1_000 }];
+  expect(new ErasedInBackup({ rowsOf: () => [], items: () => [] }, 600_000, [], erasures).cutoffOf('ann')).toBe(Infinity);
 });

@@ -2,15 +2,29 @@
  * Erases a user. The erasure is recorded before anything is removed, so that removed data always has a record that
  * prevents a restore from bringing it back. A retry is a new erasure, which needs no token.
  */
-import { catchError, concatMap, defer, EMPTY, from, map, mergeMap, type Observable, of, reduce, throwError, toArray } from 'rxjs';
-import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
-import { chunksOf, type ListStore } from '@app/list-store';
+import {
+  catchError,
+  concat,
+  concatMap,
+  defer,
+  EMPTY,
+  forkJoin,
+  from,
+  map,
+  mergeMap,
+  type Observable,
+  of,
+  reduce,
+  throwError,
+} from 'rxjs';
+import { type RowKey, TriptychError } from '@app/contracts';
+import { chunksOf, type RowReply } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
-import { closeErasure, openErasure, recordErasure } from './erasure-records.js';
-import type { Erasure, OpenErasure } from './erasure-rows.js';
-import { rowsOfUser } from './list-registry.js';
+import { briefly, inOrder, type ReadBasis, readBases } from './erasure-bases.js';
+import { closeErasure, erasedAt, openErasure, recordErasure } from './erasure-records.js';
+import { type Erasure, type OpenErasure, openValue } from './erasure-rows.js';
 import type { NextContext } from './read-row.js';
-import { sweepEngine } from './sweep.js';
+import { clearErased } from './sweep.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
 export interface ErasePorts extends UserStores {
@@ -18,36 +32,74 @@ export interface ErasePorts extends UserStores {
   readonly random: Random;
 }
 
-const ROWS_AT_ONCE = 4;
-/** How long to spend on replicas beyond a quorum, and on the store that is not serving during a migration. Either may be down. */
-const OPTIONAL_STEPS_MS = 2_000;
+/** The session of the device that erases. */
+export interface ErasingSession {
+  seenOf(key: RowKey): Uint8Array | undefined;
+  /** Receives the reply for each row once all rows are cleared. The favorites come last, so that a full token keeps them. */
+  record(key: RowKey, reply: RowReply): void;
+}
+
+const NO_SESSION: ErasingSession = { seenOf: () => undefined, record: () => {} };
+const VALUE_MAX_BYTES = 8 * 1024;
 
 /**
  * Emits once a quorum has the record and has cleared every row. Fails with the errors of the store, or with LIST_FULL if the
  * cluster has no room for the record. After any other failure, or after unsubscribing, a sweep may still finish the erasure.
  */
-export function eraseUser(ports: ErasePorts, user: string, context: NextContext): Observable<Erasure> {
-  return eraseAndCount(ports, user, context).pipe(map(({ erasure }) => erasure));
+export function eraseUser(ports: ErasePorts, user: string, context: NextContext, session = NO_SESSION): Observable<Erasure> {
+  return eraseAndCount(ports, user, context, session).pipe(map(({ erasure }) => erasure));
 }
 
 /** Like `eraseUser`, and also emits the number of items that were removed. */
-function eraseAndCount(ports: ErasePorts, user: string, context: NextContext): Observable<{ erasure: Erasure; items: number }> {
-  const { store } = ports;
-  const clear = (keys: readonly RowKey[]): Observable<number> =>
-    from(keys).pipe(
-      mergeMap((key) => store.clear({ ...key, level: 'QUORUM' }, context()), ROWS_AT_ONCE),
-      reduce((items, { removed }) => items + removed, 0),
-    );
-  return defer(() => openErasure(store, user, ports, context)).pipe(
-    concatMap((erasure) =>
-      record(ports, erasure, context).pipe(
-        concatMap(() => rowsOfUser(store, user, context)),
-        concatMap((keys) => clear(keys).pipe(concatMap((items) => finish(ports, erasure, keys, context).pipe(map(() => items))))),
-        map((items) => ({ erasure: { user, erasedAtMs: erasure.erasedAtMs }, items })),
+function eraseAndCount(
+  ports: ErasePorts,
+  user: string,
+  context: NextContext,
+  session = NO_SESSION,
+): Observable<{ erasure: Erasure; items: number }> {
+  const { store, clock, random } = ports;
+  const clear = (rows: readonly ReadBasis[]) =>
+    inOrder(rows, ({ table, row, within, read }) =>
+      store.clear({ table, row, level: 'QUORUM', seen: read.seen, within }, context()).pipe(
+        map((reply) => (read.achieved.tokenAhead ? { ...reply, achieved: { ...reply.achieved, tokenAhead: true } } : reply)),
+        map((reply) => ({ key: { table, row }, reply })),
       ),
-    ),
+    );
+  return forkJoin([readBases(ports, user, context, (key) => session.seenOf(key)), erasedAt(store, user, context)]).pipe(
+    concatMap(([{ rows, isPartial, newestMs }, previousMs]) => {
+      // A restore orders erasures by their times, and can tell erased items by their dates, even if a clock was wrong.
+      const erasure = { user, erasedAtMs: Math.max(Math.floor(clock.wallMs()), newestMs + 1, (previousMs ?? 0) + 1) };
+      // A cutover can move the items of an interrupted erasure out of its reach.
+      const { open, oversized } = fitted({ ...erasure, isPartial: isPartial || Boolean(ports.migration) }, rows);
+      return concat(
+        clear(oversized),
+        defer(() => openErasure(store, open, random, context)).pipe(
+          concatMap((opened) =>
+            record(ports, opened, context).pipe(
+              concatMap(() => clear(rows)),
+              concatMap((cleared) => finish(ports, opened, rows, context).pipe(map(() => cleared))),
+            ),
+          ),
+        ),
+      ).pipe(
+        reduce((all, cleared) => [...cleared, ...all]),
+        map((cleared) => {
+          for (const { key, reply } of cleared.toReversed()) session.record(key, reply);
+          return { erasure, items: cleared.reduce((items, { reply }) => items + reply.removed, 0) };
+        }),
+      );
+    }),
     catchError((error: unknown) => throwError(() => withoutPending(error))),
   );
+}
+
+/** Adds the bases that fit into one value. A sweep cannot clear the `oversized` rows, so they must be cleared beforehand. */
+function fitted(erasure: Omit<OpenErasure, 'id'>, rows: readonly ReadBasis[]) {
+  const bases: ReadBasis[] = [];
+  const oversized: ReadBasis[] = [];
+  for (const basis of rows.filter(({ isEmpty }) => !isEmpty))
+    (openValue({ ...erasure, bases: [...bases, basis] }).length <= VALUE_MAX_BYTES ? bases : oversized).push(basis);
+  return { open: { ...erasure, bases }, oversized };
 }
 
 export interface ErasedUsers {
@@ -99,36 +151,14 @@ function record({ store }: ErasePorts, erasure: OpenErasure, context: NextContex
   );
 }
 
-/** Runs the best-effort steps. Their failure does not fail the erasure. */
+/** During a migration, also erases the user in the store that is not serving. That store may be down, so this step cannot fail. */
 function finish(ports: ErasePorts, erasure: OpenErasure, keys: readonly RowKey[], context: NextContext): Observable<unknown> {
-  const deadlineMs = ports.clock.monotonicMs() + OPTIONAL_STEPS_MS;
-  const briefly = (): CallContext => {
-    const next = context();
-    return { ...next, deadlineMs: Math.min(deadlineMs, next.deadlineMs) };
-  };
-  const engines = enginesOf(ports);
-  return from([
-    ...engines.map((engine) => advanceClocks(engine, erasure, keys, briefly)),
-    ...(ports.migration ? engines.map((engine) => sweepEngine(ports, engine, erasure, 'QUORUM', briefly)) : []),
-  ]).pipe(
-    mergeMap((step$) => step$.pipe(catchError(() => EMPTY))),
-    toArray(),
-  );
-}
-
-/**
- * Advances the clocks of the user's replicas to the time of the erasure, by removing a nonexistent item. Otherwise, a
- * replica whose clock is behind could date the user's next add before the erasure, and a sweep would remove it.
- */
-function advanceClocks(
-  engine: ListStore,
-  erasure: OpenErasure,
-  keys: readonly RowKey[],
-  context: NextContext,
-): Observable<unknown> {
-  const removal = { item: erasure.id, operation: { kind: 'remove' }, writtenBeforeMs: erasure.erasedAtMs } as const;
-  const tell = (key: RowKey) => engine.write({ ...key, ...removal, level: 'ALL', fallback: 'QUORUM' }, context());
-  return from(keys).pipe(mergeMap((key) => tell(key).pipe(catchError(() => EMPTY)), ROWS_AT_ONCE));
+  if (!ports.migration) return of(null);
+  const optional = briefly(context, ports.clock);
+  return forkJoin([
+    inOrder(keys, (key) => clearErased(ports, erasure, key, 'ALL', optional)),
+    ...enginesOf(ports).map((engine) => recordErasure(engine, erasure, optional)),
+  ]).pipe(catchError(() => of(null)));
 }
 
 const isFull = (error: unknown): boolean => error instanceof TriptychError && error.code === 'LIST_FULL';

@@ -2,7 +2,7 @@
  * Decides which items of a backup belong to erased users. The backup's own records show whether it predates an erasure:
  *
  *     the backup lacks the erasure        it is older, so all of the user's items are left out
- *     the erasure is open in the backup   the items dated before the erasure are left out, as a sweep would remove them
+ *     the erasure is open in the backup   the items that a sweep would remove are left out
  *     the erasure is closed there         the user's items are newer than the erasure, whatever their dates, and are kept
  */
 import {
@@ -19,6 +19,7 @@ import {
   type Erasure,
   latestErasures,
   OPEN_ROWS,
+  type OpenErasure,
   openErasureIn,
   RECORD_ROWS,
   recordIn,
@@ -36,11 +37,13 @@ interface RowEdit {
   readonly key: RowKey;
   /** Removes the versions that are dated before this time, in ms since 1970. */
   readonly removeBeforeMs?: number;
+  /** Removes the versions that these `seen` values record. */
+  readonly removeWithin?: readonly Uint8Array[];
   readonly put?: readonly Required<NewItem>[];
 }
 
 const recordsIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => RECORD_ROWS.flatMap((key) => rows.items(key).map(recordIn));
-const openIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => OPEN_ROWS.flatMap((key) => rows.items(key).map(openErasureIn));
+const openIn = (rows: Pick<BackupRows, 'items'>): OpenErasure[] => OPEN_ROWS.flatMap((key) => rows.items(key).map(openErasureIn));
 
 /** Returns the erasures that a backup has, open or closed. A user can appear more than once. */
 export const erasuresIn = (rows: Pick<BackupRows, 'items'>): Erasure[] => [...recordsIn(rows), ...openIn(rows)];
@@ -51,28 +54,35 @@ export class ErasedInBackup {
   /** The users who had items that were left out. */
   readonly leftOut = new Set<string>();
   readonly #recorded: ReadonlyMap<string, number>;
-  readonly #open: ReadonlyMap<string, number>;
+  readonly #open: ReadonlyMap<string, readonly OpenErasure[]>;
+  readonly #following: ReadonlyMap<string, number>;
 
   /**
    * @param atMs the time of the backup's state
    * @param known the erasures from other sources
+   * @param following the erasures in later states of the cluster that was backed up
    */
   constructor(
     private readonly rows: BackupRows,
     private readonly atMs: number,
     known: Iterable<Erasure>,
+    following: readonly Erasure[] = [],
   ) {
     const [recorded, open] = [recordsIn(rows), openIn(rows)];
     this.#recorded = latestErasures(recorded);
-    this.#open = latestErasures(open);
-    this.latest = latestErasures(known, recorded, open);
+    this.#open = Map.groupBy(open, ({ user }) => user);
+    this.#following = latestErasures(following);
+    this.latest = latestErasures(known, following, recorded, open);
   }
 
   /** Returns the date before which the user's items in the backup are erased: 0 for none, and Infinity for all of them. */
   cutoffOf(user: string): number {
-    const [erasedAtMs = 0, openMs = 0] = [this.latest.get(user), this.#open.get(user)];
-    if (erasedAtMs <= Math.max(openMs, this.#recorded.get(user) ?? 0)) return openMs;
-    // A later backup that lacks the record comes from a cluster that had lost it, and may have new data of the user.
+    const [erasedAtMs = 0, open = []] = [this.latest.get(user), this.#open.get(user)];
+    const knownMs = Math.max(this.#recorded.get(user) ?? 0, ...open.map((one) => one.erasedAtMs));
+    if (erasedAtMs <= knownMs) return Math.max(0, ...open.map((one) => (one.bases === undefined ? one.erasedAtMs : 0)));
+    if ((this.#following.get(user) ?? 0) > knownMs) return Infinity;
+    // Only a saved file or another cluster has the record. A later backup that lacks it comes from a cluster that had lost it, and
+    // may have new data of the user.
     return this.atMs > erasedAtMs + CLOCK_SKEW_MAX_MS ? erasedAtMs : Infinity;
   }
 
@@ -82,7 +92,7 @@ export class ErasedInBackup {
    */
   without(key: RowKey, written: readonly Item[], later: ErasedInBackup): Item[] {
     const user = ownerOfRow(key);
-    if (user === null || this.cutoffOf(user) === 0) return [...written];
+    if (user === null || (this.cutoffOf(user) === 0 && !this.#open.has(user))) return [...written];
     const kept =
       later.cutoffOf(user) === Infinity ? [] : written.filter(({ writtenAtMs }) => writtenAtMs > this.latest.get(user)!);
     if (kept.length < written.length) this.leftOut.add(user);
@@ -95,9 +105,13 @@ export class ErasedInBackup {
     for (const [user, erasedAtMs] of this.latest) {
       if (erasedAtMs > (this.#recorded.get(user) ?? 0)) unrecorded.push({ user, erasedAtMs });
       const removeBeforeMs = this.cutoffOf(user);
-      for (const key of removeBeforeMs === 0 ? [] : backupRowsOfUser(this.rows, user)) {
-        if (this.rows.items(key).some(({ writtenAtMs }) => writtenAtMs < removeBeforeMs)) this.leftOut.add(user);
-        yield { key, removeBeforeMs };
+      const bases = (this.#open.get(user) ?? []).flatMap((open) => open.bases ?? []);
+      for (const key of removeBeforeMs === 0 && bases.length === 0 ? [] : backupRowsOfUser(this.rows, user)) {
+        const removeWithin = bases.flatMap(({ table, row, within }) => (table === key.table && row === key.row ? within : []));
+        const count = this.rows.items(key).length;
+        yield { key, removeBeforeMs, removeWithin };
+        // The edit has been applied by now.
+        if (this.rows.items(key).length < count) this.leftOut.add(user);
       }
     }
     for (const [key, erasures] of Map.groupBy(unrecorded, ({ user }) => recordRowOf(user)))

@@ -1,7 +1,7 @@
 /** Reads and writes the items that erasure-rows.ts describes. Everything here fails with the errors of the store. */
 import { concatMap, defer, from, map, mergeMap, type Observable, of, toArray } from 'rxjs';
 import { type ListStore, type ListStoreRequest, readList } from '@app/list-store';
-import type { Clock, Random } from '@app/time';
+import type { Random } from '@app/time';
 import {
   type Erasure,
   latestErasures,
@@ -14,6 +14,11 @@ import {
   recordIn,
   recordRowOf,
   recordValue,
+  SWEPT_ROWS,
+  type SweptErasure,
+  sweptIn,
+  sweptRowOf,
+  sweptValue,
 } from './erasure-rows.js';
 import type { NextContext, RowReader } from './read-row.js';
 
@@ -50,16 +55,29 @@ export function recordErasure(
 
 export function openErasure(
   store: Pick<ListStore, 'write'>,
-  user: string,
-  { clock, random }: { readonly clock: Clock; readonly random: Random },
+  erasure: Omit<OpenErasure, 'id'>,
+  random: Random,
   context: NextContext,
 ): Observable<OpenErasure> {
-  const operation = { kind: 'add', value: openValue(user, Math.floor(clock.wallMs())) } as const;
+  const operation = { kind: 'add', value: openValue(erasure) } as const;
   const id = Buffer.from(random.bytes(12)).toString('hex');
-  return defer(() => store.write({ ...openRowOf(user), item: id, operation, level: 'QUORUM' }, context())).pipe(
-    map(({ item }) => openErasureIn(item!)),
+  return defer(() => store.write({ ...openRowOf(erasure.user), item: id, operation, level: 'QUORUM' }, context())).pipe(
+    map(() => ({ ...erasure, id })),
   );
 }
+
+export function recordSweep(store: Pick<ListStore, 'write'>, swept: SweptErasure, context: NextContext): Observable<unknown> {
+  const operation = { kind: 'add', value: sweptValue(swept) } as const;
+  return defer(() => store.write({ ...sweptRowOf(swept.user), item: swept.user, operation, level: 'QUORUM' }, context()));
+}
+
+/** Emits the result of each user's latest sweep. Older releases record none. */
+export const listSweeps = (store: RowReader, context: NextContext): Observable<SweptErasure[]> =>
+  from(SWEPT_ROWS).pipe(
+    mergeMap((key) => readList(store, key, context), ROWS_AT_ONCE),
+    concatMap((items) => items.map(sweptIn)),
+    toArray(),
+  );
 
 export const closeErasure = (
   store: Pick<ListStore, 'write'>,

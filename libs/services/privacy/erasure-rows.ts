@@ -1,23 +1,43 @@
 /**
- * How erasures are stored in the shared table. An erasure has two items, each in a row that is chosen by a hash of the user id:
+ * How erasures are stored in the shared table. An erasure has three items, each in a row that is chosen by a hash of the user id:
  *
- *     erasures.N        item USER        {"erasedAtMs"}        the user's latest erasure; kept for ever
- *     open-erasures.N   item RANDOM-ID   {"user", "wallMs"}    an erasure that has not been swept yet (sweep.ts)
+ *     open-erasures.N    item RANDOM-ID   {"user", "erasedAtMs", "bases"}            an erasure that has not been swept yet
+ *     erasures.N         item USER        {"erasedAtMs"}                             the user's latest erasure; kept for ever
+ *     swept-erasures.N   item USER        {"erasedAtMs", "sweptAtMs", "keptItems"}   the result of the latest sweep
  *
- * The open item is written first, and the date that the store gives it is the time of the erasure. That time therefore comes
- * from the same clock as the dates of the user's items. Each attempt has its own open item, so closing one never closes another.
+ * Each attempt has its own open item, so closing one never closes another. The result of a sweep is not part of the record, because
+ * a slow sweep could then overwrite the record of a later erasure.
+ *
+ * Older releases write an open item as {"user", "wallMs"}, and sweep it by date (dated-sweep.ts).
  */
 import { crc32 } from 'node:zlib';
 import { type Item, type RowKey, SHARED_TABLE } from '@app/contracts';
 
 export interface Erasure {
   readonly user: string;
-  /** In ms since 1970, on the store's clock. */
+  /** In ms since 1970. It is later than the user's previous erasure, and than the dates of the erased items. */
   readonly erasedAtMs: number;
+}
+
+/** The writes to one row that precede an erasure. */
+export interface RowBasis extends RowKey {
+  /** See `LimitedClearRequest.within`. */
+  readonly within: readonly Uint8Array[];
 }
 
 export interface OpenErasure extends Erasure {
   readonly id: string;
+  /** What the erasure removes. Absent if an older release opened it. */
+  readonly bases?: readonly RowBasis[] | undefined;
+  /** Whether the bases may lack writes that only an unreachable replica or region had. */
+  readonly isPartial?: boolean | undefined;
+}
+
+export interface SweptErasure extends Erasure {
+  /** When every replica was known to have the removals, in ms since 1970. */
+  readonly sweptAtMs: number;
+  /** The number of items that a partial erasure kept, although their dates suggest that they preceded it. */
+  readonly keptItems: number;
 }
 
 /** The maximum clock skew that Triptych tolerates within a cluster. */
@@ -30,7 +50,9 @@ const rowsNamed = (name: string, count: number): readonly RowKey[] =>
 export const RECORD_ROWS = rowsNamed('erasures', 256);
 /** Every gateway polls these rows, so there are few of them. */
 export const OPEN_ROWS = rowsNamed('open-erasures', 16);
+export const SWEPT_ROWS = rowsNamed('swept-erasures', 256);
 
+export const sweptRowOf = (user: string): RowKey => SWEPT_ROWS[crc32(user) % SWEPT_ROWS.length]!;
 export const recordRowOf = (user: string): RowKey => RECORD_ROWS[crc32(user) % RECORD_ROWS.length]!;
 export const openRowOf = (user: string): RowKey => OPEN_ROWS[crc32(user) % OPEN_ROWS.length]!;
 
@@ -39,17 +61,36 @@ export const isErasureRow = ({ table, row }: RowKey): boolean => table === SHARE
 export const isOpenErasureRow = (key: RowKey): boolean => isErasureRow(key) && key.row.startsWith('open-');
 
 export const recordValue = ({ erasedAtMs }: Erasure): Uint8Array => encode({ erasedAtMs });
-export const openValue = (user: string, wallMs: number): Uint8Array => encode({ user, wallMs });
+export const sweptValue = ({ erasedAtMs, sweptAtMs, keptItems }: SweptErasure): Uint8Array =>
+  encode({ erasedAtMs, sweptAtMs, keptItems });
+
+/** An older release takes `wallMs` for the time of the erasure, so its sweep finds nothing that is old enough to remove. */
+export const openValue = ({ user, erasedAtMs, bases = [], isPartial }: Omit<OpenErasure, 'id'>): Uint8Array =>
+  encode({
+    user,
+    wallMs: 1,
+    erasedAtMs,
+    isPartial,
+    bases: bases.map(({ table, row, within }) => [table, row, ...within.map((seen) => Buffer.from(seen).toString('base64'))]),
+  });
 
 export const recordIn = ({ item, value }: Item): Erasure => ({ user: item, erasedAtMs: decode(value).erasedAtMs });
 
-/**
- * Uses the time of the erasing process if the store's clock was far ahead. Other nodes do not follow such a clock, so they would
- * date new items before the erasure, and a sweep would remove those items.
- */
-export function openErasureIn({ item, value, writtenAtMs }: Item): OpenErasure {
-  const { user, wallMs } = decode(value);
-  return { id: item, user, erasedAtMs: writtenAtMs > wallMs + CLOCK_SKEW_MAX_MS ? wallMs : writtenAtMs };
+export function sweptIn({ item, value }: Item): SweptErasure {
+  const { erasedAtMs, sweptAtMs, keptItems } = decode(value);
+  return { user: item, erasedAtMs, sweptAtMs, keptItems };
+}
+
+export function openErasureIn({ item: id, value, writtenAtMs }: Item): OpenErasure {
+  const { user, wallMs, erasedAtMs, isPartial, bases } = decode(value);
+  // Other nodes do not follow a clock that is far ahead, so they would date new items before such a time.
+  if (bases === undefined) return { id, user, erasedAtMs: writtenAtMs > wallMs + CLOCK_SKEW_MAX_MS ? wallMs : writtenAtMs };
+  const rows = bases.map(([table, row, ...within]) => ({
+    table,
+    row,
+    within: within.map((text) => Buffer.from(text, 'base64')),
+  }));
+  return { id, user, erasedAtMs, isPartial, bases: rows };
 }
 
 /** Returns the time of each user's latest erasure. */
@@ -60,6 +101,9 @@ export function latestErasures(...sources: readonly Iterable<Erasure>[]): Map<st
   return latest;
 }
 
-type Fields = Erasure & { readonly wallMs: number };
+interface Fields extends SweptErasure, Pick<OpenErasure, 'isPartial'> {
+  readonly wallMs: number;
+  readonly bases?: readonly (readonly [table: string, row: string, ...within: string[]])[];
+}
 const encode = (fields: Partial<Fields>): Uint8Array => Buffer.from(`\u0001${JSON.stringify(fields)}`);
 const decode = (value: Uint8Array): Fields => JSON.parse(Buffer.from(value).toString('utf8', 1)) as Fields;

@@ -4,7 +4,8 @@
  *
  * - The first write to a declared list in this process registers the list (list-registry.ts).
  * - The retry of an add is rejected if its user has been erased since the first attempt.
- * - An add with an explicit date, as in an import, closes its user's open erasures. Otherwise, a sweep would remove it as old data.
+ * - An add with an explicit date, as in an import, first sweeps its user's open erasures. It also closes those of an older release,
+ *   whose sweep would remove it as old data.
  */
 import { catchError, concatMap, defer, map, type Observable, of, throwError, toArray } from 'rxjs';
 import { type CallContext, type NewItem, ownerOfRow, type RowKey, TriptychError } from '@app/contracts';
@@ -20,12 +21,13 @@ import {
   type WriteRequest,
 } from '@app/list-store';
 import type { Clock } from '@app/time';
+import { sweepErasure } from './dated-sweep.js';
 import { closeErasure, erasedAt, openErasures } from './erasure-records.js';
 import { CLOCK_SKEW_MAX_MS } from './erasure-rows.js';
 import { registryOf } from './list-registry.js';
 import { RecentErasures } from './recent-erasures.js';
 import { addItem, completeBatch } from './repeated-adds.js';
-import { sweepErasure } from './sweep.js';
+import { clearErased } from './sweep.js';
 import type { UserStores } from './user-stores.js';
 
 /** The state of a pending batch is prefixed with the time of the first attempt. */
@@ -48,7 +50,7 @@ export function guardedStore(
     const user = ownerOfRow(key);
     if (user === null) return of(null);
     const mayBeOpen$ = recent?.has(user, context) ?? of(true);
-    return mayBeOpen$.pipe(concatMap((mayBeOpen) => (mayBeOpen ? closeErasuresOf(stores, user, context) : of(null))));
+    return mayBeOpen$.pipe(concatMap((mayBeOpen) => (mayBeOpen ? closeErasuresOf(stores, user, key, context) : of(null))));
   };
 
   /** Fails without a `pending`, because the caller's own write has not been sent. */
@@ -118,18 +120,20 @@ export function guardedStore(
 
 const hasDates = (items: readonly NewItem[]): boolean => items.some(({ writtenAtMs }) => writtenAtMs !== undefined);
 
-function closeErasuresOf(stores: UserStores, user: string, context: CallContext): Observable<unknown> {
+function closeErasuresOf(stores: UserStores, user: string, key: RowKey, context: CallContext): Observable<unknown> {
   const next = (): CallContext => context;
   return openErasures(stores.store, next, user).pipe(
     concatMap((open) => open),
     concatMap((erasure) =>
-      sweepErasure(stores, erasure, next).pipe(
-        concatMap(() => closeErasure(stores.store, erasure, next)),
-        catchError((cause: Error) => {
-          const message = `${user} was erased recently, and all replicas must confirm the erasure before an import: ${cause.message}`;
-          throw new TriptychError('STORE_QUORUM_UNAVAILABLE', message, {}, { cause });
-        }),
-      ),
+      erasure.bases !== undefined
+        ? clearErased(stores, erasure, key, 'QUORUM', next)
+        : sweepErasure(stores, erasure, next).pipe(
+            concatMap(() => closeErasure(stores.store, erasure, next)),
+            catchError((cause: Error) => {
+              const message = `${user} was erased recently, and all replicas must confirm the erasure before an import: ${cause.message}`;
+              throw new TriptychError('STORE_QUORUM_UNAVAILABLE', message, {}, { cause });
+            }),
+          ),
     ),
     toArray(),
   );

@@ -1,7 +1,7 @@
 /** Export and erasure of a user's data, over any ListStore. See docs/internals/erasure.md. */
-export { eraseUser, eraseUsers } from './erase-user.js';
+export { eraseUser, eraseUsers, type ErasingSession } from './erase-user.js';
 export { backupRowsOfUser, ErasedInBackup, erasuresIn } from './erased-in-backup.js';
-export { erasedAt, listErasures } from './erasure-records.js';
+export { erasedAt, listErasures, listSweeps } from './erasure-records.js';
 export { type Erasure, isErasureRow, isOpenErasureRow } from './erasure-rows.js';
 export { exportUser, storedValue } from './export-user.js';
 export { guardedStore, type GuardOptions } from './guarded-store.js';

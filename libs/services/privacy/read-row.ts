@@ -6,6 +6,11 @@ import { LIST_PAGE_ITEMS, type ListStore, readList } from '@app/list-store';
 export type NextContext = () => CallContext;
 export type RowReader = Pick<ListStore, 'list'>;
 
+/** Another region may hold an add, or even a declared list, that has not replicated yet. */
+export const inEveryRegion = (reader: RowReader): RowReader => ({
+  list: (request, context) => reader.list({ ...request, everyRegion: true }, context),
+});
+
 const ATTEMPTS_MAX = 4;
 
 /**

@@ -17,10 +17,10 @@ function open(sharesErasureReads = true) {
   return { clock, store, user, imports };
 }
 
-describe('an import that shares its reads of the open erasures', () => {
+describe('an import that shares its reads of the open erasures of an older release', () => {
   it('closes an erasure from before it began, so that its films are kept', () => {
     const { user, imports } = open();
-    user.erase();
+    user.eraseAsOlderRelease();
     imports('alien');
     user.sweep();
     expect(user.items()).toEqual(['alien']);
@@ -29,7 +29,7 @@ describe('an import that shares its reads of the open erasures', () => {
   it('leaves an erasure open that it has missed, so that the sweep removes its films', () => {
     const { user, imports } = open();
     imports('alien');
-    user.erase();
+    user.eraseAsOlderRelease();
     imports('brazil');
     user.sweep();
     expect(user.items()).toEqual([]);
@@ -38,7 +38,7 @@ describe('an import that shares its reads of the open erasures', () => {
   it('misses an erasure for only a second', () => {
     const { clock, user, imports } = open();
     imports('alien');
-    user.erase();
+    user.eraseAsOlderRelease();
     clock.advance(READ_SHARED_FOR_MS);
     imports('brazil');
     user.sweep();
@@ -56,6 +56,15 @@ describe('an import that shares its reads of the open erasures', () => {
 
 it('a gateway reads the open erasures for every dated write', () => {
   const { user, imports } = open(false);
+  imports('alien');
+  user.eraseAsOlderRelease();
+  imports('brazil');
+  user.sweep();
+  expect(user.items()).toEqual(['brazil']);
+});
+
+it('an import keeps its films although it has missed an erasure of this release', () => {
+  const { user, imports } = open();
   imports('alien');
   user.erase();
   imports('brazil');

@@ -1,7 +1,7 @@
 /**
  * Lets an import of many users share its reads of the open erasures, which occupy only a few rows. A write may then miss an
- * erasure that was opened just before it. That erasure stays open, and its sweep removes the write, as if the write had come
- * first. A gateway must not share reads, because its client may have waited for the erasure before it sent the write.
+ * erasure that was opened just before it. If an older release opened that erasure, its sweep removes the write, as if the write had
+ * come first. A gateway must not share reads, because its client may have waited for the erasure before it sent the write.
  */
 import type { CallContext } from '@app/contracts';
 import { readList } from '@app/list-store';

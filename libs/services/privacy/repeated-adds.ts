@@ -1,12 +1,15 @@
 /**
- * An add writes nothing if the list already has the item. If that item is left over from before an erasure, a sweep would remove
- * it, and with it the acknowledged add. Such an add is therefore repeated after the old item has been removed.
+ * An add writes nothing if the list already has the item. If that item is left over from an interrupted erasure, a sweep would
+ * remove it, and with it the acknowledged add. Such an add is therefore repeated after the old item has been removed.
+ *
+ * This is a best effort, because a failed erasure, like a failed clear, may take effect at any later time.
  */
 import { catchError, concatMap, from, map, type Observable, of, throwError, toArray } from 'rxjs';
 import { type CallContext, type Item, ownerOfRow, type RowKey, TriptychError } from '@app/contracts';
 import type { WriteAllReply, WriteAllRequest, WriteReply, WriteRequest } from '@app/list-store';
+import { removeErased } from './dated-sweep.js';
 import { erasedAt, openErasures } from './erasure-records.js';
-import { removeErased } from './sweep.js';
+import { clearErased } from './sweep.js';
 import { enginesOf, type UserStores } from './user-stores.js';
 
 /** A reply does not say whether its item is new, so a recent item counts as new. The margin keeps skew from slowing every add. */
@@ -52,8 +55,8 @@ export function completeBatch(
 }
 
 /**
- * Removes, at QUORUM, the given items that are dated before the user's erasure, and then emits them. Leaves the user's other items
- * to the sweep, because another region may have imported them since the erasure, and only the sweep checks every region.
+ * Emits the given items that are dated before the user's erasure, after it has swept them at QUORUM. An erasure without bases must
+ * leave the other items alone, because another region may have imported them since, and only the sweep checks every region.
  */
 function sweepIfErased(stores: UserStores, key: RowKey, items: readonly Item[], context: CallContext): Observable<Item[]> {
   const user = ownerOfRow(key);
@@ -63,9 +66,11 @@ function sweepIfErased(stores: UserStores, key: RowKey, items: readonly Item[], 
     openErasures(stores.store, next, user).pipe(
       concatMap((open) => open),
       concatMap((erasure) =>
-        from(enginesOf(stores)).pipe(
-          concatMap((engine) => removeErased(stores, engine, erasure, { key, items: old, level: 'QUORUM' }, next)),
-        ),
+        erasure.bases !== undefined
+          ? clearErased(stores, erasure, key, 'QUORUM', next)
+          : from(enginesOf(stores)).pipe(
+              concatMap((engine) => removeErased(stores, engine, erasure, { key, items: old, level: 'QUORUM' }, next)),
+            ),
       ),
       toArray(),
     );

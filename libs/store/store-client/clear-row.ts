@@ -3,9 +3,11 @@
  * The row is then removed in pages, each as a batch of ordinary removals that are restricted to the basis. Even a late attempt can
  * therefore remove only what the first attempt saw, and a retry token needs only the basis instead of 10,000 deltas.
  *
+ * With `within`, the caller supplies the basis instead.
+ *
  * A restore does not change which versions belong to the basis, so a clear needs no basis check.
  */
-import { catchError, concatMap, defer, EMPTY, expand, from, last, map, type Observable, of, toArray } from 'rxjs';
+import { catchError, concatMap, defer, EMPTY, expand, from, last, map, type Observable, of, tap, toArray } from 'rxjs';
 import {
   type CallContext,
   type ConsistencyLevel,
@@ -14,18 +16,20 @@ import {
   type ListRequest,
   TriptychError,
 } from '@app/contracts';
-import { type ClearReply, type ClearRequest, resumedState } from '@app/list-store';
+import { type ClearReply, type LimitedClearRequest, resumedState } from '@app/list-store';
 import {
   CausalContext,
   type Delta,
+  decodeSeen,
   deltasOf,
+  isEncodedSeen,
   listedWrites,
   seenAfterAllAcknowledged,
   seenAfterLostClear,
   type SeenRow,
 } from '@app/store';
 import { type BatchCalls, BatchRun, decoded, inParts } from './batch-run.js';
-import { type BatchState, decodeBatchState, encodeBatchState } from './batch-state.js';
+import { decodeBatchState, encodeBatchState } from './batch-state.js';
 import { prepareBatch } from './prepare-batch.js';
 
 /** A page whose items have been removed. */
@@ -39,16 +43,18 @@ interface ClearedPage {
   readonly isUndisturbed: boolean;
 }
 
-export function clearRow(calls: BatchCalls, request: ClearRequest, context: CallContext): Observable<ClearReply> {
+export function clearRow(calls: BatchCalls, request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
   return defer(() => {
     const run = new BatchRun(calls, request, context);
     const bytes = resumedState(request);
+    const { within } = request;
     let state = bytes && decoded('RETRY_TOKEN_INVALID', 'the retry token', () => decodeBatchState(bytes));
     run.fellBackTo = state?.readAtFallback;
     return readPage(run, state === undefined ? { withTotal: true } : {}).pipe(
       concatMap((first) => {
-        state ??= { basis: run.seen, readAtFallback: run.fellBackTo, itemCount: first.total!, batch: new Uint8Array(0) };
-        return removeAll(run, first, state);
+        const basis = within === undefined ? run.seen : basisWithin(within, run.seen);
+        state ??= { basis, readAtFallback: run.fellBackTo, itemCount: first.total!, batch: new Uint8Array(0) };
+        return removeAll(run, first, state.basis, within === undefined ? state.itemCount : undefined);
       }),
       catchError((error: unknown) => {
         if (!run.isSent || state === undefined || !(error instanceof TriptychError)) throw error;
@@ -58,11 +64,22 @@ export function clearRow(calls: BatchCalls, request: ClearRequest, context: Call
   });
 }
 
-function removeAll(run: BatchRun, first: ListReply, { basis, itemCount }: BatchState): Observable<ClearReply> {
+/** Returns the writes that any of the values records. Only the writes that the row `now` lacks remain listed by item. */
+function basisWithin(within: readonly Uint8Array[], now: SeenRow): SeenRow {
+  const all = within.filter(isEncodedSeen).map((bytes) => decoded('REQUEST_INVALID', 'the limit', () => decodeSeen(bytes)));
+  const listed = all.flatMap(listedWrites);
+  const context = all.reduce((known, seen) => known.union(seen.context), CausalContext.of(listed.map(({ dot }) => dot)));
+  return { ...now, context, pending: listed.filter(({ dot }) => !now.context.has(dot)), recent: undefined };
+}
+
+/** @param itemCount the number of items in the basis, if it is known */
+function removeAll(run: BatchRun, first: ListReply, basis: SeenRow, itemCount: number | undefined): Observable<ClearReply> {
+  let removed = 0;
   const clearPage = (page: ListReply, isUndisturbed: boolean): Observable<ClearedPage> => {
     const { context } = run.seen;
     const items = page.items.map(({ item }) => item);
     return remove(run, items, basis).pipe(
+      tap((deltas) => (removed += deltas.filter(({ supersedes }) => supersedes.some((dot) => context.has(dot))).length)),
       map((deltas) => ({ page, context, written: CausalContext.of(deltas.map(({ dot }) => dot)), isUndisturbed })),
     );
   };
@@ -86,7 +103,7 @@ function removeAll(run: BatchRun, first: ListReply, { basis, itemCount }: BatchS
     toArray(),
     map(() => {
       run.seen = seenAfterAllAcknowledged(run.seen, basis, 'clear');
-      return { removed: itemCount, ...run.reply() };
+      return { removed: itemCount ?? removed, ...run.reply() };
     }),
   );
 }

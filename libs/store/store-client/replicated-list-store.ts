@@ -30,7 +30,7 @@ import {
 import {
   type AddAllReply,
   type ClearReply,
-  type ClearRequest,
+  type LimitedClearRequest,
   foreignCursorError,
   type ItemCount,
   type ListStore,
@@ -113,7 +113,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return writeBatch(this.#batchCalls, request, context);
   }
 
-  clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
+  clear(request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
     return clearRow(this.#batchCalls, request, context);
   }
 

@@ -28,7 +28,7 @@ export const erasuresOption = () =>
 export function savedErasures(files: readonly string[] = []): ErasureSource[] {
   return files.map((name) => {
     try {
-      return { name, erasures: parseErasures(readFileSync(name)) };
+      return { name, erasures: parseErasures(readFileSync(name)), isFile: true };
     } catch (error) {
       throw new CommandError(`${name} cannot be used: ${(error as Error).message}`, { cause: error });
     }

@@ -51,9 +51,11 @@ it('exports and erases everything, including a list that this gateway does not d
     external: {},
   });
 
+  writer.clock.advance(1);
+  const erasedAt = new Date(writer.clock.wallMs()).toISOString();
   expect((await ask('POST', `${ANN}/erase`, { body: { dryRun: true } })).status).toBe(400);
-  expect(await ask('POST', `${ANN}/erase`)).toMatchObject({ status: 200, body: { userId: 'ann', erasedAt: at } });
-  const empty = { erasedAt: at, favorites: [], bookmarks: [], ratings: [], lists: { notes: [] } };
+  expect(await ask('POST', `${ANN}/erase`)).toMatchObject({ status: 200, body: { userId: 'ann', erasedAt } });
+  const empty = { erasedAt, favorites: [], bookmarks: [], ratings: [], lists: { notes: [] } };
   expect((await ask('GET', `${ANN}/export`)).body).toMatchObject(empty);
   expect((await ask('POST', `${ANN}/erase`)).status).toBe(200);
 });
@@ -104,6 +106,18 @@ it("includes an application's own data, and does not acknowledge an erasure that
   expect((await ask('POST', `${ANN}/erase`)).status).toBe(500);
   expect((await ask('POST', `${ANN}/erase`)).status).toBe(200);
   expect((await ask('GET', `${ANN}/export`)).body.external).toEqual({ newsletter: null });
+});
+
+it("makes the erasure part of the device's session", async () => {
+  const { ask, store } = await open();
+  const added = await ask('PUT', `${ANN}/favorites/alien`);
+  const erased = await ask('POST', `${ANN}/erase`, { headers: { 'session-token': added.headers['session-token']! } });
+  const list = vi.spyOn(store, 'list');
+  for (const headers of [added, erased].map((reply) => ({ 'session-token': reply.headers['session-token']! })))
+    await ask('GET', `${ANN}/favorites`, { headers });
+  const [before, after] = list.mock.calls.filter(([{ table }]) => table === 'favorites').map(([{ seen }]) => seen);
+  expect(after).toBeDefined();
+  expect(after).not.toEqual(before);
 });
 
 it('rejects a retry token from before the erasure', async () => {

@@ -1,7 +1,8 @@
 import { Inject, Injectable } from '@nestjs/common';
 import { concatMap, defer, from, last, map, mergeMap, type Observable, type ObservableInput, toArray } from 'rxjs';
 import { type AccessPolicy, assert, BUILT_IN_LIST_TABLES, type CallContext } from '@app/contracts';
-import { type Erasure, eraseUser, exportUser } from '@app/privacy';
+import { type Erasure, eraseUser, type ErasingSession, exportUser } from '@app/privacy';
+import type { ScopedContext } from '@app/services';
 import type { Clock, Random } from '@app/time';
 import { requireAccess } from '../access/policy.js';
 import { StoreConnection } from '../store/store-connection.js';
@@ -16,6 +17,13 @@ export interface UserDataSource {
 }
 
 const CALL_TIMEOUT_MS = 10_000;
+
+/** Makes an erasure part of the session of the HTTP request, if there is one. */
+const sessionOf = ({ scope }: ScopedContext): ErasingSession | undefined =>
+  scope && {
+    seenOf: (key) => scope.consistencyOf('write', key).seen,
+    record: (key, reply) => scope.recordReply('write', key, reply),
+  };
 
 /** Exports and erases users. Import `PrivacyModule` to inject it. */
 @Injectable()
@@ -55,7 +63,7 @@ export class UserData {
     const { store, migration } = connection;
     return defer(() => {
       this.#requireAccess('write', user, context);
-      return eraseUser({ store, migration, clock, random }, user, this.#calls(context));
+      return eraseUser({ store, migration, clock, random }, user, this.#calls(context), sessionOf(context));
     }).pipe(concatMap((erasure) => this.#fromSources((source) => source.erase(user, context)).pipe(map(() => erasure))));
   }
 

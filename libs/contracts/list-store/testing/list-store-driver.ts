@@ -156,8 +156,8 @@ export class ListStoreDriver {
     return this.#harness.store.writeAll(request, this.#context());
   }
 
-  clear(pending?: PendingBatch): Observable<ClearReply> {
-    return this.#harness.store.clear({ table: this.table, row: this.row, ...this.terms, pending }, this.#context());
+  clear(pending?: PendingBatch, within?: readonly Uint8Array[]): Observable<ClearReply> {
+    return this.#harness.store.clear({ table: this.table, row: this.row, ...this.terms, pending, within }, this.#context());
   }
 
   page(

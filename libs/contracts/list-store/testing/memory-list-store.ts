@@ -22,6 +22,7 @@ import type {
   AddAllReply,
   ClearReply,
   ClearRequest,
+  LimitedClearRequest,
   GetReply,
   ItemCount,
   ListReply,
@@ -104,7 +105,7 @@ export class MemoryListStore implements ListStore, TableScan {
     });
   }
 
-  clear(request: ClearRequest, context: CallContext): Observable<ClearReply> {
+  clear(request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
     return this.#answer(request, context, (level) => {
       const { results, ...reply } = this.#commitBatch(request, level, () => this.#rows.prepareClear(request));
       return { ...reply, removed: results.filter(({ result }) => result === 'removed').length };

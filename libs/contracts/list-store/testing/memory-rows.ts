@@ -23,7 +23,7 @@ import {
   TriptychError,
 } from '@app/contracts';
 import type { Cancel } from '@app/time';
-import type { ItemResult, RowEvent, WriteAllRequest } from '../list-store.js';
+import type { ItemResult, LimitedClearRequest, RowEvent, WriteAllRequest } from '../list-store.js';
 import { decodeSeen, encodeSeen } from './counting-session-memory.js';
 
 interface Row {
@@ -197,10 +197,18 @@ export class MemoryRows {
   }
 
   /** Prepares the removal of every item, including those that the session may have added. */
-  prepareClear(request: RowRequest): PreparedBatch {
-    const pending = decodeSeen(request.seen).pending.map(({ item }) => item);
-    const { table, row, seen } = request;
-    return this.prepareBatch({ table, row, seen, remove: [...new Set([...this.#row(request).items.keys(), ...pending])] });
+  prepareClear(request: LimitedClearRequest): PreparedBatch {
+    const { table, row, seen, within } = request;
+    const { items, writtenAtStep } = this.#row(request);
+    const steps = within ? Math.max(0, ...within.map((one) => decodeSeen(one).count)) : Infinity;
+    const isKept = (item: string): boolean => items.has(item) && writtenAtStep.get(item)! > steps;
+    const pending = decodeSeen(seen).pending.map(({ item }) => item);
+    return this.prepareBatch({
+      table,
+      row,
+      seen,
+      remove: [...new Set([...items.keys(), ...pending])].filter((item) => !isKept(item)),
+    });
   }
 
   /** Applies a delta idempotently. */

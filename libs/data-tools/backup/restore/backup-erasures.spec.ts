@@ -1,12 +1,19 @@
 /** No way of reading a backup brings back an erased user. Ann is erased in each test, and Bob is not. */
 import fs from 'node:fs';
+import { lastValueFrom, throwError } from 'rxjs';
 import { expect, vi } from 'vitest';
+import { connectCluster } from '@app/cluster-admin';
 import { storeNodeOfHost } from '@app/host';
 import { freePortBlock } from '@app/local-cluster';
+import { eraseUser, guardedStore } from '@app/privacy';
+import { connectListStore, whenReady } from '@app/store-client';
+import { systemClock, systemRandom } from '@app/time';
 import { triptych } from '../../../../apps/cli/src/testing/triptych.js';
 import { it } from '../testing/cluster-test.js';
 import { CLUSTER_ID, WireCluster } from '../testing/wire-cluster.js';
+import { callContext } from './list-changes.js';
 import { erasuresOfStoppedCluster } from './live-erasures.js';
+import { storeOptionsOf } from './restore-lists.js';
 
 const ADD = { kind: 'add', value: new Uint8Array(0) } as const;
 const BOB = { table: 'favorites', row: 'bob' };
@@ -91,6 +98,26 @@ it.concurrent('an export uses the records of the cluster, of a saved file and of
     `is ${before}: choose that or a later time with --undo-removals`,
   );
   expect((await exported(cluster, ['--erasures', file])).items).toEqual(['ann imported', 'bob alien']);
+});
+
+it.concurrent('an export finishes an erasure that was interrupted before the backup, whatever its time', async ({ cluster }) => {
+  await cluster.add('alien');
+  const connection = connectListStore(await storeOptionsOf(connectCluster(undefined, cluster.environment)));
+  try {
+    await whenReady(connection);
+    const store = Object.assign(guardedStore(connection, systemClock), {
+      clear: () => throwError(() => new Error('interrupted')),
+    });
+    const clock = { wallMs: () => Date.now() + 300_000, monotonicMs: () => systemClock.monotonicMs(), after: () => () => {} };
+    await expect(lastValueFrom(eraseUser({ store, clock, random: systemRandom }, 'ann', callContext))).rejects.toThrow(
+      'interrupted',
+    );
+  } finally {
+    connection.close();
+  }
+  await cluster.add('new');
+  await cluster.backUp();
+  expect(await exported(cluster, [])).toEqual({ items: ['ann new'], errors: expect.arrayContaining([LEFT_OUT]) });
 });
 
 it.concurrent('an export reads the records of a stopped host, and says that they may be incomplete', async ({ cluster }) => {

@@ -34,6 +34,7 @@ export class BackupErasures {
       rows,
       opened.atMs,
       sources.flatMap(({ erasures }) => erasures),
+      sources.slice(1).flatMap(({ erasures, isFile, isOtherCluster }) => (isFile || isOtherCluster ? [] : erasures)),
     );
     await rows.edit(erased.edits());
     return new BackupErasures(erased, sources, opened.knowsLaterErasures);

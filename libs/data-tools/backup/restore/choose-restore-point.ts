@@ -54,6 +54,8 @@ export interface ErasureSource {
   readonly erasures: readonly Erasure[];
   /** Set if the source is the backup's latest restore point, which then need not be read again. */
   readonly isLatestPoint?: true;
+  /** Set if the source is a saved file, which may be older than the backup. */
+  readonly isFile?: true;
   /** Set if the source is a cluster other than the one that was backed up, and so may not know of that cluster's erasures. */
   readonly isOtherCluster?: true;
   /** Set if the source may hold only some of its cluster's records. */

@@ -8,7 +8,7 @@ import { readStoppedNode } from '@app/store/adapters';
 import { connectListStore, type ListStoreConnectionOptions, whenReady } from '@app/store-client';
 import { CommandError } from '@app/terminal';
 import type { ErasureSource } from './choose-restore-point.js';
-import { callContext, readList } from './list-changes.js';
+import { callContext } from './list-changes.js';
 
 /** @throws CommandError */
 export async function erasuresOfCluster(cluster: ListStoreConnectionOptions): Promise<ErasureSource> {
@@ -46,24 +46,20 @@ export async function erasuresOfStoppedCluster({
  * Runs `change` unless the row's user has been erased since the restore read the records. If the user is erased while `change`
  * runs, the erase may have missed the restored items, so they are removed again.
  * @param known the time of each user's latest erasure when the restore began
+ * @param change returns the items that it restored
  */
 export async function unlessErasedSince(
-  store: Pick<ListStore, 'list' | 'get' | 'write'>,
+  store: Pick<ListStore, 'get' | 'write'>,
   key: RowKey,
   known: ReadonlyMap<string, number>,
-  change: () => Promise<void>,
+  change: () => Promise<readonly string[]>,
 ): Promise<void> {
   const user = ownerOfRow(key);
-  if (user === null) return change();
-  const newErasure = async (): Promise<number | null> => {
-    const erasedAtMs = await lastValueFrom(erasedAt(store, user, callContext));
-    return erasedAtMs !== null && erasedAtMs > (known.get(user) ?? 0) ? erasedAtMs : null;
-  };
-  if ((await newErasure()) !== null) return;
-  await change();
-  const writtenBeforeMs = await newErasure();
-  if (writtenBeforeMs === null) return;
-  const removal = { operation: { kind: 'remove' }, writtenBeforeMs, level: 'QUORUM' } as const;
-  for (const item of (await readList(store, key)).items.keys())
-    await lastValueFrom(store.write({ ...key, item, ...removal }, callContext()));
+  const isErased = async (): Promise<boolean> =>
+    user !== null && ((await lastValueFrom(erasedAt(store, user, callContext))) ?? 0) > (known.get(user) ?? 0);
+  if (await isErased()) return;
+  const restored = await change();
+  if (restored.length === 0 || !(await isErased())) return;
+  for (const item of restored)
+    await lastValueFrom(store.write({ ...key, item, operation: { kind: 'remove' }, level: 'QUORUM' }, callContext()));
 }

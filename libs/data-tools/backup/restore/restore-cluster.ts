@@ -76,7 +76,7 @@ async function restore(
       await target.requireEmpty(true);
     }
     // No erasure can complete while the cluster serves no lists, so these records stay current.
-    const erasures = [...opened.erasures, { ...(await ownErasures()), name: 'the new cluster' }];
+    const erasures = [...opened.erasures, { ...(await ownErasures()), name: 'the new cluster', isOtherCluster: true as const }];
     const count = await withRows({ ...opened, erasures, storeId: target.storeId }, output, async (rows, { applied }) => {
       for (const line of applied.lines()) output.print(line);
       await control.change({ state: 'running', point });

@@ -111,7 +111,15 @@ async function change<Row extends { readonly key: RowKey }>(
       progress.update({ done: done++, detail: changes.summary });
       if (isDryRun) return changeRow(store, row, options);
       await lastValueFrom(registryOf(store).register(row.key, callContext));
-      await unlessErasedSince(store, row.key, erased, () => changeRow(store, row, options));
+      await unlessErasedSince(store, row.key, erased, async () => {
+        const restored: string[] = [];
+        const onChange: ChangeOptions['onChange'] = (made) => {
+          if (made.kind === 'put back') restored.push(made.item);
+          options.onChange(made);
+        };
+        await changeRow(store, row, { ...options, onChange });
+        return restored;
+      });
     });
     if (ifUnchanged !== undefined && changes.isEmpty) output.print(ifUnchanged);
   } catch (error) {

@@ -11,6 +11,7 @@ const BYTES = new Set(['seen', 'atLeast', 'delta', 'state']);
 
 /** @param mark one ASCII letter; `o` marks the old store */
 export function markedStore<S extends ListStore>(store: S, mark: string): MigrationSide & { readonly store: S } {
+  const made = (bytes: Uint8Array): boolean => bytes[0] === mark.charCodeAt(0);
   const give = (value: unknown): unknown =>
     changed(
       value,
@@ -25,9 +26,11 @@ export function markedStore<S extends ListStore>(store: S, mark: string): Migrat
         return text.slice(1);
       },
       (bytes) => {
-        assert(bytes[0] === mark.charCodeAt(0), `bytes of another store than ${mark}`);
+        assert(made(bytes), `bytes of another store than ${mark}`);
         return bytes.subarray(1);
       },
+      // A limited clear ignores the limits from another store.
+      made,
     );
   const call = (name: keyof (ListStore & TableScan)) => (request: unknown, context: unknown) =>
     defer(() =>
@@ -44,12 +47,17 @@ export function markedStore<S extends ListStore>(store: S, mark: string): Migrat
   return {
     engine: mark === 'o' ? 'cassandra' : 'triptych',
     store: Object.fromEntries(names.map((name) => [name, call(name)])) as unknown as S,
-    made: (bytes) => bytes[0] === mark.charCodeAt(0),
+    made,
     madePosition: (position) => position[0] === mark,
   };
 }
 
-function changed(value: unknown, text: (text: string) => string, bytes: (bytes: Uint8Array) => Uint8Array): unknown {
+function changed(
+  value: unknown,
+  text: (text: string) => string,
+  bytes: (bytes: Uint8Array) => Uint8Array,
+  isOwn = (_: Uint8Array) => true,
+): unknown {
   if (Array.isArray(value)) return value.map((each) => changed(each, text, bytes));
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || value instanceof Error) return value;
   const copy: Record<string, unknown> = { ...value };
@@ -57,6 +65,7 @@ function changed(value: unknown, text: (text: string) => string, bytes: (bytes: 
     const field = copy[name];
     if (name === 'position' && typeof field === 'string') copy[name] = text(field);
     else if (typeof field !== 'object') continue;
+    else if (name === 'within') copy[name] = (field as Uint8Array[]).filter(isOwn).map(bytes);
     else copy[name] = BYTES.has(name) && field instanceof Uint8Array ? bytes(field) : changed(field, text, bytes);
   }
   return copy;

@@ -3,8 +3,9 @@ import type { Observable } from 'rxjs';
 import { assert, type CallContext, type RowKey, serviceContext } from '@app/contracts';
 import { type ListStore, readList, type WriteRequest } from '@app/list-store';
 import { SeededRandom, type SimClock } from '@app/time';
-import { eraseUser } from '../erase-user.js';
-import { listErasures } from '../erasure-records.js';
+import { eraseUser, type ErasingSession } from '../erase-user.js';
+import { listErasures, listSweeps, recordErasure } from '../erasure-records.js';
+import { openRowOf } from '../erasure-rows.js';
 import { guardedStore } from '../guarded-store.js';
 import { SWEEP_EVERY_MS, sweepContinuously } from '../sweep.js';
 import type { UserStores } from '../user-stores.js';
@@ -17,6 +18,17 @@ export const ALL_ROWS: readonly RowKey[] = [
   { table: 'user-sets', row: 'ann:hidden' },
   { table: 'user-maps', row: 'ann:notes' },
 ];
+
+/** A session that has seen this of the favorites, and that keeps what an erasure records. */
+export function sessionWith(seen?: Uint8Array): ErasingSession & { seen: Uint8Array | undefined } {
+  return {
+    seen,
+    seenOf: ({ table }) => (table === FAVORITES.table ? seen : undefined),
+    record({ table }, reply) {
+      if (table === FAVORITES.table) this.seen = reply.seen;
+    },
+  };
+}
 
 export class TestUser {
   readonly store: ListStore;
@@ -57,9 +69,26 @@ export class TestUser {
     return ALL_ROWS.flatMap((key) => this.run(readList(store, key, this.context)).map(({ item }) => item));
   }
 
-  erase(store: ListStore = this.store) {
-    const { clock } = this;
-    return this.run(eraseUser({ migration: this.stores.migration, store, clock, random: this.#random }, 'ann', this.context));
+  erase(store: ListStore = this.store, session?: ErasingSession, skewMs = 0) {
+    const ports = { migration: this.stores.migration, store, clock: this.clock.at(() => skewMs), random: this.#random };
+    return this.run(eraseUser(ports, 'ann', this.context, session));
+  }
+
+  /** Writes what an older release writes for an erasure, and clears the rows unless the request is interrupted. */
+  eraseAsOlderRelease(isInterrupted = false): void {
+    const operation = {
+      kind: 'add',
+      value: Buffer.from(`\u0001${JSON.stringify({ user: 'ann', wallMs: this.clock.wallMs() })}`),
+    } as const;
+    const open = { ...openRowOf('ann'), item: `older-${this.clock.wallMs()}`, operation, level: 'QUORUM' } as const;
+    const { item } = this.run(this.store.write(open, this.context()));
+    this.run(recordErasure(this.store, { user: 'ann', erasedAtMs: item!.writtenAtMs }, this.context));
+    for (const key of isInterrupted ? [] : ALL_ROWS) this.run(this.store.clear({ ...key, level: 'QUORUM' }, this.context()));
+  }
+
+  /** Returns the number of items that the latest sweep reported as kept. */
+  keptItems(): number | undefined {
+    return this.run(listSweeps(this.store, this.context))[0]?.keptItems;
   }
 
   erasures(store: ListStore = this.store) {

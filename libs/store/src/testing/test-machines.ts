@@ -308,6 +308,10 @@ export class TestMachines {
     this.#machine(name).wallSkewMs = wallSkewMs;
   }
 
+  skewOf(name: string): number {
+    return this.#machine(name).wallSkewMs;
+  }
+
   /** Cuts a node off in both directions. */
   isolate(name: string): void {
     for (const other of this.nodes) {

@@ -3,8 +3,10 @@
  * F1). Nodes that were restored separately therefore converge, even if they were given different edits.
  */
 import type { NewItem, RowKey } from '@app/contracts';
-import type { ActorId, Dot } from '../../core/causality/dot.js';
+import { type ActorId, type Dot, sameDot } from '../../core/causality/dot.js';
 import { physicalMs, readingAt } from '../../core/causality/hybrid-logical-clock.js';
+import { listedWrites } from '../../core/causality/seen-batch.js';
+import { decodeSeen, isEncodedSeen } from '../../core/causality/seen-row.js';
 import type { Delta } from '../../core/row/delta.js';
 import { lastPosition } from '../../core/row/position.js';
 import { RowRecords } from '../rows/row-records.js';
@@ -16,6 +18,8 @@ export interface RowEdit {
   readonly key: RowKey;
   /** Removes the versions that are dated before this time, in ms since 1970. */
   readonly removeBeforeMs?: number;
+  /** Removes the versions that these `seen` values record, like a clear with `within`. */
+  readonly removeWithin?: readonly Uint8Array[];
   /** Adds these items, or replaces their values. */
   readonly put?: readonly Required<NewItem>[];
 }
@@ -33,12 +37,17 @@ export function* editRows(copy: WorkingCopy, edits: Iterable<RowEdit>, actor: Ac
     () => undefined,
   );
   let count = 0;
-  for (const { key, removeBeforeMs = 0, put = [] } of edits) {
+  for (const { key, removeBeforeMs = 0, removeWithin = [], put = [] } of edits) {
     const held = records.items(key);
+    const limits = removeWithin.filter(isEncodedSeen).map(decodeSeen);
+    const isWithin = (dot: Dot): boolean =>
+      limits.some((seen) => seen.context.has(dot) || listedWrites(seen).some((write) => sameDot(write.dot, dot)));
     const deltas: Delta[] = [];
     const nextDot = (): Dot => ({ actor, counter: deltas.length + 1 });
     for (const [item, versions] of held) {
-      const supersedes = versions.filter(({ hlc }) => physicalMs(hlc) < removeBeforeMs).map(({ dot }) => dot);
+      const supersedes = versions
+        .filter(({ hlc, dot }) => physicalMs(hlc) < removeBeforeMs || isWithin(dot))
+        .map(({ dot }) => dot);
       if (supersedes.length > 0) deltas.push({ item, dot: nextDot(), hlc: 0, supersedes, version: null });
     }
     for (const { item, value, writtenAtMs } of put) {

@@ -87,7 +87,8 @@ export class DeltaPreparation {
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     // If a removal that the session does not list may still delete the item, an add rewrites it unchanged (seen-batch.ts).
     // Another region may always hold such a removal, even one that is unlinked at present (G1).
-    const mayBeRemoved = hasUnlistedRemovals(terms.seen) || (this.ports.hasRegions() && !terms.isImport);
+    // So may another replica, if the item was read from this one alone.
+    const mayBeRemoved = terms.level === 'ONE' || hasUnlistedRemovals(terms.seen) || (this.ports.hasRegions() && !terms.isImport);
     const kept = operation.kind === 'add' && pending.dots.length === 0 && mayBeRemoved ? found : null;
     const isPending = pending.dots.length > 0 || kept !== null;
     const key = namesOf(request);
