@@ -83,16 +83,20 @@ export function batchContract(clause: Clause, maxItems: number): void {
     'limits lists',
   );
 
-  clause('limits a clear to the writes that earlier replies record', (list) => {
-    const { seen } = list.answer(list.writeAll({ add: ['a', 'b'] }));
-    list.answer(list.write('b', REMOVE));
-    list.added('b', 'c');
-    list.answer(list.clear(undefined, []));
-    expect(list.items()).toEqual(['a', 'b', 'c']);
-    list.answer(list.clear(undefined, [seen]));
-    expect(list.items()).toEqual(['b', 'c']);
-    expect(list.answer(list.clear(undefined, [seen])).removed).toBe(0);
-  });
+  clause(
+    'limits a clear to the writes that earlier replies record',
+    (list) => {
+      const { seen } = list.answer(list.writeAll({ add: ['a', 'b'] }));
+      list.answer(list.write('b', REMOVE));
+      list.added('b', 'c');
+      list.answer(list.clear(undefined, []));
+      expect(list.items()).toEqual(['a', 'b', 'c']);
+      list.answer(list.clear(undefined, [seen]));
+      expect(list.items()).toEqual(['b', 'c']);
+      expect(list.answer(list.clear(undefined, [seen])).removed).toBe(0);
+    },
+    'overrides batches by session',
+  );
 
   clause('clears one row, counts the items, and accepts them again afterwards', (list) => {
     list.added('kept');
