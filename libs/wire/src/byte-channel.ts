@@ -29,8 +29,10 @@ export interface ByteChannel {
   readonly unsentBytes: number;
   /** Sends everything queued, then closes. */
   end(): void;
-  /** Closes immediately and discards unsent bytes. */
+  /** Closes immediately and discards the bytes that the kernel has not accepted yet. */
   destroy(): void;
+  /** Like `destroy`, but also discards the kernel's bytes, which it would otherwise deliver when a cut ends, even minutes later. */
+  reset?(): void;
 }
 
 /** Channel events. They are never emitted synchronously from a call to the channel. */

@@ -25,6 +25,7 @@ import {
   type WireIdentity,
 } from './handshake.js';
 import { isHandshakeFailure } from './handshake-failure.js';
+import { stampOf } from './transit-delay.js';
 import { inFlight, type CallEnd, type CallInFlight } from './wire-calls.js';
 import { decodeError } from './wire-error.js';
 
@@ -58,6 +59,9 @@ export const wasNotSent = (error: unknown): boolean =>
 
 /** How long calls may continue on a connection that has been replaced. The limit is needed because a stream may never end. */
 const RETIRE_GRACE_MS = 10_000;
+
+/** A server can take a request for expired this much too early, because of rounding and drift. */
+const MISJUDGED_MS = 50;
 
 type Phase = 'connecting' | 'open' | 'draining' | 'dead';
 
@@ -110,8 +114,7 @@ export class ClientSession implements LinkOwner {
   open(pattern: string, payload: unknown, context: CallContext, sink: CallSink, window?: CreditWindow): ClientCall {
     const { clock, limits } = this.ports;
     const nowMs = clock.monotonicMs();
-    const timeLeftMs = context.deadlineMs - nowMs;
-    if (!(timeLeftMs > 0)) {
+    if (!(context.deadlineMs > nowMs)) {
       throw new TriptychError('WIRE_DEADLINE', 'The deadline had passed before the call was sent.', { pattern, sent: false });
     }
     if (this.#calls.size >= limits.maxCallsInFlight || this.link.unsentBytes > limits.maxUnsentBytes) {
@@ -120,7 +123,7 @@ export class ClientSession implements LinkOwner {
     }
     const id = this.#nextId();
     const credit = window?.size ?? limits.creditWindow;
-    const offset = this.link.sendRequest(id, pattern, payload, context, timeLeftMs, credit);
+    const offset = this.link.sendRequest(id, pattern, payload, context, nowMs, credit);
     const call = new ClientCall(this, id, pattern, context, offset, sink, credit, window);
     this.#calls.set(id, call);
     this.link.wake();
@@ -154,7 +157,7 @@ export class ClientSession implements LinkOwner {
   }
 
   opened(): void {
-    this.link.sendBody(FrameKind.hello, encodeGreeting(this.#greeting));
+    this.link.sendBody(FrameKind.hello, encodeGreeting({ ...this.#greeting, stamp: stampOf(this.ports.clock.monotonicMs()) }));
   }
 
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void {
@@ -180,6 +183,9 @@ export class ClientSession implements LinkOwner {
         if (call === undefined) return;
         const error = decodeError(this.link.decodePayload(bytes, start, end));
         peerErrors.add(error);
+        // If the call really has much time left, this machine's clock has stood still. A new connection measures it afresh.
+        const isMisjudged = error.details['delayMs'] !== undefined && error.code === 'WIRE_DEADLINE';
+        if (isMisjudged && call.deadlineMs - this.ports.clock.monotonicMs() > MISJUDGED_MS) this.outdated();
         return call.failed(error);
       }
       default:
@@ -225,6 +231,7 @@ export class ClientSession implements LinkOwner {
     this.#phase = 'open';
     this.version = commonVersion(this.#greeting, theirs);
     this.link.peer = theirs.name;
+    this.link.stampsRequests = theirs.stamp !== undefined;
     this.link.established(theirs.maxFrameBytes);
     this.owner.up(this);
   }

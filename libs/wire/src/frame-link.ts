@@ -17,6 +17,7 @@ import { FaultyLine, type LinkFaults } from './link-faults.js';
 import { Outbox } from './outbox.js';
 import { encodeSelfContained, PayloadDecoder, PayloadEncoder, type EncodedPayload } from './payload-codec.js';
 import { requestHeadBytes, writeRequestHead } from './request-head.js';
+import { STAMP_BYTES, stampOf } from './transit-delay.js';
 import { encodeError } from './wire-error.js';
 import type { WireLimits } from './wire-limits.js';
 import type { CallCounts } from './wire-calls.js';
@@ -28,6 +29,8 @@ export interface LinkOwner {
   outdated(): void;
   /** @throws TriptychError WIRE_PROTOCOL if the peer violated the protocol, which closes the connection */
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void;
+  /** Called with the id of each PING. */
+  pinged?(id: number): void;
   /** Called once, when the connection ends. */
   lost(reason: TriptychError): void;
 }
@@ -51,6 +54,8 @@ export interface LinkPorts {
 const DIVERTED = -1;
 
 export class FrameLink implements ChannelEvents {
+  /** Set by a client whose server expects stamps. */
+  stampsRequests = false;
   readonly #clock: Clock;
   readonly #limits: WireLimits;
   readonly #outbox = new Outbox();
@@ -63,7 +68,6 @@ export class FrameLink implements ChannelEvents {
   #flushDue = false;
   #maxFrameBytes: number;
   #lastReceivedMs = 0;
-  #pings = 0;
   /** The outbox offset at the last heartbeat, and the number of bytes received since. */
   #offsetAtHeartbeat = 0;
   #receivedBytes = 0;
@@ -82,6 +86,7 @@ export class FrameLink implements ChannelEvents {
     this.#maxFrameBytes = ports.limits.maxFrameBytes;
     this.#decoder = new FrameDecoder(HANDSHAKE_MAX_FRAME_BYTES, (kind, id, bytes, start, end) => {
       if (kind === FrameKind.ping) {
+        this.owner.pinged?.(id);
         // Skip the PONG if the peer is not reading, so that PONGs do not pile up here.
         if (this.unsentBytes <= this.#limits.maxUnsentBytes) this.sendSignal(FrameKind.pong, id);
       } else if (kind !== FrameKind.pong) this.owner.frame(kind, id, bytes, start, end);
@@ -175,15 +180,17 @@ export class FrameLink implements ChannelEvents {
   }
 
   /** @throws the errors of `sendValue`, or REQUEST_INVALID (see request-head.ts) */
-  sendRequest(id: number, pattern: string, value: unknown, context: CallContext, timeLeftMs: number, credit: number): number {
+  sendRequest(id: number, pattern: string, value: unknown, context: CallContext, nowMs: number, credit: number): number {
     const out = this.#target();
     const payload = this.#encode(value, out);
-    const bodyBytes = requestHeadBytes(pattern, context) + 1 + payload.end - payload.start;
+    const stampBytes = this.stampsRequests ? STAMP_BYTES : 0;
+    const bodyBytes = stampBytes + requestHeadBytes(pattern, context) + 1 + payload.end - payload.start;
     this.#assertFits(bodyBytes, payload);
     const at = out.begin(bodyBytes);
+    if (this.stampsRequests) writeUint32(out.block, at, stampOf(nowMs));
     let payloadAt: number;
     try {
-      payloadAt = writeRequestHead(out.block, at, pattern, context, timeLeftMs, credit);
+      payloadAt = writeRequestHead(out.block, at + stampBytes, pattern, context, context.deadlineMs - nowMs, credit);
     } catch (error) {
       this.#discard(payload);
       throw error;
@@ -219,7 +226,7 @@ export class FrameLink implements ChannelEvents {
       // The reason exceeds the peer's frame size limit, so close without it.
     }
     this.#flush();
-    this.close(reason, true);
+    this.close(reason, 'end');
   }
 
   // --- channel events ---
@@ -262,13 +269,14 @@ export class FrameLink implements ChannelEvents {
     if (!this.#closed) this.owner.outdated();
   }
 
-  close(reason: TriptychError, gently = false): void {
+  close(reason: TriptychError, how: 'end' | 'destroy' | 'reset' = 'destroy'): void {
     if (this.#closed) return;
     this.#closed = true;
     this.#cancelHeartbeat?.();
     this.#decoder.stop();
     this.#line?.close();
-    if (gently) this.#channel?.end();
+    if (how === 'end') this.#channel?.end();
+    else if (how === 'reset' && this.#channel?.reset !== undefined) this.#channel.reset();
     else this.#channel?.destroy();
     this.owner.lost(reason);
   }
@@ -285,7 +293,7 @@ export class FrameLink implements ChannelEvents {
     const silentMs = this.#clock.monotonicMs() - this.#lastReceivedMs;
     if (silentMs >= silenceLimitMs) {
       const details = { peer: this.peer, silentMs: Math.round(silentMs) };
-      return this.close(new TriptychError('WIRE_CONNECTION_LOST', 'The peer stopped responding.', details));
+      return this.close(new TriptychError('WIRE_CONNECTION_LOST', 'The peer stopped responding.', details), 'reset');
     }
     const isIdle = this.#decoder.missingBytes === 0 && this.owner.callsInFlight === 0;
     const mayGoIdle = keepaliveMs > heartbeatIntervalMs && this.#receivedBytes > 0 && isIdle;
@@ -295,7 +303,7 @@ export class FrameLink implements ChannelEvents {
     const sentNothing = this.#outbox.offset === this.#offsetAtHeartbeat;
     const isProgressing = this.#decoder.missingBytes <= (this.#receivedBytes * frameLimitMs) / heartbeatIntervalMs;
     if (isProgressing && !mayGoIdle && (sentNothing || silentMs >= heartbeatIntervalMs / 2))
-      this.sendSignal(FrameKind.ping, (this.#pings = (this.#pings + 1) >>> 0));
+      this.sendSignal(FrameKind.ping, stampOf(this.#clock.monotonicMs()));
     this.#offsetAtHeartbeat = this.#outbox.offset;
     this.#receivedBytes = 0;
     if (mayGoIdle) this.#goIdle();

@@ -1,9 +1,10 @@
 /**
  * Frame layout: length of the remainder (4 bytes, big-endian), CRC-32 of what follows (4), kind (1), call id (4), body. The
- * caller assigns call ids, so calls can interleave on one connection. Other frames have id 0, or a sequence number (PING, PONG).
+ * caller assigns call ids, so calls can interleave on one connection. Other frames have id 0, except that a PING has its
+ * sender's stamp (transit-delay.ts), and a PONG the id of its PING.
  *
  *     HELLO WELCOME REFUSE   the handshake (handshake.ts)
- *     REQUEST                starts a call: a head (request-head.ts), then a payload
+ *     REQUEST                starts a call: a stamp (4 bytes) if the handshake agreed on it, a head (request-head.ts), a payload
  *     NEXT COMPLETE          one response value; the end of the response
  *     RESULT                 NEXT and COMPLETE combined, the usual response
  *     ERROR                  the call failed (wire-error.ts)

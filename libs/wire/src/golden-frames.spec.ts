@@ -77,8 +77,8 @@ const frames: Record<string, Golden> = {
   ],
   request: [
     (link) => {
-      link.sendRequest(1, 'store.list', row(1), context, 251, 32);
-      link.sendRequest(0xfffffffe, 'store.list', row(2), context, Infinity, 65535);
+      link.sendRequest(1, 'store.list', row(1), { ...context, deadlineMs: 251 }, 0, 32);
+      link.sendRequest(0xfffffffe, 'store.list', row(2), { ...context, deadlineMs: Infinity }, 0, 65535);
     },
     requestOf,
     [

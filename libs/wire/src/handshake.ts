@@ -42,6 +42,8 @@ export interface Greeting extends WireIdentity {
   readonly maxVersion: number;
   /** The largest frame that the sender accepts, in bytes. */
   readonly maxFrameBytes: number;
+  /** The sender's clock (transit-delay.ts). If both greetings have one, the client stamps its requests and PINGs. */
+  readonly stamp?: number | undefined;
 }
 
 export interface Peer {
@@ -85,12 +87,13 @@ export function greetingOf(identity: WireIdentity, maxFrameBytes: number, maxVer
 }
 
 export function encodeGreeting({ minVersion, maxVersion, ...rest }: Greeting): Buffer {
-  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId } = rest;
+  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId, stamp } = rest;
   const optional = {
     ...(release !== undefined && { release }),
     ...(tables && { tables }),
     ...(restorePoint !== undefined && { restorePoint }),
     ...(storeId !== undefined && { storeId }),
+    ...(stamp !== undefined && { stamp }),
   };
   const map = packr.pack({ clusterId, name, role, schemaHash, maxFrameBytes, ...optional });
   const versions = Buffer.from([minVersion >>> 8, minVersion, maxVersion >>> 8, maxVersion]);
@@ -108,7 +111,7 @@ export function decodeGreeting(body: Buffer): Greeting {
   } catch (error) {
     throw stranger(error);
   }
-  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId } = map ?? {};
+  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId, stamp } = map ?? {};
   const texts = [clusterId, name, role, schemaHash, release ?? '', restorePoint ?? '', storeId ?? ''];
   const isComplete = texts.every(isText) && typeof maxFrameBytes === 'number' && isTextByName(tables ?? {});
   if (!isComplete) throw stranger();
@@ -118,6 +121,7 @@ export function decodeGreeting(body: Buffer): Greeting {
     ...(tables != null && { tables }),
     ...(restorePoint != null && { restorePoint }),
     ...(storeId != null && { storeId }),
+    ...(typeof stamp === 'number' && { stamp }),
   };
   return { ...versions, clusterId, name, role, schemaHash, maxFrameBytes, ...optional } as Greeting;
 }

@@ -110,10 +110,10 @@ function withSpan(context: CallContext): CallContext {
 }
 
 /**
- * @param nowMs the local monotonic time, from which the deadline is computed
+ * @param sentMs when the request was sent, on the local monotonic clock
  * @throws TriptychError WIRE_PROTOCOL
  */
-export function readRequestHead(bytes: Buffer, start: number, end: number, nowMs: number): RequestHead {
+export function readRequestHead(bytes: Buffer, start: number, end: number, sentMs: number): RequestHead {
   const patternStart = start + FIXED_BYTES;
   const traceStart = patternStart + (bytes[start + 8] ?? 0);
   const nameStart = traceStart + (bytes[start + 9] ?? 0);
@@ -125,7 +125,7 @@ export function readRequestHead(bytes: Buffer, start: number, end: number, nowMs
   }
   const timeLeftMs = readUint32(bytes, start);
   const context: CallContext = {
-    deadlineMs: timeLeftMs === NO_DEADLINE ? Infinity : nowMs + timeLeftMs,
+    deadlineMs: timeLeftMs === NO_DEADLINE ? Infinity : sentMs + timeLeftMs,
     // Defaults to UTF-8. Passing the encoding name would cost a lookup.
     traceId: bytes.toString(undefined, traceStart, nameStart),
     priority,

@@ -23,6 +23,7 @@ import {
 import { explained, isHandshakeFailure } from './handshake-failure.js';
 import { readRequestHead } from './request-head.js';
 import { ServerCall, type CallSession } from './server-call.js';
+import { STAMP_BYTES, stampOf, TransitDelay } from './transit-delay.js';
 import { inFlight, type CallInFlight } from './wire-calls.js';
 import { decodeError } from './wire-error.js';
 import type { HandlerEntry, WireReport } from './wire-handler.js';
@@ -46,6 +47,8 @@ export class ServerSession implements LinkOwner, CallSession {
   /** The negotiated protocol version, valid once the handshake is complete. */
   version = OLDEST_WIRE_VERSION;
   #open = false;
+  /** Null if the client sends no stamps. */
+  #transit: TransitDelay | null = null;
   readonly #calls = new InFlightMap<number, ServerCall>();
   readonly #cancelHelloTimeout: Cancel;
   #cancelExpiry: Cancel = () => {};
@@ -111,6 +114,10 @@ export class ServerSession implements LinkOwner, CallSession {
     if (this.#open) this.link.sendSignal(FrameKind.goaway, GOAWAY_REPLACE);
   }
 
+  pinged(id: number): void {
+    this.#transit?.observe(id, this.ports.clock.monotonicMs());
+  }
+
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void {
     if (!this.#open) return this.#hello(kind, bytes, start, end);
     switch (kind) {
@@ -167,7 +174,9 @@ export class ServerSession implements LinkOwner, CallSession {
     }
     this.#open = true;
     this.version = commonVersion(ours, theirs);
-    this.link.sendBody(FrameKind.welcome, encodeGreeting(ours));
+    const nowMs = this.ports.clock.monotonicMs();
+    if (theirs.stamp !== undefined) this.#transit = new TransitDelay(theirs.stamp, nowMs);
+    this.link.sendBody(FrameKind.welcome, encodeGreeting(this.#transit === null ? ours : { ...ours, stamp: stampOf(nowMs) }));
     this.link.established(theirs.maxFrameBytes);
     this.#drainBeforeExpiry();
   }
@@ -204,10 +213,16 @@ export class ServerSession implements LinkOwner, CallSession {
     if (!this.ensurePeerReads()) return;
     const { clock, limits, tracing } = this.ports;
     const nowMs = clock.monotonicMs();
-    const { pattern, context, credit, payloadStart } = readRequestHead(bytes, start, end, nowMs);
+    const headStart = this.#transit === null ? start : start + STAMP_BYTES;
+    const delayMs = headStart > end ? 0 : (this.#transit?.observe(readUint32(bytes, start), nowMs) ?? 0);
+    const { pattern, context, credit, payloadStart } = readRequestHead(bytes, headStart, end, nowMs - delayMs);
     const payload = this.link.decodePayload(bytes, payloadStart, end);
     const span = context.span === undefined ? null : (tracing?.begin(context) ?? null);
     const call = new ServerCall(this, id, pattern, span === null ? context : { ...context, span: span.id }, credit, nowMs, span);
+    if (delayMs > 0 && context.deadlineMs <= nowMs) {
+      call.sendError(new TriptychError('WIRE_DEADLINE', 'The request arrived after its deadline.', { pattern, delayMs }));
+      return;
+    }
     if (this.#calls.size >= limits.maxCallsInFlight) {
       const details = { callsInFlight: this.#calls.size };
       call.sendError(new TriptychError('WIRE_OVERLOADED', 'Too many calls are in flight on this connection.', details));

@@ -63,7 +63,12 @@ export function afterThisTurn(): WireNetwork['defer'] {
 export class TcpChannel implements ByteChannel {
   readonly #socket: Socket;
 
-  constructor(socket: Socket, owner: ChannelEvents | ((channel: ByteChannel, remote: string) => ChannelEvents)) {
+  /** @param tcp the socket underneath, if `socket` is a TLS socket; null if it does not run over TCP */
+  constructor(
+    socket: Socket,
+    owner: ChannelEvents | ((channel: ByteChannel, remote: string) => ChannelEvents),
+    private readonly tcp: Socket | null = socket,
+  ) {
     this.#socket = socket;
     const events = typeof owner === 'function' ? owner(this, `${socket.remoteAddress}:${socket.remotePort}`) : owner;
     let failure: Error | undefined;
@@ -89,6 +94,12 @@ export class TcpChannel implements ByteChannel {
   }
 
   destroy(): void {
+    this.#socket.destroy();
+  }
+
+  reset(): void {
+    // Node cannot reset a socket whose shutdown has begun.
+    if (!this.#socket.destroyed && !this.#socket.writableEnded) this.tcp?.resetAndDestroy();
     this.#socket.destroy();
   }
 }

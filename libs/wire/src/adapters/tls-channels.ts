@@ -11,16 +11,18 @@ export class TlsChannel extends TcpChannel {
   hasBegunTls: boolean;
 
   /**
+   * @param tcp the socket underneath, or null if there is none
    * @param shown returns the peer's certificate; called only after the TLS handshake
    * @param own this process's certificate
    */
   constructor(
     socket: TLSSocket,
+    tcp: Socket | null,
     events: ChannelEvents,
     private readonly shown: () => X509Certificate | undefined,
     private readonly own: X509Certificate,
   ) {
-    super(socket, events);
+    super(socket, events, tcp);
     this.#tls = socket;
     this.hasBegunTls = !socket.connecting;
     socket.once('connect', () => (this.hasBegunTls = true));
@@ -54,26 +56,35 @@ abstract class Delegating implements ByteChannel {
     if (this.channel === null) this.destroy();
     else this.channel.end();
   }
+
+  reset(): void {
+    this.channel?.reset?.();
+    this.destroy();
+  }
 }
 
 /**
- * An incoming connection that is waiting for its first byte or its TLS handshake. The session's HELLO timeout limits both waits.
+ * A connection that is not ready for use. An incoming one waits for its first byte or its TLS handshake, and an outgoing one for
+ * TCP to connect. The session's connect timeout limits these waits.
  */
-export class ArrivingChannel extends Delegating {
+export class PendingChannel extends Delegating {
   protected channel: ByteChannel | null = null;
   failure: Error | undefined;
   hasBegunTls = false;
 
-  constructor(private readonly socket: Socket) {
+  constructor(
+    private readonly socket: Socket,
+    events: () => ChannelEvents,
+  ) {
     super();
     socket.on('error', (error) => (this.failure ??= error));
+    socket.once('close', () => {
+      if (this.channel === null) events().closed(this.failure);
+    });
   }
 
   /** @param decide receives the first byte without consuming it, and calls `becomes` immediately or later */
-  arrived(events: ChannelEvents, decide: (firstByte: number) => void): void {
-    this.socket.once('close', () => {
-      if (this.channel === null) events.closed(this.failure);
-    });
+  arrived(decide: (firstByte: number) => void): void {
     this.socket.once('readable', () => {
       const bytes = this.socket.read() as Buffer | null;
       if (bytes === null) return;

@@ -10,14 +10,14 @@
  * Both kinds of connection share one port. TLS starts with the byte 22, and plaintext with 0, the first byte of HELLO's length.
  */
 import type { X509Certificate } from 'node:crypto';
-import { connect as connectSocket, createServer, type Socket } from 'node:net';
+import { connect as connectSocket, createServer, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import type { Clock } from '@app/time';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 import { refusal } from '../handshake.js';
 import { afterThisTurn, listening, TcpChannel } from './tcp-channel.js';
-import { ArrivingChannel, EitherChannel, TlsChannel } from './tls-channels.js';
+import { EitherChannel, PendingChannel, TlsChannel } from './tls-channels.js';
 import { TlsConnections } from './tls-connections.js';
 import { authorityName, TlsFiles, urisOf, type TlsCredentials } from './tls-files.js';
 import { ArrivedTls } from './tls-server.js';
@@ -106,9 +106,9 @@ class TlsSockets implements TlsNetwork {
   ): WireListener {
     const tls = new ArrivedTls(this.#files.current);
     const arrived = (socket: Socket): void => {
-      const channel = new ArrivingChannel(socket);
-      const events = accept(channel, `${socket.remoteAddress}:${socket.remotePort}`);
-      channel.arrived(events, (firstByte) => {
+      const channel = new PendingChannel(socket, () => events);
+      const events: ChannelEvents = accept(channel, `${socket.remoteAddress}:${socket.remotePort}`);
+      channel.arrived((firstByte) => {
         if (firstByte !== TLS_HANDSHAKE) {
           channel.becomes(new TcpChannel(socket, events));
           if (this.#isRequired) events.refuse?.(refusal('tls', '', ''));
@@ -120,7 +120,7 @@ class TlsSockets implements TlsNetwork {
         tls.secure(socket, credentials, {
           secured: (secured) => {
             const peer = secured.getPeerX509Certificate();
-            channel.becomes(new TlsChannel(secured, events, () => peer, credentials.certificate));
+            channel.becomes(new TlsChannel(secured, socket, events, () => peer, credentials.certificate));
             if (secured.authorized && peer !== undefined)
               return this.#connections.add({ socket: secured, events, credentials, peer });
             if (!this.#isRequired) return this.#countUnprotected(secured);
@@ -162,14 +162,26 @@ class TlsSockets implements TlsNetwork {
     return new TcpChannel(socket, events);
   }
 
+  /** Opens the TCP connection first, because Node cannot reset one that a TLS socket has opened itself. */
   #connectSecurely(address: WireAddress, events: ChannelEvents): ByteChannel {
+    const { dial } = this.options;
+    if (dial !== undefined) return this.#secure(dial(address), address, events);
+    const socket = connectSocket({ ...address, noDelay: true }, () => {
+      channel.hasBegunTls = true;
+      channel.becomes(this.#secure(socket, address, events));
+    });
+    const channel = new PendingChannel(socket, () => events);
+    return channel;
+  }
+
+  #secure(stream: Duplex, address: WireAddress, events: ChannelEvents): ByteChannel {
     const credentials = this.#files.current;
     const place = `${address.host}:${address.port}`;
     const known = this.#sessions.get(place);
     const last = known?.credentials === credentials ? known : undefined;
     const options = {
       ...address,
-      socket: this.options.dial?.(address),
+      socket: stream,
       secureContext: credentials.context,
       rejectUnauthorized: this.#isRequired,
       // Certificates identify processes, not hosts. The wire handshake checks the name instead.
@@ -185,11 +197,10 @@ class TlsSockets implements TlsNetwork {
       events.opened();
       if (socket.authorized && peer !== undefined) this.#connections.add({ socket, events, credentials, peer });
     });
-    socket.setNoDelay(true);
     socket.on('session', (ticket: Buffer) => {
       if (peer !== undefined) this.#sessions.set(place, { ticket, credentials, certificate: peer });
     });
-    return new TlsChannel(socket, events, () => peer, credentials.certificate);
+    return new TlsChannel(socket, stream instanceof Socket ? stream : null, events, () => peer, credentials.certificate);
   }
 
   #countUnprotected(socket: Socket): void {
