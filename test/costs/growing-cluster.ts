@@ -15,11 +15,15 @@ export const BACKGROUND = {
   'anti-entropy': ['tree', 'leaves'],
   heartbeats: ['ping'],
   witnesses: ['witness'],
+  confirmations: ['confirm'],
 } as const;
 export type Mechanism = keyof typeof BACKGROUND;
 
-/** Each second, a node sends heartbeats to six quiet peers and its log position to six. Requests and responses both count. */
-export const MOST_MESSAGES = { heartbeats: 12, witnesses: 12 } as const;
+/**
+ * Each second, a node sends heartbeats to six quiet peers and its log position to six. It confirms its one
+ * add to two replicas. Requests and responses both count.
+ */
+export const MOST_MESSAGES = { heartbeats: 12, witnesses: 12, confirmations: 4 } as const;
 
 export class GrowingCluster {
   readonly #cluster: TestCluster;

@@ -29,7 +29,7 @@ describe('with 24 nodes instead of 6', () => {
       expect(other[mechanism].messages / one[mechanism].messages, mechanism).toBeLessThanOrEqual(TOLERATED);
       expect(other[mechanism].bytes / one[mechanism].bytes, mechanism).toBeLessThanOrEqual(TOLERATED);
     }
-    for (const mechanism of ['heartbeats', 'witnesses'] as const) {
+    for (const mechanism of ['heartbeats', 'witnesses', 'confirmations'] as const) {
       for (const { [mechanism]: passed } of [one, other])
         expect(passed.messages, mechanism).toBeLessThanOrEqual(TOLERATED * MOST_MESSAGES[mechanism]);
     }

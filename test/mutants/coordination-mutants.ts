@@ -174,8 +174,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'write-quorum-short-by-one',
     breaks: 'an acknowledged write is on W replicas',
     file: 'libs/store/src/node/replication/quorum-write.ts',
-    find: 'new WriteQuorum([ports.self, ...placement.others], required, NOBODY, placement.sets)',
-    replace: 'new WriteQuorum([ports.self, ...placement.others], Math.max(1, required - 1), NOBODY, placement.sets)',
+    find: 'plan.required, NOBODY',
+    replace: 'Math.max(1, plan.required - 1), NOBODY',
     foundBy: COORDINATOR_SPEC,
   },
   {
@@ -223,8 +223,9 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'refusal-counts-as-acknowledgement',
     breaks: 'F17: only a durable copy at a replica counts, neither a refusal nor the hint stored after it',
     file: WRITE,
-    find: '        this.#answered(node, isStored);\n',
-    replace: '        this.#answered(node, true);\n',
+    find: "const isStored = reply?.kind === 'applied' || reply?.kind === 'pushed';\n      if (isStored) this.#release();\n      this.#answered(node, isStored);",
+    replace:
+      "const isStored = reply?.kind === 'applied' || reply?.kind === 'pushed';\n      this.#release();\n      this.#answered(node, true);",
     foundBy: 'test/simulation/scenarios.spec.ts',
   },
   {

@@ -14,14 +14,6 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     foundBy: 'libs/store/src/node/replication/levels.spec.ts',
   },
   {
-    name: 'session-shown-what-may-be-here-alone',
-    breaks: 'one replica alone does not answer a session while it has writes that no quorum acknowledged',
-    file: 'libs/store/src/node/replication/coordinator.ts',
-    find: "level === 'SESSION' && (this.commits.isWriting(key) || this.#unacknowledged.has(key))",
-    replace: "level === 'SESSION' && this.commits.isWriting(key)",
-    foundBy: 'libs/store/src/node/replication/levels.spec.ts',
-  },
-  {
     name: 'void-covers-a-token',
     breaks: 'F2: a superseded dot does not count as applied in a session’s reads either',
     file: 'libs/store/src/node/replication/quorum-read.ts',

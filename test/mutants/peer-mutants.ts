@@ -166,8 +166,8 @@ export const PEER_MUTANTS: readonly Mutant[] = [
     name: 'a-write-waits-for-the-silent',
     breaks: 'D: a coordinator that is cut off says so while its caller can still ask another',
     file: 'libs/store/src/node/replication/quorum-write.ts',
-    find: 'this.#cancelWatch = watchSilence(\n        this.ports,\n        this.placement.others,\n        waitedFor,\n        (node) => this.#isDone || this.#answered(node, false),\n      );',
-    replace: 'this.#cancelWatch = watchSilence(this.ports, this.placement.others, waitedFor, () => {});',
+    find: 'this.#isDone || this.#answered(node, false)',
+    replace: 'void node',
     foundBy: COORDINATOR_SPEC,
   },
   {

@@ -80,12 +80,15 @@ describe('[W9] a SESSION read through a node whose disk is full', () => {
     expect(zone.list()).toBe('STORE_SESSION_AHEAD');
   });
 
-  it.each(['down', 'full'] as const)('is answered from its own copy if c1 is %s too, and b1 has a write that failed', (how) => {
-    const zone = new Zone();
-    if (how === 'down') zone.transport.crash('c1');
-    else zone.cluster.fillDisk('c1');
-    expect(() => zone.cluster.add('ann', 'y', { via: 'b1' })).toThrow(TriptychError);
-    expect(zone.cluster.locally('b1', 'ann')).toEqual(['x', 'y']);
-    for (let i = 0; i < 20; i++) expect(zone.list()).toBe('a1: x');
-  });
+  it.each(['down', 'full'] as const)(
+    'is answered from its own copy if c1 is %s too, and b1 has a write that no quorum has',
+    (how) => {
+      const zone = new Zone();
+      if (how === 'down') zone.transport.crash('c1');
+      else zone.cluster.fillDisk('c1');
+      zone.cluster.add('ann', 'y', { via: 'b1', level: 'ONE' });
+      expect(zone.cluster.locally('b1', 'ann')).toEqual(['x', 'y']);
+      for (let i = 0; i < 20; i++) expect(zone.list()).toBe('a1: x');
+    },
+  );
 });

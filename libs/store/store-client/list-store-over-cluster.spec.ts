@@ -175,6 +175,10 @@ describe('over production nodes', () => {
     expect(session.list()).toEqual([]);
     session.transport.goOn('a1');
     session.cluster.advance(5_000);
+    expect(session.list(), 'the COMMIT has expired').toEqual([]);
+    // A node of an older release would execute it.
+    session.cluster.commit('user-7', failure.pending!.delta, { via: 'a1' });
+    session.cluster.advance(5_000);
     expect(session.list()).toEqual(left);
   });
 

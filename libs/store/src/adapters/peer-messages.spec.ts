@@ -15,7 +15,12 @@ const bytes = fc.uint8Array({ maxLength: 300 }).map((values) => Buffer.from(valu
 const text = fc.string({ unit: 'binary', maxLength: 200 });
 const stamps = { hlc: fc.maxSafeNat(), epoch: fc.maxSafeNat(), table: text, row: text };
 const requests = fc.oneof(
-  messageOf<Extract<PeerRequest, { kind: 'apply' }>>({ ...stamps, kind: fc.constant('apply'), delta: bytes }),
+  messageOf<Extract<PeerRequest, { kind: 'apply' }>>({
+    ...stamps,
+    kind: fc.constant('apply'),
+    delta: bytes,
+    tracking: fc.constant(undefined),
+  }),
   messageOf<Extract<PeerRequest, { kind: 'digest' }>>({ ...stamps, kind: fc.constant('digest') }),
 );
 const replies = fc.oneof(
@@ -41,6 +46,18 @@ describe('a frequent message between replicas', () => {
     fc.assert(
       fc.property(replies, (reply) => {
         expect(decodePeerReply(encodePeerReply(reply))).toEqual(reply);
+      }),
+    );
+  });
+
+  it('carries the tracking of a write, except to a release that cannot skip it', () => {
+    const tracking = fc.record({ serial: fc.maxSafeNat(), confirmed: fc.array(fc.maxSafeNat()) }, { noNullPrototype: true });
+    fc.assert(
+      fc.property(requests, tracking, (request, drawn) => {
+        fc.pre(request.kind === 'apply');
+        const tracked = { ...request, tracking: drawn };
+        expect(decodePeerRequest(encodePeerRequest(tracked, 4))).toEqual(tracked);
+        expect(decodePeerRequest(encodePeerRequest(tracked, 3))).toEqual(request);
       }),
     );
   });

@@ -10,14 +10,14 @@ import { ByteReader } from '../core/codec/byte-reader.js';
 import { ByteWriter } from '../core/codec/byte-writer.js';
 import { readMessage } from '../core/codec/client-messages.js';
 import { OptionalFields } from '../core/codec/optional-fields.js';
-import type { PeerReply, PeerRequest } from '../ports/transport.js';
+import type { PeerReply, PeerRequest, WriteTracking } from '../ports/transport.js';
 
 type Request<Kind> = Extract<PeerRequest, { kind: Kind }>;
 type Reply<Kind> = Extract<PeerReply, { kind: Kind }>;
 
 /** Add new fields of these messages here, as described in core/codec/optional-fields.ts. */
 export const LATER_FIELDS = {
-  apply: new OptionalFields<Request<'apply'>>(),
+  apply: new OptionalFields<Request<'apply'>>().add(1, 'tracking', writeTracking, readTracking),
   applied: new OptionalFields<Reply<'applied'>>(),
   digest: new OptionalFields<Request<'digest'>>(),
   digestReply: new OptionalFields<Reply<'digest'>>(),
@@ -55,9 +55,23 @@ function readRequest(reader: ByteReader): PeerRequest {
   const epoch = reader.varint();
   const table = reader.name();
   const row = reader.string();
-  if (kind === APPLY) return LATER_FIELDS.apply.read(reader, { hlc, epoch, table, row, kind: 'apply', delta: reader.bytes() });
+  if (kind === APPLY)
+    return LATER_FIELDS.apply.read(reader, { hlc, epoch, table, row, kind: 'apply', delta: reader.bytes(), tracking: undefined });
   if (kind === DIGEST) return LATER_FIELDS.digest.read(reader, { hlc, epoch, table, row, kind: 'digest' });
   throw unknown(kind);
+}
+
+/** Layout: the serial number, and then the confirmed ones, all as varints. */
+function writeTracking(writer: ByteWriter, { serial, confirmed }: WriteTracking): void {
+  writer.varint(serial);
+  for (const earlier of confirmed) writer.varint(earlier);
+}
+
+function readTracking(reader: ByteReader): WriteTracking {
+  const serial = reader.varint();
+  const confirmed: number[] = [];
+  while (reader.remaining > 0) confirmed.push(reader.varint());
+  return { serial, confirmed };
 }
 
 /** @param version the connection's protocol version, or null if not yet negotiated */

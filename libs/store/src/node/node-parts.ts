@@ -31,6 +31,7 @@ import { PeerCalls } from './replication/peer-calls.js';
 import { RoundTimes } from './regions/round-times.js';
 import { RegionParts } from './regions/region-parts.js';
 import { Replica } from './replication/replica.js';
+import { WriteConfirmations, WriteRelay } from './replication/write-relay.js';
 import { RowRebuild } from './repair/row-rebuild.js';
 import { RowRelease } from './membership/row-release.js';
 import { notSynced } from './rows/row-records.js';
@@ -60,6 +61,8 @@ export class NodeParts {
   readonly rebuild: RowRebuild;
   readonly regions: RegionParts;
   readonly #handoff: HintedHandoff;
+  readonly #confirmations: WriteConfirmations;
+  readonly #relay: WriteRelay;
   readonly summary: RowSummary;
   /** Requests from clients and peers so far. Background work yields to them. */
   requestCount = 0;
@@ -318,6 +321,10 @@ export class NodeParts {
       },
       options.scrub ?? SCRUB_SETTINGS,
     );
+    const storeHints: HintedHandoff['storeHints'] = (node, key, deltas) => this.#handoff.storeHints(node, key, deltas);
+    const relayPorts = { clock, view, send, isDown, storeHints };
+    this.#confirmations = new WriteConfirmations(relayPorts, minter.actor);
+    this.#relay = new WriteRelay(relayPorts);
     const replica = new Replica(
       this.rows,
       this.#antiEntropy,
@@ -327,6 +334,7 @@ export class NodeParts {
       this.witness,
       (...hint) => this.#handoff.storeAsStandIn(...hint),
       this.hasTable,
+      this.#relay,
     );
     this.answers = new PeerAnswers(replica, this.members, this.#hlc, clock, () => this.regions.pulls.reports());
     this.coordinator = new Coordinator({
@@ -343,14 +351,15 @@ export class NodeParts {
       tables,
       requestTable,
       detector: this.detector,
-      storeHints: (node, key, deltas) => this.#handoff.storeHints(node, key, deltas),
+      storeHints,
+      confirmations: this.#confirmations,
       storeAsStandIn: (...hint) => this.#handoff.storeAsStandIn(...hint),
       sessions: () => this.regions.sessions,
       inReadOrder: (key, others) => snitch.order(key, others),
       hedgeDelayMs: (node) => this.#latencies.hedgeDelayMs(node),
       everyRegion: () => this.regions.everyRegion,
       hasRegions: () => view.membership?.regions !== undefined,
-      ship: (key, deltas) => this.regions.shipping.ship(key, deltas),
+      shipping: () => this.regions.shipping,
       hedgeBudget: new TokenBucket(options.hedgeBudget ?? HEDGE_BUDGET),
     });
     this.regions = new RegionParts({
@@ -396,6 +405,7 @@ export class NodeParts {
       damagedRows: this.rebuild.waitingCount,
       rebuiltRows: this.rebuild.rebuiltCount,
       hints: this.#handoff.stats(),
+      relayedWrites: this.#relay.relayedCount,
       antiEntropy: this.#antiEntropy.stats(),
       scrub: this.#scrubber.stats(),
       summary: this.summary.stats(),
@@ -431,6 +441,8 @@ export class NodeParts {
     this.#antiEntropy.stop();
     this.summary.stop();
     this.#handoff.stop();
+    this.#confirmations.stop();
+    this.#relay.stop();
     this.rebuild.stop();
   }
 }

@@ -21,6 +21,8 @@ export interface StoreNodeStats {
   readonly damagedRows: number;
   readonly rebuiltRows: number;
   readonly hints: HintStats;
+  /** Writes that this node passed on because their coordinator did not confirm them. */
+  readonly relayedWrites: number;
   readonly antiEntropy: AntiEntropyStats;
   readonly scrub: ScrubStats;
   readonly summary: SummaryStats;

@@ -128,10 +128,11 @@ export class StoreNode {
     this.#parts.watches.end(new TriptychError('STORE_DRAINING', `${this.id} is about to stop`, { node: this.id }));
   }
 
-  peer = (request: PeerRequest, _context: CallContext): Observable<PeerReply> => {
+  peer = (request: PeerRequest, { deadlineMs }: CallContext): Observable<PeerReply> => {
     this.#parts.requestCount++;
     if ('from' in request) this.#parts.detector.requestReceived(request.from);
-    return isFenced(request) ? this.#whenKnown(() => this.#parts.answers.answer(request)) : this.#parts.answers.answer(request);
+    const { answers } = this.#parts;
+    return isFenced(request) ? this.#whenKnown(() => answers.answer(request, deadlineMs)) : answers.answer(request);
   };
 
   /** Responds to a node of another region. The caller must have verified that node's `clusterId`. */

@@ -38,14 +38,20 @@ export type PeerRequestBody =
   | MemberRequestBody;
 export type RowRequestBody =
   /** Applies one operation. The receiver replies once it is durable. */
-  | { readonly kind: 'apply'; readonly delta: Uint8Array }
+  | { readonly kind: 'apply'; readonly delta: Uint8Array; readonly tracking?: WriteTracking | undefined }
   /** Stores an operation on behalf of an unresponsive replica (sloppy-quorum.ts). The receiver replies once it is durable. */
   | { readonly kind: 'keep'; readonly owner: NodeId; readonly delta: Uint8Array }
   | { readonly kind: 'digest' }
   /** Requests the data that the sender lacks. `knowledge` describes what the sender already has. */
   | { readonly kind: 'pull'; readonly knowledge: Uint8Array }
   /** Merges a difference into the row. The receiver replies once it is durable. */
-  | { readonly kind: 'push'; readonly difference: Uint8Array };
+  | { readonly kind: 'push'; readonly difference: Uint8Array; readonly tracking?: WriteTracking | undefined };
+/** Accompanies a client's quorum write (write-relay.ts). Older releases omit it and ignore it. */
+export interface WriteTracking {
+  readonly serial: number;
+  /** The serial numbers of the sender's earlier writes that have reached their quorum. */
+  readonly confirmed: readonly number[];
+}
 /**
  * Replays operations that the receiver missed. They may belong to any rows, and are encoded by hint-record.ts. The receiver
  * replies once each operation is durable or has failed.
@@ -87,8 +93,8 @@ export type WitnessRequestBody = {
   readonly claim: DirectoryClaim;
 };
 
-/** A liveness probe. The reply proves that messages get through in both directions. */
-export type PingRequestBody = { readonly kind: 'ping'; readonly from: NodeId };
+/** A liveness probe. The reply proves that messages get through in both directions. For `confirmed`, see WriteTracking. */
+export type PingRequestBody = { readonly kind: 'ping'; readonly from: NodeId; readonly confirmed?: readonly number[] };
 
 /** Asks for the state of the receiver's pull rounds (watermarks.ts). It is sent only in a cluster with linked regions. */
 export type RoundsRequestBody = { readonly kind: 'rounds' };

@@ -1,6 +1,6 @@
 /**
- * A simulated network in virtual time. In each direction of a link, messages have latency and can be lost, duplicated, held back
- * or blocked. A call to a process that is down fails fast; a call over a cut link fails at its deadline. The same seed and calls
+ * A simulated network in virtual time. In each direction of a link, messages have latency and can be lost, duplicated, held back,
+ * stalled or blocked. A call to a process that is down fails fast; a call over a cut link fails at its deadline. The same seed and calls
  * produce the same deliveries.
  */
 import { Observable, type Subscription } from 'rxjs';
@@ -31,7 +31,7 @@ export interface SimMessage {
   readonly isReply: boolean;
 }
 
-/** Tasks waiting for a paused process, oldest first. */
+/** Tasks waiting for a paused process or a stalled link, oldest first. */
 type Backlog = (() => void)[];
 
 /** Returns true for messages to hold back until `release`, so that a test can control the delivery order. */
@@ -44,6 +44,8 @@ export class SimNetwork {
   onDelivery: ((message: SimMessage) => boolean | void) | null = null;
   readonly #handlers = new Map<string, CallHandler>();
   readonly #cut = new Set<string>();
+  /** The messages that wait in each stalled link. */
+  readonly #stalled = new Map<string, Backlog>();
   readonly #links = new Map<string, LinkQuality>();
   readonly #stopped = new Map<string, Backlog>();
   #openCalls = 0;
@@ -73,7 +75,21 @@ export class SimNetwork {
     this.#cut.add(`${from}>${to}`);
   }
 
+  /**
+   * Cuts one direction of a link as TCP experiences it. The messages are not lost, but arrive when the link is mended, even if
+   * their calls have ended long before.
+   */
+  stall(from: string, to: string): void {
+    if (!this.#stalled.has(`${from}>${to}`)) this.#stalled.set(`${from}>${to}`, []);
+  }
+
+  /** Discards the messages that wait in a stalled link, as the reset of a connection does. */
+  reset(from: string, to: string): void {
+    this.#stalled.get(`${from}>${to}`)?.splice(0);
+  }
+
   mend(from: string, to: string): void {
+    this.#unstall(`${from}>${to}`);
     this.#cut.delete(`${from}>${to}`);
     this.#links.delete(`${from}>${to}`);
   }
@@ -85,6 +101,7 @@ export class SimNetwork {
 
   /** Restores all links. Paused processes remain paused. */
   heal(): void {
+    for (const link of [...this.#stalled.keys()]) this.#unstall(link);
     this.#cut.clear();
     this.#links.clear();
   }
@@ -197,6 +214,8 @@ export class SimNetwork {
     const arrive = (): void => {
       // The link may have been cut while the message was in flight.
       if (this.#cut.has(link)) return;
+      const stalled = this.#stalled.get(link);
+      if (stalled !== undefined) return void stalled.push(arrive);
       this.#awake(message.to, () => {
         if (this.onDelivery?.(message) !== false) deliver();
       });
@@ -209,6 +228,11 @@ export class SimNetwork {
     const latency = (): number => least + (most - least) * this.random.fraction();
     this.clock.after(latency(), arrive);
     if (!message.isReply && this.random.fraction() < quality.duplication) this.clock.after(latency() * 3, arrive);
+  }
+
+  #unstall(link: string): void {
+    for (const arrive of this.#stalled.get(link) ?? []) this.clock.after(0, arrive);
+    this.#stalled.delete(link);
   }
 
   /** Runs the task now, or when its process resumes. */

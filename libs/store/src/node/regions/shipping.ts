@@ -45,11 +45,16 @@ export class Shipping {
    * Call this before the deltas are applied locally. If this replica already has them, the COMMIT is a hedge or a retry, and its
    * first coordinator ships the write. Pull rounds cover the case that the first coordinator has died.
    */
-  ship(key: RowKey, deltas: readonly Delta[]): void {
-    const { links, rows, view } = this.ports;
-    if (this.#outboxes.size === 0 || links.isRegional(key)) return;
+  needsShipping(key: RowKey, deltas: readonly Delta[]): boolean {
+    const { links, rows } = this.ports;
+    if (this.#outboxes.size === 0 || links.isRegional(key)) return false;
     const { context } = rows.latestHeader(key);
-    if (deltas.every(({ dot }) => context.has(dot))) return;
+    return !deltas.every(({ dot }) => context.has(dot));
+  }
+
+  /** Queues a write for every linked region. */
+  ship(key: RowKey, deltas: readonly Delta[]): void {
+    const { view } = this.ports;
     const { table, row } = key;
     const bytes = encodeWrite({ key, deltas });
     // Each local replica prefers a different replica in the other region, which spreads the work there.

@@ -21,24 +21,15 @@ import { isRowName } from '../../core/row/row-keys.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { ClientCall } from './client-call.js';
 import { achievedBy, type CoordinatorPorts, isQuorum, placementOf, replyOf, sparesOf } from './coordinator-ports.js';
-import { QuorumWrite } from './quorum-write.js';
+import { QuorumWrite, type WritePlan } from './quorum-write.js';
 import { check, decodeRequestDelta, refuseLevel, writeTermsOf } from './request-terms.js';
-import type { UnacknowledgedWrites } from '../rows/unacknowledged-writes.js';
 import { rowId } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
 
 export class Commits {
   readonly #writes = new InFlightMap<string, QuorumWrite[]>();
 
-  constructor(
-    private readonly ports: CoordinatorPorts,
-    private readonly unacknowledged: UnacknowledgedWrites,
-  ) {}
-
-  /** Returns whether a write to the row is in flight. */
-  isWriting(key: RowKey): boolean {
-    return this.#writes.has(rowId(key));
-  }
+  constructor(private readonly ports: CoordinatorPorts) {}
 
   /** Sends a prepared delta to all replicas. Cancelling the call only stops the wait; the write continues. */
   commit(request: CommitRequest, context: CallContext, call: ClientCall<CommitReply>): void {
@@ -77,6 +68,7 @@ export class Commits {
       null,
       context,
       (achieved) => ({ achieved }),
+      context.priority === 'background' ? 'import' : 'client',
     );
   }
 
@@ -95,20 +87,30 @@ export class Commits {
     spares: readonly NodeId[] | null,
     context: CallContext,
     reply: (achieved: Achieved, isOnQuorum: boolean) => T,
-    origin: 'client' | 'region' = 'client',
+    origin: 'client' | 'import' | 'region' = 'client',
   ): void {
     const placement = placementOf(this.ports, key);
-    if (origin === 'client') this.ports.ship(key, deltas);
+    const shipping = this.ports.shipping();
+    const isShipped = origin !== 'region' && shipping.needsShipping(key, deltas);
     const { hlc, clock } = this.ports;
     for (const delta of deltas) hlc.observe(delta.hlc, clock.wallMs());
     const id = rowId(key);
     const required = replicasRequired(level, this.ports.view.replicationFactor);
     const writes = this.#writes.get(id) ?? [];
-    const write = new QuorumWrite(this.ports, key, deltas, placement, required, spares, context, (settled) => {
+    const plan: WritePlan = {
+      key,
+      deltas,
+      placement,
+      required,
+      spares,
+      // Nobody abandons the other writes, and relaying a slow import would only slow it down further.
+      isTracked: origin === 'client',
+      onTaken: isShipped ? () => shipping.ship(key, deltas) : undefined,
+    };
+    const write = new QuorumWrite(this.ports, plan, context, (settled) => {
       writes.splice(writes.indexOf(write), 1);
       if (writes.length === 0) this.#writes.delete(id);
       if ('error' in settled) {
-        for (const { dot } of deltas) this.unacknowledged.add(key, dot);
         call.fail(settled.error);
       } else {
         const { replicas, isSloppy: sloppy } = settled;

@@ -11,12 +11,12 @@ import {
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
-import type { Delta } from '../../core/row/delta.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
 import type { EveryRegion } from '../regions/every-region.js';
 import type { ForeignSessions } from '../regions/foreign-sessions.js';
+import type { Shipping } from '../regions/shipping.js';
 import type { DotMinter } from '../rows/dot-minter.js';
 import type { HintedHandoff } from './hinted-handoff.js';
 import type { QuorumReadPorts } from './quorum-read.js';
@@ -27,7 +27,7 @@ export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly isReadOnly: () => boolean;
   readonly hasRegions: () => boolean;
   readonly everyRegion: () => EveryRegion;
-  readonly ship: (key: RowKey, deltas: readonly Delta[]) => void;
+  readonly shipping: () => Pick<Shipping, 'needsShipping' | 'ship'>;
   readonly view: Pick<ClusterView, 'zone' | 'zoneOf' | 'placementOf' | 'replicasOf' | 'sparesOf' | 'replicationFactor'>;
   readonly hlc: HybridLogicalClock;
   readonly minter: DotMinter;

@@ -136,7 +136,7 @@ describe('[L2] a quorum is judged by who answered', () => {
     expect(commit.error).toMatchObject({
       code: 'STORE_WRITE_TIMEOUT',
       applied: 'unknown',
-      details: { required: 2, acknowledged: 1, timeoutMs: 200 },
+      details: { required: 2, acknowledged: 0, timeoutMs: 200 },
     });
     for (const name of cluster.nodes) cluster.node(name).stop();
     cluster.advance(60_000);
@@ -156,7 +156,7 @@ describe('[L2] a quorum is judged by who answered', () => {
     expect(commit.error).toMatchObject({
       code: 'STORE_WRITE_UNCERTAIN',
       applied: 'unknown',
-      details: { required: 2, acknowledged: 1 },
+      details: { required: 2, acknowledged: 0 },
     });
     // From now on, the first check detects the partition, so a write is rejected before it has any effect.
     expect(
@@ -416,7 +416,7 @@ describe('[C5] one operation, many attempts', () => {
     // The add is durable at a, whose outgoing messages are held. The same delta is committed at b, the film is removed, and then
     // a comes back.
     cluster.network.hold = ({ from }) => from === 'a1';
-    cluster.commit('ann', delta, { via: 'a1' });
+    cluster.commit('ann', delta, { via: 'a1', level: 'ONE' });
     cluster.advance(10);
     expect(cluster.locally('a1', 'ann')).toEqual(['x']);
     ended(cluster, cluster.commit('ann', delta, { via: 'b1' }));
@@ -511,7 +511,7 @@ describe('[C6] repeated adds, moves and places', () => {
     const stray = prepared(cluster, 'ann', 'x', 'a1');
     cluster.disk('a1').stall();
     cluster.network.hold = ({ from, kind }) => from === 'a1' && kind === 'apply';
-    cluster.commit('ann', stray.delta, { via: 'a1' });
+    cluster.commit('ann', stray.delta, { via: 'a1', level: 'ONE' });
     expect(cluster.node('a1').rows.latestItem({ table: 'favorites', row: 'ann' }, 'x')).not.toBeNull();
     expect(prepared(cluster, 'ann', 'x', 'a1').delta).not.toBeNull();
   });
@@ -674,8 +674,8 @@ describe('[R3] a damaged row', () => {
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.advance(50);
     const { delta } = prepared(cluster, 'ann', 'y', 'b1');
-    cluster.network.hold = ({ from, kind }) => from === 'b1' && kind === 'apply';
-    const commit = cluster.commit('ann', delta, { via: 'b1' });
+    cluster.network.hold = ({ from, to, kind }) => from === 'b1' && to === 'c1' && kind === 'apply';
+    const commit = cluster.commit('ann', delta, { via: 'b1', level: 'ALL' });
     cluster.advance(10);
     cluster.rot('b1', 'ann', 'y');
     expect(codeOf(() => cluster.get('ann', 'y', { via: 'b1' }))).toBe('STORE_ROW_DAMAGED');

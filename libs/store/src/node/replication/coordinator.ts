@@ -2,7 +2,7 @@
  * Coordinates client requests for the rows that this node replicates. Reads use a quorum, and writes take two calls.
  *
  * PREPARE changes no row: it only returns the operation's complete delta. COMMIT (commits.ts) applies exactly those bytes, and may
- * be sent to any replica, any number of times, however late. An operation that is tried on two coordinators therefore remains one
+ * be sent to any replica, any number of times. An operation that is tried on two coordinators therefore remains one
  * operation. If each attempt minted its own dot (the unique id of an operation), an abandoned attempt could surface hours
  * later and undo newer writes (row model, "One operation, many attempts").
  *
@@ -13,7 +13,6 @@
  */
 import type {
   CallContext,
-  ConsistencyLevel,
   GetReply,
   GetRequest,
   Item,
@@ -63,7 +62,6 @@ import {
   writeTermsOf,
   type Terms,
 } from './request-terms.js';
-import { UnacknowledgedWrites } from '../rows/unacknowledged-writes.js';
 import { notSynced, type Page } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
 
@@ -72,13 +70,12 @@ export const LIST_LIMIT_MAX = 500;
 export class Coordinator {
   readonly commits: Commits;
   readonly #reads: Reads;
-  readonly #unacknowledged = new UnacknowledgedWrites();
   readonly #preparation: DeltaPreparation;
   readonly #batches: BatchPreparation;
 
   constructor(private readonly ports: CoordinatorPorts) {
-    this.commits = new Commits(ports, this.#unacknowledged);
-    this.#reads = new Reads(ports, this.#unacknowledged);
+    this.commits = new Commits(ports);
+    this.#reads = new Reads(ports);
     this.#preparation = new DeltaPreparation(ports);
     this.#batches = new BatchPreparation(ports.rows, this.#preparation);
   }
@@ -107,7 +104,7 @@ export class Coordinator {
     const key = namesOf(request);
     const readValue = (): Page =>
       request.fromEnd ? rows.lastPage(key, request.limit, request.before) : rows.page(key, request.limit, request.after, wanted);
-    this.#reads.read(call, key, terms, this.#readLevel(key, terms), context, readValue, (answer) => {
+    this.#reads.read(call, key, terms, terms.level, context, readValue, (answer) => {
       const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
       const { items, more, lookedTo, fromEnd } = answer.value;
       const total = answer.row.itemCount;
@@ -127,7 +124,7 @@ export class Coordinator {
     const terms = { ...readTermsOf(request, this.ports), isBasis: request.isBasis === true };
     checkItems(request.items);
     const readValue = (): (Item | null)[] => request.items.map((item) => this.ports.rows.item(request, item));
-    this.#reads.read(call, request, terms, this.#readLevel(request, terms), context, readValue, (answer) =>
+    this.#reads.read(call, request, terms, terms.level, context, readValue, (answer) =>
       call.answer({ items: answer.value, ...replyOf(this.#basisOf(terms, answer)) }),
     );
   }
@@ -225,16 +222,6 @@ export class Coordinator {
     this.#checkCanMint(key);
     const readVersions = (): BatchRead['value'] => this.ports.rows.versionsOfAll(key, items);
     this.#reads.read(call, key, terms, terms.level === 'SESSION' ? 'QUORUM' : terms.level, context, readVersions, use);
-  }
-
-  /**
-   * Upgrades a SESSION read to QUORUM if this node has a write to the row that is still in flight or that failed to reach a
-   * quorum. This replica may hold the only copy of that write. If a session saw the write and this zone were then cut off, every
-   * other zone would respond with STORE_SESSION_AHEAD. The upgrade does not cover writes at ONE or ANY, or writes from before a
-   * restart.
-   */
-  #readLevel(key: RowKey, { level }: Terms): ConsistencyLevel {
-    return level === 'SESSION' && (this.commits.isWriting(key) || this.#unacknowledged.has(key)) ? 'QUORUM' : level;
   }
 
   /**

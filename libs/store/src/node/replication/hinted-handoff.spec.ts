@@ -91,14 +91,14 @@ describe('[H1] what a replica missed reaches it once its zone is back, without a
     }
   });
 
-  it('is stored for every replica that did not acknowledge a failed write, which rolls forward', () => {
-    const cluster = testCluster();
+  it('is stored for every replica that did not acknowledge a failed write that another replica took', () => {
+    const cluster = testCluster({ zones: ['a', 'b', 'c', 'd', 'e'], replicationFactor: 5 });
     const { delta } = begunAdd(cluster, 'x');
-    cluster.isolate('a1');
+    for (const name of ['b1', 'c1', 'd1']) cluster.isolate(name);
     const commit = cluster.commit('ann', delta, { via: 'a1', timeoutMs: 500 });
     cluster.advance(1_000);
     expect(commit.error).toMatchObject({ code: 'STORE_WRITE_TIMEOUT' });
-    expect(Object.keys(hints(cluster, 'a1').targets).toSorted()).toEqual(['b1', 'c1']);
+    expect(Object.keys(hints(cluster, 'a1').targets).toSorted()).toEqual(['b1', 'c1', 'd1']);
     cluster.heal();
     withoutRepair(cluster);
     delivered(cluster);
@@ -227,7 +227,7 @@ describe('[H3] a stale hint brings nothing back and undoes nothing', () => {
     cluster.crash('c1');
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.remove('ann', 'x', { via: 'b1' });
-    cluster.advance(50);
+    cluster.advance(100); // a1 confirms the add, so that b1 does not relay it
     expect(hints(cluster, 'b1').waitingCount).toBe(1);
     cluster.crash('a1');
     cluster.start('c1');

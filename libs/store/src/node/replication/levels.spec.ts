@@ -114,42 +114,21 @@ describe('[L3] SESSION', () => {
     expect(session.last!.achieved.replicas).toHaveLength(2);
   });
 
-  describe('needs a quorum for a list with a write that its replica has not brought to one', () => {
-    const begun = (): { cluster: TestCluster; session: Session; add: Pending<unknown> } => {
-      const cluster = testCluster();
-      const session = new Session(cluster);
-      session.write('a1', 'x');
-      cluster.advance(50);
-      const delta = prepared(cluster, 'y', 'a1');
-      cluster.advance(12_000); // by now, a silent peer is no longer assumed to be starting up
-      cluster.isolate('a1');
-      const add = cluster.commit('ann', delta, { via: 'a1' });
-      cluster.advance(20);
-      expect([add.state, cluster.locally('a1', 'ann')]).toEqual(['waiting', ['x', 'y']]);
-      return { cluster, session, add };
-    };
-
-    it('while the write is in flight and after it has failed, so that the session can continue in another zone', () => {
-      const { cluster, session, add } = begun();
-      expect(codeOf(() => session.read('a1'))).toBe('STORE_QUORUM_UNAVAILABLE');
-      expect(session.read('b1')).toEqual(['x']);
-      cluster.advance(2_000);
-      expect(add.error?.code).toBe('STORE_WRITE_UNCERTAIN');
-      expect(codeOf(() => session.read('a1'))).toBe('STORE_QUORUM_UNAVAILABLE');
-      session.write('c1', 'z');
-      expect(session.read('b1')).toEqual(['x', 'z']);
-    });
-
-    it('until a quorum has the write', () => {
-      const { cluster, session } = begun();
-      cluster.advance(2_000);
-      cluster.heal();
-      cluster.advance(2_000);
-      expect(session.read('a1')).toEqual(['x', 'y']);
-      expect(session.last!.achieved.replicas).toHaveLength(2);
-      expect(session.read('a1')).toEqual(['x', 'y']);
-      expect(session.last!.achieved.replicas).toEqual(['a1']);
-    });
+  it('is served in a zone that is cut off, without the write that failed there, and can continue in another zone', () => {
+    const cluster = testCluster();
+    const session = new Session(cluster);
+    session.write('a1', 'x');
+    cluster.advance(50);
+    const delta = prepared(cluster, 'y', 'a1');
+    cluster.advance(12_000); // by now, a silent peer is no longer assumed to be starting up
+    cluster.isolate('a1');
+    const add = cluster.commit('ann', delta, { via: 'a1' });
+    cluster.advance(20);
+    expect([add.state, session.read('a1'), session.read('b1')]).toEqual(['waiting', ['x'], ['x']]);
+    cluster.advance(2_000);
+    expect([add.error?.code, session.read('a1')]).toEqual(['STORE_WRITE_UNCERTAIN', ['x']]);
+    session.write('c1', 'z');
+    expect(session.read('b1')).toEqual(['x', 'z']);
   });
 
   it.each(['SESSION', 'ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE'] as const)(

@@ -10,6 +10,7 @@ import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clo
 import type { MemberRequestBody, PeerReply, PeerReplyBody, PeerRequest, RoundReport } from '../../ports/transport.js';
 import { MEMBER_REQUESTS, type ClusterMembers } from '../membership/cluster-members.js';
 import { isFenced } from './peer-calls.js';
+import { expiredWrite } from './quorum-write.js';
 import type { Answer, Replica } from './replica.js';
 
 export class PeerAnswers {
@@ -21,9 +22,12 @@ export class PeerAnswers {
     private readonly roundReports: () => readonly RoundReport[],
   ) {}
 
-  /** Unsubscribing discards the reply, but a write still takes effect. */
-  answer(request: PeerRequest): Observable<PeerReply> {
+  /** Unsubscribing discards the reply, but a write that has begun still takes effect. */
+  answer(request: PeerRequest, deadlineMs = Infinity): Observable<PeerReply> {
     return new Observable((subscriber) => {
+      // Its client has given up, and may have written to the item again since.
+      if ('tracking' in request && request.tracking !== undefined && this.clock.monotonicMs() >= deadlineMs)
+        return subscriber.error(expiredWrite());
       const isInEpoch = isFenced(request);
       const refusal = (): TriptychError | null => (isInEpoch ? this.members.epochMismatch(request.epoch) : null);
       const answer: Answer = (body, error) => {

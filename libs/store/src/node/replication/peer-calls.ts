@@ -122,7 +122,7 @@ export class PeerCalls {
 
 /** Builds a row request. The two hot-path requests use object literals so that each keeps a single V8 object shape. */
 function requestAbout({ table, row }: RowKey, body: RowRequestBody, hlc: number, epoch: number): PeerRequest {
-  if (body.kind === 'apply') return { hlc, epoch, table, row, kind: 'apply', delta: body.delta };
+  if (body.kind === 'apply') return { hlc, epoch, table, row, kind: 'apply', delta: body.delta, tracking: body.tracking };
   return body.kind === 'digest' ? { hlc, epoch, table, row, kind: 'digest' } : { ...body, table, row, hlc, epoch };
 }
 

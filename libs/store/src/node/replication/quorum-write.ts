@@ -1,11 +1,15 @@
 /**
  * COMMIT: sends one or more deltas, exactly as prepared, to every replica of the row, and responds once enough replicas hold them
- * durably. The deltas are sent in parallel with the local write. Dots remain unique even if the local write is lost, because a
- * node starts with a fresh actor after an unclean stop (row model, C1).
+ * durably.
  *
- * A failed write is never rolled back, because a read may already have returned it. The caller is told that the outcome is
- * unknown, and hints and repair spread the write from any replica that received it. The coordinator can therefore give up as soon
- * as too many replicas are silent: the caller has the delta and can commit it elsewhere.
+ * The coordinator's zone may be the one that has failed. If it kept a write that nobody else took, that write would surface when
+ * the zone returns, and undo whatever the client has done since. So the write stays out of this zone, its hints and its
+ * shipments until a replica in another zone has acknowledged it. Dots remain unique even if the local copy is never written,
+ * because a node starts with a fresh actor after an unclean stop (row model, C1).
+ *
+ * A write that another replica took is never rolled back, because a read may already have returned it. The caller is told that
+ * the outcome is unknown, and that replica spreads the write (write-relay.ts). The coordinator can therefore give up as soon as
+ * too many replicas are silent: the caller has the delta and can commit it elsewhere.
  */
 import { TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
@@ -14,15 +18,18 @@ import { WriteQuorum } from '../../core/quorum/write-quorum.js';
 import { encodeDelta, type Delta } from '../../core/row/delta.js';
 import { encodeDifference } from '../../core/row/row-difference.js';
 import type { RowRequestBody } from '../../ports/transport.js';
-import type { RowPlacement } from '../membership/cluster-view.js';
+import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
 import type { RowPeerPorts } from '../ask-peer.js';
+import { failureOf } from '../store-error.js';
 import type { SentDelta } from './hint-queue.js';
 import { watchSilence, type SilenceWatchPorts } from './silence-watch.js';
 import { SloppyQuorum } from './sloppy-quorum.js';
+import type { WriteConfirmations } from './write-relay.js';
 
 export interface QuorumWritePorts extends SilenceWatchPorts, RowPeerPorts {
   readonly self: NodeId;
-
+  readonly view: Pick<ClusterView, 'zone' | 'zoneOf' | 'placementOf'>;
+  readonly confirmations: Pick<WriteConfirmations, 'nextSerial' | 'trackingFor' | 'confirm'>;
   readonly storeHints: (node: NodeId, key: RowKey, deltas: readonly SentDelta[]) => void;
 }
 
@@ -32,13 +39,50 @@ export interface QuorumWritePorts extends SilenceWatchPorts, RowPeerPorts {
  */
 export const LONGEST_WRITE_MS = 10_000;
 
+/**
+ * Replicas get at least this long, however close the deadline is. Otherwise a write could reach the faulty zone in time, and
+ * expire on its way to the healthy one.
+ */
+const SHORTEST_WRITE_MS = 200;
+
 /** How long to wait for a replica before asking a stand-in, in tables that allow sloppy quorums. */
 const STAND_IN_AFTER_MS = 100;
 
 type Settled = { readonly replicas: readonly NodeId[]; readonly isSloppy: boolean } | { readonly error: TriptychError };
 
+export interface WritePlan {
+  readonly key: RowKey;
+  /** At least one; exactly one if there are spares. */
+  readonly deltas: readonly Delta[];
+  readonly placement: RowPlacement;
+  /** Acknowledgements required from each replica set. */
+  readonly required: number;
+  /** Nodes that may stand in for replicas; null if the table or level does not allow a sloppy quorum. */
+  readonly spares: readonly NodeId[] | null;
+  /** Whether replicas relay the write unless it is confirmed. Ignored if this node's copy can be enough. */
+  readonly isTracked: boolean;
+  /** Called once, when the write may no longer vanish. */
+  readonly onTaken: (() => void) | undefined;
+}
+
+export const expiredWrite = (): TriptychError =>
+  new TriptychError('STORE_WRITE_TIMEOUT', 'the write arrived after its deadline; an earlier attempt may still take effect');
+
 export class QuorumWrite {
   readonly #quorum: WriteQuorum;
+  /** The deadline in this context applies to the replicas. */
+  #context: CallContext;
+  #sent: readonly SentDelta[] = [];
+  /** The encoding of several deltas. */
+  #difference: Uint8Array | null = null;
+  #serial: number | null = null;
+  /** The replicas that get the write, and those that get a hint, once another replica has taken it. Null from then on. */
+  #withheld: { readonly copies: readonly NodeId[]; readonly hints: NodeId[] } | null = null;
+  /**
+   * The other replicas usually form a quorum first. The response still waits for a prompt local disk, or a read that follows the
+   * write through this node would find it behind.
+   */
+  #waitsForOwnCopy = false;
   #isOwnCopyLost = false;
   #isDone = false;
   readonly #failed: NodeId[] = [];
@@ -47,61 +91,111 @@ export class QuorumWrite {
   #cancelStandIns: Cancel | null = null;
   #cancelWatch: Cancel | null = null;
 
-  /**
-   * @param deltas at least one; exactly one if there are spares
-   * @param required acknowledgements required from each replica set
-   * @param spares nodes that may stand in for replicas; null if the table or level does not allow a sloppy quorum
-   */
   constructor(
     private readonly ports: QuorumWritePorts,
-    private readonly key: RowKey,
-    private readonly deltas: readonly Delta[],
-    private readonly placement: RowPlacement,
-    private readonly required: number,
-    private readonly spares: readonly NodeId[] | null,
-    private readonly context: CallContext,
+    private readonly plan: WritePlan,
+    context: CallContext,
     private readonly settle: (settled: Settled) => void,
   ) {
-    this.#quorum = new WriteQuorum([ports.self, ...placement.others], required, NOBODY, placement.sets);
+    this.#context = context;
+    this.#quorum = new WriteQuorum([ports.self, ...plan.placement.others], plan.required, NOBODY, plan.placement.sets);
   }
 
   start(): void {
-    const { self, clock, ask, storeHints, rows } = this.ports;
+    const { self, clock, ask, confirmations } = this.ports;
+    const { key, deltas, placement, required, spares, isTracked } = this.plan;
     const nowMs = clock.monotonicMs();
-    const timeoutMs = Math.min(this.context.deadlineMs - nowMs, LONGEST_WRITE_MS);
-    const context = timeoutMs < LONGEST_WRITE_MS ? this.context : { ...this.context, deadlineMs: nowMs + timeoutMs };
-    this.#cancelDeadline = clock.after(timeoutMs, () =>
-      this.#end({ error: this.#failure('STORE_WRITE_TIMEOUT', { timeoutMs: Math.round(timeoutMs) }) }),
-    );
-    const bytes = this.deltas.map((delta) => encodeDelta(delta));
-    const sent = (delta: Delta, at: number): SentDelta => ({ delta, bytes: bytes[at]! });
-    const message: RowRequestBody =
-      bytes.length === 1
-        ? { kind: 'apply', delta: bytes[0]! }
-        : { kind: 'push', difference: encodeDifference({ kind: 'deltas', deltas: this.deltas, isPartial: false }) };
-    if (this.spares !== null) {
-      this.#sloppy = new SloppyQuorum(ask, this.key, bytes[0]!, context, this.spares);
+    const leftMs = this.#context.deadlineMs - nowMs;
+    if (leftMs <= 0) return this.#end({ error: expiredWrite() });
+    const timeoutMs = Math.min(leftMs, LONGEST_WRITE_MS);
+    const replicasHaveMs = Math.max(timeoutMs, SHORTEST_WRITE_MS);
+    if (replicasHaveMs !== leftMs) this.#context = { ...this.#context, deadlineMs: nowMs + replicasHaveMs };
+    this.#cancelDeadline = clock.after(timeoutMs, () => {
+      this.#stopWaitingForOwnCopy();
+      this.#end({ error: this.#failure('STORE_WRITE_TIMEOUT', { timeoutMs: Math.round(timeoutMs) }) });
+    });
+    this.#sent = deltas.map((delta) => ({ delta, bytes: encodeDelta(delta) }));
+    if (deltas.length > 1) this.#difference = encodeDifference({ kind: 'deltas', deltas, isPartial: false });
+    if (spares !== null) {
+      this.#sloppy = new SloppyQuorum(ask, key, this.#sent[0]!.bytes, this.#context, spares);
       this.#cancelStandIns = clock.after(STAND_IN_AFTER_MS, () => this.#quorum.missing.forEach((node) => this.#standIn(node)));
     }
-    for (const node of this.#quorum.toSend()) {
-      if (node === self) continue;
-      ask(node, this.key, message, context, (reply) => {
-        const isStored = reply?.kind === 'applied' || reply?.kind === 'pushed';
-        this.#answered(node, isStored);
-        if (!isStored) storeHints(node, this.key, this.deltas.map(sent));
-      });
-    }
+    const needsOthers = required > 1 && spares === null;
+    const copies = needsOthers ? this.#replicasToWithhold() : [self];
+    this.#withheld = { copies, hints: [] };
+    this.#waitsForOwnCopy = needsOthers;
+    if (needsOthers && isTracked) this.#serial = confirmations.nextSerial();
+    for (const node of this.#quorum.toSend()) if (!copies.includes(node)) this.#sendTo(node);
     // A silent replica counts as failed, but may still acknowledge.
     if (!this.#isDone) {
-      const waitedFor = (): NodeId[] => this.#quorum.missing.filter((node) => node !== self);
+      const waitedFor = (): NodeId[] => {
+        this.#stopWaitingForOwnCopy();
+        return this.#isDone ? [] : this.#quorum.missing.filter((node) => node !== self);
+      };
       this.#cancelWatch = watchSilence(
         this.ports,
-        this.placement.others,
+        placement.others,
         waitedFor,
         (node) => this.#isDone || this.#answered(node, false),
       );
     }
-    rows.applyAll(this.key, this.deltas, (error) => this.#answered(self, error === undefined && !this.#isOwnCopyLost));
+    if (!needsOthers) this.#release();
+  }
+
+  /**
+   * Returns the replicas in this zone, which has two while it hands the row over. If they can form a quorum by themselves, only
+   * this node waits, so that the zone can still write when the others are down.
+   */
+  #replicasToWithhold(): NodeId[] {
+    const { self, view } = this.ports;
+    const { placement, required } = this.plan;
+    const local = [self];
+    for (const node of placement.others) if (view.zoneOf(node) === view.zone) local.push(node);
+    const isQuorumIn = (set: readonly NodeId[]): boolean => set.filter((node) => local.includes(node)).length >= required;
+    return local.length > 1 && placement.sets.some(isQuorumIn) ? [self] : local;
+  }
+
+  #sendTo(node: NodeId): void {
+    const { ask, confirmations } = this.ports;
+    const tracking = this.#serial === null ? undefined : confirmations.trackingFor(node, this.#serial);
+    const message: RowRequestBody =
+      this.#difference === null
+        ? { kind: 'apply', delta: this.#sent[0]!.bytes, tracking }
+        : { kind: 'push', difference: this.#difference, ...(tracking && { tracking }) };
+    ask(node, this.plan.key, message, this.#context, (reply) => {
+      const isStored = reply?.kind === 'applied' || reply?.kind === 'pushed';
+      if (isStored) this.#release();
+      this.#answered(node, isStored);
+      if (!isStored) this.#storeHints(node);
+    });
+  }
+
+  #storeHints(node: NodeId): void {
+    if (this.#withheld === null) this.ports.storeHints(node, this.plan.key, this.#sent);
+    else this.#withheld.hints.push(node);
+  }
+
+  /** Does everything that was withheld, even if the write has failed meanwhile. */
+  #release(): void {
+    if (this.#withheld === null) return;
+    const { copies, hints } = this.#withheld;
+    this.#withheld = null;
+    this.plan.onTaken?.();
+    for (const node of copies) {
+      if (node === this.ports.self) this.#storeOwnCopy();
+      else this.#sendTo(node);
+    }
+    for (const node of hints) this.#storeHints(node);
+  }
+
+  #storeOwnCopy(): void {
+    const { self, rows, view } = this.ports;
+    const { key, deltas } = this.plan;
+    const stored = (error?: Error): void => this.#answered(self, error === undefined && !this.#isOwnCopyLost);
+    // The row may have moved to another node since the write began.
+    if (view.placementOf(key) === null) return this.#answered(self, false);
+    const failure = failureOf(() => rows.applyAll(key, deltas, stored));
+    if (failure !== undefined) stored(failure);
   }
 
   /** Fails the write because the local copy was found damaged. That copy's acknowledgement no longer counts (F9). */
@@ -110,7 +204,13 @@ export class QuorumWrite {
     this.#end({ error: this.#failure('STORE_WRITE_UNCERTAIN') });
   }
 
+  #stopWaitingForOwnCopy(): void {
+    this.#waitsForOwnCopy = false;
+    this.#judge(this.#quorum.outcome);
+  }
+
   #answered(node: NodeId, isStored: boolean): void {
+    if (node === this.ports.self) this.#waitsForOwnCopy = false;
     if (isStored) return this.#judge(this.#quorum.answer(node, 'stored'));
     if (!this.#failed.includes(node)) this.#failed.push(node);
     if (this.#sloppy === null || this.#sloppy.hasNoneFor(node)) return this.#judge(this.#quorum.answer(node, 'failed'));
@@ -125,7 +225,8 @@ export class QuorumWrite {
   }
 
   #judge(outcome: QuorumOutcome): void {
-    if (outcome === 'satisfied') this.#end({ replicas: this.#quorum.stored, isSloppy: this.#quorum.isSloppy });
+    if (outcome === 'satisfied' && !this.#waitsForOwnCopy)
+      this.#end({ replicas: this.#quorum.stored, isSloppy: this.#quorum.isSloppy });
     else if (outcome === 'unreachable') this.#end({ error: this.#failure('STORE_WRITE_UNCERTAIN') });
   }
 
@@ -135,6 +236,8 @@ export class QuorumWrite {
     this.#cancelDeadline?.();
     this.#cancelStandIns?.();
     this.#cancelWatch?.();
+    if (this.#serial !== null && 'replicas' in settled)
+      this.ports.confirmations.confirm(this.#serial, this.plan.placement.others);
     this.settle(settled);
   }
 
@@ -142,8 +245,8 @@ export class QuorumWrite {
     const acknowledged = this.#quorum.votes;
     return new TriptychError(
       code,
-      `only ${acknowledged} of ${this.required} required replicas acknowledged; the write may still take effect`,
-      { required: this.required, acknowledged, ...details },
+      `only ${acknowledged} of ${this.plan.required} required replicas acknowledged; the write may still take effect`,
+      { required: this.plan.required, acknowledged, ...details },
     );
   }
 }

@@ -4,17 +4,13 @@ import type { SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired, votesToRead } from '../../core/quorum/consistency-level.js';
 import type { RowPlacement } from '../membership/cluster-view.js';
 import type { ClientCall } from './client-call.js';
-import { type CoordinatorPorts, isQuorum, placementOf } from './coordinator-ports.js';
+import { type CoordinatorPorts, placementOf } from './coordinator-ports.js';
 import { QuorumRead, type QuorumAnswer } from './quorum-read.js';
 import type { Terms } from './request-terms.js';
-import type { UnacknowledgedWrites } from '../rows/unacknowledged-writes.js';
 import { checkStaleCopy } from './stale-copy-check.js';
 
 export class Reads {
-  constructor(
-    private readonly ports: CoordinatorPorts,
-    private readonly unacknowledged: UnacknowledgedWrites,
-  ) {}
+  constructor(private readonly ports: CoordinatorPorts) {}
 
   /**
    * Passes the result to `use`, or fails `call`. Cancelling the call cancels the read.
@@ -71,8 +67,6 @@ export class Reads {
     };
     const read = new QuorumRead<T>(this.ports, key, asked, demand, context, readValue, (settled) => {
       if ('error' in settled) return call.fail(settled.error);
-      const { row, votes } = settled.answer;
-      if (isQuorum(this.ports, votes)) this.unacknowledged.onQuorum(key, row.context);
       call.attempt(() => use(settled.answer));
     });
     if (level === 'SESSION' && this.ports.isReadOnly() && demand.votes === 1)

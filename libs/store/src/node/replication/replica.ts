@@ -18,6 +18,7 @@ import { failureOf } from '../store-error.js';
 import type { HintedHandoff } from './hinted-handoff.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import type { Witness } from '../membership/witness.js';
+import type { WriteRelay } from './write-relay.js';
 
 export type Answer = (body: PeerReplyBody | null, error?: unknown) => void;
 
@@ -33,6 +34,7 @@ export class Replica {
     private readonly witness: Pick<Witness, 'mayAcknowledge' | 'answer'>,
     private readonly keep: HintedHandoff['storeAsStandIn'],
     private readonly hasTable: (table: string) => boolean,
+    private readonly relay: Pick<WriteRelay, 'received' | 'confirmed'>,
   ) {}
 
   /**
@@ -48,7 +50,9 @@ export class Replica {
         if (!this.witness.mayAcknowledge) return answer(null, notSynced(request));
         const delta = decodeDelta(request.delta);
         this.hlc.observe(delta.hlc, this.clock.wallMs());
-        return this.rows.apply(namesOf(request), delta, (error) => answer(error === undefined ? APPLIED : null, error));
+        const key = namesOf(request);
+        if (request.tracking !== undefined) this.relay.received(key, [delta], request.tracking);
+        return this.rows.apply(key, delta, (error) => answer(error === undefined ? APPLIED : null, error));
       }
       case 'keep': {
         if (!this.witness.mayAcknowledge) return answer(null, notSynced(request));
@@ -95,9 +99,13 @@ export class Replica {
             knowledge: encodeKnowledge(header),
           });
         };
-        return this.rows.applyDifference(namesOf(request), decodeDifference(request.difference), pushed);
+        const [key, difference] = [namesOf(request), decodeDifference(request.difference)];
+        if (request.tracking !== undefined && difference.kind === 'deltas')
+          this.relay.received(key, difference.deltas, request.tracking);
+        return this.rows.applyDifference(key, difference, pushed);
       }
       case 'ping':
+        if (request.confirmed !== undefined) this.relay.confirmed(request.confirmed);
         return answer({ kind: 'pong' });
       case 'tree':
       case 'leaves':

@@ -91,7 +91,7 @@ describe.each(['session token', 'retry token'])('with a %s', (token) => {
     // When a1 prepares the TV's write, only a1 holds the phone's add, and that add is not on disk yet.
     cluster.network.onDelivery = ({ kind }) => kind !== 'apply';
     cluster.disk('a1').stall();
-    cluster.commit('ann', phones, { via: 'a1' });
+    cluster.commit('ann', phones, { via: 'a1', level: 'ONE' });
     const tvs = tv.timesOut(addOf({ value: 'again' }));
     expect(decodeDelta(tvs).supersedes).toEqual([decodeDelta(phones).dot]);
     cluster.powerLoss('a1');
@@ -141,7 +141,7 @@ it('[F7] a remove names what a version superseded if that version reached its co
   const [first, second] = [tv.timesOut(addOf()), tv.timesOut(addOf({ value: 'again' }))];
   cluster.network.hold = ({ from }) => from === 'a1';
   const remove = cluster.prepare('ann', 'x', REMOVE, { via: 'a1' });
-  cluster.commit('ann', second, { via: 'a1' });
+  cluster.commit('ann', second, { via: 'a1', level: 'ONE' });
   cluster.advance(20);
   expect(cluster.locally('a1', 'ann')).toEqual(['x']);
   cluster.network.onDelivery = ({ kind }) => kind !== 'apply';

@@ -44,6 +44,10 @@ export class DotMinter {
     if (context.highest(this.#actor) >= (this.#prepared.get(id) ?? Infinity)) this.#prepared.delete(id);
   }
 
+  get actor(): ActorId {
+    return this.#actor;
+  }
+
   /** Switches to a fresh actor, so that a forgotten dot can never be minted again. */
   renewActor(): void {
     this.#actor = actorIdFrom(this.random.bytes(8));
