@@ -4,7 +4,7 @@
  */
 import type { Rule } from '@app/history';
 
-/** Rules that are not checked against a history. */
+/** Rules that plain seeds do not check against a history. abandoned-seeds.ts covers `late-write`. */
 type NotInHistory =
   | 'late-write'
   | 'erased-came-back'

@@ -5,6 +5,7 @@ import { CACHE_MUTANTS } from './cache-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
 import { DNS_MUTANTS } from './dns-mutants.js';
 import { ERASURE_MUTANTS } from './erasure-mutants.js';
+import { LATE_WRITE_MUTANTS } from './late-write-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';
 import { MEMBERSHIP_MUTANTS } from './membership-mutants.js';
 import { LINK_MUTANTS } from './link-mutants.js';
@@ -28,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORAGE_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...COORDINATION_MUTANTS,
+  ...LATE_WRITE_MUTANTS,
   ...REPAIR_MUTANTS,
   ...LEVEL_MUTANTS,
   ...PEER_MUTANTS,

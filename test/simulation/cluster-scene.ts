@@ -14,6 +14,7 @@ import type { ReleaseChanges } from './release-changes.js';
 import type { RunRecord } from './run-record.js';
 import type { SeedProfile } from './seed-profile.js';
 import { checkLoadedSummary, checkNothingCorrected } from './summary-checks.js';
+import { injectZoneFaults } from './zone-faults.js';
 
 /** Zones with a gateway. */
 const ZONES = ['a', 'b', 'c'];
@@ -49,7 +50,7 @@ export class ClusterScene implements FaultScene, CheckedRun {
     [this.record, this.random, this.profile, this.cluster, this.#releases] = [record, random, profile, cluster, releases];
     ({ history: this.history, coverage: this.coverage, violations: this.violations } = record);
     this.idleUsers = Array.from({ length: profile.idleLists }, (_, index) => `idle-${index}`);
-    this.users = [...profile.lists.map(({ user }) => user), ...this.idleUsers];
+    this.users = [...profile.lists.map(({ user }) => user), ...(profile.plainUsers ?? []), ...this.idleUsers];
     this.films = profile.films;
     cluster.onStart = (name) => checkLoadedSummary(this, name);
     cluster.onEnd = (name) => {
@@ -66,13 +67,16 @@ export class ClusterScene implements FaultScene, CheckedRun {
   }
 
   beginFaults(): void {
-    this.#faults.begin();
+    const { plainUsers } = this.profile;
+    if (plainUsers === undefined) this.#faults.begin();
+    else injectZoneFaults(this);
     this.#releases.begin(this);
   }
 
   /** Ends every fault that can be undone, and completes the upgrade. */
   endFaults(): void {
     healAll(this);
+    for (const gateway of this.clients) gateway.resume();
     this.#releases.upgradeAll(this);
   }
 

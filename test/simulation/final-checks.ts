@@ -89,7 +89,8 @@ export class FinalChecks {
    */
   readBack(when: string): ReadOperation[] {
     const { profile, clients } = this.run;
-    return profile.lists.flatMap(({ user, reads }) =>
+    const plainLists = (profile.plainUsers ?? []).map((user) => ({ user, reads: ['QUORUM'] }));
+    return [...profile.lists, ...plainLists].flatMap(({ user, reads }) =>
       clients.flatMap(({ store, name, region }): ReadOperation[] => {
         const level = reads.every((one) => one === 'LINEARIZABLE') ? 'LINEARIZABLE' : 'ALL';
         const request = { ...favorites(user), limit: 100, level } as const;

@@ -8,7 +8,8 @@ import { FAULTS } from './faults.js';
 import { RunTally } from './run-figures.js';
 import { SHORTEST_RUN } from './run-record.js';
 import { runSeeds, type SeedReport, type SeedRun } from './seed-pool.js';
-import { BATCHES, ERASURES, MANY_ADDS, REGIONS, type SimulationOptions } from './simulation.js';
+import { ABANDONED, BATCHES, ERASURES, MANY_ADDS, REGIONS, type SimulationOptions } from './simulation.js';
+import { ZONE_FAULTS } from './zone-faults.js';
 
 /** Mechanisms that run in any few dozen seeds. A counter that was renamed fails the test too. */
 const MECHANISMS = [
@@ -66,6 +67,7 @@ const firstSeeds = (count: number, options: SimulationOptions): SeedRun[] =>
 const PLAIN_RUNS = firstSeeds(60, {});
 const MANY_ADDS_RUNS = firstSeeds(20, MANY_ADDS);
 const BATCH_RUNS = firstSeeds(12, BATCHES);
+const ABANDONED_RUNS = firstSeeds(10, { ...ABANDONED, ...BATCHES });
 const ERASURE_RUNS = firstSeeds(4, ERASURES);
 /** Seeds 18 and 37 found that a write did not report `tokenAhead`. */
 const REGION_RUNS = [1, 2, 18, 37].map((seed) => ({ seed, options: REGIONS }));
@@ -76,7 +78,7 @@ const reports = new Map<SeedRun, SeedReport>();
 beforeAll(async () => {
   await requireCurrentBuild('sim');
   await runSeeds({
-    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...ERASURE_RUNS, ...BACKUP_RUNS, ...REGION_RUNS],
+    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BATCH_RUNS, ...ABANDONED_RUNS, ...ERASURE_RUNS, ...BACKUP_RUNS, ...REGION_RUNS],
     workerCount: 1,
     script: new URL('../../dist/apps/sim/run.js', import.meta.url),
     onSeed: (report, run) => reports.set(run, report),
@@ -131,6 +133,13 @@ describe('simulated clusters', () => {
       ' repeated after its acknowledgement',
     ];
     const expected = ['batch', 'clear'].flatMap((kind) => events.map((event) => kind + event));
+    expect(expected.filter((name) => !(coverage[name]! > 0))).toEqual([]);
+  });
+
+  it('let no abandoned write undo a later one while one zone is faulty', () => {
+    const coverage = expectClean(ABANDONED_RUNS, ' --abandoned --batches');
+    const abandoned = ['add', 'remove', 'batch'].map((kind) => `plain ${kind}: unknown`);
+    const expected = [...ZONE_FAULTS.map(({ name }) => `fault: ${name}`), ...abandoned, 'relayedWrites'];
     expect(expected.filter((name) => !(coverage[name]! > 0))).toEqual([]);
   });
 

@@ -3,14 +3,19 @@ import { NEVER } from 'rxjs';
 import { PATTERNS, zoneId } from '@app/contracts';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { defaultListStorePolicy, ReplicatedListStore } from '@app/store-client';
-import { asOlderRelease, type TestCluster } from '@app/store/testing';
-import type { SeededRandom } from '@app/time';
+import { asOlderRelease, ProcessClock, type TestCluster } from '@app/store/testing';
+import type { Clock, SeededRandom } from '@app/time';
 
 export interface Gateway {
   readonly name: string;
   readonly zone: string;
   readonly region: string;
   readonly store: ReplicatedListStore;
+  /** The timers of this clock wait while the gateway is frozen. */
+  readonly clock: Clock;
+  readonly isFrozen: boolean;
+  freeze(): void;
+  resume(): void;
 }
 
 /** The trace id of a write whose COMMITs never reach the store. */
@@ -26,11 +31,13 @@ export const LATE_COMMIT_MS: readonly [number, number] = [50, 8_000];
  */
 export function gatewayIn(
   zone: string,
-  { clock, network, nodes, regionName: region }: TestCluster,
+  { clock: machineClock, network, nodes, regionName: region }: TestCluster,
   random: SeededRandom,
   isOlder: (node: string) => boolean = () => false,
 ): Gateway {
   const name = `gateway-${zone}`;
+  const clock = new ProcessClock(machineClock);
+  let isFrozen = false;
   network.up(name, () => NEVER);
   const store = new ReplicatedListStore({
     seeds: nodes.map((host) => ({ host, port: 1 })),
@@ -52,5 +59,20 @@ export function gatewayIn(
     policy: defaultListStorePolicy,
   });
   store.start();
-  return { name, zone, region, store };
+  return {
+    ...{ name, zone, region, store, clock },
+    get isFrozen() {
+      return isFrozen;
+    },
+    freeze: () => {
+      isFrozen = true;
+      clock.stop();
+      network.stop(name);
+    },
+    resume: () => {
+      isFrozen = false;
+      clock.goOn();
+      network.goOn(name);
+    },
+  };
 }

@@ -6,6 +6,7 @@
  *     --many-adds  makes devices also add many films in one request
  *     --batches    makes devices also send batches and clears
  *     --erasures   adds users who erase their data, and ends every seed with a restore
+ *     --abandoned  fails one zone at a time, and adds devices without tokens, whose abandoned writes must stay dead
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to the docs
@@ -16,10 +17,10 @@ import { isMainThread } from 'node:worker_threads';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { BATCHES, ERASURES, MANY_ADDS, REGIONS } from './simulation.js';
+import { ABANDONED, BATCHES, ERASURES, MANY_ADDS, REGIONS } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--regions] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -31,6 +32,7 @@ interface Options {
   readonly withManyAdds: boolean;
   readonly withBatches: boolean;
   readonly withErasures: boolean;
+  readonly withAbandoned: boolean;
   readonly withRegions: boolean;
   readonly withHistory: boolean;
   readonly isRecorded: boolean;
@@ -49,6 +51,7 @@ function parseOptions(): Options {
         'many-adds': { type: 'boolean', default: false },
         batches: { type: 'boolean', default: false },
         erasures: { type: 'boolean', default: false },
+        abandoned: { type: 'boolean', default: false },
         regions: { type: 'boolean', default: false },
         history: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
@@ -59,7 +62,9 @@ function parseOptions(): Options {
       throw new Error('--seeds, --from and --workers must be integers >= 1');
     if (values.backups && values['many-adds']) throw new Error('--backups and --many-adds cannot be combined');
     if (values.regions && (values.backups || values['many-adds'] || values.batches || values.erasures))
-      throw new Error('--regions cannot be combined with another kind of run');
+      throw new Error('--regions can be combined only with --abandoned');
+    if (values.abandoned && (values.backups || values.erasures))
+      throw new Error('--abandoned cannot be combined with --backups or --erasures');
     return {
       count,
       from,
@@ -68,6 +73,7 @@ function parseOptions(): Options {
       withManyAdds: values['many-adds'],
       withBatches: values.batches,
       withErasures: values.erasures,
+      withAbandoned: values.abandoned,
       withRegions: values.regions,
       withHistory: values.history,
       isRecorded: values.record,
@@ -86,6 +92,7 @@ async function main({
   withManyAdds,
   withBatches,
   withErasures,
+  withAbandoned,
   withRegions,
   withHistory,
   isRecorded,
@@ -95,12 +102,14 @@ async function main({
     ...(withBackups && { hasBackups: true }),
     ...(withBatches && BATCHES),
     ...(withErasures && ERASURES),
+    ...(withAbandoned && ABANDONED),
     ...(withRegions && REGIONS),
   };
   const flag =
     (withManyAdds ? ' --many-adds' : withBackups ? ' --backups' : '') +
     (withBatches ? ' --batches' : '') +
     (withErasures ? ' --erasures' : '') +
+    (withAbandoned ? ' --abandoned' : '') +
     (withRegions ? ' --regions' : '');
   const tally = new RunTally();
   const progress = new Progress(count);

@@ -47,6 +47,11 @@ export interface SeedProfile {
   readonly writesBatches: boolean;
   /** Additional users erase their data (leavers.ts). */
   readonly erases?: boolean;
+  /**
+   * Only one zone is faulty at a time (zone-faults.ts), and each of these additional users has a device without tokens
+   * (plain-device.ts).
+   */
+  readonly plainUsers?: readonly string[];
   readonly repair: keyof typeof REPAIR;
   /**
    * Whether the cluster starts on an old release and goes through a rolling upgrade with occasional rollbacks. The old release

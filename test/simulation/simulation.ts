@@ -13,6 +13,7 @@ import { Device, type DeviceWorld } from './device.js';
 import { IDLE_FILM, REQUEST_TIMEOUT_MS } from './final-checks.js';
 import type { Gateway } from './gateway.js';
 import { Leavers } from './leavers.js';
+import { PlainDevice } from './plain-device.js';
 import { simulateRegions } from './regions/region-simulation.js';
 import { ReleaseChanges } from './release-changes.js';
 import { historyUntil } from './restored-history.js';
@@ -24,9 +25,18 @@ import { withRestored, type SimulationResult } from './simulation-result.js';
 /** Minimum length of the additional run on a restored cluster. */
 const RESTORED = { operations: 60, faults: 2, virtualMs: 10_000 };
 const LATE_ROUNDS = 5;
+/** A rolling upgrade is excluded, because it restarts nodes in every zone. */
+const ONE_FAULTY_ZONE = {
+  plainUsers: ['plain-1', 'plain-2', 'plain-3', 'plain-4'],
+  deviceCount: 2,
+  olderRelease: 'none',
+} as const;
 
 export type SimulationOptions = Partial<
-  Pick<SeedProfile, 'addsMany' | 'writesBatches' | 'hasBackups' | 'habits' | 'erases' | 'olderRelease'> & { hasRegions: boolean }
+  Pick<
+    SeedProfile,
+    'addsMany' | 'writesBatches' | 'hasBackups' | 'habits' | 'erases' | 'olderRelease' | 'plainUsers' | 'deviceCount'
+  > & { hasRegions: boolean }
 >;
 
 /** Devices also add many films in one request. */
@@ -38,12 +48,15 @@ export const BATCHES: SimulationOptions = { writesBatches: true };
 /** Additional users erase their data, and the run ends with a restore. */
 export const ERASURES: SimulationOptions = { erases: true, hasBackups: true, olderRelease: 'none' };
 
+/** One zone is faulty at a time, and some devices ignore all tokens. Their abandoned writes must stay dead. */
+export const ABANDONED: SimulationOptions = { ...ONE_FAULTY_ZONE, hasBackups: false };
+
 /** Two or three linked clusters (regions/region-simulation.ts). */
 export const REGIONS: SimulationOptions = { hasRegions: true };
 
 /** @param options overrides for the seed's profile */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
-  if (options.hasRegions === true) return simulateRegions(seed);
+  if (options.hasRegions === true) return simulateRegions(seed, options.plainUsers === undefined ? {} : ONE_FAULTY_ZONE);
   const first = new Simulation(seed, options);
   const result = first.run();
   const point = first.restorePoint();
@@ -131,6 +144,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
       (_, number) => new Device(this, `device-${number}`, lastWriter),
     );
     for (const device of this.devices) device.scheduleNext();
+    for (const user of this.profile.plainUsers ?? []) new PlainDevice(this, user).scheduleNext();
   }
 
   /** Reads the lists, which must match the restore point, and moves the original cluster's devices to this one. */

@@ -15,6 +15,7 @@ import type { Gateway } from '../gateway.js';
 import { Leavers } from '../leavers.js';
 import { ReleaseChanges } from '../release-changes.js';
 import { RunRecord, SHORTEST_RUN } from '../run-record.js';
+import { PlainDevice } from '../plain-device.js';
 import type { SeedProfile } from '../seed-profile.js';
 import { clusterOptions, profileCounts, tablesIn } from '../simulated-cluster.js';
 import type { SimulationResult } from '../simulation-result.js';
@@ -30,7 +31,10 @@ const BEFORE_JOIN_MS: readonly [number, number] = [2_000, 20_000];
 /** Long enough for a new region to start serving under faults in many seeds. */
 const AFTER_JOIN_MS = 45_000;
 
-export const simulateRegions = (seed: number): SimulationResult => new RegionSimulation(seed).run();
+type Overrides = Partial<Pick<SeedProfile, 'plainUsers' | 'deviceCount' | 'olderRelease'>>;
+
+export const simulateRegions = (seed: number, overrides: Overrides): SimulationResult =>
+  new RegionSimulation(seed, overrides).run();
 
 class RegionSimulation {
   readonly #random: SeededRandom;
@@ -45,9 +49,13 @@ class RegionSimulation {
   #leavers: Leavers | null = null;
   #isOver = false;
 
-  constructor(private readonly seed: number) {
+  constructor(
+    private readonly seed: number,
+    overrides: Overrides,
+  ) {
     const random = (this.#random = new SeededRandom(Math.imul(seed, 2_654_435_761)));
-    const profile = (this.#profile = regionProfileOf(random, seed % 4 === 0));
+    const drawn = regionProfileOf(random, seed % 4 === 0);
+    const profile = (this.#profile = { ...drawn, ...overrides });
     const { regionCount, joiner, losesRegion, roundTripMs, shipLoss } = profile;
     const world = (this.#world = testRegions({
       seed,
@@ -140,6 +148,8 @@ class RegionSimulation {
     for (let number = 0; number < this.#profile.deviceCount; number++)
       devices.push(new Device(this.#worldOfDevice(devices), `device-${number}`, lastWriter));
     for (const device of devices) device.scheduleNext();
+    // The guarantee for abandoned writes holds within a region, so these devices do not travel.
+    for (const user of this.#profile.plainUsers ?? []) new PlainDevice(this.#random.pick(this.#regions), user).scheduleNext();
   }
 
   /** A device uses the gateways of one region, and may move to another whenever it looks for a gateway. */
