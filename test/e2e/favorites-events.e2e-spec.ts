@@ -89,13 +89,17 @@ async function watchesByStore(): Promise<Map<string, number>> {
 
 /** Subscribes to a list, and finds out which store node serves the subscription. */
 async function feederOf(user: string, zone: string): Promise<{ listener: EventListener; feeder: string }> {
-  const before = await watchesByStore();
-  const listener = listen(user, zone);
-  await began([listener]);
-  const after = await watchesByStore();
-  const feeder = [...after].find(([name, count]) => count > (before.get(name) ?? 0))?.[0];
-  expect(feeder).toBeDefined();
-  return { listener, feeder: feeder! };
+  // Other subscriptions may end or move meanwhile, as after the previous test's fault, so repeat until exactly one count changes.
+  for (let attempt = 1; ; attempt++) {
+    const before = await watchesByStore();
+    const listener = listen(user, zone);
+    await began([listener]);
+    const changed = [...(await watchesByStore())].filter(([name, count]) => count !== before.get(name));
+    const [feeder, count] = changed[0] ?? [];
+    if (changed.length === 1 && count === before.get(feeder!)! + 1) return { listener, feeder: feeder! };
+    expect(attempt, 'attempts to find the replica that serves a subscription').toBeLessThan(20);
+    listener.disconnect();
+  }
 }
 
 function quantiles(delays: number[]): { median: number; most: number; text: string } {

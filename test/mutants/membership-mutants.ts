@@ -60,6 +60,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     find: 'if (mark === this.mark) return null;',
     replace: 'if (mark >= 0) return null;',
     foundBy: 'libs/store/src/node/membership/cluster-members.spec.ts',
+    test: 'a reader that does not know of the change',
   },
   {
     name: 'joint-needs-the-old-set-alone',
@@ -100,6 +101,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     find: 'for (const operation of this.#running.values()) operation.beginAnew();',
     replace: 'for (const operation of this.#running.values().slice(0, 0)) operation.beginAnew();',
     foundBy: 'libs/store/src/node/membership/cluster-members.spec.ts',
+    test: 'a read that meets the change',
   },
   {
     name: 'next-change-before-all-have-left',

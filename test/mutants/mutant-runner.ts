@@ -21,7 +21,15 @@ export class MutantRunner {
 
   /** Calls must not overlap. */
   async run(mutant: Mutant, testFile: string, search: SeedSearch = {}): Promise<MutantRun> {
+    const first = await this.#run(mutant, testFile, search, 1);
+    // On a busy machine, a timeout can end the run before the test that finds the bug.
+    return first.failure === null && first.errors.length > 0 ? this.#run(mutant, testFile, search, 0) : first;
+  }
+
+  /** @param bail the number of failures that ends the run, or 0 to run every test */
+  async #run(mutant: Mutant, testFile: string, search: SeedSearch, bail: number): Promise<MutantRun> {
     const vitest = await (this.#vitest ??= this.#start());
+    vitest.getRootProject().config.bail = bail;
     for (const { file } of [this.#planted ?? mutant, mutant]) vitest.invalidateFile(path.resolve(file));
     this.#planted = mutant;
     vitest.provide('seedSearch', search);
@@ -51,7 +59,6 @@ export class MutantRunner {
       return readFileSync(id, 'utf8').replace(mutant.find, () => mutant.replace);
     };
     const config = testConfig({
-      bail: 1,
       setupFiles: ['test/mutants/no-shrinking.ts'],
       testTimeout: 10 * 60_000,
       // A planted bug must not reach the caches on disk, where other test runs would find it.

@@ -35,6 +35,11 @@ it('a runner removes the previous bug, so that it cannot fail the next run', asy
   expect(await run({ ...other, replace: other.find }, first.foundBy)).toEqual({ failure: null, errors: [] });
 });
 
+it('a runner continues past a test that times out', async () => {
+  const [first] = MUTANTS as [Mutant];
+  expect((await run(first, 'test/mutants/timeout-first.ts')).failure?.test).toBe('fails');
+});
+
 describe.concurrent('planted bugs', () => {
   it.each(MUTANTS)('$name is found: $breaks', async (mutant) => {
     const result = await run(mutant, mutant.foundBy);
