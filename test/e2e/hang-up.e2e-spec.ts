@@ -1,8 +1,8 @@
 /**
  * When a device disconnects, all work for its request must stop: in the gateway, at the coordinator, and at replicas. To catch that work,
  * the store nodes' replies to gateways are held back, so every read waits until its deadline. Replies between replicas are held back too.
- * A coordinator waits for those only some 120 ms before it considers the replicas silent, so the tests repeat a request until they catch
- * one waiting. Also tests requests whose deadline passes, and the deadlines passed on between processes.
+ * A coordinator waits for those only some 120 ms before it considers the replicas silent, and then rejects requests without waiting. The
+ * tests therefore heal the cluster and start over until they catch a request waiting. Also tests requests whose deadline passes, and the deadlines passed on between processes.
  */
 import path from 'node:path';
 import { connect, type Socket } from 'node:net';
@@ -71,10 +71,12 @@ describe('a device that disconnects', () => {
   });
 
   it('cancels the requests of its coordinator to replicas', async () => {
-    await hold(READ_PATTERNS, [PATTERNS.peer]);
-    const before = await cancels();
+    let before = await cancels();
     const asked = await seenAt(
-      () => ask('GET', READS[0]![1]),
+      async () => {
+        before = await cancels();
+        await holdAndRead();
+      },
       () => working('made'),
     );
     expect(asked[0]).toMatchObject({ pattern: PATTERNS.peer, traceId: TRACE });
@@ -102,10 +104,17 @@ describe('a device that disconnects', () => {
   });
 
   it('during a write leaves no coordinator waiting, but the write still completes', async () => {
-    await hold([], [PATTERNS.peer]);
+    let film = '';
+    let tries = 0;
     await seenAt(
-      () => ask('PUT', '/v1/users/hal/favorites/brazil-1985'),
-      async () => (await working('served')).filter(({ pattern }) => pattern === PATTERNS.commit),
+      async () => {
+        await holdPeersOf('zone-b');
+        ask('PUT', `/v1/users/hal/favorites/${(film = `brazil-${++tries}`)}`);
+      },
+      async () => {
+        const isReplicated = (await cluster.films('b', 'hal', 'one')).includes(film);
+        return isReplicated ? (await working('served')).filter(({ pattern }) => pattern === PATTERNS.commit) : [];
+      },
     );
     hangUp();
     await eventually(
@@ -113,9 +122,9 @@ describe('a device that disconnects', () => {
       SOON_MS,
       'no process waits for the write',
     );
-    await Promise.all(stores().map(({ name }) => admin(name, 'DELETE', 'faults')));
-    await eventually(async () => (await cluster.films('b', 'hal')).includes('brazil-1985'), 30_000, 'the write has completed');
-    expect(await cluster.films('c', 'hal')).toContain('brazil-1985');
+    await heal();
+    await eventually(async () => (await cluster.films('a', 'hal')).includes(film), 30_000, 'the write has completed');
+    expect(await cluster.films('c', 'hal')).toContain(film);
   });
 });
 
@@ -136,17 +145,13 @@ describe('a request whose deadline passes', () => {
   });
 
   it('passes on the remaining time, which never grows', async () => {
-    await hold(READ_PATTERNS, [PATTERNS.peer]);
     const most = async (calls: Promise<CallInFlight[]>): Promise<number> =>
       Math.max(...(await calls).map(({ timeLeftMs }) => timeLeftMs!));
     // Checked from the gateway inwards, so each later look can only find less time.
-    const [leastMs] = await seenAt(
-      () => ask('GET', '/v1/users/hal/favorites'),
-      async () => {
-        const [gateway, served, made] = [await most(gatewayWork()), await most(working('served')), await most(working('made'))];
-        return made > 0 && made <= served && served <= gateway ? [made] : [];
-      },
-    );
+    const [leastMs] = await seenAt(holdAndRead, async () => {
+      const [gateway, served, made] = [await most(gatewayWork()), await most(working('served')), await most(working('made'))];
+      return made > 0 && made <= served && served <= gateway ? [made] : [];
+    });
     expect(leastMs).toBeLessThanOrEqual(DEADLINE_MS);
   });
 
@@ -185,14 +190,40 @@ async function hold(everywhere: readonly string[], elsewhere: readonly string[])
   );
 }
 
-/** Repeats a request until `look` catches calls in flight, and returns them. */
-async function seenAt<T>(request: () => Socket, look: () => Promise<T[]>): Promise<T[]> {
+async function holdAndRead(): Promise<void> {
+  await hold(READ_PATTERNS, [PATTERNS.peer]);
+  ask('GET', '/v1/users/hal/favorites');
+}
+
+async function holdPeersOf(zone: string): Promise<void> {
+  const rule = { peer: '*', patternPrefix: PATTERNS.peer, fault: 'hold' };
+  await Promise.all(storesIn(zone).map(({ name }) => admin(name, 'POST', 'faults', rule)));
+}
+
+async function isDownForZoneA(zone: string): Promise<boolean> {
+  const states = await Promise.all(storesIn('zone-a').map(({ name }) => admin<StoreNodeState>(name, 'GET', 'state')));
+  return states.every(({ peers }) => storesIn(zone).every(({ name }) => peers[name]?.state === 'down'));
+}
+
+/** Ends the faults, and waits until the coordinator of the list reaches all replicas again. */
+async function heal(): Promise<void> {
+  await Promise.all(stores().map(({ name }) => admin(name, 'DELETE', 'faults')));
+  const [url, headers] = [`${cluster.gateway('a')}/v1/users/hal/favorites`, { consistency: 'all' }];
+  await eventually(async () => (await fetch(url, { headers })).ok, 30_000, 'all replicas respond');
+}
+
+/** Starts over and calls `request` until `look` catches calls in flight, and returns them. */
+async function seenAt<T>(request: () => Promise<void>, look: () => Promise<T[]>): Promise<T[]> {
   let seen: T[] = [];
   await eventually(
     async () => {
       hangUp();
-      request();
-      const untilMs = performance.now() + 200;
+      await heal();
+      // With zone-c down, a coordinator waits for zone-b until that is down too, which takes 1.5 s instead of 120 ms.
+      await holdPeersOf('zone-c');
+      await eventually(() => isDownForZoneA('zone-c'), 30_000, 'zone-c is down');
+      await request();
+      const untilMs = performance.now() + SOON_MS;
       while (seen.length === 0 && performance.now() < untilMs) seen = await look();
       return seen.length > 0;
     },
@@ -219,6 +250,7 @@ function ask(method: string, url: string, headers = ''): Socket {
 }
 
 const stores = () => cluster.processes.filter(({ role }) => role === 'store');
+const storesIn = (zone: string) => stores().filter((store) => store.zone === zone);
 const isOurs = ({ traceId }: CallInFlight): boolean => traceId === TRACE;
 
 /** Only the built-in engine reports its calls. */
