@@ -62,6 +62,15 @@ export const ABANDONED_WRITE_MUTANTS: readonly Mutant[] = [
     foundBy: PROXY_SPEC,
   },
   {
+    name: 'service-call-closed-without-reset',
+    breaks: 'HTTP: an abandoned call to a service resets its connection',
+    file: 'libs/services/src/transports/adapters/http-pool.ts',
+    find: 'tcp.resetAndDestroy()',
+    replace: 'tcp.destroy()',
+    foundBy: 'libs/services/src/transports/over-http.spec.ts',
+    test: 'resets its connection',
+  },
+  {
     name: 'expired-write-runs',
     breaks: 'HTTP: a write does not begin after Write-Expires',
     file: GATEWAY,

@@ -1,9 +1,14 @@
 /** Behavior specific to HTTP. transports-contract.spec.ts has the rest. */
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import type { CallContext, TriptychError } from '@app/contracts';
+import { GATEWAY, TestCertificates } from '../../../wire/src/testing/test-certificates.js';
 import { read } from '../declaration/method-declaration.js';
 import { defineService } from '../declaration/service-declaration.js';
 import type { ServiceCall } from '../service.js';
@@ -85,6 +90,16 @@ describe('a request over HTTP', () => {
     expect(received.map(({ request }) => request.method)).toEqual(['GET']);
   });
 
+  it('resets its connection if the caller leaves, so that the kernel does not deliver it later', async () => {
+    respond = () => {};
+    const leaving = connect().service.report({}, contextFor()).subscribe();
+    await vi.waitFor(() => expect(received).toHaveLength(1), { interval: 2, timeout: 5_000 });
+    const { socket } = received[0]!.request;
+    leaving.unsubscribe();
+    await new Promise((resolve) => socket.once('close', resolve));
+    expect(socket.errored).toMatchObject({ code: 'ECONNRESET' });
+  });
+
   it('reuses connections, also after an error status, until the transport is closed', async () => {
     const connection = connect();
     respond = (response) => response.writeHead(404).end('<html>');
@@ -103,6 +118,26 @@ describe('a request over HTTP', () => {
     respond = (response) => response.destroy();
     const error = await outcomeOf(connect([server.url, server.url]).service.report);
     expect([error.code, error.applied, received.length]).toEqual(['SERVICE_FAILED', 'unknown', 2]);
+  });
+});
+
+describe('a request over HTTPS', () => {
+  const certificates = new TestCertificates();
+
+  it('needs a trusted certificate, and resets its connection if the caller leaves', async () => {
+    const [key, cert] = ['key', 'crt'].map((type) => readFileSync(`${certificates.of(GATEWAY)}/tls.${type}`));
+    const secure = createServer({ key, cert }, (request, response) => request.method === 'GET' && response.end('{}'));
+    await once(secure.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void (secure.close(), vi.unstubAllEnvs()));
+    const { similar, report } = connect(`https://127.0.0.1:${(secure.address() as AddressInfo).port}`).service;
+    expect(await outcomeOf(similar)).toMatchObject({ code: 'SERVICE_UNREACHABLE' });
+    vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
+    expect(await outcomeOf(similar)).toEqual({});
+    const leaving = report({}, contextFor()).subscribe();
+    const [{ socket }] = (await once(secure, 'request')) as [IncomingMessage];
+    leaving.unsubscribe();
+    await new Promise((resolve) => socket.once('close', resolve));
+    expect(socket.errored).toMatchObject({ code: 'ECONNRESET' });
   });
 });
 

@@ -1,6 +1,7 @@
 /** Keep-alive connections to one HTTP origin. undici is loaded only when the first pool is created. */
+import type { Socket } from 'node:net';
 import { from, mergeMap, Observable } from 'rxjs';
-import type { Dispatcher, Pool } from 'undici';
+import type { buildConnector, Dispatcher, Pool } from 'undici';
 import type { HttpHeaders } from '../http-headers.js';
 import type { MappedRequest } from '../http-mapping.js';
 import { serviceError } from '../service-errors.js';
@@ -13,6 +14,33 @@ export interface HttpResponse {
 
 const CONNECT_TIMEOUT_MS = 2_000;
 
+/**
+ * Makes connections that are reset when undici aborts their request. After a normal close, the kernel would still deliver an
+ * abandoned write when a network cut ends. TCP and TLS are connected in two steps, because only a TCP socket can be reset.
+ */
+function resetting(connect: buildConnector.connector): buildConnector.connector {
+  return (options, done) => {
+    const isTls = options.protocol === 'https:';
+    connect({ ...options, protocol: 'http:', port: options.port || (isTls ? '443' : '80') }, (error, tcp) => {
+      if (error !== null) return done(error, null);
+      if (!isTls) return done(null, resetOnAbort(tcp, tcp));
+      connect({ ...options, httpSocket: tcp }, (tlsError, tls) =>
+        tlsError === null ? done(null, resetOnAbort(tls, tcp)) : done(tlsError, null),
+      );
+    });
+  };
+}
+
+function resetOnAbort(socket: Socket, tcp: Socket): Socket {
+  const destroy = socket.destroy.bind(socket);
+  socket.destroy = (error) => {
+    socket.destroy = destroy;
+    if (error?.message === 'aborted' && !tcp.destroyed) tcp.resetAndDestroy();
+    return destroy(error);
+  };
+  return socket;
+}
+
 export class HttpPool {
   readonly #pool: Promise<Pool>;
 
@@ -22,8 +50,11 @@ export class HttpPool {
     private readonly responseMaxBytes: number,
   ) {
     // The caller's deadline limits the time of a response, and the service's bulkhead limits the number of connections.
-    const options = { connectTimeout: CONNECT_TIMEOUT_MS, headersTimeout: 0, bodyTimeout: 0 };
-    this.#pool = import('undici').then(({ Pool }) => new Pool(origin, options));
+    const options = { headersTimeout: 0, bodyTimeout: 0 };
+    this.#pool = import('undici').then(
+      ({ Pool, buildConnector }) =>
+        new Pool(origin, { ...options, connect: resetting(buildConnector({ timeout: CONNECT_TIMEOUT_MS })) }),
+    );
   }
 
   /**
