@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClientError } from './client-error.js';
-import { answer, lost, problem, refused, type Reply, ScriptedGateways } from './testing/scripted-gateways.js';
+import { answer, foreign, lost, problem, refused, type Reply, ScriptedGateways } from './testing/scripted-gateways.js';
 
 const FAVORITE = { filmId: 'heat-1995', addedAt: '2026-12-20T17:47:45.084Z', addedFrom: { zone: 'zone-a', device: 'TV' } };
 const PAGE = { items: [FAVORITE], nextCursor: null };
@@ -31,8 +31,8 @@ describe('a call', () => {
     ['breaks the connection', lost],
     ['is overloaded', problem(503, 'GATEWAY_OVERLOADED', { 'retry-after': '2' })],
     ['has no quorum', problem(503, 'STORE_QUORUM_UNAVAILABLE')],
-    ['is behind a balancer that answers 502 with a page', answer(502, '<html>Bad Gateway</html>')],
-    ['is replaced by a login page', answer(200, '<html>Welcome to our hotel</html>')],
+    ['is behind a balancer that answers 502 with a page', foreign(502, '<html>Bad Gateway</html>')],
+    ['is replaced by a login page', foreign(200, '<html>Welcome to our hotel</html>')],
   ])('turns to the next gateway at once when one %s, and avoids it for a while', async (_, reply) => {
     const gateways = new ScriptedGateways((_request, gateway) => (gateway === 0 ? reply : answer(200, PAGE)));
     expect(await gateways.settle(gateways.client.favorites.list())).toEqual(PAGE);
@@ -132,14 +132,14 @@ describe('a call', () => {
   });
 
   it('says that the URLs are wrong when no gateway is behind any of them', async () => {
-    const gateways = new ScriptedGateways(() => answer(404, 'not found'));
+    const gateways = new ScriptedGateways(() => foreign(404, 'not found'));
     expect(await gateways.settle(errorOf(gateways.client.favorites.list()))).toMatchObject({
       code: 'NOT_A_GATEWAY',
       status: 404,
       advice: 'correct',
     });
     expect(gateways.sent).toHaveLength(3);
-    const balancer = new ScriptedGateways(() => answer(502, '{"message":"no upstream"}'));
+    const balancer = new ScriptedGateways(() => foreign(502, '{"message":"no upstream"}'));
     expect(await balancer.settle(errorOf(balancer.client.favorites.list()))).toMatchObject({
       code: 'UNREACHABLE',
       status: 502,

@@ -25,7 +25,12 @@ describe('the client agrees with the API about', () => {
 
   it('the errors after which a write may have taken effect', () => {
     for (const [code, { applied }] of Object.entries(ERRORS)) {
-      const { mayHaveApplied } = verdictOn({ kind: 'answer', status: 503, headers: {}, body: JSON.stringify({ code }) });
+      const { mayHaveApplied } = verdictOn({
+        kind: 'answer',
+        status: 503,
+        headers: {},
+        body: JSON.stringify({ type: `urn:triptych:error:${code}`, code }),
+      });
       expect([code, mayHaveApplied]).toEqual([code, applied === 'unknown']);
     }
   });
@@ -206,7 +211,7 @@ describe('the status', () => {
         type: 'failed',
         attempt: 1,
         gateway: 'http://a',
-        zone: null,
+        zone: 'zone-a',
         node: null,
         status: 503,
         code: 'STORE_DRAINING',

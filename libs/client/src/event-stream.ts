@@ -1,6 +1,7 @@
 /** One connection to an event stream. It closes after a period of silence, which is the only way to detect a dead connection. */
 import type { Cancel, HttpRequest, HttpResult } from './core/index.js';
 import { eventParser, type StreamedEvent } from './core/event-parser.js';
+import { isGateway } from './core/verdict.js';
 import type { ClientPorts } from './ports.js';
 
 /** The server sends the first line immediately, and then at least one line every 15 seconds. */
@@ -59,6 +60,7 @@ export function openEventStream(
       retryMs = parsed.retryMs || retryMs;
       handlers.received(parsed.isPartial);
       const refusal = parsed.events.find(({ event }) => event === 'unavailable');
+      if (head && !refusal && !isGateway(head)) return end({ kind: 'answer', status: 200, headers: head, body: '' });
       const events = parsed.events.filter((event) => event !== refusal);
       if (head && !refusal) {
         handlers.opened(head);

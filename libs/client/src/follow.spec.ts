@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClientError, ListUpdate } from './index.js';
-import { answer, lost, problem, refused, ScriptedGateways } from './testing/scripted-gateways.js';
+import { answer, lost, OURS, problem, refused, ScriptedGateways } from './testing/scripted-gateways.js';
 
 const favorite = (filmId: string, position?: string) => ({
   filmId,
@@ -201,7 +201,7 @@ describe('a followed list', () => {
 
   it('gives a long list on a slow line its time, though films are added meanwhile', async () => {
     const { gateways, client, films, stream } = following(new ScriptedGateways(() => answer(200)));
-    stream().opened({});
+    stream().opened(OURS);
     stream().text('retry: 700\n\n');
     // First the list, and then one that is sent again as a whole.
     for (const count of [1, 2]) {
@@ -433,7 +433,7 @@ describe('a followed list', () => {
     });
     const { streams, client } = gateways;
     if (/stream|live/.test(what) && !/failed/.test(what)) {
-      streams[0]!.opened({});
+      streams[0]!.opened(OURS);
       streams[0]!.text(`retry: 700\n\n${LIST}`);
     } else for (let turn = 0; turn < 3 && streams[turn]?.isCancelled === false; turn++) streams[turn]!.ended({ kind: 'lost' });
     await gateways.advance(10);
@@ -445,7 +445,7 @@ describe('a followed list', () => {
     const updates: ListUpdate[] = [];
     client.favorites.follow((update) => void updates.push(update));
     expect(streams.at(-1)!.request.headers).not.toHaveProperty('last-event-id');
-    streams.at(-1)!.opened({});
+    streams.at(-1)!.opened(OURS);
     streams.at(-1)!.text(`retry: 700\n\n${LIST}`);
     expect(updates).toEqual([{ items: [favorite('a'), favorite('b')], changes: null }]);
   });

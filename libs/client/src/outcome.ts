@@ -27,10 +27,11 @@ export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>,
   const value = parsed(body);
   if (answer) {
     // A custom route may respond with text.
-    if (/^text\//.test(headers['content-type']!) && headers['served-by']) return { code: null, value: body };
+    if (/^text\//.test(headers['content-type']!)) return { code: null, value: body };
     if (value !== undefined || body === '') return { code: null, value };
   }
-  if (value && value.code) return problemOf(value, status);
+  const code = !answer && failure!.verdict.code;
+  if (code) return problemOf({ detail: status, ...value, code }, status);
   const message = `no gateway responded to ${request}: another server returned ${status}`;
   if (status >= 500) return { code: 'UNREACHABLE', message, status };
   return { code: 'NOT_A_GATEWAY', message: `${message}; check the URLs, and whether the network requires a login`, status };

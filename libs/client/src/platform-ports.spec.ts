@@ -24,7 +24,7 @@ it('both clients write and poll without AbortController or streams', async () =>
   const favorite = { filmId: 'a', addedAt: '', addedFrom: { zone: null, device: null } };
   const fetch: FetchLike = async (_url, { method }) => ({
     status: 200,
-    headers: new Map(),
+    headers: new Map([['served-by', 'zone=zone-a']]),
     text: async () => JSON.stringify(method === 'GET' ? { items: [favorite], nextCursor: null } : favorite),
   });
   const queueStorage = { getItem: () => null, setItem() {}, removeItem() {} };

@@ -6,10 +6,9 @@ import { describe, expect, it } from 'vitest';
 import { checkPath } from './check.js';
 import type { ClientError } from './client-error.js';
 import { createClient } from './index.js';
-import { answer, lost, problem, refused, type Reply, ScriptedGateways } from './testing/scripted-gateways.js';
+import { answer, lost, OURS, problem, refused, type Reply, ScriptedGateways } from './testing/scripted-gateways.js';
 
 const NOTES = '/v1/users/ann/notes';
-const OURS = { 'served-by': 'zone=zone-a' };
 const failingOnce = (reply: Reply) =>
   new ScriptedGateways((_request, _gateway, attempt) => (attempt === 1 ? reply : answer(200)));
 

@@ -34,9 +34,9 @@ export class ScriptedHttp implements HttpPort {
 export const answer = (
   status: number,
   { headers = {}, body = '{}', afterMs = 2 }: { headers?: Record<string, string>; body?: string; afterMs?: number } = {},
-): Scripted => ({ afterMs, result: { kind: 'answer', status, headers, body } });
+): Scripted => ({ afterMs, result: { kind: 'answer', status, headers: { 'served-by': 'zone=', ...headers }, body } });
 export const problem = (status: number, code: string, headers: Record<string, string> = {}): Scripted =>
-  answer(status, { headers, body: JSON.stringify({ code }) });
+  answer(status, { headers, body: JSON.stringify({ type: `urn:triptych:error:${code}`, code }) });
 export const list = (...films: string[]): Scripted =>
   answer(200, { body: JSON.stringify({ items: films.map((filmId) => ({ filmId })), nextCursor: null }) });
 export const refused: Scripted = { afterMs: 1, result: { kind: 'not-sent' } };

@@ -1,8 +1,9 @@
 /**
- * Decides what to do after a response, based on its error code (docs/use/errors.md). A response without a code comes from a load
- * balancer, a proxy or a captive portal. In that case the HTTP status decides, and another gateway is worth trying.
+ * Decides what to do after a response, based on its error code (docs/use/errors.md). A gateway is recognized by its `Served-By`
+ * header, because a captive portal can send any status and body, and a gateway's exception filter can replace the body. For a
+ * response from anything else, the HTTP status decides, and another gateway is worth trying.
  */
-import type { HttpResult } from './ports.js';
+import type { HttpAnswer, HttpResult } from './ports.js';
 
 export interface Verdict {
   /**
@@ -27,18 +28,32 @@ const UNCERTAIN = new RegExp(
     'SERVICE_(FAILED|REPLY_INVALID)|CIRCUIT_TIMEOUT|DEADLINE_EXCEEDED|INTERNAL)$',
 );
 
+/** The codes of a gateway's errors that have none in their body. */
+const CODES: Readonly<Record<number, string>> = {
+  401: 'AUTHENTICATION_REQUIRED',
+  403: 'ACCESS_DENIED',
+  404: 'ITEM_NOT_FOUND',
+  409: 'REQUEST_CONFLICT',
+  429: 'TOO_MANY_REQUESTS',
+};
+
+export const isGateway = (headers: HttpAnswer['headers']): boolean => /zone=/.test(headers['served-by']!);
+
 export function verdictOn(result: HttpResult): Verdict {
   if (result.kind !== 'answer') return { next: 'elsewhere', mayHaveApplied: result.kind === 'lost', code: null, retryAfterMs: 0 };
   const { status, headers, body } = result;
-  const isJson = /^\s*{/.test(body);
-  // A captive portal also responds with status 200, so check the body or the sender too.
-  if (status < 300 && (isJson || status === 204 || headers['served-by']))
-    return { next: 'done', mayHaveApplied: true, code: null, retryAfterMs: 0 };
-  const code = (isJson && codeIn(body)) || null;
+  const isOurs = isGateway(headers);
+  if (status < 300 && isOurs) return { next: 'done', mayHaveApplied: true, code: null, retryAfterMs: 0 };
+  // The round robin sends problems too, and so does a gateway before it has parsed a request.
+  const isProblem = body.includes('"urn:triptych:');
+  const code =
+    status >= 400 && (isOurs || isProblem)
+      ? codeIn(body) || CODES[status] || (status < 500 ? 'REQUEST_INVALID' : 'INTERNAL')
+      : null;
   const isTemporary = status >= 500 || status === 408 || status === 425 || status === 429;
   return {
     next: nextAfter(code, isTemporary),
-    mayHaveApplied: code === null ? status < 400 || status >= 500 : UNCERTAIN.test(code),
+    mayHaveApplied: code && isProblem ? UNCERTAIN.test(code) : status < 400 || status >= 500,
     code,
     // A Retry-After in date form is ignored.
     retryAfterMs: 1_000 * (Number(headers['retry-after']) || 0),

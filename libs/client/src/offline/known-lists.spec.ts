@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Device, World } from '../testing/offline-devices.js';
+import { OURS } from '../testing/scripted-gateways.js';
 import type { Favorites } from '../interfaces.js';
 import type { QueueStorage } from './interfaces.js';
 
@@ -96,7 +97,7 @@ describe('what a device has read before it closes', () => {
     tv.streamMs = NEVER_MS;
     tv.setOnline(false);
     tv.setOnline(true);
-    world.cluster.respond = () => ({ kind: 'answer', status: 200, headers: {}, body: '{"items":[],"nextCursor":null}' });
+    world.cluster.respond = () => ({ kind: 'answer', status: 200, headers: OURS, body: '{"items":[],"nextCursor":null}' });
     expect([await films(), tv.shown]).toEqual(['', 'abc']);
   });
 

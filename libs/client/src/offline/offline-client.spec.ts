@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Device, World } from '../testing/offline-devices.js';
+import { OURS } from '../testing/scripted-gateways.js';
 import { createOfflineClient, type OfflineClient, type QueueStorage } from './index.js';
 
 const KEY = 'triptych.queue.ann';
@@ -75,7 +76,7 @@ describe('changes made offline', () => {
     const cell = { filmId: 'x', film: null, isFavorite: false, bookmark: null, rating: { stars: 1, at: '' }, degraded: [] };
     const body = JSON.stringify({ rows: [{ cells: [cell] }], items: [{ filmId: 'y' }] });
     const failed = { kind: 'answer', status: 503, headers: {}, body: '' } as const;
-    world.cluster.respond = ({ path }) => (/home|continue/.test(path) ? { ...failed, status: 200, body } : failed);
+    world.cluster.respond = ({ path }) => (/home|continue/.test(path) ? { ...failed, status: 200, headers: OURS, body } : failed);
     tv.setOnline(true);
     expect(await world.settle(Promise.all([tv.client.home(), tv.client.continueWatching()]))).toMatchObject([
       { rows: [{ cells: [{ isFavorite: true, bookmark: { secondsWatched: 60 }, rating: null }] }] },
@@ -286,6 +287,23 @@ describe('a restart in the middle of sending', () => {
   });
 });
 
+it.each([
+  [200, '{"login":true}'],
+  [204, ''],
+  [400, '{"code":"LOGIN_REQUIRED"}'],
+])('a change stays queued while a login page responds %d', async (status, body) => {
+  const { world, tv, reconnect, list } = await offline();
+  await tv.client.favorites.add('x');
+  const { cluster } = world;
+  const respond = cluster.respond.bind(cluster);
+  cluster.respond = (request) => (request.method === 'GET' ? respond(request) : { kind: 'answer', status, headers: {}, body });
+  await reconnect();
+  expect([tv.client.queue.status.changes.length, tv.acknowledged, tv.conflicts]).toEqual([1, [], []]);
+  cluster.respond = respond;
+  await world.advance(120_000);
+  expect(list()).toBe('abcx');
+});
+
 describe('a change that a gateway rejects', () => {
   it('is held back without blocking the others', async () => {
     const { world, tv, reconnect, list } = await offline();
@@ -298,7 +316,7 @@ describe('a change that a gateway rejects', () => {
   it('stays queued if access is denied', async () => {
     const { world, tv, reconnect } = await offline();
     await tv.client.favorites.add('x');
-    world.cluster.respond = () => ({ kind: 'answer', status: 403, headers: {}, body: '{"code":"ACCESS_DENIED"}' });
+    world.cluster.respond = () => ({ kind: 'answer', status: 403, headers: OURS, body: '{"code":"ACCESS_DENIED"}' });
     await reconnect();
     expect([tv.errors[0], tv.client.queue.status]).toMatchObject([{ advice: 'sign-in' }, { changes: [{}], isDelayed: true }]);
   });

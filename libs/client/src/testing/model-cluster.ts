@@ -14,7 +14,10 @@ export interface Effect {
   readonly type: 'add' | 'remove' | 'move' | 'set';
 }
 
-const problem = (status: number, code: string): Result => [status, { code, detail: 'because' }];
+const problem = (status: number, code: string): Result => [
+  status,
+  { type: `urn:triptych:error:${code}`, code, detail: 'because' },
+];
 
 export class ModelCluster {
   readonly effects: Effect[] = [];

@@ -9,6 +9,7 @@ import type { OfflinePorts } from '../offline/ports.js';
 import { BROWSER_CALLS_MAX } from '../platform-ports.js';
 import type { ClientPorts } from '../ports.js';
 import { ModelCluster } from './model-cluster.js';
+import { OURS } from './scripted-gateways.js';
 
 const LOST: HttpResult = { kind: 'lost', reason: 'Failed to fetch' };
 const LATENCY_MS = 10;
@@ -155,7 +156,7 @@ export class Device {
           if (!isOpen) return;
           if (!this.#isOnline || !this.canStream) return cut();
           this.#streams.add(cut);
-          handlers.opened({});
+          handlers.opened(OURS);
           unwatch = cluster.stream((text) => clock.after(this.streamMs, () => isOpen && handlers.text(text)));
         });
         return close;

@@ -107,11 +107,16 @@ async function microtasks(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await Promise.resolve();
 }
 
-export const answer = (status: number, body: unknown = {}, headers: Record<string, string> = {}, afterMs = 5): Reply => ({
+/** The headers by which the client recognizes a gateway. */
+export const OURS = { 'served-by': 'zone=zone-a' };
+
+/** A response of a server that is not a gateway. */
+export const foreign = (status: number, body: unknown = {}, headers: Record<string, string> = {}, afterMs = 5): Reply => ({
   afterMs,
   result: { kind: 'answer', status, headers, body: typeof body === 'string' ? body : JSON.stringify(body) },
 });
+export const answer: typeof foreign = (status, body, headers, afterMs) => foreign(status, body, { ...OURS, ...headers }, afterMs);
 export const problem = (status: number, code: string, headers: Record<string, string> = {}): Reply =>
-  answer(status, { detail: 'because', code }, headers);
+  answer(status, { type: `urn:triptych:error:${code}`, detail: 'because', code }, headers);
 export const lost: Reply = { afterMs: 5, result: { kind: 'lost', reason: 'Failed to fetch' } };
 export const refused: Reply = { afterMs: 5, result: { kind: 'not-sent', reason: 'ECONNREFUSED' } };

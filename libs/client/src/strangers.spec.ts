@@ -1,0 +1,68 @@
+/** Responses of servers that are not gateways, and of gateways whose errors have a custom format. */
+import { describe, expect, it } from 'vitest';
+import { answer, foreign, type Reply, ScriptedGateways } from './testing/scripted-gateways.js';
+
+const STRANGERS: [string, Reply][] = [
+  ['200 with JSON', foreign(200, { login: true })],
+  ['200 with a page', foreign(200, '<html>')],
+  ['204', foreign(204, '')],
+  ['403 with a code of its own', foreign(403, { code: 'LOGIN_REQUIRED' })],
+  ['404 with one of our codes', foreign(404, { code: 'ITEM_NOT_FOUND' })],
+  ['200 with a Served-By of its own', foreign(200, {}, { 'served-by': 'portal-1' })],
+];
+
+describe.each(STRANGERS)('a server that responds %s', (_, reply) => {
+  it('is not a gateway, for any call', async () => {
+    const gateways = new ScriptedGateways(() => reply);
+    const { favorites, ratings } = gateways.client;
+    const calls = [favorites.add('a'), favorites.remove('b'), favorites.has('a'), favorites.all(), ratings.get('a')];
+    const outcomes = await gateways.settle(Promise.allSettled(calls));
+    expect(outcomes).toMatchObject(calls.map(() => ({ reason: { code: 'NOT_A_GATEWAY' } })));
+    expect(gateways.client.status.state).toBe('offline');
+  });
+
+  it('is skipped if another URL leads to a gateway', async () => {
+    const gateways = new ScriptedGateways((_, gateway) => (gateway === 0 ? reply : answer(200, { filmId: 'a' })));
+    expect(await gateways.settle(gateways.client.favorites.add('a'))).toEqual({ filmId: 'a' });
+  });
+});
+
+it('a login page is not an event stream', async () => {
+  const gateways = new ScriptedGateways(() => 'never');
+  gateways.client.favorites.follow(() => {});
+  await gateways.advance(0);
+  gateways.streams[0]!.opened({});
+  gateways.streams[0]!.text('<html>\n');
+  expect([gateways.client.status.state, gateways.streams.map(({ isCancelled }) => isCancelled)]).toEqual([
+    'starting',
+    [true, false],
+  ]);
+});
+
+it("the round robin's errors count, although it is not a gateway", async () => {
+  const code = 'WIRE_UNREACHABLE';
+  const gateways = new ScriptedGateways(() => foreign(503, { type: `urn:triptych:error:${code}`, code }));
+  await expect(gateways.settle(gateways.client.favorites.add('a'))).rejects.toMatchObject({ code, applied: 'no' });
+});
+
+describe('a gateway with a catch-all exception filter', () => {
+  it.each([
+    [400, {}, 'REQUEST_INVALID', 'correct', 'no'],
+    [401, {}, 'AUTHENTICATION_REQUIRED', 'sign-in', 'no'],
+    [403, {}, 'ACCESS_DENIED', 'sign-in', 'no'],
+    [404, {}, 'ITEM_NOT_FOUND', 'reload', 'no'],
+    [409, {}, 'REQUEST_CONFLICT', 'correct', 'no'],
+    [409, { code: 'LIST_FULL' }, 'LIST_FULL', 'correct', 'no'],
+    [504, {}, 'INTERNAL', 'retry', 'unknown'],
+    [500, { code: 'OOPS' }, 'OOPS', 'retry', 'unknown'],
+  ])('responds %d with %o, which is %s', async (status, body, code, advice, applied) => {
+    const gateways = new ScriptedGateways(() => answer(status, { statusCode: status, ...body }));
+    await expect(gateways.settle(gateways.client.ratings.set('a', 4))).rejects.toMatchObject({ code, advice, applied, status });
+  });
+
+  it('reports a missing item as null, and stays online', async () => {
+    const gateways = new ScriptedGateways(() => answer(404, { statusCode: 404, path: '/v1/users/ann/ratings/a' }));
+    expect(await gateways.settle(gateways.client.ratings.get('a'))).toBeNull();
+    expect([gateways.client.status.state, gateways.sent.length]).toEqual(['online', 1]);
+  });
+});
