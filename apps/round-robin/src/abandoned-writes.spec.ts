@@ -1,6 +1,7 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../../libs/local-cluster/src/testing/condition.js';
 import { createRoundRobin, type RoundRobinOptions } from './round-robin-server.js';
 
@@ -67,5 +68,20 @@ describe('the round robin', () => {
     act(device);
     await eventually('the connection ends', () => gateway.end !== undefined);
     expect(gateway.end).toBe('RST');
+  });
+
+  it('releases a connection that the gateway closes after its response', async () => {
+    const gateway = createServer((socket) =>
+      socket.once('data', () => socket.end('HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}')),
+    );
+    const device = connect(await listen(createRoundRobin([{ host: HOST, port: await listen(gateway) }])), HOST);
+    closers.push(() => device.destroy());
+    let isClosed = false;
+    const opened = (message: unknown): void => void (message as { socket: Socket }).socket.on('close', () => (isClosed = true));
+    subscribe('net.client.socket', opened);
+    onTestFinished(() => void unsubscribe('net.client.socket', opened));
+    device.write(`${HEAD}\r\n`);
+    expect(String(await once(device, 'data'))).toContain('200 OK');
+    await eventually('the socket to the gateway is closed', () => isClosed);
   });
 });

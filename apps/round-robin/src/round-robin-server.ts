@@ -191,7 +191,9 @@ function sendWrite(incoming: IncomingMessage, upstream: ClientRequest): void {
 function giveUp(upstream: ClientRequest): void {
   const { socket, destroyed } = upstream;
   // The request counts as destroyed once its connection is back in the pool.
-  if (!destroyed && socket !== null && !socket.connecting && !socket.destroyed) socket.resetAndDestroy();
+  const isOpen = !destroyed && socket !== null && !socket.connecting && !socket.destroyed;
+  // Node cannot reset a socket whose shutdown has begun, and would then never release its file descriptor.
+  if (isOpen && !socket.writableEnded) socket.resetAndDestroy();
   upstream.destroy();
 }
 
