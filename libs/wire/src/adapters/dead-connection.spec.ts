@@ -1,5 +1,7 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import { systemClock, systemRandom } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -7,7 +9,7 @@ import { identityOf } from '../testing/sim-wire.js';
 import { A1, B1, TestCertificates, type TestProcess } from '../testing/test-certificates.js';
 import { WireClient } from '../wire-client.js';
 import { WireServer } from '../wire-server.js';
-import { tcpNetwork } from './tcp-channel.js';
+import { plainSockets, tcpNetwork } from './tcp-channel.js';
 import { tlsNetwork } from './tls-network.js';
 
 const certificates = new TestCertificates();
@@ -47,4 +49,16 @@ it.each(['plain', 'required', 'optional'] as const)('both ends reset a %s connec
   isCut = true;
   await vi.waitUntil(() => endings.length >= 2, 20_000);
   expect(endings.slice(0, 2)).toEqual(['reset', 'reset']);
+});
+
+const silentStream = (): Duplex => new Duplex({ read() {}, write: (_bytes, _encoding, done) => done() });
+
+it.each([
+  ['a tunnel', () => silentStream() as Socket],
+  ['a TLS socket', () => new TLSSocket(silentStream() as Socket)],
+])('closes %s from a SocketFactory, which cannot be reset', async (_, socketOf) => {
+  const network = tcpNetwork({ ...plainSockets, connect: socketOf });
+  const closed = vi.fn<() => void>();
+  network.connect({ host: '127.0.0.1', port: 0 }, { opened() {}, received() {}, closed }).reset!();
+  await vi.waitFor(() => expect(closed).toHaveBeenCalledOnce(), 20_000);
 });

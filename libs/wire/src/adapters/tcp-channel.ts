@@ -1,5 +1,5 @@
 /** WireNetwork over TCP. `noDelay` is enabled because the wire protocol batches its own writes. */
-import { connect as connectSocket, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { connect as connectSocket, createServer, type AddressInfo, type Server, Socket } from 'node:net';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 
 /** How long a closing connection may take to flush. The limit is needed because a paused peer never reads. */
@@ -60,6 +60,9 @@ export function afterThisTurn(): WireNetwork['defer'] {
   };
 }
 
+/** A SocketFactory may also return a TLS socket or a tunnel, and Node throws if it is asked to reset those. */
+const isTcp = (socket: Socket): boolean => socket instanceof Socket && !('encrypted' in socket);
+
 export class TcpChannel implements ByteChannel {
   readonly #socket: Socket;
 
@@ -67,7 +70,7 @@ export class TcpChannel implements ByteChannel {
   constructor(
     socket: Socket,
     owner: ChannelEvents | ((channel: ByteChannel, remote: string) => ChannelEvents),
-    private readonly tcp: Socket | null = socket,
+    private readonly tcp: Socket | null = isTcp(socket) ? socket : null,
   ) {
     this.#socket = socket;
     const events = typeof owner === 'function' ? owner(this, `${socket.remoteAddress}:${socket.remotePort}`) : owner;
