@@ -31,6 +31,8 @@ const HEAD_BYTES = 96;
 export function encodePeerRequest(request: PeerRequest, version: number | null = null): Uint8Array | PeerRequest {
   if (request.kind !== 'apply' && request.kind !== 'digest') return request;
   const isApply = request.kind === 'apply';
+  // Optional fields need a known version, and a write without its tracking would not be relayed. Every release accepts msgpack.
+  if (isApply && version === null && request.tracking !== undefined) return request;
   const writer = new ByteWriter(HEAD_BYTES + (isApply ? request.delta.length : 0));
   writer.u8(isApply ? APPLY : DIGEST);
   writer.varint(request.hlc);

@@ -1,8 +1,11 @@
-import { nodeId, zoneId, type RingMember } from '@app/contracts';
+import { nodeId, PATTERNS, serviceContext, zoneId, type RingMember } from '@app/contracts';
 import { SeededRandom, SimClock, systemClock } from '@app/time';
 import { tcpNetwork, type WireIdentity } from '@app/wire';
+import { NEVER } from 'rxjs';
 import { expect, it } from 'vitest';
+import { identityOf, SimWire } from '../../../wire/src/testing/sim-wire.js';
 import type { PeerRequest } from '../ports/transport.js';
+import { decodePeerRequest } from './peer-messages.js';
 import { WirePeerTransport } from './wire-peer-transport.js';
 
 const identity: WireIdentity = { clusterId: 'c', name: 'a1', role: 'store', schemaHash: 'x' };
@@ -81,4 +84,18 @@ it.each([5, 47])('makes fewer than 20 connection attempts a second while all of 
   transport.close();
   expect(attempts / 60).toBeGreaterThan(5);
   expect(attempts / 60).toBeLessThan(20);
+});
+
+it('[C9] keeps the tracking of a write that waits for its connection', () => {
+  const received: PeerRequest[] = [];
+  const { network, clock, random, port } = new SimWire({
+    handlers: { [PATTERNS.peer]: (payload) => (received.push(decodePeerRequest(payload)), NEVER) },
+  });
+  const members = [memberAt('b1', port)];
+  const transport = new WirePeerTransport({ self: nodeId('a1'), members, identity: identityOf('a1'), network, clock, random });
+  const tracking = { serial: 2 ** 32 + 1, confirmed: [2 ** 32] };
+  const request: PeerRequest = { hlc: 0, epoch: 1, table: 't', row: 'ann', kind: 'apply', delta: Buffer.of(1), tracking };
+  transport.call(nodeId('b1'), request, serviceContext('test', Infinity)).subscribe();
+  clock.advance(500);
+  expect(received).toEqual([request]);
 });

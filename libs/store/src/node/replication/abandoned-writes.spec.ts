@@ -1,6 +1,8 @@
 /** While one zone is faulty, an abandoned write is soon either on a quorum or nowhere. Zone a is the faulty one. */
 import { describe, expect, it } from 'vitest';
 import type { CommitReply } from '@app/contracts';
+import { decodeDelta } from '../../core/row/delta.js';
+import { encodeDifference } from '../../core/row/row-difference.js';
 import { addOf, testCluster, type TestCluster } from '../../testing/index.js';
 import { RELAY_AFTER_MS } from './write-relay.js';
 
@@ -95,6 +97,17 @@ describe('[C9] a write that its coordinator does not confirm', () => {
     expect(holders(cluster)).toEqual(['b1']);
     cluster.advance(RELAY_AFTER_MS);
     expect(cluster.digestAt('c1', 'ann')).toBe(cluster.digestAt('b1', 'ann'));
+  });
+
+  it.each(['apply', 'push'] as const)('is not relayed if its row name is invalid (%s)', (kind) => {
+    const cluster = testCluster();
+    const node = cluster.node('b1');
+    const delta = prepared(cluster);
+    const difference = encodeDifference({ kind: 'deltas', deltas: [decodeDelta(delta)], isPartial: false });
+    const write = { table: 'favorites', row: '\ud800', delta, difference, tracking: { serial: 1, confirmed: [] } };
+    const call = cluster.begin(node.peer({ kind, hlc: 0, epoch: node.members.mark, ...write }, cluster.context()));
+    cluster.advance(2 * RELAY_AFTER_MS);
+    expect([call.error?.code, relayed(cluster)]).toEqual(['REQUEST_INVALID', 0]);
   });
 
   it('does not occur in a healthy cluster, or with a zone down', () => {

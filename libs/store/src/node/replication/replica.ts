@@ -51,8 +51,10 @@ export class Replica {
         const delta = decodeDelta(request.delta);
         this.hlc.observe(delta.hlc, this.clock.wallMs());
         const key = namesOf(request);
+        this.rows.apply(key, delta, (error) => answer(error === undefined ? APPLIED : null, error));
+        // This comes second because the relay relies on a valid row name.
         if (request.tracking !== undefined) this.relay.received(key, [delta], request.tracking);
-        return this.rows.apply(key, delta, (error) => answer(error === undefined ? APPLIED : null, error));
+        return;
       }
       case 'keep': {
         if (!this.witness.mayAcknowledge) return answer(null, notSynced(request));
@@ -100,9 +102,10 @@ export class Replica {
           });
         };
         const [key, difference] = [namesOf(request), decodeDifference(request.difference)];
+        this.rows.applyDifference(key, difference, pushed);
         if (request.tracking !== undefined && difference.kind === 'deltas')
           this.relay.received(key, difference.deltas, request.tracking);
-        return this.rows.applyDifference(key, difference, pushed);
+        return;
       }
       case 'ping':
         if (request.confirmed !== undefined) this.relay.confirmed(request.confirmed);
