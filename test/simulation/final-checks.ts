@@ -44,6 +44,8 @@ const SHUTDOWN_MS = 70_000;
 
 export class FinalChecks {
   #endedMs = 0;
+  /** The nodes that have been whole since the faults ended. */
+  readonly #recovered = new Set<string>();
 
   constructor(private readonly run: CheckedRun) {}
 
@@ -64,13 +66,13 @@ export class FinalChecks {
 
   /** Waits for the replicas to converge, and compares them. Returns false if the cluster has not recovered. */
   checkRecovery(): boolean {
-    const { cluster, limits, violations } = this.run;
+    const { cluster, violations } = this.run;
     const { clock } = cluster;
     // No reads yet: hints and anti-entropy must make replicas equal without read repair.
     const beganMs = clock.monotonicMs();
     this.#waitUntilQuiet();
     this.run.count('recovery, virtual seconds', Math.round((clock.monotonicMs() - beganMs) / 1_000));
-    const damaged = this.#memberNames.find((name) => !limits.isWhole(name));
+    const damaged = this.#memberNames.find((name) => !this.#isWhole(name));
     if (!cluster.isSettled)
       this.#report('no-progress', `a membership change has not finished: ${JSON.stringify(cluster.membership)}`);
     else if (damaged !== undefined)
@@ -123,10 +125,18 @@ export class FinalChecks {
   }
 
   #isQuiet(): boolean {
-    const { cluster, limits, users } = this.run;
-    const isIdle = (name: string): boolean => limits.isWhole(name) && cluster.node(name).stats().hints.waitingCount === 0;
+    const { cluster, users } = this.run;
+    const isIdle = (name: string): boolean => this.#isWhole(name) && cluster.node(name).stats().hints.waitingCount === 0;
     if (!cluster.isSettled || !this.#memberNames.every(isIdle)) return false;
     return users.every((user) => new Set(cluster.replicasOf(user).map((name) => cluster.digestAt(name, user))).size === 1);
+  }
+
+  /** Every pull round advances a node's log position, so the witnesses of all nodes may never be up to date at the same time. */
+  #isWhole(name: string): boolean {
+    const { limits } = this.run;
+    if (this.#recovered.has(name)) return limits.isUndamaged(name);
+    if (limits.isWhole(name)) this.#recovered.add(name);
+    return this.#recovered.has(name);
   }
 
   /** The machines whose nodes are members. Excludes nodes whose join was rejected. */

@@ -188,7 +188,8 @@ class RegionSimulation {
       const one = random.pick(this.#live);
       const others = this.#live.filter((region) => region !== one);
       if (others.length > 0) {
-        const fault = random.pick(WAN_FAULTS);
+        const isOneZone = this.#profile.plainUsers !== undefined;
+        const fault = random.pick(WAN_FAULTS.filter(({ name }) => !isOneZone || name !== 'region killed'));
         this.#record.recordFault(fault.name);
         clock.after(between(random, fault.lastsMs), fault.begin(this.#world, one, random.pick(others)));
       }
@@ -249,8 +250,6 @@ class RegionSimulation {
       if (fresh.length < (live.length - 1) * region.cluster.membership.members.length)
         return `a watermark of ${region.name} has not advanced: ${JSON.stringify(this.#world.status(region.name).links)}`;
     }
-    // `isWhole` is too strict here: every pull round advances a node's log position, so the witnesses in all regions may never
-    // be up to date at the same time.
     if (!live.every(({ cluster, limits }) => cluster.membership.members.every(({ node }) => limits.isUndamaged(node))))
       return 'rows are damaged';
     const states = live.map(({ name, checks }) => ({ name, lists: checks.replicaStates() }));
