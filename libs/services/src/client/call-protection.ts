@@ -16,7 +16,7 @@ export interface CallProtection {
   /**
    * What wraps the call:
    * - `direct`: nothing. The call also skips the client's other steps, except the access check and the session.
-   * - `none`: nothing.
+   * - `none`: nothing. With this guard and with `direct`, a remote service still gets its `NAME.direct` circuit.
    * - `switch`: only the operator's setting that holds the circuit open. All the guards below include it.
    * - `deadline`: the caller's deadline.
    * - `bulkhead`: the deadline and the bulkhead.

@@ -35,6 +35,9 @@ import type { ServiceProtection } from './service-protection.js';
  */
 const WRITE_TIME_SHARE = 0.97;
 
+const waitsForEveryZone = ({ level, fallback }: ConsistencyOptions): boolean =>
+  [level, fallback].some((asked) => asked === 'ALL' || asked === 'LINEARIZABLE' || asked === 'EACH_QUORUM');
+
 export interface ProtectedService {
   readonly name: string;
   readonly implementation: Readonly<Record<string, (request: unknown, context: CallContext) => unknown>>;
@@ -116,7 +119,7 @@ export class ClientMethod {
       if (this.#action === 'write') scope.checkWrite?.();
       return this.#allowedRow(request, context);
     };
-    const send = (sent: unknown): Observable<any> => this.#invoke(sent, unscoped(context, this.#priorityOf(context)));
+    const send = (sent: unknown): Observable<any> => this.#invokeUnguarded(sent, unscoped(context, this.#priorityOf(context)));
     if (this.method.row !== undefined && this.method.kind !== 'stream') return inSession(this.method, row, scope, request, send);
     return defer(() => {
       row();
@@ -134,7 +137,7 @@ export class ClientMethod {
     const { deadlineMs, scope } = context;
     const { guard, mayHedge, deadline } = this.#protectionOf(scope ? 'request' : 'job', this.#needsEveryZone(request, scope));
     const terms = { deadlineMs, idempotent: this.method.idempotent };
-    const attempt$ = defer(() => this.#attempt(request, context, this.#deadlineOf(deadline, deadlineMs)));
+    const attempt$ = defer(() => this.#attempt(request, context, this.#deadlineOf(deadline, deadlineMs), guard));
     switch (guard) {
       case 'direct':
       case 'none':
@@ -152,13 +155,16 @@ export class ClientMethod {
     }
   }
 
-  #attempt(request: any, context: ScopedContext, deadlineMs: number): Observable<unknown> {
+  #attempt(request: any, context: ScopedContext, deadlineMs: number, guard: CallProtection['guard']): Observable<unknown> {
     const { method } = this;
     const { kind, row, reply, batch } = method;
     const scope = method.public || kind === 'stream' ? undefined : context.scope;
     const passed: ScopedContext = { ...unscoped(context, this.#priorityOf(context)), deadlineMs };
     // A local implementation gets the scope, so that its own calls belong to the request. A stored service needs no scope.
-    const send = (sent: unknown): Observable<any> => this.#invoke(sent, scope && !this.#rowOf ? { ...passed, scope } : passed);
+    const send = (sent: unknown): Observable<any> =>
+      guard === 'none'
+        ? this.#invokeUnguarded(sent, passed)
+        : this.#invoke(sent, scope && !this.#rowOf ? { ...passed, scope } : passed);
     let reply$: Observable<any> = scope && row ? inSession(method, () => row(request), scope, request, send) : send(request);
     if (kind !== 'stream' && this.#rowOf === undefined) {
       const missing = (): Error => new TriptychError('SERVICE_REPLY_INVALID', `${this.#pattern} completed without a reply`);
@@ -175,6 +181,17 @@ export class ClientMethod {
     if (batch && reply?.[batch.values]?.length !== request[batch.keys].length)
       throw new TriptychError('SERVICE_REPLY_INVALID', `${what} is invalid: ${batch.values}: expected one value for each key`);
     return reply;
+  }
+
+  /**
+   * A local implementation is protected by the circuits of the store client. A remote one needs its own, except for a call that is
+   * as slow as the slowest zone.
+   */
+  #invokeUnguarded(request: any, context: CallContext): Observable<unknown> {
+    const { transport, protection } = this.service;
+    if (transport === 'local' || this.method.kind === 'stream' || waitsForEveryZone(request ?? {}))
+      return this.#invoke(request, context);
+    return protection.protectWithoutTimeout(defer(() => this.#invoke(request, context)));
   }
 
   #invoke(request: unknown, context: CallContext): Observable<unknown> {
@@ -199,8 +216,7 @@ export class ClientMethod {
   #needsEveryZone(request: ConsistencyOptions, scope: CallScope | undefined): boolean {
     const { kind, row, public: isPublic } = this.method;
     if (kind !== 'read' || row === undefined || scope === undefined) return false;
-    const { level, fallback } = isPublic || request.level !== undefined ? request : scope.consistencyOf('read', row(request));
-    return [level, fallback].some((asked) => asked === 'ALL' || asked === 'LINEARIZABLE' || asked === 'EACH_QUORUM');
+    return waitsForEveryZone(isPublic || request.level !== undefined ? request : scope.consistencyOf('read', row(request)));
   }
 
   #priorityOf({ priority }: CallContext): CallContext['priority'] {

@@ -2,7 +2,7 @@
  * The circuit, bulkhead, retries and hedges of one service. Each service has its own, so that a failing service affects only its
  * own data. The policy is read for each call, so a change of the settings applies immediately.
  */
-import { catchError, map, type Observable, of, throwError } from 'rxjs';
+import { catchError, defer, map, Observable, of, ReplaySubject, throwError } from 'rxjs';
 import {
   briefRetry,
   Bulkhead,
@@ -26,11 +26,19 @@ const TIMEOUT_MS = 200;
 /** The threshold is low, so that the circuit of a hanging service opens even at a few calls per second. */
 const VOLUME_THRESHOLD = 10;
 
+/**
+ * A call without a timeout of its own counts as failed after this fraction of the request timeout. By default that is 800 ms, so
+ * the failure is recorded before the device client gives up a write.
+ */
+const HANGING_SHARE = 0.4;
+
 export type PolicyInForce = Required<PolicyOverrides>;
 
 export class ServiceProtection {
   readonly #circuit: Circuit;
   readonly #bulkhead: Bulkhead;
+  /** Created on first use. It is separate, because a service that is too slow for a page can still serve its own routes. */
+  #directCircuit: Circuit | undefined;
   #cached: { readonly settings: object; readonly policy: PolicyInForce } | undefined;
   #forcedRejections = 0;
 
@@ -86,6 +94,26 @@ export class ServiceProtection {
     return this.unlessForcedOpen(protect(call$, protection, terms));
   }
 
+  /**
+   * Applies only the circuit `NAME.direct`, to a call that must run until its deadline. The circuit counts a hanging call, but does
+   * not end it, so a slow success stays a success and a write keeps its retry token.
+   */
+  protectWithoutTimeout<T>(call$: Observable<T>): Observable<T> {
+    const { makeCircuit, settings } = this.environment;
+    const circuit = (this.#directCircuit ??= makeCircuit(`${this.name}.direct`, directPolicy(this.declared, settings)));
+    return new Observable<T>((subscriber) => {
+      const reply$ = new ReplaySubject<T>(1);
+      const started$ = defer(() => {
+        subscriber.add(call$.subscribe(reply$));
+        return reply$;
+      });
+      return circuit
+        .protect(started$)
+        .pipe(catchError((error: unknown) => (isTimeout(error) ? reply$ : throwError(() => error))))
+        .subscribe(subscriber);
+    });
+  }
+
   /** Applies only the bulkhead and the deadline. */
   limit<T>(call$: Observable<T>, terms: CallTerms): Observable<T> {
     return this.unlessForcedOpen(protect(call$, { clock: this.environment.clock, bulkhead: this.#bulkhead }, terms));
@@ -102,6 +130,10 @@ export class ServiceProtection {
     });
   }
 
+  directStatistics(): CircuitStatistics | undefined {
+    return this.#directCircuit?.statistics();
+  }
+
   statistics(): { readonly circuit: CircuitStatistics; readonly bulkhead: BulkheadStatistics } {
     const { state, totals, ...others } = this.#circuit.statistics();
     return {
@@ -116,6 +148,7 @@ export class ServiceProtection {
 
   stop(): void {
     this.#circuit.stop();
+    this.#directCircuit?.stop();
   }
 
   #extraLoad(mayHedge: boolean): NonNullable<Protection['extraLoad']> {
@@ -134,6 +167,20 @@ class TimedOut {
 }
 
 const isTimeout = (error: unknown): boolean => error instanceof TriptychError && error.code === 'CIRCUIT_TIMEOUT';
+
+function directPolicy({ openMs = serviceRead.openMs }: ServicePolicy, settings: ClientEnvironment['settings']): CircuitPolicy {
+  return {
+    ...serviceRead,
+    volumeThreshold: VOLUME_THRESHOLD,
+    openMs,
+    slow: undefined,
+    // The gateway's admission control limits the concurrency.
+    capacity: Number.MAX_SAFE_INTEGER,
+    get timeoutMs(): number {
+      return HANGING_SHARE * settings.current.requestTimeoutMs;
+    },
+  };
+}
 
 function circuitPolicy(declared: ServicePolicy, current: () => PolicyInForce): CircuitPolicy {
   const { timeoutMs = TIMEOUT_MS, slowMs, openMs = serviceRead.openMs } = declared;

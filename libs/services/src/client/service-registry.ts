@@ -31,7 +31,7 @@ export interface ServiceStatistics {
 }
 
 export interface RegistryStatistics {
-  /** One circuit for each service, in the same order as `services`. */
+  /** One circuit for each service, in the same order as `services`, followed by the `NAME.direct` circuits that are in use. */
   readonly circuits: readonly CircuitStatistics[];
   readonly extraLoad: ExtraLoadStatistics;
   readonly services: readonly ServiceStatistics[];
@@ -107,7 +107,10 @@ export class ServiceRegistry {
       };
     });
     return {
-      circuits: all.map(({ circuit }) => circuit),
+      circuits: [
+        ...all.map(({ circuit }) => circuit),
+        ...[...this.#services.values()].flatMap(({ protection }) => protection.directStatistics() ?? []),
+      ],
       extraLoad: this.#budget.statistics(),
       services: all.map(({ service }) => service),
     };
