@@ -153,6 +153,11 @@ const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
       TRIPTYCH_ADDRESS_HEADER: variable('an HTTP header name', (text) =>
         /^[\w-]+$/.test(text) ? text.toLowerCase() : undefined,
       ).optional(),
+      TRIPTYCH_TRUSTED_PROXIES: wholeNumber(1, 10).default(1),
+    })
+    .refine((read) => read.TRIPTYCH_TRUSTED_PROXIES === 1 || read.TRIPTYCH_ADDRESS_HEADER !== undefined, {
+      path: ['TRIPTYCH_TRUSTED_PROXIES'],
+      error: 'needs TRIPTYCH_ADDRESS_HEADER',
     })
     .superRefine(needsCertificates)
     .superRefine(needsClusterDirectory)
@@ -168,6 +173,7 @@ const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
         perUser: read.TRIPTYCH_USER_LIMIT,
         perAddress: read.TRIPTYCH_ADDRESS_LIMIT,
         addressHeader: read.TRIPTYCH_ADDRESS_HEADER,
+        trustedProxies: read.TRIPTYCH_TRUSTED_PROXIES,
       },
       httpPort: read.TRIPTYCH_PORT_HTTP,
       corsOrigins: read.TRIPTYCH_CORS,

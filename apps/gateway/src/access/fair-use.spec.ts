@@ -128,6 +128,26 @@ it('an address that asks too much is refused before its token is looked at', asy
   expect(await statusOf('203.0.113.7', '', '/health/live')).toBe(200);
 });
 
+it('devices behind a load balancer that appends its own address have separate limits', async () => {
+  gateway = await testGateway({
+    settings: limitedTo({ addressLimit: 1 }),
+    environment: { TRIPTYCH_ADDRESS_HEADER: 'x-forwarded-for', TRIPTYCH_TRUSTED_PROXIES: '2' },
+  });
+  const url = `${await gateway.listen()}/v1/users/ann/favorites`;
+  const statusOf = async (addresses: string): Promise<number> =>
+    (await fetch(url, { headers: { 'x-forwarded-for': addresses } })).status;
+  const statuses: number[] = [];
+  for (let forged = 0; forged < 7; forged++) statuses.push(await statusOf(`10.0.0.${forged}, 203.0.113.7, 198.51.100.1`));
+  expect(statuses).toEqual([200, 200, 200, 200, 200, 200, 429]);
+  expect(await statusOf('203.0.113.8, 198.51.100.1')).toBe(200);
+  expect(await statusOf('203.0.113.7'), 'a request that skipped a proxy').toBe(429);
+});
+
+it('trusted proxies need the header that they write', async () => {
+  gateway = await testGateway();
+  await expect(testGateway({ environment: { TRIPTYCH_TRUSTED_PROXIES: '2' } })).rejects.toThrow(/TRIPTYCH_ADDRESS_HEADER/);
+});
+
 it.each([
   ['192.0.2.1', '192.0.2.1'],
   ['::ffff:192.0.2.1', '192.0.2.1'],
@@ -149,6 +169,8 @@ it.each([
   ['[2001:db8:0:12::1]', '2001:db8:0:12'],
   ['[2001:db8:0:12::1]:51234', '2001:db8:0:12'],
   ['2001:db8:0:12::1', '2001:db8:0:12'],
+  ['for=198.51.100.1, proto=https;For="203.0.113.7:51234";by=10.0.0.1', '203.0.113.7'],
+  ['for="[2001:db8:0:12::1]:51234"', '2001:db8:0:12'],
   ['', '192.0.2.1'],
 ])('%s, passed by a load balancer, counts as %s', (passed, expected) => {
   const request = { headers: { 'x-forwarded-for': passed }, socket: { remoteAddress: '192.0.2.1' } };

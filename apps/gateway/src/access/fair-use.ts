@@ -16,10 +16,11 @@ import { CallerLimits } from './caller-limits.js';
 export interface FairUsePorts {
   readonly clock: Clock;
   /**
-   * The lowercase name of the header in which a load balancer passes the client's address. If the header lists several addresses,
-   * only the last is used, because clients can forge the others.
+   * The lowercase name of the header in which a load balancer passes the client's address.
    */
   readonly addressHeader?: string | undefined;
+  /** How many addresses at the end of that header come from trusted proxies, at least 1. Clients can forge the others. */
+  readonly trustedProxies?: number | undefined;
   /** Without access control, callers have no user id, so only the address limit applies. */
   readonly settings: { readonly current: Pick<Settings, 'userLimit' | 'addressLimit'> };
 }
@@ -50,9 +51,9 @@ export class FairUse {
 
   /** Returns null if the request is allowed. */
   refusalOfAddress(request: IncomingMessage, response: ServerResponse): Refusal | null {
-    const { settings, addressHeader } = this.ports;
+    const { settings, addressHeader, trustedProxies } = this.ports;
     if (settings.current.addressLimit === Infinity) return null;
-    return refusal(this.#addresses, addressOf(request, addressHeader), this.#problems.address, request, response);
+    return refusal(this.#addresses, addressOf(request, addressHeader, trustedProxies), this.#problems.address, request, response);
   }
 
   /** Returns a rejection if the user is already over the limit, or null. `refusalOfUser` counts the request later. */
@@ -86,12 +87,12 @@ export class FairUse {
 
   /** The user is checked first, so that one user's rejected requests do not use up the limit of a shared address. */
   #refusalOfExtra(extra: number, { raw, caller }: FastifyRequest): Refusal | null {
-    const { settings, addressHeader } = this.ports;
+    const { settings, addressHeader, trustedProxies } = this.ports;
     const { kind, name } = caller.principal;
     const userWaitMs = caller !== ANYONE && this.#isLimited(kind) ? this.#users.surcharge(name, extra) : 0;
     if (userWaitMs > 0) return refusalAfter(userWaitMs, this.#problems.user, raw);
     if (settings.current.addressLimit === Infinity) return null;
-    const waitMs = this.#addresses.surcharge(addressOf(raw, addressHeader), extra);
+    const waitMs = this.#addresses.surcharge(addressOf(raw, addressHeader, trustedProxies), extra);
     return waitMs > 0 ? refusalAfter(waitMs, this.#problems.address, raw) : null;
   }
 
@@ -117,6 +118,12 @@ function refusal(
 const refusalAfter = (waitMs: number, problem: PreparedProblem, request: IncomingMessage): Refusal =>
   refusalOf(request, problem, Math.ceil(waitMs / 1_000));
 
+/** Reads a list of addresses, or the `for` parameters of `Forwarded` (RFC 7239). A request that skipped a proxy has a shorter list. */
+function passedIn(list: string, trustedProxies: number): string {
+  const entry = list.split(',').slice(-trustedProxies)[0]!.trim();
+  return withoutPort(/(?:^|;)\s*for="?([^";]*)/i.exec(entry)?.[1] ?? entry);
+}
+
 /** Some proxies add the port: `203.0.113.7:51234`, `[2001:db8::1]:443`. */
 function withoutPort(address: string): string {
   const [, inBrackets, ipv4] = /^(?:\[(.+)\]|([\d.]+))(?::\d+)?$/.exec(address) ?? [];
@@ -127,16 +134,12 @@ function withoutPort(address: string): string {
  * Returns the client's IPv4 address, or the /64 prefix of its IPv6 address. The prefix is used because one household controls
  * every address in it.
  */
-export function addressOf({ headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>, header?: string): string {
-  const passed =
-    header === undefined
-      ? ''
-      : withoutPort(
-          String(headers[header] ?? '')
-            .split(',')
-            .at(-1)!
-            .trim(),
-        );
+export function addressOf(
+  { headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>,
+  header?: string,
+  trustedProxies: number = 1,
+): string {
+  const passed = header === undefined ? '' : passedIn(String(headers[header] ?? ''), trustedProxies);
   const address = (passed || socket.remoteAddress || '').replace(/^::ffff:(?=\d+\.)/i, '');
   if (!isIPv6(address)) return address;
   const [before = [], after = []] = address

@@ -41,7 +41,7 @@ import { ProblemFilter } from './problem.filter.js';
       provide: FairUse,
       inject: [CLOCK, LiveSettings, CONFIGURATION],
       useFactory: (clock: Clock, settings: LiveSettings, { limits }: GatewayConfiguration) =>
-        new FairUse({ clock, settings, addressHeader: limits.addressHeader }),
+        new FairUse({ clock, settings, addressHeader: limits.addressHeader, trustedProxies: limits.trustedProxies }),
     },
     AchievedLevels,
     HttpLayer,

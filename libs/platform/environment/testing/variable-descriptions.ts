@@ -106,7 +106,9 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_ADDRESS_LIMIT:
       'The rate limit per client address and gateway, in requests per second, with at most 2,000 event streams. It works without access control, but several users may share an address. If unset, there is no limit.',
     TRIPTYCH_ADDRESS_HEADER:
-      "The header in which a load balancer passes the client address, such as `X-Forwarded-For`. If unset, the gateway sees only the load balancer's address.",
+      "The header in which a load balancer passes the client address, such as `X-Forwarded-For` or `Forwarded`. If unset, the gateway sees only the load balancer's address.",
+    TRIPTYCH_TRUSTED_PROXIES:
+      "How many addresses your proxies append to that header. The first of them is the client's. Google Cloud's load balancer appends 2.",
   },
   Cassandra: {
     TRIPTYCH_CASSANDRA_DATACENTER: 'The local datacenter.',
