@@ -119,11 +119,12 @@ describe.skipIf(lacks('haproxy', NO_HAPROXY))('the balancer', { timeout: 60_000 
     expect(socket.errored).toMatchObject({ code: 'ECONNRESET' });
   });
 
-  it('gives event streams and writes more time than reads', async () => {
+  it('gives event streams, exports and writes more time than reads', async () => {
     clear();
     const textOf = async (path: string, init: RequestInit = {}): Promise<string> =>
       (await fetch(`${balancer.url}/v1/users/quiet/${path}`, init)).text();
-    const streams = ['favorites/events', 'favorites/events/?include=film', 'favorites/%65vents'].map((path) => textOf(path));
+    const paths = ['favorites/events', 'favorites/events/?include=film', 'favorites/%65vents', 'watch-later/events', 'export'];
+    const streams = [...paths.map((path) => textOf(path)), textOf('news', { headers: { accept: 'text/event-stream' } })];
     const texts = await Promise.all([...streams, textOf('favorites/heat', { method: 'PUT' })]);
     expect(texts).toEqual([...streams.map(() => 'first last'), 'last']);
     expect(gateways.flatMap(({ received }) => received)).toHaveLength(texts.length);

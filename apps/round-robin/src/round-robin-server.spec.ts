@@ -178,6 +178,12 @@ describe('the round robin', () => {
     expect(JSON.parse(reply.body)).toMatchObject({ code: 'DEADLINE_EXCEEDED' });
   });
 
+  it.each(['export', 'erase'])('waits longer for the %s of a user, whose deadline is longer', async (action) => {
+    const slow = createServer((_, outgoing) => void setTimeout(() => outgoing.end('done'), 200));
+    const { port } = await listen(createRoundRobin([await listen(slow)], { answerTimeoutMs: 50 }));
+    expect(await send(port, { path: `/v1/users/ann/${action}` })).toMatchObject({ status: 200, body: 'done' });
+  });
+
   it('does not time out an idle event stream', async () => {
     const TIMEOUT_MS = 250; // the response headers must arrive within this time
     let stream!: ServerResponse;

@@ -76,6 +76,9 @@ const CONNECTION_HEADERS = new Set([
   'upgrade',
 ]);
 
+/** The export and the erasure of a user have a deadline of 30 s, so they get the timeout of a stream. */
+const LONG_REQUEST = /^\/v1\/users\/[^/]+\/(?:export|erase)\/?(?:\?|$)/;
+
 const traceIdOf = traceIds(systemRandom);
 
 export function createRoundRobin(gateways: readonly GatewayAddress[], options: Partial<RoundRobinOptions> = {}): Server {
@@ -91,8 +94,10 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
       onOverload(incoming.method!);
       return refuseWith(incoming, outgoing, cors, OVERLOADED);
     }
+    const timeoutMs = LONG_REQUEST.test(incoming.url!) ? streamTimeoutMs : answerTimeoutMs;
     const upstream = httpRequest({
       agent,
+      timeout: timeoutMs,
       host: gateway.host,
       port: gateway.port,
       method: incoming.method,
@@ -121,7 +126,7 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
         answer.statusMessage,
         endToEnd(answer.rawHeaders, answer.headers.connection, true),
       );
-      if (answer.headers['content-type'] === EVENT_STREAM) answer.socket.setTimeout(streamTimeoutMs);
+      if (answer.headers['content-type']?.startsWith(EVENT_STREAM)) answer.socket.setTimeout(streamTimeoutMs);
       answer.on('error', () => outgoing.destroy());
       answer.pipe(outgoing);
     });
@@ -136,7 +141,7 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
       else if (error.code === 'ECONNREFUSED')
         refuse(503, 'WIRE_UNREACHABLE', 'two gateways refused the connection; nothing was sent');
       else if (timedOut)
-        refuse(504, 'DEADLINE_EXCEEDED', `no response within ${answerTimeoutMs} ms; the request may still take effect`);
+        refuse(504, 'DEADLINE_EXCEEDED', `no response within ${timeoutMs} ms; the request may still take effect`);
       else if (!upstream.writableFinished)
         refuse(503, 'WIRE_UNREACHABLE', 'the connection was lost before the gateway received the whole request');
       else
