@@ -4,6 +4,7 @@
  * A coordinator waits for those only some 120 ms before it considers the replicas silent, and then rejects requests without waiting. The
  * tests therefore heal the cluster and start over until they catch a request waiting. Also tests requests whose deadline passes, and the deadlines passed on between processes.
  */
+import { once } from 'node:events';
 import path from 'node:path';
 import { connect, type Socket } from 'node:net';
 import { adminToken, type GatewayState, type StoreNodeState } from '@app/admin-api';
@@ -126,6 +127,30 @@ describe('a device that disconnects', () => {
     await eventually(async () => (await cluster.films('a', 'hal')).includes(film), 30_000, 'the write has completed');
     expect(await cluster.films('c', 'hal')).toContain(film);
   });
+});
+
+it('a gateway that resumes after a freeze does not run a write that was abandoned meanwhile', async () => {
+  const url = '/v1/users/hal/favorites/frozen-2013';
+  const device = ask('GET', url);
+  await once(device, 'data');
+  const before = (await admin<GatewayState>('gateway-a', 'GET', 'state')).requests.abandoned;
+  const sent = await cancels();
+  await cluster.pause('gateway-a');
+  try {
+    device.write(`PUT ${url} HTTP/1.1\r\nHost: x\r\n\r\n`);
+    device.destroy();
+  } finally {
+    await cluster.resume('gateway-a');
+  }
+  await eventually(
+    async () => (await admin<GatewayState>('gateway-a', 'GET', 'state')).requests.abandoned > before,
+    10_000,
+    'the gateway has dropped the write',
+  );
+  expect((await cancels()).gateway, 'no call was made and cancelled').toBe(sent.gateway);
+  const headers = { consistency: 'all', 'if-match': '*' };
+  await heal();
+  expect((await fetch(cluster.gateway('a') + url, { method: 'DELETE', headers })).status, 'no replica has the film').toBe(412);
 });
 
 describe('a request whose deadline passes', () => {

@@ -42,13 +42,13 @@ export function checkPath(path: unknown): string {
 }
 
 /** Returns the headers with lowercase names. `fetch` would report an invalid header like a network failure. */
-export function checkHeaders(given: Readonly<Record<string, string>>): Record<string, string> {
+export function checkHeaders(given: Readonly<Record<string, string>>, method: string): Record<string, string> {
   const headers: Record<string, string> = {};
   for (const [name, value] of Object.entries(given)) {
     if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name) || !/^[\t -~\xa0-\xff]*$/.test(value)) {
       throw mistake(`${shown(name)} is not a valid header: expected a token as its name, and one line of Latin-1 as its value`);
     }
-    if (/^if-none-match$/i.test(name)) throw mistake('the client sends If-None-Match itself');
+    if (method === 'GET' && /^if-none-match$/i.test(name)) throw mistake('the client sends If-None-Match itself');
     headers[name.toLowerCase()] = value;
   }
   return headers;

@@ -60,7 +60,11 @@ export class ClientError extends Error {
 
 function adviceOn(code: ClientErrorCode, status: number | null): Advice {
   if (/^(AUTHENTICATION_REQUIRED|ACCESS_DENIED)$/.test(code)) return 'sign-in';
-  if (/^(CURSOR_INVALID|RETRY_TOKEN_INVALID|ITEM_NOT_FOUND|NEIGHBOUR_NOT_FOUND|WIRE_ANSWER_TOO_LARGE)$/.test(code))
+  if (
+    /^(CURSOR_INVALID|RETRY_TOKEN_INVALID|ITEM_NOT_FOUND|NEIGHBOUR_NOT_FOUND|PRECONDITION_FAILED|WIRE_ANSWER_TOO_LARGE)$/.test(
+      code,
+    )
+  )
     return 'reload';
   return code === 'UNREACHABLE' || code === 'ABORTED' || code === 'TOO_MANY_REQUESTS' || (status !== null && status >= 500)
     ? 'retry'

@@ -18,7 +18,7 @@ describe('the client agrees with the API about', () => {
       Object.keys(ERRORS).filter((code) => new ClientError(code as never, '').advice === advice);
     expect(['sign-in', 'reload', 'retry'].map((advice) => codesWith(advice).sort().join(' '))).toEqual([
       'ACCESS_DENIED AUTHENTICATION_REQUIRED',
-      'CURSOR_INVALID ITEM_NOT_FOUND NEIGHBOUR_NOT_FOUND RETRY_TOKEN_INVALID WIRE_ANSWER_TOO_LARGE',
+      'CURSOR_INVALID ITEM_NOT_FOUND NEIGHBOUR_NOT_FOUND PRECONDITION_FAILED RETRY_TOKEN_INVALID WIRE_ANSWER_TOO_LARGE',
       'TOO_MANY_REQUESTS',
     ]);
   });

@@ -168,7 +168,11 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
     eraseUser: (options) => ask({ method: 'POST', path: `${userPath}/erase`, patienceMs: ACCOUNT_MS }, options),
     async request(method, path, { query = {}, body, headers = {}, idempotent = !/^P[OA]/.test(method), ...options } = {}) {
       if (!/^(GET|POST|PUT|PATCH|DELETE)$/.test(method)) throw mistake(`${method} is not GET, POST, PUT, PATCH or DELETE`);
-      const checked = { path: withQuery(checkPath(path), query), body: checkBody(body, method), headers: checkHeaders(headers) };
+      const checked = {
+        path: withQuery(checkPath(path), query),
+        body: checkBody(body, method),
+        headers: checkHeaders(headers, method),
+      };
       return ask({ ...checked, method, redirect: 'manual', patienceMs: SLOW_MS, isOnce: !idempotent }, options);
     },
     get status() {

@@ -94,6 +94,13 @@ describe('a request to a custom route', () => {
     expect(gateways.sent).toHaveLength(1);
   });
 
+  it('can be a conditional write', async () => {
+    const gateways = failingOnce(problem(412, 'PRECONDITION_FAILED'));
+    const request = gateways.client.request('PUT', NOTES, { headers: { 'If-None-Match': '*' } });
+    await expect(gateways.settle(request)).rejects.toMatchObject({ code: 'PRECONDITION_FAILED', advice: 'reload' });
+    expect(gateways.sent).toMatchObject([{ request: { headers: { 'if-none-match': '*' } } }]);
+  });
+
   it('is retried with the body that it had when it was made', async () => {
     const gateways = failingOnce(lost);
     const body = { count: 1 };

@@ -34,6 +34,7 @@ export const ERRORS = {
   ROUTE_UNKNOWN: { applied: 'no', breaker: 'ignores', about: 'request' },
   ITEM_NOT_FOUND: { applied: 'no', breaker: 'ignores', about: 'request' },
   REQUEST_CONFLICT: { applied: 'no', breaker: 'ignores', about: 'request' },
+  PRECONDITION_FAILED: { applied: 'no', breaker: 'ignores', about: 'request' },
   WRITE_EXPIRED: { applied: 'no', breaker: 'ignores', about: 'request' },
   NEIGHBOUR_NOT_FOUND: { applied: 'no', breaker: 'ignores', about: 'request' },
   LIST_FULL: { applied: 'no', breaker: 'ignores', about: 'request' },

@@ -28,6 +28,7 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   ROUTE_UNKNOWN: { status: 404, title: 'No such resource' },
   ITEM_NOT_FOUND: { status: 404, title: 'Not found' },
   REQUEST_CONFLICT: { status: 409, title: 'The request conflicts with the current state' },
+  PRECONDITION_FAILED: { status: 412, title: 'The condition of the request is false' },
   WRITE_EXPIRED: { status: 412, title: 'The write has expired' },
   NEIGHBOUR_NOT_FOUND: { status: 409, title: 'The neighboring item is not in the list' },
   LIST_FULL: { status: 409, title: 'The list is full' },

@@ -112,7 +112,7 @@ describe('an endpoint', () => {
     expect(get.parameters.find((one: any) => one.name === 'times').schema).toMatchObject({ minimum: 1, maximum: 3, default: 2 });
     expect(Object.keys(get.responses)).toEqual(expect.arrayContaining(['200', '400', '403', '404', '500', '503', '504']));
     expect(get.responses['200'].content['application/json'].schema).toEqual({ $ref: '#/components/schemas/Said' });
-    expect(Object.keys(get.responses['200'].headers).sort()).toEqual(['Served-By', 'Session-Token', 'Trace-Id']);
+    expect(Object.keys(get.responses['200'].headers).sort()).toEqual(['Gateway-Time', 'Served-By', 'Session-Token', 'Trace-Id']);
   });
 
   it('knows principal, deadline, trace id and zone', async () => {

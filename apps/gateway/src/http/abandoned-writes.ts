@@ -16,8 +16,8 @@ import { preparedProblem, sendRefusal } from './refusal.js';
 
 /** The state of a write request. Times are monotonic, in ms. */
 export interface WriteRequest {
-  /** When the headers arrived, if the whole request then had to wait. Undefined if the gateway had to wait for the body. */
-  readonly waitingSinceMs: number | undefined;
+  /** When the whole request had arrived. Undefined while the gateway waits for the body. */
+  waitingSinceMs: number | undefined;
   /** Infinity without `Write-Expires`. */
   expiresMs: number;
   /** Whether the client hung up before the response was sent. */
@@ -91,7 +91,9 @@ export class AbandonedWrites {
   #atBody(request: FastifyRequest, reply: FastifyReply, done: Done): void {
     const { write, headers } = request;
     const expires = headers['write-expires'];
-    if (write === undefined || !expires) return done();
+    if (write === undefined) return done();
+    write.waitingSinceMs ??= this.clock.monotonicMs();
+    if (!expires) return done();
     if (!/^\d{1,16}$/.test(String(expires)))
       return done(new TriptychError('REQUEST_INVALID', 'Write-Expires must be a Unix time in whole milliseconds'));
     write.expiresMs = this.clock.monotonicMs() + (Number(expires) - this.clock.wallMs());

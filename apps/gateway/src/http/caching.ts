@@ -7,7 +7,7 @@
  */
 import type { FastifyReply, FastifyRequest, onSendHookHandler, preSerializationHookHandler, RouteOptions } from 'fastify';
 import { addVary, isCompressible } from './compression.js';
-import { entityTagOf, isTagListed } from './entity-tags.js';
+import { entityTagOf, isTagListed, preconditionFailed } from './entity-tags.js';
 
 /**
  * `private` is for data that only the caller's own cache may store, and must revalidate before each use. `shared` is for data that
@@ -30,16 +30,19 @@ export function allowCaching(route: RouteOptions): void {
   const policy = route.config?.operation?.cache;
   if (policy === undefined || (route.method !== 'GET' && route.method !== 'HEAD')) return;
   const tag: preSerializationHookHandler = (request, reply, body, done) => {
-    if (reply.statusCode === 200 && !isDegraded(body, request)) validate(policy, body, request, reply);
+    if (reply.statusCode !== 200) return done(null, body);
+    const text = isDegraded(body, request) ? undefined : (reply.serialize(body) as string);
+    const current = text === undefined ? undefined : entityTagOf(text);
+    const required = request.headers['if-match'];
+    if (required && !isTagListed(required, current)) return done(preconditionFailed('If-Match'));
+    if (text !== undefined) validate(policy, text, current!, request, reply);
     done(null, body);
   };
   route.preSerialization = [...[route.preSerialization ?? []].flat(), tag];
   route.onSend = [...[route.onSend ?? []].flat(), withoutContent];
 }
 
-function validate(policy: CachePolicy, body: unknown, request: FastifyRequest, reply: FastifyReply): void {
-  const text = reply.serialize(body) as string;
-  const tag = entityTagOf(text);
+function validate(policy: CachePolicy, text: string, tag: string, request: FastifyRequest, reply: FastifyReply): void {
   const cacheControl = cacheControlOf(policy, request);
   void reply.header('etag', tag).header('cache-control', cacheControl);
   if (cacheControl === PUBLIC && request.requestContext !== undefined) request.requestContext.scope.isPublic = true;

@@ -30,6 +30,7 @@ import { Drain } from './drain.js';
 import { refuseEarly } from './early-refusal.js';
 import { KnownRoutes } from './known-routes.js';
 import { Listener } from './listener.js';
+import { Preconditions } from './preconditions.js';
 import { ProblemFilter } from './problem.filter.js';
 import { preparedProblem, refusalOf, sendRefusal } from './refusal.js';
 import { faultOf } from './request-fault.js';
@@ -91,6 +92,7 @@ export class HttpLayer implements OnModuleInit {
     const { access, admission, fairUse, counters, traceIdOf, drain } = this;
     const { authenticator } = access;
     const abandonedWrites = new AbandonedWrites(this.clock, admission);
+    const preconditions = new Preconditions();
     this.#isInstalled = true;
     server.server.keepAliveTimeout = this.configuration.keepAliveMs;
     server.decorateRequest('arrivedMs', 0);
@@ -106,6 +108,7 @@ export class HttpLayer implements OnModuleInit {
       route.bodyLimit = route.config?.operation?.bodyMaxBytes ?? route.bodyLimit;
       abandonedWrites.guard(route);
       fairUse.weigh(route);
+      preconditions.guard(route);
       admission.guard(route);
       allowCaching(route);
       if (authenticator !== undefined) lock(route, authenticator, fairUse);

@@ -105,6 +105,18 @@ export const IF_NONE_MATCH_HEADER: ParameterObject = {
   schema: { type: 'string' },
 };
 
+/** For writes to a path whose GET route has an `ETag`. */
+export const CONDITION_HEADERS: readonly ParameterObject[] = [
+  {
+    name: 'If-Match',
+    ...text('The write fails with 412 unless a GET of this URL has one of these `ETag` values, or any for `*`.'),
+  },
+  {
+    name: 'If-None-Match',
+    ...text('The write fails with 412 if a GET of this URL has one of these `ETag` values, or any for `*`.'),
+  },
+].map((header) => ({ ...header, in: 'header', required: false }));
+
 /** Headers of the routes that support conditional requests. */
 export const CACHE_HEADERS = {
   'Cache-Status': text(

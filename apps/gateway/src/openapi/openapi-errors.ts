@@ -50,7 +50,7 @@ export function errorResponsesOf(route: DocumentedRoute): Record<number, Respons
     ...(isPublic(url) ? [] : [401, 429]),
     // These statuses can occur even if the route takes no body, because the gateway reads the body anyway.
     ...(method === 'GET' ? [] : [413, 415]),
-    ...(isSafeMethod(method) ? [] : [412]),
+    ...(isSafeMethod(method) && route.cache === undefined ? [] : [412]),
     ...(refusals.length === 0 ? [] : [...refusals, 500]),
   ];
   const content = { [PROBLEM_JSON]: { schema: PROBLEM_REFERENCE } };

@@ -5,6 +5,7 @@ import { EVENT_STREAM, isSafeMethod } from '@app/http';
 import { isPublic } from '../http/routed-path.js';
 import {
   CACHE_HEADERS,
+  CONDITION_HEADERS,
   GATEWAY_HEADERS,
   IF_NONE_MATCH_HEADER,
   PRIORITY_HEADER,
@@ -26,7 +27,8 @@ export function describe(routes: readonly DocumentedRoute[], hasAccessControl: b
   const paths: OpenAPIObject['paths'] = {};
   for (const route of routes) {
     const url = route.url.replace(/:(\w+)/g, '{$1}');
-    const operation = { ...operationOf(route, schemas), ...(!isPublic(url) && { security }) };
+    const isTagged = routes.some((other) => other.method === 'GET' && other.url === route.url && other.cache !== undefined);
+    const operation = { ...operationOf(route, isTagged, schemas), ...(!isPublic(url) && { security }) };
     paths[url] = { ...paths[url], [route.method.toLowerCase()]: operation };
   }
   const info = { title: 'Triptych', description: 'A favorites queue that survives losing a zone.', version: '1' };
@@ -40,7 +42,8 @@ export function describe(routes: readonly DocumentedRoute[], hasAccessControl: b
   return JSON.parse(JSON.stringify({ openapi: '3.0.3', info, tags, servers, paths, components }), corrected);
 }
 
-function operationOf(route: DocumentedRoute, schemas: Schemas): OperationObject {
+/** @param isTagged whether a GET of the route's path has an `ETag` */
+function operationOf(route: DocumentedRoute, isTagged: boolean, schemas: Schemas): OperationObject {
   const { method, tag, operationId, summary, description, inputs, headers, status } = route;
   const { path, query, body } = inputs;
   const isRead = (method === 'GET' || (method === 'POST' && !route.destructive)) && !isPublic(route.url);
@@ -61,7 +64,7 @@ function operationOf(route: DocumentedRoute, schemas: Schemas): OperationObject 
       ...(isRead ? [PRIORITY_HEADER] : []),
       ...TRACE_HEADERS,
       // Generated clients take their arguments in this order, so a new header goes last.
-      ...(isSafeMethod(method) ? [] : [WRITE_EXPIRES_HEADER]),
+      ...(isSafeMethod(method) ? [] : [WRITE_EXPIRES_HEADER, ...(isTagged ? CONDITION_HEADERS : [])]),
     ],
     ...(body && {
       requestBody: {
