@@ -6,6 +6,7 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
+import { from } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import { hasHungUp } from '@app/http';
 import { isTagListed, preconditionFailed } from './entity-tags.js';
@@ -29,7 +30,11 @@ export class Preconditions {
       (request, reply, done) => {
         // A custom route without the gateway's tags may evaluate the headers itself.
         if (!isConditional(request) || !(this.#isTagged.get(pattern) ?? operation?.destructive)) return done();
-        evaluate(request, reply).then((mayWrite) => mayWrite && !hasHungUp(request.raw.socket) && done(), done);
+        from(evaluate(request, reply)).subscribe({
+          // After a hang-up, an admission permit would never be released.
+          next: (mayWrite) => mayWrite && !hasHungUp(request.raw.socket) && done(),
+          error: done,
+        });
       },
     ];
   }
