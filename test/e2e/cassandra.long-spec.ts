@@ -6,9 +6,10 @@ import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings
 import { contractOverCells, CqlCells, createSchema, PrefixedCells } from '@app/cassandra-store/testing';
 import { connectCassandraStore } from '@app/cassandra-store';
 import { type CallContext, FILM_TABLES, serviceContext } from '@app/contracts';
-import { systemClock } from '@app/time';
-import { defer, firstValueFrom, of } from 'rxjs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eraseUser } from '@app/privacy';
+import { systemClock, systemRandom } from '@app/time';
+import { defer, firstValueFrom, lastValueFrom, of } from 'rxjs';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { openCqlSession } from '../../libs/engines/cassandra-driver/driver.js';
 import { cassandraSource } from '../../libs/data-tools/import/sources/cassandra-source.js';
 import { type BlockingSession, blockingSession } from '../support/blocking-session.js';
@@ -17,13 +18,15 @@ import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../support/ca
 import { eventually, localCluster } from '../support/local-cluster.js';
 
 const KEYSPACE = 'contract';
+/** Cassandra's default is 100,000, which would take much longer to reach. */
+const TOMBSTONES_MAX = 5_000;
 
 describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () => {
   let cassandra: RunningCassandra | undefined;
   let session: BlockingSession | undefined;
   let cells: CqlCells;
   beforeAll(async () => {
-    cassandra = await runCassandra();
+    cassandra = await runCassandra({ settings: { tombstone_failure_threshold: TOMBSTONES_MAX } });
     const opened = (session = blockingSession({
       contactPoints: cassandra.contactPoints,
       datacenter: DATACENTER,
@@ -187,6 +190,42 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
       expect(await scan()).toMatchObject([{ row: 'ann:hidden' }]);
     } finally {
       connection.close();
+    }
+  });
+
+  it('a list with too many tombstones says so, and can be cleared or erased', async () => {
+    const connection = connectCassandraStore({
+      keyspace: KEYSPACE,
+      datacenter: DATACENTER,
+      replicationFactor: 1,
+      contactPoints: cassandra!.contactPoints,
+      rack: 'zone-a',
+      open: openCqlSession,
+      createsSchema: false,
+    });
+    onTestFinished(() => connection.close());
+    await eventually(async () => connection.ready(), 60_000, 'the store is ready');
+    const { store } = connection;
+    const context = (): CallContext => serviceContext('test', systemClock.monotonicMs() + 20_000);
+    const add = (row: string, item: string) =>
+      firstValueFrom(
+        store.write({ table: 'favorites', row, item, operation: { kind: 'add', value: Uint8Array.of(1) } }, context()),
+      );
+    const films = async (row: string) =>
+      (await firstValueFrom(store.list({ table: 'favorites', row, limit: 9 }, context()))).items.map(({ item }) => item);
+    for (const row of ['cleared', 'erased']) {
+      await add(row, 'old');
+      for (let batch = 0; batch * 500 <= TOMBSTONES_MAX; batch++) {
+        const remove = Array.from({ length: 500 }, (_, at) => `film-${batch}-${at}`);
+        await firstValueFrom(store.writeAll({ table: 'favorites', row, remove }, context()));
+      }
+      await expect(films(row)).rejects.toThrow(/too many removals.*clear the list/);
+    }
+    expect(await firstValueFrom(store.clear({ table: 'favorites', row: 'cleared' }, context()))).toMatchObject({ removed: 1 });
+    await lastValueFrom(eraseUser({ store, clock: systemClock, random: systemRandom }, 'erased', context));
+    for (const row of ['cleared', 'erased']) {
+      await add(row, 'new');
+      expect(await films(row)).toEqual(['new']);
     }
   });
 

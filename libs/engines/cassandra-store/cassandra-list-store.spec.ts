@@ -87,6 +87,16 @@ describe('batches and clears', () => {
     expect(write.mock.calls.map(([, { changes }]) => changes.length)).toEqual([500, 1]);
   });
 
+  it.each([
+    ['fails', throwError(() => new TriptychError('STORE_READ_TIMEOUT', 'too many tombstones'))],
+    ['never ends', NEVER],
+  ])('a clear succeeds if the scan of the list %s', (_, scan$) => {
+    const gateway = new Gateway(new MemoryCells(), new SimClock());
+    gateway.addAll(['a', 'b']);
+    gateway.cells.readPlaces = () => scan$;
+    expect([gateway.clear().value?.removed, gateway.list()]).toEqual([2, []]);
+  });
+
   it('a late clear from a clock that is an hour ahead keeps a later add', () => {
     const [cells, clock] = [new MemoryCells(), new SimClock()];
     const [ahead, right] = [new Gateway(cells, clock, HOUR_MS), new Gateway(cells, clock, 0, 2)];

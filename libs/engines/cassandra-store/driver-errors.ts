@@ -13,6 +13,9 @@ const INVALID = 0x2200;
 /** The protocol has no code for a missing table. Cassandra 4 and later use the first wording. */
 const NO_TABLE = /^table \S+ does not exist|^unconfigured table/;
 
+/** The driver's protocol version does not say why a replica failed a read. */
+const READ_FAILURE_ADVICE = "if Cassandra's log reports tombstones, the list has had too many removals, so clear the list";
+
 interface DriverError {
   readonly name?: string;
   readonly message?: string;
@@ -53,8 +56,9 @@ export function translateError(cause: unknown, kind: 'read' | 'write'): Triptych
     case BOOTSTRAPPING:
       return fail('STORE_QUORUM_UNAVAILABLE', { needed: 1, alive: 0 });
     case READ_TIMEOUT:
-    case READ_FAILURE:
       return fail('STORE_READ_TIMEOUT', answered);
+    case READ_FAILURE:
+      return new TriptychError('STORE_READ_TIMEOUT', `${message}: ${READ_FAILURE_ADVICE}`, answered, { cause });
     case WRITE_TIMEOUT:
     case WRITE_FAILURE:
       return fail('STORE_WRITE_TIMEOUT', answered);

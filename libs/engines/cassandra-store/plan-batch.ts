@@ -5,7 +5,7 @@
  */
 import { type Item, TriptychError } from '@app/contracts';
 import type { ItemResult, WriteAllRequest } from '@app/list-store';
-import type { Change, Mutation, RowCells, RowPlaces } from './cells.js';
+import type { Change, Mutation, RowCells } from './cells.js';
 import { planAdd, type WriteInputs } from './plan-write.js';
 import type { Seen } from './seen.js';
 
@@ -57,7 +57,7 @@ export function planBatch({ add = [], remove = [] }: WriteAllRequest, read: RowC
  * @param limit the stamp to use instead, for a clear that is limited to earlier writes
  */
 export function planClear(
-  { head, places }: RowPlaces,
+  { head }: Pick<RowCells, 'head'>,
   seen: Seen,
   nextStamp: (after: number) => number,
   limit?: number,
@@ -67,7 +67,7 @@ export function planClear(
   const isWhole = head.stamp <= stamp;
   return {
     mutation: { stamp, head: { stamp: nextStamp(highest), itemCount: isWhole ? 0 : null }, changes: [{ kind: 'clear' }] },
-    removed: isWhole ? places.length : 0,
+    removed: isWhole ? head.itemCount : 0,
   };
 }
 

@@ -13,10 +13,10 @@ import {
   type WriteAllReply,
   type WriteAllRequest,
 } from '@app/list-store';
-import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
+import { catchError, concatMap, defer, map, Observable, of, race, take } from 'rxjs';
 import { afterReading, type AtLevel, atLevels, type Levels, levelsOf, readTimeout } from './at-levels.js';
 import { batchRecord, clearRecord, repeatedBatch, repeatedClear } from './batch-record.js';
-import type { Mutation, RowCells } from './cells.js';
+import type { CellCall, Mutation, RowCells } from './cells.js';
 import type { ListTable } from './list-table.js';
 import { requireDistinct } from './page.js';
 import { planBatch, planClear, type PlannedBatch, type PlannedClear } from './plan-batch.js';
@@ -107,7 +107,7 @@ function withPlan<T>(
 }
 
 export function clearRow(steps: WriteSteps, request: LimitedClearRequest, context: CallContext): Observable<ClearReply> {
-  const { cells, clock } = steps.options;
+  const { clock } = steps.options;
   const [levels, seen, state] = [levelsOf(request), decodeSeen(request.seen), resumedState(request)];
   const nextStamp = (after: number): number => steps.stamps.next(after);
   const commit = (planned: PlannedClear, at: Levels): Observable<ClearReply> =>
@@ -120,7 +120,7 @@ export function clearRow(steps: WriteSteps, request: LimitedClearRequest, contex
   const readLevels = isAtOne ? levelsOf({ level: 'QUORUM', fallback: 'ONE' }) : levels;
   const read$ = defer(() =>
     atLevels(clock, readLevels, context.deadlineMs, (consistency, timeoutMs) =>
-      cells.readPlaces(request, { consistency, timeoutMs }),
+      readCountedHead(steps, request, { consistency, timeoutMs }),
     ),
   );
   const limit = request.within && Math.max(1, ...request.within.map(decodeSeen).flatMap((one) => [one.stamp, one.pending]));
@@ -135,6 +135,27 @@ export function clearRow(steps: WriteSteps, request: LimitedClearRequest, contex
       commit(planClear(read, seen, nextStamp, limit), isAtOne ? levels : afterReading(at, levels)),
     ),
   );
+}
+
+/**
+ * Reads the head, with an exact item count if possible. Counting scans the list's tombstones, and fails or takes too long if
+ * there are very many. A clear is the remedy for such a list, so it then uses the head's approximate count.
+ */
+function readCountedHead(
+  { options: { cells, clock } }: WriteSteps,
+  key: RowKey,
+  call: CellCall,
+): Observable<Omit<RowCells, 'items'>> {
+  const head$ = defer(() => cells.readItems(key, [], call));
+  const counted$ = cells.readPlaces(key, call).pipe(
+    map(({ places, ...read }) => ({ ...read, head: { ...read.head, itemCount: places.length } })),
+    catchError((error: unknown) => {
+      if (error instanceof TriptychError && error.code === 'STORE_READ_TIMEOUT') return head$;
+      throw error;
+    }),
+  );
+  const halfTime$ = new Observable((subscriber) => clock.after(call.timeoutMs / 2, () => subscriber.next(null)));
+  return race(counted$, halfTime$.pipe(concatMap(() => head$))).pipe(take(1));
 }
 
 /** Applies a batch or a clear. `record` returns the state from which a retry rebuilds the mutation. */
