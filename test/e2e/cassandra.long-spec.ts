@@ -18,6 +18,8 @@ import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../support/ca
 import { eventually, localCluster } from '../support/local-cluster.js';
 
 const KEYSPACE = 'contract';
+/** The oldest version that the docs accept. The tests in test/engines run the version of a local cluster. */
+const OLDEST_VERSION = '5.0.0';
 /** Cassandra's default is 100,000, which would take much longer to reach. */
 const TOMBSTONES_MAX = 5_000;
 
@@ -26,7 +28,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
   let session: BlockingSession | undefined;
   let cells: CqlCells;
   beforeAll(async () => {
-    cassandra = await runCassandra({ settings: { tombstone_failure_threshold: TOMBSTONES_MAX } });
+    cassandra = await runCassandra({ version: OLDEST_VERSION, settings: { tombstone_failure_threshold: TOMBSTONES_MAX } });
     const opened = (session = blockingSession({
       contactPoints: cassandra.contactPoints,
       datacenter: DATACENTER,

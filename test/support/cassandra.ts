@@ -14,16 +14,12 @@ import { OrphanGuard } from '../../libs/local-cluster/src/supervisor/orphan-guar
 import { eventually } from './local-cluster.js';
 
 const found = findJava(process.env);
-let jars = '';
 /** Why Cassandra cannot run here, or null. Importing this module downloads Cassandra if it is not cached. */
 export const NO_CASSANDRA: string | null =
   found.java === null
     ? found.why
     : await fetchJars(process.env, plainOutput(console.log)).then(
-        (directory) => {
-          jars = directory;
-          return null;
-        },
+        () => null,
         (error: Error) => error.message,
       );
 
@@ -53,6 +49,8 @@ interface Nodes {
   readonly settings?: LocalNode['settings'];
   /** Trades throughput for fast startup and low memory use. Default: true. */
   readonly isLean?: boolean;
+  /** Downloaded if it is not cached. Default: the version that a local cluster runs. */
+  readonly version?: string;
 }
 
 /** Starts Cassandra, and resolves when its nodes can read from each other. */
@@ -62,7 +60,9 @@ export async function runCassandra({
   datacenters = [],
   settings = {},
   isLean = true,
+  version,
 }: Nodes = {}): Promise<RunningCassandra> {
+  const jars = await fetchJars(process.env, plainOutput(console.log), version);
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-cassandra-'));
   const [cqlPort, storagePort] = [await freePort(), await freePort()];
   const running = new Map<number, ChildProcess>();

@@ -12,23 +12,20 @@ const CASSANDRA_VERSION = '5.0.9';
 const JAR_COUNT = 100;
 const ERROR_LINES_MAX = 3;
 
-const PROJECT = `<project xmlns="http://maven.apache.org/POM/4.0.0">
+const projectOf = (version: string): string => `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>triptych</groupId><artifactId>local-cassandra</artifactId><version>1</version><packaging>pom</packaging>
   <dependencies>
-    <dependency><groupId>org.apache.cassandra</groupId><artifactId>cassandra-all</artifactId><version>${CASSANDRA_VERSION}</version></dependency>
+    <dependency><groupId>org.apache.cassandra</groupId><artifactId>cassandra-all</artifactId><version>${version}</version></dependency>
   </dependencies>
 </project>
 `;
 
 /** @throws CommandError if the user has no home directory and no variable names a cache directory */
-export function jarsDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }: Environment): string {
+export function jarsDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }: Environment, version: string = CASSANDRA_VERSION): string {
   const caches = (): string =>
     XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : path.join(homeDirectory(), '.cache');
-  return path.join(
-    TRIPTYCH_CACHE ? path.resolve(TRIPTYCH_CACHE) : path.join(caches(), 'triptych'),
-    `cassandra-${CASSANDRA_VERSION}`,
-  );
+  return path.join(TRIPTYCH_CACHE ? path.resolve(TRIPTYCH_CACHE) : path.join(caches(), 'triptych'), `cassandra-${version}`);
 }
 
 /** `homedir` throws if HOME is unset and the uid has no passwd entry. */
@@ -44,19 +41,19 @@ function homeDirectory(): string {
  * Returns the directory of the jars, after downloading them (83 MB) if necessary.
  * @throws CommandError if Maven is missing or fails
  */
-export async function fetchJars(environment: Environment, output: Output): Promise<string> {
-  const directory = jarsDirectory(environment);
+export async function fetchJars(environment: Environment, output: Output, version: string = CASSANDRA_VERSION): Promise<string> {
+  const directory = jarsDirectory(environment, version);
   if (existsSync(directory)) return directory;
   if (!hasMaven()) throw new CommandError('Maven is needed to download Cassandra, but mvn cannot be run: install Maven 3');
   mkdirSync(path.dirname(directory), { recursive: true });
   const work = mkdtempSync(`${directory}.`);
   const jars = path.join(work, 'jars');
-  output.print(`Fetching Apache Cassandra ${CASSANDRA_VERSION} with Maven (83 MB, once) ...`);
+  output.print(`Fetching Apache Cassandra ${version} with Maven (83 MB, once) ...`);
   const progress = output.progress({ label: 'fetching Cassandra', unit: 'files', total: JAR_COUNT });
   // Maven reports no usable progress, so count the files that it has copied.
   const poll = setInterval(() => progress.update({ done: existsSync(jars) ? readdirSync(jars).length : 0 }), 1_000);
   try {
-    writeFileSync(path.join(work, 'pom.xml'), PROJECT);
+    writeFileSync(path.join(work, 'pom.xml'), projectOf(version));
     await runMaven(['-B', '-q', '-f', path.join(work, 'pom.xml'), 'dependency:copy-dependencies', `-DoutputDirectory=${jars}`]);
     // Another process may have finished the same download first.
     if (!existsSync(directory)) renameSync(jars, directory);
