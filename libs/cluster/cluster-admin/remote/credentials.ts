@@ -3,6 +3,7 @@ import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { fingerprintOf, newCredential } from '@app/certificates';
 import { ClusterState, type JoinToken, processesIn, redeem } from '@app/cluster-agent';
 import type { Address } from '@app/environment';
+import { syncDirectory } from '@app/files';
 import { CommandError, commandTo, UsageError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { type Contexts, nodesOf, type StoredContext } from './contexts.js';
@@ -59,4 +60,5 @@ export async function rotateCredential(contexts: Contexts, name: string): Promis
     });
   }
   renameSync(pending, contexts.fileOf(name, 'credential.pem'));
+  syncDirectory(contexts.fileOf(name, '.'));
 }
