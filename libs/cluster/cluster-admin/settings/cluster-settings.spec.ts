@@ -8,6 +8,7 @@ import { ADMIN_HOST, adminServer, type AdminHandler } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import { systemRandom } from '@app/time';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { UsageError } from '@app/terminal';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
 import { lagLines, readVersions } from './gateway-versions.js';
 import { adminCall, type AdminConnection } from '../admin-call.js';
@@ -106,7 +107,9 @@ it('turns to the next gateway if one fails, but not if the change is refused', a
     throw new TriptychError('REQUEST_INVALID', 'user-limit is "0": expected more');
   });
   const last = await gateway('gateway-c', 1);
-  await expect(change({ 'user-limit': '0' })).rejects.toThrow(/^user-limit is "0": expected more$/);
+  const changing = change({ 'user-limit': '0' });
+  await expect(changing).rejects.toThrow(/^user-limit is "0": expected more$/);
+  await expect(changing).rejects.toBeInstanceOf(UsageError);
   expect([refusing.posted.length, last.posted.length]).toEqual([1, 0]);
 });
 

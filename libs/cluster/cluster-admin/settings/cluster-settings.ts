@@ -4,7 +4,7 @@
  */
 import { waitUntil } from '@app/runtime';
 import type { ChangedSettings, DescribedChange, DescribedSetting } from '@app/settings';
-import { CommandError, commandTo, tableOf, userName } from '@app/terminal';
+import { CommandError, commandTo, tableOf, UsageError, userName } from '@app/terminal';
 import type { AdminCall, AdminConnection } from '../admin-call.js';
 import { lagLines, type GatewayVersion, latestOf, readVersions } from './gateway-versions.js';
 
@@ -27,7 +27,7 @@ const POLL_MS = 50;
 
 /**
  * Reads all settings, or the named one, as they are now or were at `atMs` (Unix time).
- * @throws CommandError if there is no such setting, or no gateway responds
+ * @throws UsageError if there is no such setting; CommandError if no gateway responds
  */
 export async function readSettings(
   cluster: AdminConnection,
@@ -43,7 +43,7 @@ export async function readSettings(
         `${JSON.stringify(name)} is not set; GET /admin/services on a gateway shows the policy of each service`,
       );
     const names = all.settings.map((setting) => setting.name).join(', ');
-    throw new CommandError(`there is no setting ${JSON.stringify(name)}: choose one of ${names}`);
+    throw new UsageError(`there is no setting ${JSON.stringify(name)}: choose one of ${names}`);
   }
   const descriptions = name === undefined ? [] : settings.map(({ about, expected }) => `${about} Expects ${expected}.`);
   return {
@@ -61,7 +61,7 @@ export async function readSettingsHistory(cluster: AdminConnection): Promise<Rep
 
 /**
  * Changes settings, and waits for the gateways to apply the change.
- * @throws CommandError if a gateway rejects the change, or none responds
+ * @throws UsageError if a name or a value is invalid; CommandError if a gateway rejects the change otherwise, or none responds
  */
 export async function changeSettings(
   cluster: AdminConnection,
@@ -98,7 +98,8 @@ async function callAnyGateway<T>(
     try {
       return await cluster.admin<T>(gateway, { ...call, timeoutMs: RESPONSE_TIMEOUT_MS });
     } catch (error) {
-      if (error instanceof CommandError) throw error;
+      if (error instanceof CommandError)
+        throw (error.cause as { status?: number } | undefined)?.status === 400 ? new UsageError(error.message) : error;
       failure = `the request failed on every gateway: ${(error as Error).message}`;
       if (call.method === 'POST')
         failure += `. The change may have been applied anyway: check with ${commandTo('settings', '--history')}`;

@@ -1,5 +1,6 @@
 import { waitUntil } from '@app/runtime';
 import { CommandError, type Output, UsageError } from '@app/terminal';
+import { ClusterUnreachable } from '../remote/entry-point.js';
 import type { Verdict } from './verdicts.js';
 
 const POLL_MS = 500;
@@ -22,7 +23,8 @@ export function waitForVerdict<T extends { readonly verdict: Verdict }>(
     } catch (error) {
       if (!(error instanceof CommandError) || error instanceof UsageError) throw error;
       last = error;
-      return error.message;
+      // During the bootstrap, all hosts close their admin ports at once to start their roles.
+      return error instanceof ClusterUnreachable ? 'the store nodes cannot be reached yet, and may be starting' : error.message;
     }
   };
   return waitUntil(checkOnce, {
