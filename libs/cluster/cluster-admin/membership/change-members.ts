@@ -1,6 +1,6 @@
 /**
  * Adds, removes, replaces and reweights store nodes while the cluster serves requests. A new node runs before it joins, and a node
- * that leaves is retired after it has delivered its hints. A change that cannot complete waits until it is cancelled.
+ * that leaves is retired after it has delivered its hints. A change that cannot complete remains until it is cancelled.
  *
  * The members complete a change on their own. Running an interrupted command again resumes a change that is still in progress.
  */

@@ -8,6 +8,7 @@ import type { ClusterConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses } from '../poll-processes.js';
 import { reasonCodeOf } from '../reason-code.js';
+import { type ChangeWait, NO_RESPONSE, POLL_MS, waitForChange } from '../wait-for-change.js';
 import { includes, type MembersPoll, type MembersState, pollMembers } from './read-members.js';
 
 export interface StepPorts {
@@ -15,6 +16,7 @@ export interface StepPorts {
   readonly output: Output;
   /** Aborted when a local cluster stops. */
   readonly signal?: AbortSignal;
+  readonly clock?: ChangeWait['clock'];
 }
 
 export interface NewNode {
@@ -24,7 +26,6 @@ export interface NewNode {
   readonly gone: readonly NodeId[];
 }
 
-export const POLL_MS = 200;
 export const RESPONSE_TIMEOUT_MS = 15_000;
 /**
  * How long to retry a request that fails because a node is still starting, or because some members have not learned of the
@@ -51,6 +52,7 @@ export async function begin({ cluster, output, signal }: StepPorts, change: Memb
   await retried(() => callAnyMember(cluster, skipped, { method: 'POST', path: 'members', body: { change, by: userName() } }), {
     intervalMs: POLL_MS,
     timeoutMs: BEGIN_TIMEOUT_MS,
+    onFirstRetry: () => output.warn('the members cannot begin the change yet; retrying'),
     // If the cluster is stopping, do not retry, so that the command reports why the members rejected the change.
     isTemporary: (error) => !signal?.aborted && isTemporaryRejection(error),
   }).catch(async (error: unknown) => {
@@ -97,18 +99,19 @@ export async function callAnyMember(
 
 /**
  * Waits until every member that responds has adopted a stable membership, and returns the last poll.
- * @throws CommandError if the members do not satisfy `isAsRequested`
+ * @throws CommandError if the members do not satisfy `isAsRequested`, or the change makes no progress
  */
 export function waitUntilApplied(
-  { cluster, output, signal }: StepPorts,
+  { cluster, output, signal, clock }: StepPorts,
   isAsRequested: (members: readonly RingMember[]) => boolean,
 ): Promise<MembersPoll> {
   const progress = output.progress({ label: 'moving rows', unit: 'slots' });
   let total = 0;
-  const check = async (): Promise<MembersPoll | string | false> => {
+  const check = async (moved: () => void): Promise<MembersPoll | string> => {
     const poll = await pollMembers(cluster).catch(() => null);
-    if (poll?.latest === undefined) return false;
-    const { phase, members, adopted, slotsLeft } = poll.latest;
+    if (poll?.latest === undefined) return NO_RESPONSE;
+    const { phase, members, adopted, slotsLeft, change } = poll.latest;
+    if (change?.isStuck === false) moved();
     const isAdopted = poll.responding.every(({ name }) => adopted.includes(name) || !includes(members, name));
     if (phase === 'stable' && poll.hasMajority && isAdopted) {
       if (isAsRequested(members)) return poll;
@@ -118,11 +121,11 @@ export function waitUntilApplied(
     const left = fetching.reduce((sum, [, slots]) => sum + slots, 0);
     total = Math.max(total, left);
     progress.update({ done: total - left, total });
-    return fetching.map(([node, slots]) => `${node} needs ${slots}`).join(', ');
+    return fetching.map(([node, slots]) => `${node} needs ${slots}`).join(', ') || 'the members have not all agreed yet';
   };
-  return waitUntil(check, {
-    intervalMs: POLL_MS,
+  return waitForChange(check, {
     progress,
+    clock,
     signal,
     onAbort: () => {
       throw new CommandError('the cluster is stopping; the change continues after the next start');
@@ -139,6 +142,7 @@ export async function waitForHints({ cluster, output, signal }: StepPorts, node:
   await waitUntil(hintsLeft, {
     intervalMs: POLL_MS,
     timeoutMs: HANDOVER_TIMEOUT_MS,
+    progress: output.progress({ label: `waiting for ${node.name} to deliver its hints` }),
     onTimeout: (hints) => output.print(`${node.name} still has ${hints} for other nodes; anti-entropy will repair those rows`),
     signal,
     onAbort: () => {},

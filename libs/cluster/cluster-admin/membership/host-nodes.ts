@@ -1,6 +1,6 @@
 /**
  * In production, commands cannot start or stop processes. To add a host, the command creates an invitation, and the host adds
- * itself once the operator has started it. To remove a host, the command revokes its keys, and the operator stops it.
+ * itself once the operator has started it. To remove a host, the command revokes its keys, and the host exits.
  */
 import type { StoreReport } from '@app/admin-api';
 import type { ClusterDescription, CreatedInvitation, NamedProcess } from '@app/cluster-agent';
@@ -12,8 +12,9 @@ import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 import { rotateAuthority } from '../rotation/rotate-keys.js';
 import type { MemberCommand } from '../supervisor-protocol.js';
+import { type ChangeWait, NO_RESPONSE, POLL_MS, waitForChange } from '../wait-for-change.js';
 import { changeMembers, type NodeLifecycle } from './change-members.js';
-import { beginJoin, deleteProcess, type NewNode, POLL_MS, RESPONSE_TIMEOUT_MS } from './change-steps.js';
+import { beginJoin, deleteProcess, type NewNode, RESPONSE_TIMEOUT_MS } from './change-steps.js';
 import { includes, type MembersState, newcomerIn, pollMembers, readMembers } from './read-members.js';
 
 /** How long to wait for a store node that the operator has just started, such as a new pod. */
@@ -23,8 +24,13 @@ const START_TIMEOUT_MS = 120_000;
  * Runs a membership command against a production deployment.
  * @throws CommandError with the reason. A change that has already begun remains in progress.
  */
-export async function changeHosts(cluster: ClusterConnection, command: MemberCommand, output: Output): Promise<void> {
-  const nodes = new HostNodes(cluster, output);
+export async function changeHosts(
+  cluster: ClusterConnection,
+  command: MemberCommand,
+  output: Output,
+  clock?: ChangeWait['clock'],
+): Promise<void> {
+  const nodes = new HostNodes(cluster, output, clock);
   if (command.kind === 'remove' || command.kind === 'replace') {
     const name = command.node;
     const description = await describe(cluster);
@@ -39,7 +45,7 @@ export async function changeHosts(cluster: ClusterConnection, command: MemberCom
     if (!isMember && (wasNeverStarted || wasRevoked)) return nodes.retire(name);
   }
   if (command.kind === 'cancel') requireOtherHost(await describe(cluster), newcomerIn(await readMembers(cluster))?.node);
-  await changeMembers({ cluster, nodes, output }, command);
+  await changeMembers({ cluster, nodes, output, clock }, command);
 }
 
 function requireOtherHost({ caller }: ClusterDescription, name: string | undefined): void {
@@ -54,6 +60,7 @@ class HostNodes implements NodeLifecycle {
   constructor(
     private readonly cluster: ClusterConnection,
     private readonly output: Output,
+    private readonly clock: ChangeWait['clock'],
   ) {}
 
   async admit(request: NewNode): Promise<string> {
@@ -81,7 +88,7 @@ class HostNodes implements NodeLifecycle {
     const isSameHost = gateway !== undefined && (gateway.address === null || gateway.address.host === store?.address?.host);
     const names = [...(isSameHost ? [gateway.name] : []), name];
     await this.#revoke(names);
-    output.print(`${name} has left: stop it, and delete its data directory`);
+    output.print(`${name} has left: delete its data directory once it has stopped`);
   }
 
   async revokeGateway(name: string): Promise<void> {
@@ -152,13 +159,17 @@ class HostNodes implements NodeLifecycle {
     output.print(`Run these commands on the new host before ${expiresAt}:`);
     output.print(`  triptych join ${token} --zone ${zone ?? 'ZONE'} --advertise HOST --data DIR`);
     output.print('  triptych serve --data DIR');
-    const findJoined = async (): Promise<NamedProcess | false> =>
-      (await this.#processes())?.find((process) => process.role === 'store' && isWanted(process)) ?? false;
+    const findJoined = async (): Promise<NamedProcess | string> => {
+      const processes = await this.#processes();
+      if (processes === null) return NO_RESPONSE;
+      return processes.find((process) => process.role === 'store' && isWanted(process)) ?? 'no host has joined';
+    };
     return waitUntil(findJoined, {
       intervalMs: POLL_MS,
       timeoutMs: Date.parse(expiresAt) - Date.now(),
-      onTimeout: () => {
-        throw new CommandError('the join token has expired: run the command again');
+      progress: output.progress({ label: 'waiting' }),
+      onTimeout: (reason) => {
+        throw new CommandError(`the join token has expired, and ${reason}: run the command again`);
       },
     });
   }
@@ -167,11 +178,11 @@ class HostNodes implements NodeLifecycle {
   async #untilBegun(name: string): Promise<void> {
     const { cluster, output } = this;
     let shown = '';
-    const hasBegun = async (): Promise<boolean> => {
+    const hasBegun = async (): Promise<true | string> => {
       const poll = await pollMembers(cluster).catch(() => null);
       if (poll?.latest !== undefined && isInHistory(poll.latest.history, name)) return true;
       const processes = await this.#processes();
-      if (processes === null) return false;
+      if (processes === null) return NO_RESPONSE;
       const process = processes.find((one) => one.name === name);
       if (process === undefined) throw new CommandError(`${name} was removed before it became a member`);
       const running = poll?.responding.filter((store) => store.name === name) ?? [];
@@ -179,9 +190,9 @@ class HostNodes implements NodeLifecycle {
       const reason =
         status?.notReadyReason ?? `it is not running: run triptych serve on its host, or triptych members remove ${name}`;
       if (status?.notReadyReason !== null && reason !== shown) output.print(`waiting for ${name}: ${(shown = reason)}`);
-      return false;
+      return status?.notReadyReason === null ? 'it is starting' : reason;
     };
-    await waitUntil(hasBegun, { intervalMs: POLL_MS });
+    await waitForChange(hasBegun, { progress: output.progress({ label: `waiting for ${name}` }), clock: this.clock });
     output.print('a majority of the members agreed');
   }
 

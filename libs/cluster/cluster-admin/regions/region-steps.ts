@@ -1,9 +1,10 @@
 /** Steps shared by the region commands. */
 import type { UnreachedRegion } from '@app/cluster-agent';
-import { retried, waitUntil } from '@app/runtime';
+import { retried } from '@app/runtime';
 import { CommandError, type Output, type Progress } from '@app/terminal';
 import type { ClusterConnection } from '../cluster-connection.js';
 import { callAnyMember, isTemporaryRejection } from '../membership/change-steps.js';
+import { NO_RESPONSE, waitForChange } from '../wait-for-change.js';
 import { readRegions, type RegionsView } from './read-regions.js';
 
 export type RegionConnection = Pick<ClusterConnection, 'status' | 'admin' | 'call' | 'needsTlsBetweenRegions'>;
@@ -36,7 +37,7 @@ export interface WaitPorts {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Polls a region, without a timeout, until `isDone` returns true. */
+/** Polls a region until `isDone` returns true. It times out only if no store node responds. */
 export function waitForRegion(
   cluster: RegionConnection,
   label: string,
@@ -46,7 +47,7 @@ export function waitForRegion(
   const progress = output.progress({ label });
   const check = async (): Promise<RegionsView | string | false> => {
     const view = await readRegions(cluster).catch(() => null);
-    return view === null ? 'no store node responds' : isDone(view, progress) && view;
+    return view === null ? NO_RESPONSE : isDone(view, progress) && view;
   };
-  return waitUntil(check, { intervalMs: POLL_MS, progress, signal });
+  return waitForChange(check, { intervalMs: POLL_MS, progress, signal });
 }
