@@ -85,6 +85,8 @@ export interface ClusterRecord {
   /** The failure that the cluster must survive. It is fixed when the cluster is created. */
   readonly survive?: Survival;
   readonly changes?: LayoutChanges;
+  /** Processes that have joined a production deployment, but have no address yet. Absent if there are none. */
+  readonly neverStarted?: readonly { readonly name: string; readonly role: 'store' | 'gateway'; readonly zone: string }[];
   /**
    * Null after a graceful stop. The value remains set after a SIGKILL, so only the socket shows whether the supervisor is
    * running. `console` and `tv` are URLs. `auth` is set if the cluster issues access tokens.

@@ -48,11 +48,13 @@ function recordOf({ clusterId, replicationFactor, tls, processes }: ClusterDescr
     const unknown = { region: '', dataDirectory: null, pid: null, since: '', exit: null };
     return address === null ? [] : [{ name, role, zone: zoneId(zone), ...address, state: 'running', ...unknown }];
   });
+  const neverStarted = processes.flatMap(({ name, role, zone, address }) => (address === null ? { name, role, zone } : []));
   const stores = started.filter(({ role }) => role === 'store');
   const zones = new Set(stores.map(({ zone }) => zone)).size;
   return {
     ...{ format: CLUSTER_FORMAT, clusterId, zones, nodesPerZone: Math.ceil(stores.length / zones), replicationFactor },
     ...(tls !== 'off' && { tls }),
+    ...(neverStarted.length > 0 && { neverStarted }),
     supervisor: null,
     processes: [...stores, ...started.filter(({ role }) => role !== 'store')],
   };

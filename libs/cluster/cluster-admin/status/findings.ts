@@ -15,13 +15,21 @@ export interface Finding {
 const NETWORK_REMEDY = 'check the network between them, and the addresses that they advertise';
 
 export function findingsOf(survey: Survey): Finding[] {
-  const { processes } = survey.record;
+  const { processes, neverStarted = [] } = survey.record;
   const { members = [], next } = membershipOf(survey) ?? {};
   const everyone = new Set<string>([...members, ...(next ?? [])].map(({ node }) => node));
   const unlisted = [...everyone].filter((node) => !processes.some(({ name }) => name === node));
   const voters = [...everyone].filter((node) => storeFault(node, survey.stores.get(node)) === null);
   return [
     ...processes.flatMap((process) => processFinding(survey, process, everyone.has(process.name), voters) ?? []),
+    // One finding covers both processes of a host.
+    ...neverStarted
+      .filter(({ name }) => !neverStarted.some((store) => name === `gateway-${store.name}`))
+      .map(({ name }) => ({
+        process: name,
+        detail: `${name} has joined, but has never started`,
+        remedy: `run ${commandTo('serve')} on its host, or ${commandTo('members', 'remove', name)}`,
+      })),
     ...unlisted.map((node) => ({
       process: node,
       detail: `${node} is a member, but has no known admin port`,

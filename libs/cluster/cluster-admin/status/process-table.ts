@@ -35,6 +35,8 @@ export function productionLines(survey: Survey): string[] {
     const address = textOfAddresses([{ host, port }]);
     return [name, role, zone ?? '-', address, release ?? '-', state, ...diskCells(disk)];
   });
+  for (const { name, role, zone } of survey.record.neverStarted ?? [])
+    rows.push([name, role, zone, '-', '-', 'never-started', ...diskCells(undefined)]);
   const header = ['name', 'role', 'zone', 'address', 'release', 'state', ...DISK_HEADER];
   return [`cluster ${survey.record.clusterId}`, ...tableOf([header, ...rows])];
 }

@@ -152,6 +152,13 @@ describe('the verdict of ok-to-stop', () => {
     expect(summaryOf(world)).toBe('survives the loss of any zone');
   });
 
+  it('waits while another gateway is running but not ready, as during its warm-up', () => {
+    const world: World = { faults: { 'gateway-a1': 'not-ready' } };
+    expect(stopLines(world, 'b').at(-1)).toBe('not ok to stop b1, gateway-b1: gateway-a1 is not ready yet');
+    expect(stopLines(world, 'b', 'gateway-a1').at(-1)).toMatch(/^ok/);
+    expect(stopLines({ faults: { 'gateway-a1': 'silent' } }, 'b').at(-1)).toMatch(/^ok/);
+  });
+
   it('allows stopping one end of a broken link, and does not require gateways in a cluster that has none', () => {
     expect(stopLines({ cuts: ['b1>c1', 'c1>b1'] }, 'b1').at(-1)).toBe('ok to stop b1');
     expect(stopLines({ gateways: [] }, 'a')).toEqual(['ok to stop a1']);
@@ -221,7 +228,8 @@ it('both verdicts agree with a model that tries every gateway and coordinator fo
           !faults[cut.slice(0, 2)] &&
           !stopped.includes(cut.slice(0, 2)),
       );
-    const mayStop = serves((name) => stopped.includes(name) || isBehind(name));
+    const isStarting = (name: string): boolean => !stopped.includes(name) && (faults[name] ?? 'silent') !== 'silent';
+    const mayStop = !GATEWAYS.some(isStarting) && serves((name) => stopped.includes(name) || isBehind(name));
     expect(stopVerdict(survey, stopped).ok).toBe(mayStop);
     seen.add(`${survives} ${mayStop}`);
   });

@@ -4,7 +4,7 @@ import { checkLayout, type Survival } from '@app/store';
 import { UsageError } from '@app/terminal';
 import { cassandraRingOf, hasGateways, outageCheckOf } from './availability.js';
 import { type Finding, findingsOf } from './findings.js';
-import { catchUpProblem, storeFault } from './process-faults.js';
+import { catchUpProblem, gatewayFault, storeFault } from './process-faults.js';
 import { membershipOf, type Survey } from './survey.js';
 
 export interface Verdict {
@@ -53,7 +53,8 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
 
 /**
  * Decides whether every list would keep its quorums, and a gateway would remain ready, without the given processes and zones.
- * A store node counts toward a quorum only after it has caught up, so that a rolling restart does not continue too early.
+ * A store node counts toward a quorum only after it has caught up, and the other running gateways must be ready, so that a
+ * rolling restart does not continue too early.
  * @throws UsageError if a target is not the name of a process or zone
  */
 export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict & { readonly processes: readonly string[] } {
@@ -66,7 +67,9 @@ export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict
   const processes = places.flatMap(({ name, zone }) => (targets.includes(name) || targets.includes(zone) ? name : []));
   const behind = nodesCatchingUp(survey, processes);
   const outage =
-    unknownMembersReason(survey) ?? outageCheckOf(survey)(new Set([...processes, ...behind.map(({ process }) => process)]));
+    unknownMembersReason(survey) ??
+    outageCheckOf(survey)(new Set([...processes, ...behind.map(({ process }) => process)])) ??
+    unreadyGateway(survey, processes);
   const findings = [...findingsOf(survey), ...behind].filter(({ process }) => !processes.includes(process));
   const summary = outage === null ? `ok to stop ${processes.join(', ')}` : `not ok to stop ${processes.join(', ')}: ${outage}`;
   return { ok: outage === null, summary, findings, processes };
@@ -81,6 +84,11 @@ export const verdictLines = ({ summary, findings }: Verdict, prefix: string = ''
 function unknownMembersReason(survey: Survey): string | null {
   if (membershipOf(survey) !== null || survey.record.processes.every(({ role }) => role !== 'store')) return null;
   return survey.stores.size === 0 ? 'cannot tell, because no store node responds' : 'the cluster is not serving yet';
+}
+
+function unreadyGateway({ gateways }: Survey, stopping: readonly string[]): string | null {
+  const [name] = [...gateways].find(([one, report]) => !stopping.includes(one) && gatewayFault(one, report) !== null) ?? [];
+  return name === undefined ? null : `${name} is not ready yet`;
 }
 
 function survivalOf(survey: Survey): Survival {
