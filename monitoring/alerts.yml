@@ -184,7 +184,7 @@ groups:
           runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychProblem
-        expr: triptych_problems{kind=~"certificate|handshake|secret"} > 0
+        expr: triptych_problems{kind=~"certificate|copy|handshake|secret"} > 0
         for: 5m
         labels:
           severity: ticket

@@ -182,7 +182,8 @@ function messageOf(code, stderr) {
   if (code === -1) return `${wanted}, and npm, which fetches it, was not found.`;
   const failure = networkFailureIn(stderr);
   if (failure) {
-    const advice = 'Check the network, the proxy and `npm config get registry`, and try again.';
+    const advice =
+      'Check the network, the proxy and `npm config get registry`, and try again. For an offline host, see docs/operate/deploy.md.';
     return `${wanted}, which has to be fetched once, and npm cannot reach its registry (${failure}). ${advice}`;
   }
   if (stderr.includes('EINTEGRITY')) {

@@ -17,7 +17,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { historyUntil } from '../simulation/restored-history.js';
 import { lacks } from '../support/capability.js';
 import { COMMIT } from '../support/commit-under-test.js';
-import { DeploymentGuide, STEPS } from '../support/deployment-guide.js';
+import { DeploymentGuide, scriptsUnder, STEPS } from '../support/deployment-guide.js';
 import { Dialer } from '../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../support/hosts/host.js';
@@ -92,9 +92,10 @@ async function joinAndServe(letter: string, zone: string, token: string): Promis
 }
 
 /** Tries to join a spare host, and returns the error message. */
-async function rejectedJoin(token: string): Promise<string> {
+async function rejectedJoin(token: string, { advertise = 'spare.example', prepare = 'true' } = {}): Promise<string> {
   const spare = await network.add('spare.example', environmentWith(installed.project));
-  const { output } = await guide.run(spare, JOIN, { TOKEN: token, 'b.example': spare.name }, 1);
+  await spare.shell(prepare);
+  const { output } = await guide.run(spare, JOIN, { TOKEN: token, 'b.example': advertise }, 1);
   await spare.destroy();
   return output;
 }
@@ -182,6 +183,25 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     rmSync(directory, { recursive: true, force: true });
   });
 
+  it('installs a host that has no access to a registry', async () => {
+    const offline = await network.add('offline.example', installed.environment);
+    const root = path.join(offline.directory, 'root');
+    offline.environment = {
+      ...environmentWith(`${root}/usr/local/lib/triptych`),
+      TRIPTYCH_CACHE: undefined,
+      HOME: `${root}/var/cache/triptych`,
+    };
+    const [connected, onHost] = scriptsUnder('Hosts without access to a registry');
+    // The package has already been installed, and a copy saves the time of installing it again.
+    const prepare = connected!.replace(/^npm install --prefix (\S+) .*/, `cp -al ${installed.project} $1`);
+    await installed.run('sh', '-ec', `unset TRIPTYCH_CACHE; cd ${offline.directory}\n${prepare}`);
+    const install = onHost!.replaceAll(' /', ` ${root}/`).replace('chown -R triptych', 'chown -R root');
+    await offline.shell(`rm -r triptych .cache; mkdir -p root/usr/local/lib root/var/cache/triptych\n${install}`);
+    await guide.run(offline, `triptych init --zone a --advertise a.example ${DATA} ${AUTH}`, { 'a.example': offline.name });
+    await offline.shell('rm -r root triptych.tar');
+    await offline.destroy();
+  });
+
   it('deploys three hosts, and checks them from another machine', async () => {
     await deploy(`triptych init --zone a --advertise a.example ${DATA} ${AUTH}`);
     // The first host resets its admin connections when the cluster starts.
@@ -214,6 +234,30 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     await expectWritesThrough('a', 'b', 'c');
     const schedule = 'triptych backup schedule --to /backup/films --every 15m';
     await guide.task('Schedule backups', () => guide.run(laptop, schedule, { '15m': '15s' }));
+  });
+
+  it('rejects a copy of a running host, with a new address or without one', async () => {
+    const clone = await network.add('clone.example', environmentWith(installed.project));
+    // Files that are replaced meanwhile do not matter, as in a snapshot of a running machine.
+    await clone.shell(`cp -a ${host('b').directory}/data . || test -f data/triptych.env`);
+    const conflict = (copy: string) =>
+      new RegExp(`b1 is running at b\\.example:300\\d, and a copy .* at ${copy}:300\\d: .*triptych join`);
+    expect((await guide.run(clone, SERVE, {}, 2)).output).toMatch(conflict('192\\.0\\.2\\.\\d+'));
+    const moved = await guide.run(clone, `${SERVE} --advertise f.example`, { 'f.example': clone.name }, 2);
+    expect(moved.output).toMatch(conflict(clone.name));
+    await clone.destroy();
+    const status = await expectNodes('a1', 'b1', 'c1');
+    expect(status).toMatch(conflict(clone.name));
+    expect(status).toMatch(/^b1 .* b\.example:3001 /m);
+    await expect.poll(() => servers.get(host('b'))!.output(), { timeout: WAIT_MS }).toMatch(conflict(clone.name));
+  });
+
+  it('keeps a join token that was tried with the address of a running host, or on a full disk', async () => {
+    const token = await tokenFrom(laptop, 'triptych invite --expires 1h');
+    expect(await rejectedJoin(token, { advertise: 'b.example' })).toMatch(/a host is already running at b\.example/);
+    const prepare = 'mkdir data; mount -t tmpfs -o size=4k full data; head -c 4096 /dev/zero > data/filler';
+    expect(await rejectedJoin(token, { prepare })).toMatch(/ENOSPC/);
+    expect((await guide.run(laptop, 'triptych audit')).stdout).not.toMatch(/joined with the invitation of ann/);
   });
 
   it('adds a node, and rejects a used and an expired join token', async () => {
@@ -262,6 +306,8 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     expect(servers.get(host('b'))!.output()).toMatch(/store\/b1 has been revoked/);
     for (const name of ['c.example', 'd.example', 'e.example'])
       expect(await greet(name, certificate)).toMatch(REJECTED_CERTIFICATE);
+    const ended = await servers.get(host('b'))!.ended;
+    expect(ended).toMatchObject({ code: 2, output: expect.stringContaining('triptych: b1 was removed from the cluster') });
     await loseHost('b');
     await expectNodes('a2', 'b2', 'c1');
   });

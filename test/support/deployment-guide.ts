@@ -13,6 +13,14 @@ const commandsIn = (page: string): string[] =>
     .flatMap(([, block]) => block!.replaceAll(/\\\n */g, '').split('\n'))
     .map((line) => line.replace(/ +#.*/, '').trim());
 
+/** Returns the shell scripts in a section of the guide. */
+export const scriptsUnder = (heading: string): string[] =>
+  [
+    ...GUIDE.split(`# ${heading}\n`)[1]!
+      .split('\n#')[0]!
+      .matchAll(/```sh\n([^]*?)```/g),
+  ].map(([, script]) => script!);
+
 /** The guide's table of steps. */
 export const STEPS = new Map(
   [...GUIDE.matchAll(/^\| \[(.+?)\]\(#.+?\) \| (\d+) \| (.+) \|$/gm)].map(([, task, count, names]) => [

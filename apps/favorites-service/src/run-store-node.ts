@@ -1,6 +1,7 @@
 /** Runs a store node as a process. It handles everything that is process-wide: variables, signals, V8 flags and exit codes. */
 import path from 'node:path';
 import { reloadedAdminToken } from '@app/admin-api';
+import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
 import { ConfigurationError, type Environment, storeConfiguration, type StoreConfiguration } from '@app/environment';
 import { createLogger, SummarizedLog } from '@app/logging';
 import { releaseIn, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
@@ -42,6 +43,7 @@ async function run(configuration: StoreConfiguration, environment: Environment):
     logger: false,
     abortOnError: false,
   });
+  exitWhenExpelled(app.get(CLUSTER_AGENT.store), options.log);
   const close = async (graceMs: number): Promise<void> => {
     await app.get(StoreTransport).close(graceMs);
     await app.close();

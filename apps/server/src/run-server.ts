@@ -4,6 +4,7 @@
  * The store node starts first. On shutdown, Nest drains the HTTP server before it closes the microservice, so the gateway's last
  * requests can still use the node.
  */
+import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
 import {
   ConfigurationError,
   type Environment,
@@ -35,6 +36,8 @@ export async function runServer(store: Environment, gateway: Environment): Promi
 async function start(configuration: StoreConfiguration, store: Environment, gateway: Environment): Promise<void> {
   const { options, stop } = await prepareStoreNode(configuration, store);
   const app = await createServerApplication(options, gateway);
+  // If only the gateway is removed, the store node must keep running.
+  exitWhenExpelled(app.get(CLUSTER_AGENT.store), options.log);
   try {
     await app.startAllMicroservices();
     logListening(app);

@@ -17,6 +17,8 @@ export interface Caller {
   readonly role: 'admin' | 'read-only' | 'store' | 'gateway' | 'region' | 'anonymous';
   /** The fingerprint of the key that the caller presented over TLS. Absent for the admin token and for forwarded calls. */
   readonly key?: string;
+  /** The IP address of a caller that has a `key`. */
+  readonly remoteAddress?: string | undefined;
   /** Set if a store node forwarded the call on behalf of this caller. */
   readonly isForwarded?: true;
 }

@@ -14,6 +14,8 @@ export interface AgentOptions {
   readonly replicationFactor: number;
   /** Where other processes reach this one. */
   readonly address: ProcessAddress;
+  /** The Unix time at which the operating system's process started. It tells this process from a copy that has the same key. */
+  readonly startedAtMs: number;
   /** The address on which the admin port accepts TLS. */
   readonly listenHost: string;
   /** Admin ports of store nodes. If there are any, processes can enroll with the admin token. */
@@ -50,6 +52,7 @@ export function agentOptionsOf(
     seeds: agent.seeds,
     managesCertificates: agent.managesCertificates,
     address: { host: advertised, port, adminPort, ...(metrics && { metricsPort: metrics.port }) },
+    startedAtMs: performance.timeOrigin,
     listenHost: host,
     tls: tls?.mode ?? 'off',
     fileSecrets: () => secretsIn(configuration.secretFile),

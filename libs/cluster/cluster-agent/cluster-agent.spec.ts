@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { secretOf } from '@app/admin-api';
@@ -184,6 +184,10 @@ describe('the cluster state', () => {
       errorWith('ACCESS_DENIED', 'revoked'),
     );
     await cluster.eventually(() => expect(c.agent.isRemoved).toBe(true));
+    const expelled: string[] = [];
+    c.agent.expelled$.subscribe((reason) => expelled.push(reason));
+    expect(expelled).toEqual([]);
+    await cluster.eventually(() => expect(expelled).toEqual([expect.stringContaining('c1 was removed from the cluster')]));
     expect((await cluster.join(b, 'next', 'c')).agent.options.name).toBe('c2');
   });
 
@@ -194,6 +198,59 @@ describe('the cluster state', () => {
     await expect(cluster.start(store, { name: 'b1' })).rejects.toThrow(/belongs to the store a1/);
     writeFileSync(path.join(store, 'state.json'), 'secret');
     await expect(cluster.start(store)).rejects.toThrow(/state.json is missing or damaged: replace it/);
+  });
+});
+
+describe("a copy of a process's directory", () => {
+  async function withCopy() {
+    const cluster = agentCluster();
+    const hosts = await cluster.threeHosts();
+    const directory = path.join(cluster.root, 'copy');
+    cpSync(cluster.directoriesOf('b').store, directory, { recursive: true });
+    const address = { host: '127.0.0.1', port: 2, adminPort: await freePort() };
+    const addressAt = ({ agent }: TestProcess) => agent.state.get('process/b1')!.address;
+    return { cluster, ...hosts, directory, address, addressAt };
+  }
+  const REPORT = /b1 is running at 127.0.0.1:1, and a copy of its directory was started at 127.0.0.1:2: .*triptych join/;
+
+  it('does not start, and the original reports it for an hour', async () => {
+    const { cluster, a, b, directory, address, addressAt } = await withCopy();
+    await expect(cluster.start(directory, { address })).rejects.toThrow(REPORT);
+    expect(addressAt(a)).toEqual(b.agent.options.address);
+    expect(b.agent.problems()).toEqual([{ kind: 'copy', detail: expect.stringMatching(REPORT) }]);
+    cluster.skipAhead(3_600_001);
+    expect(b.agent.problems()).toEqual([]);
+  });
+
+  it('does not start with the address of the original, or with a clock that is behind', async () => {
+    const { cluster, b, directory } = await withCopy();
+    const over = { address: b.agent.options.address, startedAtMs: 0 };
+    await expect(cluster.start(directory, over)).rejects.toThrow('a copy of its directory was started at 127.0.0.1:');
+  });
+
+  it('takes the place of an original that has stopped, which then does not start', async () => {
+    const { cluster, a, b, directory, address, addressAt } = await withCopy();
+    await b.stop();
+    const moved = await cluster.start(directory, { address });
+    await cluster.eventually(() => expect(addressAt(a)).toEqual(address));
+    expect(moved.agent.problems()).toEqual([]);
+    await expect(cluster.start(cluster.directoriesOf('b').store)).rejects.toThrow('b1 is running at 127.0.0.1:2');
+  });
+
+  it('is expelled if it started while no store node could check it', async () => {
+    const { cluster, a, b, c, directory, address, addressAt } = await withCopy();
+    for (const host of [a, c]) await host.stop();
+    const copy = await cluster.start(directory, { address });
+    const expelled: string[] = [];
+    for (const { agent } of [b, copy])
+      agent.expelled$.subscribe((reason) => expelled.push(`${agent.options.address.port} ${reason}`));
+    const peers = await Promise.all(
+      [a, c].map(({ agent: { options } }) => cluster.start(options.directory, { address: options.address })),
+    );
+    await cluster.eventually(() => expect(expelled).toHaveLength(1));
+    await copy.stop();
+    await cluster.eventually(() => expect([b, ...peers].map(addressAt)).toEqual(Array(3).fill(b.agent.options.address)));
+    expect(expelled).toEqual([expect.stringMatching(`^2 ${REPORT.source}`)]);
   });
 });
 

@@ -4,7 +4,7 @@
  */
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { merge, NEVER, type Observable, Subscription } from 'rxjs';
+import { delayWhen, filter, map, merge, NEVER, Observable, startWith, Subscription, take } from 'rxjs';
 import { type CertifiedKey, newAuthority, newCredential } from '@app/certificates';
 import { type CertifiedName, nodeId, type RingMember, TriptychError } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
@@ -24,6 +24,10 @@ export const CLUSTER_AGENT = { store: Symbol.for('triptych.store-agent'), gatewa
 
 const SYNC_INTERVAL_MS = 1_000;
 const GATEWAY_PUSH_INTERVAL_MS = 5_000;
+/** A copy exits at once, so the original keeps reporting it for long enough that an operator notices. */
+const COPY_REPORTED_MS = 3_600_000;
+/** A store node can receive the call that removes it. It must then replicate the removal and respond before it exits. */
+const EXIT_AFTER_REMOVAL_MS = 5_000;
 const RENEWAL = { method: 'POST', path: 'cluster/certificate', timeoutMs: 3_000 } as const;
 
 export class ClusterAgent {
@@ -31,6 +35,8 @@ export class ClusterAgent {
   readonly credential: CertifiedKey;
   /** Emits after the managed certificate files have changed. */
   readonly tlsChanges$: Observable<void>;
+  /** Emits the reason, once, if this process must exit: it was removed from the cluster, or it is a copy of a running process. */
+  readonly expelled$: Observable<string>;
   /** Only a store node uses it. */
   readonly regions: RegionTrust;
   readonly #client: AdminClient;
@@ -40,15 +46,22 @@ export class ClusterAgent {
   #renewal: Promise<void> | null = null;
   #lastFailure = '';
   #recorded = 0;
+  #copy: { readonly detail: string; readonly atMs: number } | null = null;
 
   /**
    * Opens the directory, and starts to replicate the state. On its first start, a process waits briefly for a store node, so that
    * it begins with the cluster's keys.
-   * @throws ConfigurationError if the directory belongs to another process; CommandError if its files cannot be used
+   * @throws ConfigurationError if the directory belongs to another process, or is a copy of the directory of a running one;
+   *   CommandError if its files cannot be used
    */
   static async open(options: AgentOptions, log: AgentLog, clock: Clock = systemClock): Promise<ClusterAgent> {
     const stored = readIdentity(options.directory);
     const agent = new ClusterAgent(options, ownIdentity(options, stored, clock), log, clock);
+    const conflict = stored === null ? null : await agent.#sync.claimBeforeStart();
+    if (conflict !== null) {
+      await agent.stop();
+      throw new ConfigurationError(conflict);
+    }
     const firstPull = agent.#sync.pullFromAll();
     if (stored === null) await firstPull;
     await agent.#start();
@@ -72,6 +85,16 @@ export class ClusterAgent {
       : null;
     this.regions = new RegionTrust(this, this.#client);
     this.tlsChanges$ = merge(this.#certificates?.changes$ ?? NEVER, this.regions.changes$);
+    const removal$ = this.state.changes$.pipe(
+      startWith(undefined),
+      filter(() => this.isRemoved),
+      delayWhen(() => new Observable((due) => clock.after(EXIT_AFTER_REMOVAL_MS, () => due.next(null)))),
+      map(
+        () =>
+          `${name} was removed from the cluster: to use this machine again, delete its data directory and add it as a new one`,
+      ),
+    );
+    this.expelled$ = merge(removal$, this.#sync.conflict$).pipe(take(1));
   }
 
   /** The fingerprint of this process's key. */
@@ -92,6 +115,16 @@ export class ClusterAgent {
   /** Whether an operator has removed this process from the cluster. */
   get isRemoved(): boolean {
     return isRemoved(this.state, this.key);
+  }
+
+  /** Returns the conditions that need an operator. */
+  problems(): { readonly kind: string; readonly detail: string }[] {
+    const copy = this.#copy;
+    return copy === null || this.clock.wallMs() - copy.atMs > COPY_REPORTED_MS ? [] : [{ kind: 'copy', detail: copy.detail }];
+  }
+
+  copyFound(detail: string): void {
+    this.#copy = { detail, atMs: this.clock.wallMs() };
   }
 
   /** Returns the processes that have not been removed, sorted by name. */
@@ -194,7 +227,7 @@ export class ClusterAgent {
       if (!this.isRemoved) await this.#sync.pullFromNext();
       else if (!hasLoggedRemoval) {
         hasLoggedRemoval = true;
-        this.log.warn({}, 'this process was removed from the cluster, and can no longer serve requests: stop it');
+        this.log.warn({}, 'this process was removed from the cluster, and can no longer serve requests');
       }
       if (this.#certificates?.isDue || this.#lastFailure !== '') await this.#updateCertificates();
     };

@@ -13,6 +13,7 @@ export {
 } from './backup-state.js';
 export { CLUSTER_AGENT, ClusterAgent } from './cluster-agent.js';
 export { ClusterState } from './cluster-state.js';
+export { exitWhenExpelled } from './exit-when-expelled.js';
 export { type JoinToken, readJoinToken } from './join-token.js';
 export { type IssuedCertificate, writeTlsDirectory } from './managed-certificates.js';
 export { processesIn, type StartedProcess, storesIn } from './principals.js';

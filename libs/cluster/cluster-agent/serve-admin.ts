@@ -17,6 +17,7 @@ import type { AgentLog } from './agent-options.js';
 import { auditEntryOf } from './audit-entry.js';
 import type { ClusterAgent } from './cluster-agent.js';
 import { callerWith, isRemoved } from './principals.js';
+import { rivalRoute } from './routes/claim-routes.js';
 import { auditNoteRoute, auditRoute, clusterRoutes, FORWARDED_FOR } from './routes/cluster-routes.js';
 import { enrollRoute } from './routes/enroll-route.js';
 import { invitationRoutes } from './routes/invitation-routes.js';
@@ -51,7 +52,7 @@ export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
 export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }: AdminOptions): Promise<AdminListener> {
   const isStore = agent?.options.role === 'store';
   const routes: AdminRoute[] = [...own, openApiRoute(() => routes)];
-  if (agent !== null) routes.push(entriesRoute(agent), ...(isStore ? storeAgentRoutes(agent) : []));
+  if (agent !== null) routes.push(entriesRoute(agent), rivalRoute(agent), ...(isStore ? storeAgentRoutes(agent) : []));
   const audit = (call: AuditedCall): void => {
     const entry = auditEntryOf(call, agent?.options.name ?? '', Date.now());
     ports.log.info({ by: entry.by, call: entry.call, body: entry.body, outcome: entry.outcome }, 'admin call');
@@ -75,6 +76,7 @@ function callerOf({ state, options, isRemoved: isSelfRemoved }: ClusterAgent, { 
   if (isRemoved(state, key)) throw new TriptychError('ACCESS_DENIED', 'this credential has been revoked', { reason: 'revoked' });
   const caller = callerWith(state, key);
   const forwarded = headers[FORWARDED_FOR];
-  if (caller.role !== 'store' || typeof forwarded !== 'string') return caller;
+  if (caller.role !== 'store' || typeof forwarded !== 'string')
+    return { ...caller, remoteAddress: socket.remoteAddress?.replace(/^::ffff:/, '') };
   return { ...(JSON.parse(forwarded) as Pick<Caller, 'name' | 'role'>), isForwarded: true };
 }

@@ -2,6 +2,7 @@
  * Replicates the cluster state. Every second, each process pulls from the next store node in turn, and reports its own address in
  * the same call. A store node also pushes its writes at once.
  */
+import { ReplaySubject } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
 import { unlessAborted, waitUntil } from '@app/runtime';
@@ -10,17 +11,26 @@ import type { AgentLog, AgentOptions } from './agent-options.js';
 import type { ClusterState, StateEntries } from './cluster-state.js';
 import { enroll } from './enrollment.js';
 import { processesIn, type StartedProcess, storesIn } from './principals.js';
+import type { Claim, ClaimReply } from './routes/claim-routes.js';
 import { change, type AuditEntry, type ProcessAddress, type StateChanges } from './state-keys.js';
 
 export interface SyncRequest {
   readonly digest: string;
   /** Null if the caller is a transient gateway that is stopping. */
   readonly address: ProcessAddress | null;
+  readonly startedAtMs: number;
   /** The calls that a gateway has audited. Only store nodes write to the state. */
   readonly audit: readonly AuditEntry[];
 }
 
+export interface SyncReply {
+  /** Absent if the caller's copy is the same. */
+  readonly entries?: StateEntries;
+  readonly mustClaim?: true;
+}
+
 const TIMEOUT_MS = 3_000;
+const CLAIM_TIMEOUT_MS = 2_000;
 const LEAVE_TIMEOUT_MS = 500;
 const PUSH_AGAIN_MS = 200;
 const AUDIT_BATCH_MAX = 50;
@@ -30,6 +40,8 @@ export class StateSync {
   hasSynced = false;
   /** Whether the last attempt to reach a majority of the store nodes failed. */
   isCutOff = false;
+  /** Emits the reason if this process turns out to be a copy of another one that is running. */
+  readonly conflict$ = new ReplaySubject<string>(1);
   #turn = 0;
   #gatewayTurn = 0;
   #lastReached: Address | null = null;
@@ -43,6 +55,11 @@ export class StateSync {
     private readonly client: AdminClient,
     private readonly log: AgentLog,
   ) {}
+
+  /** Asks whether this process may start. Resolves to the reason if it is a copy, and to null if it is not or no store node responds. */
+  claimBeforeStart(): Promise<string | null> {
+    return Promise.any(this.#sources().map((source) => this.#claim(source, true))).catch(() => null);
+  }
 
   /** Pulls from all store nodes, and resolves as soon as one has responded or all have failed. */
   async pullFromAll(): Promise<void> {
@@ -188,19 +205,29 @@ export class StateSync {
 
   async #exchange(source: Address, address: ProcessAddress | null, timeoutMs: number): Promise<void> {
     const audit = this.#audit.splice(0);
-    const body: SyncRequest = { digest: this.state.digestFor(this.options.role), address, audit };
+    const { role, name, startedAtMs } = this.options;
+    const body: SyncRequest = { digest: this.state.digestFor(role), address, startedAtMs, audit };
     const call = { method: 'POST', path: 'cluster/sync', body, timeoutMs } as const;
     try {
-      const { entries } = await this.client.call<{ entries?: StateEntries }>({ ...source, isTrusted: this.#isStoreKey }, call);
+      const { entries, mustClaim } = await this.client.call<SyncReply>({ ...source, isTrusted: this.#isStoreKey }, call);
       if (entries !== undefined) this.state.merge(entries);
+      // A claim that fails is requested again by the next response.
+      const conflict = mustClaim ? await this.#claim(source, false).catch(() => null) : null;
+      if (conflict !== null) this.conflict$.next(conflict);
     } catch (error) {
       for (const entry of audit) this.report(entry);
-      const { name, role } = this.options;
       // This rejection is authentic, because it comes from a known store node.
       if (error instanceof TriptychError && error.reasonCode === 'revoked')
         this.state.set(change(`removed/${this.client.key}`, { name, role }));
       throw error;
     }
+  }
+
+  async #claim(source: Address, isStarting: boolean): Promise<string | null> {
+    const { address, startedAtMs } = this.options;
+    const body: Claim = { address, startedAtMs, isStarting };
+    const call = { method: 'POST', path: 'cluster/claim', body, timeoutMs: CLAIM_TIMEOUT_MS } as const;
+    return (await this.client.call<ClaimReply>({ ...source, isTrusted: this.#isStoreKey }, call)).conflict;
   }
 
   async #enroll(seed: Address): Promise<void> {

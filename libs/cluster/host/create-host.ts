@@ -1,15 +1,35 @@
 /** Creates the data directory of a host, for `triptych init` and `triptych join`. */
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { createCluster, type HostRequest, type JoinToken, type ProvisionedHost, redeemInvitation } from '@app/cluster-agent';
-import { isLoopback, type NewCluster, type NewHost, noKeysIn, publicKeysIn } from '@app/environment';
+import { newCredential } from '@app/certificates';
+import {
+  AdminClient,
+  NoResponse,
+  createCluster,
+  type HostRequest,
+  type JoinToken,
+  type ProvisionedHost,
+  redeemInvitation,
+} from '@app/cluster-agent';
+import {
+  type HostAddress,
+  isLoopback,
+  type NewCluster,
+  type NewHost,
+  noKeysIn,
+  publicKeysIn,
+  textOfAddresses,
+} from '@app/environment';
 import { replaceFile } from '@app/files';
 import { CommandError, UsageError } from '@app/terminal';
-import { filesOf } from './host-directory.js';
+import { filesOf, portsOf, ROLES } from './host-directory.js';
 import { createSettings } from './settings-file.js';
 
 const KEYS_MAX_BYTES = 512 * 1024;
+/** More than the two copies of the cluster state need. */
+const TRIAL_BYTES = 4 * 1024 * 1024;
+const PROBE = { method: 'GET', path: 'state', timeoutMs: 2_000 } as const;
 
 /**
  * Creates a cluster whose only host is this one.
@@ -32,7 +52,25 @@ export async function joinHost(token: JoinToken, host: NewHost): Promise<Provisi
       `--advertise ${host.address.host} is a loopback address, but the cluster is at ${token.address.host}: give an address that the other hosts can reach`,
     );
   }
-  return createHost(host, (request) => redeemInvitation(token, request));
+  return createHost(host, async (request) => {
+    await requireVacant(host.address);
+    return redeemInvitation(token, request);
+  });
+}
+
+/** The address of a stopped host can be reused, so only a response on one of the admin ports counts. */
+async function requireVacant({ host, port }: HostAddress): Promise<void> {
+  const client = new AdminClient(newCredential(Date.now()));
+  const responds = (adminPort: number): Promise<unknown> =>
+    client
+      .call({ host, port: adminPort, isTrusted: () => false }, PROBE)
+      .catch((error: unknown) => error instanceof NoResponse && error.kind === 'untrusted');
+  const responses = await Promise.all(ROLES.map((role) => responds(portsOf(port, role).adminPort)));
+  client.close();
+  if (responses.includes(true))
+    throw new CommandError(
+      `a host is already running at ${textOfAddresses([{ host, port }])}: give this host's own --advertise and --port, or stop the other host`,
+    );
 }
 
 async function createHost(
@@ -51,8 +89,13 @@ async function createHost(
   let created: string | undefined;
   try {
     created = mkdirSync(directory, { recursive: true, mode: 0o700 });
-    // A token works only once, so find out first whether the directory is writable.
-    rmSync(mkdtempSync(path.join(directory, 'probe-')), { recursive: true });
+    // A token works only once, so find out first whether the directory is writable and has room.
+    const trial = mkdtempSync(path.join(directory, 'probe-'));
+    try {
+      writeFileSync(path.join(trial, 'trial'), randomBytes(TRIAL_BYTES), { flush: true });
+    } finally {
+      rmSync(trial, { recursive: true });
+    }
     const host = await provision({ zone, directories: { store: files.agent('store'), gateway: files.agent('gateway') } });
     replaceFile(files.adminToken, `${randomBytes(32).toString('hex')}\n`);
     createSettings(files.settings, address);

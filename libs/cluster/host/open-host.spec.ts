@@ -115,14 +115,22 @@ describe('three hosts', () => {
     );
   });
 
-  it('do not lose a token to an invalid flag or directory, and a rejected token leaves nothing behind', async () => {
+  it('do not lose a token to an invalid flag, address or directory, and a rejected token leaves nothing behind', async () => {
     const token = await invite();
     for (const flag of ['--port=x', '--advertise=b example', `--data=${at('a')}`, `--data=${at('keys.json', 'b')}`])
       expect((await triptych(['join', token, ...hostFlags('b'), flag])).code).not.toBe(0);
+    for (const flags of [[`--port=${ports.a}`], [`--port=${ports.a! + 1}`, '--advertise=localhost']])
+      expect(await triptych(['join', token, ...hostFlags('b'), ...flags])).toMatchObject({
+        code: 1,
+        errors: [expect.stringContaining('a host is already running at')],
+      });
     expect((await triptych(['join', token, ...hostFlags('b')])).lines).toEqual([
       expect.stringContaining('This host is b1'),
       `Next, start this host: triptych serve --data ${at('b')}`,
     ]);
+    const status = (await triptych(['status', `--data=${at('a')}`])).lines.join('\n');
+    expect(status).toMatch(/^b1 +store +b +- +- +never-started [^]*^gateway-b1 +gateway +b +- +- +never-started /m);
+    expect(status).toMatch(/b1 has joined, but has never started\n.*triptych serve/);
     mkdirSync(at('c'));
     for (const data of [at('c'), at('new', 'c')])
       expect((await triptych(['join', token, ...hostFlags('c'), `--data=${data}`])).errors[0]).toContain('already used');

@@ -1,3 +1,4 @@
+import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import type { ProcessMonitor, ProcessStatus } from '@app/metrics';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
@@ -19,6 +20,7 @@ export class HealthService {
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
     @Inject(RUNNING_NODE) private readonly running: RunningNode,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
     private readonly network: NodeNetwork,
     private readonly faults: NodeFaults,
     private readonly membership: MembershipService,
@@ -45,7 +47,7 @@ export class HealthService {
     this.#monitor = storeMonitor({
       running,
       joinObstacle,
-      backups: this.backups,
+      otherProblems: () => [...this.backups.problems(), ...(this.agent?.problems() ?? [])],
       zone: configuration.zone,
       network,
       connections,

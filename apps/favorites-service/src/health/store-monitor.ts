@@ -13,7 +13,7 @@ import { notReadyReason } from './store-readiness.js';
 export interface StoreMonitorPorts {
   readonly running: RunningNode;
   readonly joinObstacle: () => string | null;
-  readonly backups: { problems(): ProcessProblem[] };
+  readonly otherProblems: () => ProcessProblem[];
   readonly zone: string;
   /** Null without TLS. */
   readonly network: TlsNetwork | null;
@@ -25,7 +25,7 @@ export interface StoreMonitorPorts {
 export function storeMonitor({
   running,
   joinObstacle,
-  backups,
+  otherProblems,
   zone,
   network,
   connections,
@@ -61,10 +61,7 @@ export function storeMonitor({
     connections: connections.connections,
     calls: server.callsByPattern(),
   });
-  const problems = () => [
-    ...storeProblems({ node: node.id, zone }, node.stats(), ownCertificateProblem()),
-    ...backups.problems(),
-  ];
+  const problems = () => [...storeProblems({ node: node.id, zone }, node.stats(), ownCertificateProblem()), ...otherProblems()];
   const observations = () => storeObservations(snapshot());
   return new ProcessMonitor({ notReadyReason: readiness, problems, observations, connections }, log, clock);
 }

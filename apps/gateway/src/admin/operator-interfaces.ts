@@ -55,7 +55,18 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     const token = reloadedAdminToken(configuration.adminTokenFile, log);
     if (connection.faults !== null) log.warn('faults can be injected through the admin port: do not use this in production');
     const notReadyReason = (): string | null => this.readiness.notReadyReason()?.message ?? null;
-    const monitor = gatewayMonitor({ connection, secrets, clock, random, log, services, admission, counters, notReadyReason });
+    const monitor = gatewayMonitor({
+      connection,
+      secrets,
+      agent: this.agent,
+      clock,
+      random,
+      log,
+      services,
+      admission,
+      counters,
+      notReadyReason,
+    });
     const admin = await serveAdmin(this.#adminRoutes(monitor), {
       port: configuration.adminPort,
       agent: this.agent,

@@ -14,6 +14,7 @@ import { SecretCheck } from './secret-check.js';
 export interface MonitoredGateway {
   readonly connection: Pick<ClusterConnection, 'engine' | 'wire' | 'connections' | 'tlsState'>;
   readonly secrets: readonly SealSecret[];
+  readonly agent: { problems(): ProcessProblem[] } | null;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -34,7 +35,11 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
   const checking = secretCheck.run().subscribe();
   const problems = (): ProcessProblem[] => {
     const detail = certificateProblem(connection.tlsState(), identity, clock.wallMs());
-    return [...(detail === null ? [] : [{ kind: 'certificate', detail }]), ...secretCheck.problems()];
+    return [
+      ...(detail === null ? [] : [{ kind: 'certificate', detail }]),
+      ...secretCheck.problems(),
+      ...(gateway.agent?.problems() ?? []),
+    ];
   };
   const observations = () =>
     gatewayObservations({

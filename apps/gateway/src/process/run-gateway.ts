@@ -2,6 +2,7 @@
 import type { DynamicModule, Type } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { Logger } from 'pino';
+import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
 import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
 import { disablePretenuring, requireRecentNode, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
@@ -28,6 +29,7 @@ export async function runGateway(
     requireRecentNode('A gateway');
     saveMemoryWhenIdle();
     const app = await createGateway(await ProcessModule.around(module, process.env));
+    exitWhenExpelled(app.get(CLUSTER_AGENT.gateway), app.get<Logger>(LOGGER));
     await configure(app);
     await startGateway(app);
     return app;

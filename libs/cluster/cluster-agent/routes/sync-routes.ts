@@ -6,12 +6,19 @@ import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
 import { change, type ProcessRole } from '../state-keys.js';
+import type { SyncReply } from '../state-sync.js';
+import { claimRoute } from './claim-routes.js';
 
 const STATE_MAX_BYTES = 16 * 1024 * 1024;
 
 const text = z.string().max(1_000);
 const Audited = z.object({ by: text, call: text, body: text.optional(), outcome: z.enum(['done', 'unknown']) });
-const Sync = z.object({ digest: z.string(), address: AddressSchema.nullable(), audit: z.array(Audited) });
+const Sync = z.object({
+  digest: z.string(),
+  address: AddressSchema.nullable(),
+  startedAtMs: z.number().optional(),
+  audit: z.array(Audited),
+});
 const Entries = z.object({ entries: z.record(z.string(), z.object({ version: z.number(), value: z.unknown() })) });
 
 export function entriesRoute(agent: ClusterAgent): AdminRoute {
@@ -33,19 +40,28 @@ export function entriesRoute(agent: ClusterAgent): AdminRoute {
 
 export function syncRoutes(agent: ClusterAgent): AdminRoute[] {
   const { state } = agent;
+  const accepted = new Map<string, number>();
   return [
+    claimRoute(agent, accepted),
     adminRoute({
       method: 'POST',
       path: 'cluster/sync',
-      description: "Records the caller's address, and returns the cluster state if it differs from the caller's copy.",
+      description:
+        "Returns the cluster state if it differs from the caller's copy, and whether the caller must claim its address.",
       access: 'process',
       body: Sync,
-      handle({ digest, address, audit }, _, { name, role }) {
+      handle({ digest, address, startedAtMs, audit }, _, { name, role }): SyncReply {
         const held = state.get(`process/${name}`)!;
         for (const entry of audit) agent.record({ ...entry, at: new Date(agent.clock.wallMs()).toISOString(), via: name });
-        if (address === null ? held.isTransient : !isDeepStrictEqual(address, held.address))
+        const hasMoved = !isDeepStrictEqual(address, held.address);
+        // A process of an earlier release sends no `startedAtMs`, and makes no claims.
+        const makesClaims = address !== null && startedAtMs !== undefined;
+        if (address === null ? held.isTransient : hasMoved && !makesClaims)
           agent.write(change(`process/${name}`, address && { ...held, address })).catch(() => {});
-        return state.digestFor(role as ProcessRole) === digest ? {} : { entries: state.entriesFor(role as ProcessRole) };
+        return {
+          ...(state.digestFor(role as ProcessRole) !== digest && { entries: state.entriesFor(role as ProcessRole) }),
+          ...(makesClaims && (hasMoved || accepted.get(name) !== startedAtMs) && { mustClaim: true }),
+        };
       },
     }),
     {

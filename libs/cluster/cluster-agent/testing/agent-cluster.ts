@@ -69,6 +69,7 @@ export function agentCluster(routes: (agent: ClusterAgent) => AdminRoute[] = () 
         managesCertificates: true,
       },
       address: { host: '127.0.0.1', port: 1, adminPort: await freePort() },
+      startedAtMs: performance.timeOrigin + performance.now(),
       adminToken: () => ADMIN_TOKEN,
       fileSecrets: () => ['f'.repeat(64)],
       ...over,

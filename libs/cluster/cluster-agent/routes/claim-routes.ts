@@ -1,0 +1,77 @@
+/**
+ * Keeps a copy of a process's directory, such as a cloned machine image, from running beside the original. Both have the same key, so
+ * they are told apart by the time at which they started.
+ *
+ * A process claims its address before it starts, and whenever a store node asks it to. The store node first calls the address that it
+ * has on record. If another process responds there with the same key, that process decides which of the two is the copy.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { adminRoute, type AdminRoute } from '@app/admin-api';
+import { textOfAddresses } from '@app/environment';
+import type { ClusterAgent } from '../cluster-agent.js';
+import { AddressSchema } from '../enrollment.js';
+import { change } from '../state-keys.js';
+
+const Claim = z.object({
+  address: AddressSchema,
+  /** Unix time on the process's own clock. */
+  startedAtMs: z.number(),
+  /** Whether the process has yet to open its ports. */
+  isStarting: z.boolean(),
+});
+export type Claim = z.infer<typeof Claim>;
+
+export interface ClaimReply {
+  /** Why the caller must not run, and the remedy. Null if the address is now the caller's. */
+  readonly conflict: string | null;
+}
+
+/** Shorter than the timeout of a claim. An original that responds later is found by the next claim. */
+const CHECK_TIMEOUT_MS = 1_000;
+
+/** @param accepted receives the `startedAtMs` of each accepted claim, by the name of the process */
+export function claimRoute(agent: ClusterAgent, accepted: Map<string, number>): AdminRoute {
+  return adminRoute({
+    method: 'POST',
+    path: 'cluster/claim',
+    description: "Records the caller's address, unless another process is running with the caller's key.",
+    access: 'process',
+    body: Claim,
+    async handle(claim, _, { name, key, remoteAddress }): Promise<ClaimReply> {
+      const body = { ...claim, remoteAddress };
+      const { conflict } = await agent
+        .call<ClaimReply>(name, { method: 'POST', path: 'cluster/rival', body, timeoutMs: CHECK_TIMEOUT_MS })
+        .catch(() => ({ conflict: null }));
+      const held = agent.state.get(`process/${name}`);
+      if (conflict !== null || held === undefined || held.key !== key) return { conflict };
+      accepted.set(name, claim.startedAtMs);
+      if (!isDeepStrictEqual(claim.address, held.address))
+        agent.write(change(`process/${name}`, { ...held, address: claim.address })).catch(() => {});
+      return { conflict };
+    },
+  });
+}
+
+export function rivalRoute(agent: ClusterAgent): AdminRoute {
+  const { name, address: own, startedAtMs } = agent.options;
+  return adminRoute({
+    method: 'POST',
+    path: 'cluster/rival',
+    description: "Decides whether a process that claims this process's name is a copy.",
+    access: 'store',
+    body: Claim.extend({ remoteAddress: z.string().optional() }),
+    handle({ address, isStarting, remoteAddress, ...rival }): ClaimReply {
+      // A rival that advertises this process's address is the copy whatever its age, because it is not the one that responds there.
+      const hasOwnAddress = isDeepStrictEqual(address, own);
+      const isCopy = rival.startedAtMs !== startedAtMs && (isStarting || hasOwnAddress || rival.startedAtMs > startedAtMs);
+      if (!isCopy) return { conflict: null };
+      const copy = hasOwnAddress ? { ...address, host: remoteAddress ?? address.host } : address;
+      const conflict =
+        `${name} is running at ${textOfAddresses([own])}, and a copy of its directory was started at ${textOfAddresses([copy])}: ` +
+        "delete the copy's data directory, and add that machine with triptych join. To move a process, stop it first";
+      agent.copyFound(conflict);
+      return { conflict };
+    },
+  });
+}
