@@ -11,7 +11,6 @@ import type { AgentLog, AgentOptions } from './agent-options.js';
 import type { ClusterState, StateEntries } from './cluster-state.js';
 import { enroll } from './enrollment.js';
 import { processesIn, type StartedProcess, storesIn } from './principals.js';
-import type { Claim, ClaimReply } from './routes/claim-routes.js';
 import { change, type AuditEntry, type ProcessAddress, type StateChanges } from './state-keys.js';
 
 export interface SyncRequest {
@@ -27,6 +26,17 @@ export interface SyncReply {
   /** Absent if the caller's copy is the same. */
   readonly entries?: StateEntries;
   readonly mustClaim?: true;
+}
+
+/** See routes/claim-routes.ts. */
+interface Claim extends Pick<AgentOptions, 'address' | 'startedAtMs'> {
+  /** Whether the process has yet to open its ports. */
+  readonly isStarting: boolean;
+}
+
+export interface ClaimReply {
+  /** Why the caller must not run, and the remedy. Null if the address is now the caller's. */
+  readonly conflict: string | null;
 }
 
 const TIMEOUT_MS = 3_000;

@@ -12,20 +12,9 @@ import { textOfAddresses } from '@app/environment';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
 import { change } from '../state-keys.js';
+import type { ClaimReply } from '../state-sync.js';
 
-const Claim = z.object({
-  address: AddressSchema,
-  /** Unix time on the process's own clock. */
-  startedAtMs: z.number(),
-  /** Whether the process has yet to open its ports. */
-  isStarting: z.boolean(),
-});
-export type Claim = z.infer<typeof Claim>;
-
-export interface ClaimReply {
-  /** Why the caller must not run, and the remedy. Null if the address is now the caller's. */
-  readonly conflict: string | null;
-}
+const Claim = z.object({ address: AddressSchema, startedAtMs: z.number(), isStarting: z.boolean() });
 
 /** Shorter than the timeout of a claim. An original that responds later is found by the next claim. */
 const CHECK_TIMEOUT_MS = 1_000;
