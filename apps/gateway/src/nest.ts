@@ -3,7 +3,7 @@ export { CacheApp, type CacheAppOptions, type CacheOptions, ZonedCache } from '@
 export { cacheToken, InjectCache, ZonedCacheModule } from '@app/cache/nest';
 export { CircuitRegistry, type Served } from '@app/circuit';
 export { AttemptSignal, CircuitModule, type CircuitModuleOptions, Protect, type ProtectOptions } from '@app/circuit/nest';
-export { type CallContext, TriptychError } from '@app/contracts';
+export { type CallContext, type Principal, TriptychError } from '@app/contracts';
 export {
   type Addresses,
   type Client,
@@ -33,6 +33,7 @@ export {
   type WithFallback,
   write,
 } from '@app/services';
+export type { SharedListPolicy } from './access/shared-lists.js';
 export { BookmarksModule } from './bookmarks/bookmarks.module.js';
 export { CONFIGURATION, type GatewayModuleOptions, LOGGER } from './configuration/gateway-options.js';
 export { defineEndpoint, type Endpoint } from './endpoints/endpoint.js';

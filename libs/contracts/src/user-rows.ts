@@ -3,6 +3,7 @@
  * tables, where the row name is `USER:LIST`. Neither part can contain a colon, so a user's lists are adjacent when rows are
  * sorted by name.
  */
+import { ID_PATTERN } from './ids.js';
 import type { RowKey } from './store-messages.js';
 
 export const BUILT_IN_LIST_TABLES = ['favorites', 'bookmarks', 'ratings'] as const;
@@ -22,6 +23,17 @@ export function declaredListOf({ table, row }: RowKey): { readonly user: string;
   if (table !== DECLARED_LIST_TABLES.set && table !== DECLARED_LIST_TABLES.map) return null;
   const colon = row.lastIndexOf(':');
   return colon < 0 ? null : { user: row.slice(0, colon), list: row.slice(colon + 1) };
+}
+
+/** A shared list's row is `GROUP@LIST`. It belongs to no user, so export and erasure skip it, whatever the id of the group. */
+export const sharedRowName = (group: string, list: string): string => `${group}@${list}`;
+
+/** Returns the group and the list that a row of a shared list belongs to, or null for any other row. */
+export function sharedListOf({ table, row }: RowKey): { readonly group: string; readonly list: string } | null {
+  if (table !== DECLARED_LIST_TABLES.set && table !== DECLARED_LIST_TABLES.map) return null;
+  const at = row.lastIndexOf('@');
+  const [group, list] = [row.slice(0, at), row.slice(at + 1)];
+  return at > 0 && ID_PATTERN.test(group) && LIST_NAME_PATTERN.test(list) ? { group, list } : null;
 }
 
 /** Returns the user who owns a row, or null if the row belongs to no user. */

@@ -2,6 +2,7 @@
 import type { AdminRoute } from '@app/admin-api';
 import {
   declaredListOf,
+  sharedListOf,
   FILM_TABLES,
   ID_PATTERN,
   LIST_NAME_PATTERN,
@@ -50,11 +51,12 @@ function accepted(node: RowNode, key: RowKey): Promise<HeldRow> {
 function keyIn({ table = '', row = '' }: Readonly<Record<string, string>>): RowKey {
   if (!FILM_TABLES.some(({ name }) => name === table))
     throw new TriptychError('REQUEST_INVALID', 'no such table', { table }, { reasonCode: 'unknown-table' });
+  if (sharedListOf({ table, row }) !== null) return { table, row };
   const declared = declaredListOf({ table, row });
   if (!ID_PATTERN.test(declared?.user ?? row) || (declared !== null && !LIST_NAME_PATTERN.test(declared.list)))
     throw new TriptychError(
       'REQUEST_INVALID',
-      'a row name must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ -, followed by :LIST for a declared list',
+      'a row name must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ -, followed by :LIST for a declared list or @LIST for a shared one',
       {},
       { reasonCode: 'invalid-row-name' },
     );

@@ -12,6 +12,7 @@ import { isPublic } from '../http/routed-path.js';
 import type { Authenticator, Caller } from './caller.js';
 import type { FairUse } from './fair-use.js';
 import { mayActFor } from './policy.js';
+import { SERVES_SHARED_LIST } from './shared-lists.js';
 import { ME } from './user-ids.js';
 
 type Done = (error?: Error) => void;
@@ -19,13 +20,18 @@ type Done = (error?: Error) => void;
 /** Adds authentication to a route, unless the route is public. Call it when Fastify registers the route. */
 export function lock(route: RouteOptions, authenticator: Authenticator, fairUse: FairUse): void {
   if (isPublic(route.url)) return;
-  const decide: onRequestHookHandler = (request, reply, done) => authenticate(authenticator, fairUse, request, reply, done);
+  const controller = route.config?.operation?.controller;
+  const isOfGroup = controller !== undefined && Reflect.hasMetadata(SERVES_SHARED_LIST, controller);
+  const decide: onRequestHookHandler = (request, reply, done) =>
+    authenticate(authenticator, fairUse, isOfGroup, request, reply, done);
   route.onRequest = [...[route.onRequest ?? []].flat(), decide];
 }
 
+/** @param isOfGroup whether `userId` names the group of a shared list, whose policy decides instead */
 function authenticate(
   authenticator: Authenticator,
   fairUse: FairUse,
+  isOfGroup: boolean,
   request: FastifyRequest,
   reply: FastifyReply,
   done: Done,
@@ -45,7 +51,7 @@ function authenticate(
         return done(new TriptychError('ACCESS_DENIED', `the token of ${principal.name} does not identify a user for "${ME}"`));
       params.userId = caller.me;
     }
-    if (params.userId === undefined || mayActFor(principal, params.userId)) return done();
+    if (params.userId === undefined || isOfGroup || mayActFor(principal, params.userId)) return done();
     done(new TriptychError('ACCESS_DENIED', `${principal.name} may not act for another user`, { principal: principal.name }));
   };
   const refuse = (error: unknown): void => {

@@ -1,6 +1,7 @@
 /**
  * The access policy. Users can access their own lists and those of their profiles, and services and administrators can access all
- * lists. Any authenticated caller can read the catalog, but only administrators can change it.
+ * lists. Any authenticated caller can read the catalog, but only administrators can change it. Shared lists have their own policies
+ * (shared-lists.ts).
  */
 import { type AccessPolicy, type CallContext, ownerOfRow, type Principal, type RowKey, TriptychError } from '@app/contracts';
 
@@ -25,9 +26,8 @@ export function requireAccess(
   { table, row }: RowKey,
   { principal }: CallContext,
 ): void {
-  if (policy.mayAccess(principal, action, table, row)) return;
-  throw new TriptychError('ACCESS_DENIED', `${principal.name} may not ${action} this resource`, {
-    principal: principal.name,
-    action,
-  });
+  if (!policy.mayAccess(principal, action, table, row)) throw accessDenied(principal, action);
 }
+
+export const accessDenied = ({ name }: Principal, action: 'read' | 'write'): TriptychError =>
+  new TriptychError('ACCESS_DENIED', `${name} may not ${action} this resource`, { principal: name, action });

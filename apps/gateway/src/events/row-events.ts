@@ -3,10 +3,10 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
 import type { ParameterObject } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
-import { concatMap, defaultIfEmpty, defer, ignoreElements, map, type Observable, of, throwError } from 'rxjs';
+import { catchError, concatMap, defaultIfEmpty, defer, ignoreElements, map, type Observable, of, throwError } from 'rxjs';
 import { z } from 'zod';
-import type { AccessPolicy, RowKey } from '@app/contracts';
-import { acceptsEvents, EVENT_STREAM_HEADERS } from '@app/http';
+import { type AccessPolicy, type RowKey, sharedListOf } from '@app/contracts';
+import { acceptsEvents, EVENT_STREAM_HEADERS, refusalOf } from '@app/http';
 import type { SealSecret } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Cancel, Clock, Random } from '@app/time';
@@ -19,6 +19,7 @@ import { SESSION_TOKEN_HEADER } from '../openapi/documented-headers.js';
 import type { OperationOptions } from '../request/operation.js';
 import { RequestContext } from '../request/request-context.js';
 import { RequestScope } from '../request/request-scope.js';
+import { ServiceLayer } from '../services/service-layer.js';
 import { ACCESS_POLICY, CLOCK, LOG, type Log, RANDOM } from '../tokens.js';
 import { EVENT_ID_MAX_LENGTH, openEventId, sealEventId } from './event-id.js';
 import { EventStream, type Step } from './event-stream.js';
@@ -98,6 +99,7 @@ export class RowEvents {
     private readonly settings: LiveSettings,
     private readonly readiness: Readiness,
     private readonly drain: Drain,
+    private readonly layer: ServiceLayer,
   ) {
     this.#turns = new Turns(clock);
     settings.versions$.subscribe(() => {
@@ -114,9 +116,30 @@ export class RowEvents {
     context: RequestContext,
     reply: FastifyReply,
   ): Observable<null> {
+    if (sharedListOf(feed.row) === null) {
+      requireAccess(this.accessPolicy, 'read', feed.row, context);
+      return this.#stream(feed, context, reply);
+    }
+    // The watch checks access too, but the stream may have sent its status by the time that a slow policy denies it.
+    const { request } = reply;
+    return this.layer.sharedLists.check('read', feed.row, context).pipe(
+      map(() => feed),
+      catchError((error: unknown) => {
+        if (request.method === 'HEAD' || refusalOf(error).status < 500) throw error;
+        // The stream reports a temporary failure in the way that lets an EventSource reconnect.
+        return of<RowFeed<E>>({ ...feed, watch: () => throwError(() => error) });
+      }),
+      concatMap((allowed) => (request.raw.socket.destroyed ? of(null) : this.#stream(allowed, context, reply))),
+    );
+  }
+
+  #stream<E extends { readonly seen: Uint8Array }>(
+    feed: RowFeed<E>,
+    context: RequestContext,
+    reply: FastifyReply,
+  ): Observable<null> {
     const { clock, random } = this;
     const { request } = reply;
-    requireAccess(this.accessPolicy, 'read', feed.row, context);
     const takeOver = (): OutgoingHttpHeaders => {
       reply.hijack();
       return reply.getHeaders() as OutgoingHttpHeaders;

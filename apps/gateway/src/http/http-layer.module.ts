@@ -53,7 +53,18 @@ import { ProblemFilter } from './problem.filter.js';
     RequestContexts,
     RowEvents,
   ],
-  exports: [OWN_ERROR_RESPONSES, AchievedLevels, Admission, Drain, ListPages, Pages, Readiness, RequestCounters, RowEvents],
+  exports: [
+    OWN_ERROR_RESPONSES,
+    AccessControl,
+    AchievedLevels,
+    Admission,
+    Drain,
+    ListPages,
+    Pages,
+    Readiness,
+    RequestCounters,
+    RowEvents,
+  ],
 })
 export class HttpLayerModule implements NestModule {
   constructor(private readonly application: ApplicationConfig) {}

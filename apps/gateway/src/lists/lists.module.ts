@@ -1,8 +1,11 @@
-import { type DynamicModule, Module, type Provider, type Type } from '@nestjs/common';
+import { type DynamicModule, Module, type ModuleMetadata, type Provider, type Type } from '@nestjs/common';
 import { assert } from '@app/contracts';
 import { clientOf, isListDeclaration, type ListDeclaration, storedList } from '@app/services';
 import type { Clock } from '@app/time';
+import { AccessControl } from '../access/access-control.js';
+import { SERVES_SHARED_LIST, type SharedListPolicy } from '../access/shared-lists.js';
 import { Pages } from '../request/pages.js';
+import { ServiceLayer } from '../services/service-layer.js';
 import { ServicesModule } from '../services/services.module.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK } from '../tokens.js';
@@ -18,7 +21,13 @@ export interface ListFeature {
   readonly service: ListClass | ListDeclaration;
   /** Whether to serve the list at `/v1/users/:userId/NAME`, which needs `GatewayModule`. Default: true. */
   readonly routes?: boolean;
+  /** Required for a shared list: the singleton provider that decides who may use the list. */
+  readonly policy?: Type<SharedListPolicy>;
+  /** The modules that export the policy. Without them, the policy is created here, and can inject only global providers. */
+  readonly imports?: ModuleMetadata['imports'];
 }
+
+type Feature = ListFeature & { readonly service: ListClass };
 
 /** Replaces Nest's error about the controller's dependencies with one that names the remedy. */
 const requireGateway: Provider = {
@@ -34,6 +43,39 @@ const requireGateway: Provider = {
 /** Holds the controllers of one `forFeature` call. */
 @Module({ providers: [requireGateway] })
 class ListRoutesModule {}
+
+/** Holds the policy of one shared list. */
+@Module({})
+class ListPolicyModule {}
+
+function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
+  if (policy === undefined) return [];
+  const { name } = service.declaration;
+  const registration: Provider = {
+    provide: Symbol(`the policy of ${name}`),
+    inject: [ServiceLayer, policy, { token: AccessControl, optional: true }],
+    useFactory({ sharedLists }: ServiceLayer, instance: SharedListPolicy, access: AccessControl | undefined) {
+      // A gateway without access control knows no users. An application without `GatewayModule` supplies its own principals.
+      const isOpen = access !== undefined && access.authenticator === undefined;
+      sharedLists.policies.set(name, isOpen ? { mayAccess: () => true } : instance);
+    },
+  };
+  const singletonCheck: Provider = {
+    provide: Symbol(`the scope of the policy of ${name}`),
+    inject: [ServiceLayer],
+    useFactory: ({ sharedLists }: ServiceLayer) => ({
+      onModuleInit: () => assert(sharedLists.policies.has(name), `the policy of the list ${name} must not be request-scoped`),
+    }),
+  };
+  const own = imports === undefined ? [policy] : [];
+  return [{ module: ListPolicyModule, imports: imports ?? [], providers: [...own, registration, singletonCheck] }];
+}
+
+function controllerOf({ service, policy }: Feature): Type {
+  const controller = listController(service);
+  if (policy !== undefined) Reflect.defineMetadata(SERVES_SHARED_LIST, true, controller);
+  return controller;
+}
 
 /** All `forFeature` calls share this module, so the tables are activated once. */
 @Module({ providers: [TableActivation, CutoverCheck], exports: [TableActivation] })
@@ -54,7 +96,7 @@ export class ListsModule {
         useFactory: ({ store }: StoreConnection, clock: Clock) => storedList(service.declaration, store, clock) as object,
       }),
     );
-    const controllers = features.filter(({ routes }) => routes).map(({ service }) => listController(service));
+    const controllers = features.filter(({ routes }) => routes).map(controllerOf);
     const routes = controllers.length === 0 ? [] : [{ module: ListRoutesModule, controllers }];
     // Activating the tables prevents a rollback of the store nodes, so do it only if a list is registered.
     const tables = lists.length === 0 ? [] : [ListTablesModule];
@@ -64,13 +106,18 @@ export class ListsModule {
       useFactory: (activation: TableActivation) => activation.include(features.map(({ service }) => service.declaration)),
     };
     const providers = lists.length === 0 ? [] : [registration];
-    return { module: ListsModule, imports: [...services, ...routes, ...tables], providers };
+    return { module: ListsModule, imports: [...services, ...features.flatMap(policyModule), ...routes, ...tables], providers };
   }
 }
 
-function featureOf(list: ListFeature['service'] | ListFeature): { readonly service: ListClass; readonly routes: boolean } {
-  const { service: given, routes = true } = 'service' in list ? list : { service: list };
+function featureOf(list: ListFeature['service'] | ListFeature): Feature {
+  const feature: ListFeature = 'service' in list ? list : { service: list };
+  const { service: given, routes = true, policy } = feature;
   const service = isListDeclaration(given) ? clientOf(given) : given;
   assert(isListDeclaration(service.declaration), `${service.name} is not a list; declare it with defineList`);
-  return { service, routes };
+  const { name, list: options } = service.declaration;
+  if (options.shared === true)
+    assert(policy !== undefined, `the shared list ${name} needs a policy; use ListsModule.forFeature({ service, policy })`);
+  else assert(policy === undefined, `the list ${name} has a policy, so declare it with shared: true`);
+  return { ...feature, service, routes };
 }

@@ -9,6 +9,7 @@ import type { SessionMemory } from '@app/list-store';
 import {
   catalogOf,
   type ClientEnvironment,
+  isListDeclaration,
   type RegistryStatistics,
   type ScopedContext,
   serviceDeclarations,
@@ -17,11 +18,12 @@ import {
   type ServiceStatistics,
 } from '@app/services';
 import { requireAccess } from '../access/policy.js';
+import { SharedLists } from '../access/shared-lists.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import type { Log } from '../tokens.js';
 import type { FilmRows } from './request-services.js';
 
-export interface ServiceLayerPorts extends Omit<ClientEnvironment, 'makeCircuit' | 'requireAccess' | 'log'> {
+export interface ServiceLayerPorts extends Omit<ClientEnvironment, 'makeCircuit' | 'requireAccess' | 'accessCheckOf' | 'log'> {
   /** The implementations of the built-in services, each an object or a `Transport`. */
   readonly services: Readonly<Record<keyof Services, object>>;
   readonly circuitMachine: CircuitStatistics['machine'];
@@ -35,6 +37,7 @@ const ALLOWED_ROWS = {};
 
 export class ServiceLayer {
   readonly registry: ServiceRegistry;
+  readonly sharedLists: SharedLists;
   /** The films in memory, and the search index. */
   readonly catalog: CatalogReader;
   readonly lastFilms: LastAnswers<string, Film | null>;
@@ -44,10 +47,15 @@ export class ServiceLayer {
 
   constructor(readonly ports: ServiceLayerPorts) {
     const { clock, services } = ports;
+    this.sharedLists = new SharedLists(ports);
     this.registry = new ServiceRegistry({
       ...ports,
       makeCircuit: circuitMakerFor(clock, ports.circuitMachine),
       requireAccess: (action, row, context) => this.requireAccess(action, row, context),
+      accessCheckOf: (declaration) =>
+        isListDeclaration(declaration) && declaration.list.shared === true
+          ? this.sharedLists.check.bind(this.sharedLists)
+          : undefined,
     });
     for (const declaration of Object.values(serviceDeclarations))
       this.registry.register(declaration, services[declaration.name as keyof Services]);

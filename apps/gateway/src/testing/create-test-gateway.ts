@@ -2,6 +2,7 @@
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { TestingModuleBuilder } from '@nestjs/testing';
 import type { FastifyInstance } from 'fastify';
+import { type Principal, TriptychError } from '@app/contracts';
 import { gatewayConfiguration } from '@app/environment';
 import { countingSessionMemory, MemoryListStore } from '@app/list-store/testing';
 import { guardedStore } from '@app/privacy';
@@ -9,9 +10,14 @@ import type { FakeServices } from '@app/services/testing';
 import { processIdentity } from '@app/store';
 import { type Clock, systemClock, systemRandom } from '@app/time';
 import { tcpNetwork } from '@app/wire';
+import { AccessControl } from '../access/access-control.js';
+import type { Authenticator, Caller } from '../access/caller.js';
+import { ownLists } from '../access/policy.js';
+import { isUserId } from '../access/user-ids.js';
 import { CONFIGURATION, SECRETS } from '../configuration/gateway-options.js';
 import { gatewayOf } from '../process/create-gateway.js';
 import { StoreConnection } from '../store/store-connection.js';
+import { ACCESS_POLICY } from '../tokens.js';
 
 export const TEST_SECRETS = [{ id: 'k1', key: Buffer.from('a cluster secret of 32 bytes ...') }];
 
@@ -36,7 +42,12 @@ export interface TestGatewayOptions {
    * empty store.
    */
   readonly fakes?: FakeServices<Clock>;
-  /** TRIPTYCH_* variables, such as those that enable access control. `process.env` is ignored. */
+  /**
+   * Enables access control with unsigned tokens: `Authorization: Bearer ann` is the user `ann`, `Bearer service:NAME` a service,
+   * and `Bearer admin:NAME` an administrator. Default: false.
+   */
+  readonly accessControl?: boolean;
+  /** TRIPTYCH_* variables. `process.env` is ignored. */
   readonly environment?: Readonly<Record<string, string>>;
   /** Runs before the routes are registered, like the second argument of `runGateway`. */
   readonly configure?: (app: NestFastifyApplication) => unknown;
@@ -48,15 +59,31 @@ export interface TestGatewayOptions {
  */
 export function createTestGateway(
   builder: TestingModuleBuilder,
-  { fakes, environment, configure }: TestGatewayOptions = {},
+  { fakes, accessControl, environment, configure }: TestGatewayOptions = {},
 ): Promise<NestFastifyApplication> {
   builder.overrideProvider(SECRETS).useValue(TEST_SECRETS);
+  if (accessControl === true) {
+    builder.overrideProvider(AccessControl).useValue({ authenticator: unsignedTokens, obstacle: () => null });
+    builder.overrideProvider(ACCESS_POLICY).useValue(ownLists);
+  }
   const connection = memoryConnection({
     store: guardedStore({ store: fakes?.store ?? new MemoryListStore(systemClock) }, systemClock),
     replacements: fakes?.services ?? {},
   });
   return start(inMemory(builder, connection, environment), configure);
 }
+
+const unsignedTokens: Authenticator = {
+  recall(authorization = ''): Caller | null {
+    const [, kind = 'device', name] = /^Bearer (?:(service|admin):)?(.+)$/.exec(authorization) ?? [];
+    return isUserId(name) ? { principal: { kind: kind as Principal['kind'], name }, expiresAtMs: Infinity } : null;
+  },
+  identify(authorization): Caller {
+    const caller = this.recall(authorization);
+    if (caller === null) throw new TriptychError('AUTHENTICATION_REQUIRED', 'a test gateway needs "Authorization: Bearer USER"');
+    return caller;
+  },
+};
 
 export function memoryConnection(
   parts: Pick<StoreConnection, 'store' | 'replacements'> & Partial<StoreConnection>,

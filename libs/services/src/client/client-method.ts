@@ -3,7 +3,7 @@
  * fallback, sharing within the request, cache, batching, span, `ServiceProtection`, reply validation and session.
  * docs/extend/circuits.md explains the order, and call-protection.ts decides which protection a call gets.
  */
-import { catchError, defer, map, type Observable, take, throwError, throwIfEmpty } from 'rxjs';
+import { catchError, concatMap, defer, map, type Observable, take, throwError, throwIfEmpty } from 'rxjs';
 import { type CollapseStatistics, observableOf, withDeadline } from '@app/circuit';
 import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
@@ -25,7 +25,7 @@ import {
   type Step,
   traced,
 } from './call-steps.js';
-import type { ClientEnvironment } from './client-environment.js';
+import type { AccessCheck, ClientEnvironment } from './client-environment.js';
 import type { ServiceProtection } from './service-protection.js';
 
 /**
@@ -44,6 +44,7 @@ export interface ProtectedService {
   readonly protection: ServiceProtection;
   /** The name of the transport, or `local`. */
   readonly transport: string;
+  readonly accessCheck?: AccessCheck | undefined;
 }
 
 export class ClientMethod {
@@ -85,6 +86,24 @@ export class ClientMethod {
   call(request: any, given?: ScopedContext): Observable<unknown> {
     const diverted = this.divert?.(given?.traceId);
     if (diverted !== undefined) return diverted.call(request, given);
+    const { accessCheck } = this.service;
+    // A call without a context is the process's own.
+    return accessCheck === undefined || given === undefined
+      ? this.#call(request, given)
+      : this.#callChecked(accessCheck, request, given);
+  }
+
+  /** The check comes first, so that a write that is abandoned during a slow check is not sent. */
+  #callChecked(check: AccessCheck, request: unknown, context: ScopedContext): Observable<unknown> {
+    const allowed = (asker: ScopedContext): Observable<unknown> => defer(() => check(this.#action, this.#rowOf!(request), asker));
+    const replies$ = allowed(context).pipe(concatMap(() => this.#call(request, context)));
+    if (this.method.kind !== 'stream') return replies$;
+    // The caller can lose access at any time. Without the scope, the check cannot reuse the request's earlier verdict.
+    const alone = unscoped(context, context.priority);
+    return replies$.pipe(concatMap((event) => allowed(alone).pipe(map(() => event))));
+  }
+
+  #call(request: any, given: ScopedContext | undefined): Observable<unknown> {
     const { method, environment } = this;
     if (given?.scope?.isDirect === true && this.#protectionOf('direct-route', false).guard === 'direct')
       return this.#callDirectly(request, given, given.scope);
@@ -209,7 +228,7 @@ export class ClientMethod {
 
   #allowedRow(request: unknown, context: CallContext): RowKey {
     const row = this.#rowOf!(request);
-    this.environment.requireAccess(this.#action, row, context);
+    if (this.service.accessCheck === undefined) this.environment.requireAccess(this.#action, row, context);
     return row;
   }
 

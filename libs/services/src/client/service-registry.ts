@@ -62,7 +62,8 @@ export class ServiceRegistry {
     assert(typeof source === 'object' && source !== null, `the service ${name} has no implementation`);
     const implementation = this.#connect(declaration, source) as ProtectedService['implementation'];
     const protection = new ServiceProtection(name, policy, this.#budget, this.environment);
-    const service = { name, implementation, protection, transport: isTransport(source) ? source.transport : 'local' };
+    const transport = isTransport(source) ? source.transport : 'local';
+    const service = { name, implementation, protection, transport, accessCheck: this.environment.accessCheckOf?.(declaration) };
     const methods = methodsOf(declaration).map(([key, method]) => {
       const isImplemented = typeof implementation[key] === 'function' || method.substitute !== undefined;
       assert(isImplemented, `the implementation of the service ${name} lacks the method ${key}`);

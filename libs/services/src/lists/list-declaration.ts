@@ -1,6 +1,6 @@
 /** Declares a per-user list. The result is a declared service, which stored-list.ts implements. */
 import { z } from 'zod';
-import { assert, DECLARED_LIST_TABLES, LIST_NAME_PATTERN, listRowPrefix, type RowKey } from '@app/contracts';
+import { assert, DECLARED_LIST_TABLES, LIST_NAME_PATTERN, listRowPrefix, type RowKey, sharedRowName } from '@app/contracts';
 import { LOOKUPS, serviceDeclarations } from '../declaration/built-in-declarations.js';
 import { read, stream, write } from '../declaration/method-declaration.js';
 import { defineService, type ServiceDeclaration } from '../declaration/service-declaration.js';
@@ -8,6 +8,8 @@ import { LOOKUP_MAX } from '../service.js';
 import type { ListWrite, MapService, SetService } from './list-service.js';
 
 export interface ListOptions {
+  /** Whether the list belongs to a group instead of a user. It then needs a policy in `ListsModule.forFeature`. Default: false. */
+  readonly shared?: boolean;
   readonly kind: 'set' | 'map';
   readonly value?: z.ZodType;
 }
@@ -20,19 +22,23 @@ export interface ListDeclaration<S = unknown> extends ServiceDeclaration<S> {
 const TAKEN = [...Object.keys(serviceDeclarations), 'continue-watching', 'home'];
 
 /**
- * Declares a list that every user has. The name and the kind identify the stored data, so changing either starts an empty list.
+ * Declares a list that every user or group has. The name, the kind and `shared` identify the stored data, so changing any of them
+ * starts an empty list.
  * @param name 1 to 40 characters of a-z, 0-9 and -, starting with a letter
  * @throws InvariantViolation if the name is malformed or built in, if a map has no value schema, or if the schema's output is not
  *   JSON
  */
-export function defineList(name: string, options: { readonly kind: 'set' }): ListDeclaration<SetService<null, undefined>>;
+export function defineList(
+  name: string,
+  options: Pick<ListOptions, 'shared'> & { readonly kind: 'set' },
+): ListDeclaration<SetService<null, undefined>>;
 export function defineList<Value, Input>(
   name: string,
-  options: { readonly kind: 'set'; readonly value: z.ZodType<Value, Input> },
+  options: Pick<ListOptions, 'shared'> & { readonly kind: 'set'; readonly value: z.ZodType<Value, Input> },
 ): ListDeclaration<SetService<Value, Input>>;
 export function defineList<Value, Input>(
   name: string,
-  options: { readonly kind: 'map'; readonly value: z.ZodType<Value, Input> },
+  options: Pick<ListOptions, 'shared'> & { readonly kind: 'map'; readonly value: z.ZodType<Value, Input> },
 ): ListDeclaration<MapService<Value, Input>>;
 export function defineList(name: string, list: ListOptions): ListDeclaration {
   const { kind, value } = list;
@@ -69,7 +75,7 @@ function requireJsonOutput(name: string, value: z.ZodType): void {
 
 export const listRow = ({ name, list }: Pick<ListDeclaration, 'name' | 'list'>, user: string): RowKey => ({
   table: DECLARED_LIST_TABLES[list.kind],
-  row: listRowPrefix(user) + name,
+  row: list.shared === true ? sharedRowName(user, name) : listRowPrefix(user) + name,
 });
 
 /** Tests by shape, because an endpoint file has its own copy of this library. */
