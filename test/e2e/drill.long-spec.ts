@@ -5,13 +5,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, request, type Server } from 'node:http';
+import { createServer, type IncomingMessage, request, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
 import { lacks } from '../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../support/chromium.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
@@ -37,6 +38,8 @@ afterAll(async () => {
 });
 
 const junitFile = (): string => path.join(scratch, 'junit.xml');
+const reportNamed = (name: string): DrillReport =>
+  JSON.parse(readFileSync(path.join(scratch, `${name}.json`), 'utf8')) as DrillReport;
 
 function drill(...words: string[]): { child: ChildProcess; said: () => string; code: Promise<number | null> } {
   const child = spawn(
@@ -193,6 +196,37 @@ describe('a drill', () => {
     expect(said()).toMatch(/BROKEN {2}add-lost: kept-\d+ is missing/);
   });
 
+  it('finds late writes behind a proxy that ignores hang-ups, and exits with 1', async () => {
+    const target = await lateProxy(cluster.roundRobin);
+    const script = scriptOf('late', 8, { atS: 1, forS: 1, fault: { kind: 'load', factor: 1 } });
+    const { said, code } = drill(
+      '--data',
+      cluster.dataDirectory,
+      '--target',
+      target,
+      '--script',
+      script,
+      '--slo',
+      goals(),
+      ...LIGHT,
+    );
+    expect(await code, said()).toBe(1);
+    expect(said()).toMatch(/promises\.lateWrites +[1-9]\d* +<= 0 +MISSED/);
+    for (const kind of ['add', 'remove'])
+      expect(JSON.stringify(reportNamed('late').violations)).toContain(`only an abandoned ${kind}`);
+  });
+
+  it('finds no late write behind the round-robin proxy while a zone is frozen', async () => {
+    const script = scriptOf('frozen', 11, { atS: 2, forS: 6, fault: { kind: 'pause', target: 'zone-b' } });
+    const flags = ['--target', cluster.roundRobin, '--script', script, '--slo', goals(), ...LIGHT];
+    const { said, code } = drill('--data', cluster.dataDirectory, ...flags);
+    await code;
+    // A busy machine can miss the goal for the service.
+    const { answers, figures } = reportNamed('frozen');
+    expect([answers.promises, figures['promises.lateWrites']], said()).toEqual(['kept', 0]);
+    expect(figures['plain.abandonedWrites']).toBeGreaterThan(0);
+  });
+
   it('fails loudly if an undo fails, keeps secrets out of its reports, and leaves the last attempt to the guard', async () => {
     const log = path.join(scratch, 'attempts');
     const secret = 'hunter2-hunter2';
@@ -298,26 +332,49 @@ describe('an invalid drill exits with 2 and one line', () => {
 });
 
 /** A proxy for a gateway. With `isLying`, it acknowledges but drops every third add of a `kept-` film. */
-async function proxy(url: string, isLying: boolean): Promise<string> {
+function proxy(url: string, isLying: boolean): Promise<string> {
   let adds = 0;
-  const server = createServer((incoming, outgoing) => {
+  return serve((incoming, outgoing) => {
     if (isLying && incoming.method === 'PUT' && incoming.url!.includes('/kept-') && adds++ % 3 === 0) {
       incoming.resume();
       outgoing.writeHead(200, { 'content-type': 'application/json' }).end('{}');
-      return;
-    }
-    const { hostname, port } = new URL(url);
-    const upstream = request(
-      { hostname, port, method: incoming.method!, path: incoming.url!, headers: incoming.headers },
-      (answer) => {
-        outgoing.writeHead(answer.statusCode!, answer.headers);
-        answer.pipe(outgoing);
-      },
-    );
-    upstream.on('error', () => outgoing.destroy());
-    incoming.pipe(upstream);
+    } else forward(url, incoming, outgoing);
   });
-  server.listen(0, '127.0.0.1');
+}
+
+/**
+ * A proxy that holds one write of each plain device, ignores the hang-up, and delivers the write after the opposite write of the
+ * same film. It holds an add for some devices, and a removal for the others.
+ */
+function lateProxy(url: string): Promise<string> {
+  const held = new Map<string, string>();
+  return serve((incoming, outgoing) => {
+    const [method, route] = [incoming.method!, incoming.url!];
+    const device = /-plain-(\d)\/favorites\/film-0$/.exec(route)?.[1];
+    if (device !== undefined && !held.has(route) && method === (Number(device) % 2 === 0 ? 'PUT' : 'DELETE'))
+      return void held.set(route, method);
+    const late = held.get(route);
+    if (late !== undefined && late !== method)
+      outgoing.once('finish', () => void fetch(url + route, { method: late }).catch(() => {}));
+    forward(url, incoming, outgoing);
+  });
+}
+
+function forward(url: string, incoming: IncomingMessage, outgoing: ServerResponse): void {
+  const { hostname, port } = new URL(url);
+  const upstream = request(
+    { hostname, port, method: incoming.method!, path: incoming.url!, headers: incoming.headers },
+    (answer) => {
+      outgoing.writeHead(answer.statusCode!, answer.headers);
+      answer.pipe(outgoing);
+    },
+  );
+  upstream.on('error', () => outgoing.destroy());
+  incoming.pipe(upstream);
+}
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
   servers.push(server);
   await once(server, 'listening');
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

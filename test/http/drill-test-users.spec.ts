@@ -18,7 +18,7 @@ const FALLBACK = { 'consistency-achieved': 'quorum; replicas=2/3; fallback=yes' 
 it('clears every list of the test users and of nobody else, without an erasure', async () => {
   const gateway = await testGateway();
   onTestFinished(() => gateway.close());
-  const users = [`${userPrefix}1`, `${userPrefix}one-3`, 'ann'];
+  const users = [`${userPrefix}1`, `${userPrefix}one-3`, `${userPrefix}plain-5`, 'ann'];
   for (const user of users) {
     await gateway.ask('PUT', `/v1/users/${user}/favorites/heat`);
     await gateway.ask('PUT', `/v1/users/${user}/ratings/heat`, { body: { stars: 4 } });
@@ -26,6 +26,7 @@ it('clears every list of the test users and of nobody else, without an erasure',
   await clearTestUsers({ ...usersAt(await gateway.listen()), hasOtherLists: true }, PATIENT);
   const exports = await Promise.all(users.map((user) => gateway.ask('GET', `/v1/users/${user}/export`)));
   expect(exports.map(({ body }) => [body.favorites.length, body.ratings.length, body.erasedAt])).toEqual([
+    [0, 0, null],
     [0, 0, null],
     [0, 0, null],
     [1, 1, null],
@@ -56,5 +57,5 @@ it.each([
   ['401 UNAUTHENTICATED', { status: 401, body: { code: 'UNAUTHENTICATED' } }, Infinity],
 ])('gives up with the reason: %s', async (reason, response, retryForMs) => {
   const clearing = clearTestUsers(usersAt(await fakeGateway(() => response)), { pauseMs: 1, retryForMs });
-  await expect(clearing).rejects.toThrow(`6 test users may still have data: ${reason}`);
+  await expect(clearing).rejects.toThrow(`12 test users may still have data: ${reason}`);
 });

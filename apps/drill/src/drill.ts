@@ -21,6 +21,7 @@ import { RegionWatch } from './region-watch.js';
 import { carryOutScript } from './script/carry-out-script.js';
 import type { DrillScript } from './script/drill-script.js';
 import { copiesOf, type ListCopies, whyNoCopies } from './target/list-copies.js';
+import { requestTimeoutOf } from './target/request-timeout.js';
 import type { TestedCluster } from './target/tested-cluster.js';
 import { difference, volumesOf } from './target/volumes.js';
 
@@ -48,6 +49,8 @@ export async function runDrill(
     durationMs: 1_000 * script.durationS,
     userPrefix: addTestUsers(tested, load.plan, ports),
     tracePrefix: tracePrefixFor(script),
+    // Cassandra does not guarantee that an abandoned write stays without effect.
+    requestTimeoutMs: tested.isCassandra ? undefined : await unlessAborted(requestTimeoutOf(cluster), signal),
   };
   const stores = processes.filter(({ role }) => role === 'store');
   const compared = allUsers(plan).slice(0, COMPARED_MAX);

@@ -23,7 +23,8 @@ import { machineClock as clock } from './load/machine-clock.js';
 import { NodeHttp } from './load/node-http.js';
 import { OpenLoop } from './load/open-loop.js';
 import { pace } from './load/pace.js';
-import { filmName, linearizableUsers, ownUsers, Population, userName } from './load/population.js';
+import { PlainDevice } from './load/plain-devices.js';
+import { filmName, linearizableUsers, ownUsers, plainUsers, Population, userName } from './load/population.js';
 import type { ClaimedAnswer, Sample } from './load/sample.js';
 import { Watchers } from './load/watchers.js';
 
@@ -123,7 +124,10 @@ class Generator implements GeneratorCalls {
     const loopBefore = performance.eventLoopUtilization();
     lateness.start();
     watchers?.start();
+    const plainDevices = this.#plainDevices();
+    for (const device of plainDevices) device.start();
     await new Promise<void>((resolve) => loop.start(resolve, startMs));
+    await Promise.all(plainDevices.map((device) => new Promise<void>((resolve) => device.stop(resolve))));
     clearInterval(reporting);
     lateness.stop();
     const busyShare = performance.eventLoopUtilization(loopBefore).utilization;
@@ -193,6 +197,16 @@ class Generator implements GeneratorCalls {
   /** The generators together keep AT_ONCE requests in flight while they fill or read the lists. */
   get #atOnce(): number {
     return Math.ceil(AT_ONCE / (this.#plan.generators ?? 1));
+  }
+
+  #plainDevices(): PlainDevice[] {
+    const { requestTimeoutMs, gateways } = this.#plan;
+    if (requestTimeoutMs === undefined) return [];
+    const own = ownUsers(this.#plan);
+    return plainUsers(this.#plan).flatMap((user, index) => {
+      const environment = { http: new NodeHttp(gateways, ACCESS), clock, recorder: this.#recorder };
+      return own.includes(user) ? new PlainDevice(user, index, { ...this.#plan, requestTimeoutMs }, environment) : [];
+    });
   }
 
   #watchers(): Watchers | null {

@@ -2,6 +2,7 @@
 export { type ChangedSettings, type ChangeRequest, changeSettings, type ChangeSettingsPorts } from './change-settings.js';
 export {
   DEFAULT_SETTINGS,
+  definitionOf,
   type ListTable,
   type MigrationSettings,
   migrationTexts,

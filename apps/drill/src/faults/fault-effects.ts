@@ -23,6 +23,13 @@ export function harmedBy(fault: Fault, affected: readonly ProcessRecord[]): stri
   return [...new Set(affected.filter(({ role }) => role === 'gateway').flatMap(({ zone }) => zone ?? []))];
 }
 
+/** Returns the zones in which the fault affects a process. A rolling restart and a service fault leave every zone working. */
+export function faultyZonesOf(fault: Fault, affected: readonly ProcessRecord[]): string[] {
+  if (fault.kind === 'exec' || fault.kind === 'external') return harmedBy(fault, affected);
+  if (fault.kind === 'rolling-restart' || fault.kind === 'service') return [];
+  return [...new Set(affected.flatMap(({ zone }) => zone ?? []))];
+}
+
 export function describeFault(fault: Fault): string {
   switch (fault.kind) {
     case 'kill':

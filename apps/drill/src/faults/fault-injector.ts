@@ -13,7 +13,7 @@ import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
 import { isNode, nodeNameOf, processesNamed, tryAdmin } from '../target/cluster-processes.js';
 import { homeOf, peerNameOf } from '../target/regions.js';
-import { affectedBy, describeFault, harmedBy } from './fault-effects.js';
+import { affectedBy, describeFault, faultyZonesOf, harmedBy } from './fault-effects.js';
 import { beginOperatorFault } from './operator-faults.js';
 import { callsHitBy, serviceFaultBody } from './service-fault.js';
 import type { UndoList } from './undo-list.js';
@@ -25,6 +25,8 @@ export interface FaultSpan {
   readonly what: string;
   /** Zones whose single-zone clients are affected. */
   readonly harmedZones: readonly string[];
+  /** Zones that have a faulty process at the same time. */
+  readonly faultyZones: readonly string[];
   readonly startMs: number;
   inForceMs: number;
   /** `healMs` is when the undo started, and `endMs` is when the cluster appeared healthy again. */
@@ -135,7 +137,13 @@ export class FaultInjector {
 
   #startSpan(fault: Fault, what: string, processes: readonly ProcessRecord[]): FaultSpan {
     const times = { startMs: clock.monotonicMs(), inForceMs: NaN, healMs: NaN, endMs: NaN };
-    this.spans.push({ fault, what, harmedZones: harmedBy(fault, processes), ...times });
+    this.spans.push({
+      fault,
+      what,
+      harmedZones: harmedBy(fault, processes),
+      faultyZones: faultyZonesOf(fault, processes),
+      ...times,
+    });
     this.log(what);
     return this.spans.at(-1)!;
   }

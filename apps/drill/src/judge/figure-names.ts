@@ -6,7 +6,9 @@ const GROUPS = {
   survivors: 'operations failed slowestMs longestDarkMs baselineWindowMs worstWindowMs worstWindowTimesBaseline backWithinMs',
   cutOff: 'operations unanswered slowestMs slowestPageMs answeredShare backWithinMs',
   faultyZone: 'servedShare',
-  promises: 'addsLost removedReturned readsWentBack ownWritesUnseen sessionsWentBack notLinearizable fromNowhere falseClaims',
+  promises:
+    'addsLost removedReturned readsWentBack ownWritesUnseen sessionsWentBack notLinearizable fromNowhere falseClaims lateWrites',
+  plain: 'abandonedWrites',
   divergence: 'lists settledAfterMs',
   linearizable: 'notJudged',
   afterwards: 'unread',

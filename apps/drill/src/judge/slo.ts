@@ -47,6 +47,7 @@ export const PROMISES: readonly Goal[] = [
   goal(['*'], 'promises.notLinearizable', none),
   goal(['*'], 'promises.fromNowhere', none),
   goal(['*'], 'promises.falseClaims', none),
+  goal(['*'], 'promises.lateWrites', none),
   goal(['*'], 'divergence.lists', none),
   goal(['*'], 'afterwards.unread', none),
   goal(['*'], 'undo.failures', none),

@@ -18,6 +18,7 @@ import { cacheFigures, cacheGaps } from './cache-figures.js';
 import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
+import { coveredHistory, reversedCount } from './late-writes.js';
 import { isMeasurable, notesOn, servedByFaultyZone } from './observability.js';
 import { regionFigures, regionGaps } from './region-figures.js';
 import { isHarmed, populationsOf, serviceFigures } from './service-figures.js';
@@ -70,7 +71,10 @@ const SLOWEST_SHOWN = 10;
 export function judge(evidence: Evidence): Verdict {
   const { run, script, plan } = evidence;
   const { counted, devices, survivors, cutOff } = populationsOf(evidence);
-  const { violations, rules, tooLarge } = checkPromises(evidence);
+  const history = coveredHistory(evidence);
+  const { violations, rules, tooLarge } = checkPromises({ ...evidence, history });
+  // Every read that shows the effect of a late write is a violation.
+  const undone = new Set(violations.filter(({ rule }) => rule === 'late-write').map(({ operations }) => operations[0]));
   const stale = staleReads(evidence.history);
   const service = serviceFigures(evidence);
   const figures: Record<string, number | null> = {
@@ -85,6 +89,8 @@ export function judge(evidence: Evidence): Verdict {
     'promises.notLinearizable': rules.get('not-linearizable') ?? (tooLarge > 0 ? null : 0),
     'promises.fromNowhere': (rules.get('from-nowhere') ?? 0) + (rules.get('shown-twice') ?? 0),
     'promises.falseClaims': rules.get('false-claim') ?? 0,
+    'promises.lateWrites': undone.size,
+    'plain.abandonedWrites': reversedCount(history),
     'divergence.lists': evidence.lists.length === 0 ? null : divergentLists(evidence).size,
     'divergence.settledAfterMs': evidence.convergedAfterMs,
     'linearizable.notJudged': tooLarge,

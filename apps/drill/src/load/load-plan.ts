@@ -49,6 +49,8 @@ export interface LoadPlan extends ArrivalPlan {
   readonly watchersPerZone: number;
   /** Whether the engine offers LINEARIZABLE; default: true. */
   readonly hasLinearizable?: boolean;
+  /** The gateways' `request-timeout`. Plain devices need it, and do not run without it. */
+  readonly requestTimeoutMs?: number | undefined;
   /** Number of generator processes; default: 1. Each generates the whole schedule, but sends only its own users' requests. */
   readonly generators?: number;
   /** The zero-based index of this generator. */
@@ -59,3 +61,6 @@ export interface LoadPlan extends ArrivalPlan {
 export const LINEARIZABLE_USERS = 4;
 export const LINEARIZABLE_FILMS = 8;
 export const LINEARIZABLE_SHARE = 0.03;
+
+/** Each plain device has a list of its own. */
+export const PLAIN_USERS = 6;

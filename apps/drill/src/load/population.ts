@@ -6,7 +6,7 @@ import type { Level } from '@app/history';
 import type { SeededRandom } from '@app/time';
 import { type Action, PAGE } from './action.js';
 import { Device, type DeviceProfile, type DeviceEnvironment } from './device.js';
-import { LINEARIZABLE_FILMS, LINEARIZABLE_SHARE, LINEARIZABLE_USERS, type LoadPlan, type Mix } from './load-plan.js';
+import { LINEARIZABLE_FILMS, LINEARIZABLE_SHARE, LINEARIZABLE_USERS, type LoadPlan, type Mix, PLAIN_USERS } from './load-plan.js';
 import type { DeviceKind } from './sample.js';
 import { Zipf } from './zipf.js';
 
@@ -118,9 +118,10 @@ type Names = Pick<LoadPlan, 'userPrefix' | 'hasLinearizable'>;
 export const userName = ({ userPrefix }: Names, index: number): string => `${userPrefix}${index}`;
 export const filmName = ({ films }: Pick<LoadPlan, 'films'>, index: number): string => films?.[index] ?? `film-${index}`;
 export const isMadeUpFilm = (id: string): boolean => /^(film|kept)-\d+$/.test(id);
-/** Returns all users: first those with linearizable lists, then the others from most to least active. */
-export const allUsers = (plan: Names & Pick<LoadPlan, 'users'>): string[] => [
+/** Returns all users: first those with linearizable lists and plain devices, then the others from most to least active. */
+export const allUsers = (plan: Names & Pick<LoadPlan, 'users' | 'requestTimeoutMs'>): string[] => [
   ...linearizableUsers(plan),
+  ...(plan.requestTimeoutMs === undefined ? [] : plainUsers(plan)),
   ...Array.from({ length: plan.users }, (_, index) => userName(plan, index)),
 ];
 /** Returns the users of one generator. Users are assigned round-robin, so that each generator has active and inactive users. */
@@ -128,6 +129,8 @@ export const ownUsers = (plan: LoadPlan): string[] =>
   allUsers(plan).filter((_, index) => index % (plan.generators ?? 1) === (plan.generatorIndex ?? 0));
 export const linearizableUsers = ({ userPrefix, hasLinearizable = true }: Names): string[] =>
   Array.from({ length: hasLinearizable ? LINEARIZABLE_USERS : 0 }, (_, index) => `${userPrefix}one-${index}`);
+export const plainUsers = ({ userPrefix }: Names): string[] =>
+  Array.from({ length: PLAIN_USERS }, (_, index) => `${userPrefix}plain-${index}`);
 
 function weighted<T extends { readonly weight: number }>(items: readonly T[], random: SeededRandom): T {
   let left = random.fraction() * items.reduce((sum, { weight }) => sum + weight, 0);

@@ -21,6 +21,7 @@ export const KEY_FIGURES = [
   'survivors.backWithinMs',
   'cutOff.slowestPageMs',
   'faultyZone.servedShare',
+  'plain.abandonedWrites',
   'reads.one.stale',
   'divergence.settledAfterMs',
   'regions.watermarkAgeMs',

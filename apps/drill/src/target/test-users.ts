@@ -10,7 +10,7 @@ import { PAGE } from '../load/action.js';
 import { filmsIn } from '../load/device.js';
 import { type Access, type Gateways, NodeHttp } from '../load/node-http.js';
 import { pace } from '../load/pace.js';
-import { allUsers } from '../load/population.js';
+import { allUsers, plainUsers } from '../load/population.js';
 
 export const newUserPrefix = (): string => `drill-${randomBytes(8).toString('hex')}-`;
 export const isUserPrefix = (text: string): boolean => /^drill-[0-9a-f]{16}-$/.test(text);
@@ -38,7 +38,7 @@ const TIMES = { pauseMs: 1_000, retryForMs: 60_000 };
  */
 export async function clearTestUsers(testUsers: TestUsers, { pauseMs, retryForMs }: typeof TIMES = TIMES): Promise<void> {
   const cleaner = new ListCleaner(testUsers);
-  const left = new Set(allUsers(testUsers));
+  const left = new Set([...allUsers(testUsers), ...plainUsers(testUsers)]);
   let problem = '';
   let progressMs = performance.now();
   const isGivenUp = (): boolean => cleaner.isDenied || performance.now() - progressMs > retryForMs;

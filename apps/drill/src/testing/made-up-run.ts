@@ -93,7 +93,16 @@ const AFTERWARDS: Operation = {
 /** `fromMs` and `toMs` are relative to the start of the run. */
 export function span(fault: Fault, fromMs: number, toMs: number, harmedZones: readonly string[] = ['zone-b']): FaultSpan {
   const [startMs, healMs] = [START_MS + fromMs, START_MS + toMs];
-  return { fault, what: `${fault.kind}`, harmedZones, startMs, inForceMs: startMs, healMs, endMs: healMs };
+  return {
+    fault,
+    what: `${fault.kind}`,
+    harmedZones,
+    faultyZones: harmedZones,
+    startMs,
+    inForceMs: startMs,
+    healMs,
+    endMs: healMs,
+  };
 }
 
 /** Digests of ann's list by node. */
