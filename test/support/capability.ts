@@ -20,6 +20,8 @@ export type Capability =
   | 'sshd'
   | 'kubernetes'
   | 'schemathesis'
+  | 'python'
+  | 'java'
   | 'node20';
 
 /**

@@ -74,6 +74,11 @@ export class HostNetwork {
       nft add rule bridge faults forward ${this.#between(right, left)} ether type ip drop`);
   }
 
+  /** Silently drops the packets in one direction, until `heal`. */
+  cutOneWay(from: readonly Host[], to: readonly Host[]): Promise<void> {
+    return this.bridge.shell(`nft add rule bridge faults forward ${this.#between(from, to)} ether type ip drop`);
+  }
+
   /** From now on, the hosts in `from` can connect only to these TCP ports of the hosts in `to`. */
   allowOnly(from: readonly Host[], to: readonly Host[], ports: readonly number[]): Promise<void> {
     const others = `'tcp flags & (syn | ack) == syn tcp dport != { ${ports.join(', ')} }'`;

@@ -22,6 +22,8 @@ export interface RunningCommand {
   output(): string;
   /** Sends a signal, by default SIGTERM, and waits for the command to end. */
   stop(signal?: 'TERM' | 'INT' | 'KILL'): Promise<Result>;
+  /** Stops or continues the processes that the command has started. For `triptych`, that is the program without its launcher. */
+  signalChildren(signal: 'STOP' | 'CONT'): Promise<void>;
 }
 
 export class Host {
@@ -66,7 +68,13 @@ export class Host {
     for (const stream of [child.stdout!, child.stderr!]) stream.on('data', (chunk) => (printed += String(chunk)));
     const output = (): string => stripVTControlCharacters(printed);
     const ended = once(child, 'close').then(([code]) => ({ code: code as number | null, stdout, output: output() }));
-    return { ended, output, stop: (signal = 'TERM') => this.shell(`kill -${signal} $(cat ${pidFile})`).then(() => ended) };
+    return {
+      ended,
+      output,
+      stop: (signal = 'TERM') => this.shell(`kill -${signal} $(cat ${pidFile})`).then(() => ended),
+      signalChildren: (signal) =>
+        this.shell(`kill -${signal} $(grep -ls "^PPid:.$(cat ${pidFile})$" /proc/[0-9]*/status | cut -d/ -f3)`),
+    };
   }
 
   /** @throws Error if the script fails */
