@@ -198,7 +198,7 @@ describe('a drill', () => {
 
   it('finds late writes behind a proxy that ignores hang-ups, and exits with 1', async () => {
     const target = await lateProxy(cluster.roundRobin);
-    const script = scriptOf('late', 8, { atS: 1, forS: 1, fault: { kind: 'load', factor: 1 } });
+    const script = scriptOf('late', 8, { atS: 2, forS: 1, fault: { kind: 'load', factor: 1 } });
     const { said, code } = drill(
       '--data',
       cluster.dataDirectory,
@@ -337,7 +337,7 @@ function proxy(url: string, isLying: boolean): Promise<string> {
   return serve((incoming, outgoing) => {
     if (isLying && incoming.method === 'PUT' && incoming.url!.includes('/kept-') && adds++ % 3 === 0) {
       incoming.resume();
-      outgoing.writeHead(200, { 'content-type': 'application/json' }).end('{}');
+      outgoing.writeHead(200, { 'content-type': 'application/json', 'served-by': 'zone=zone-a; gateway=gateway-a' }).end('{}');
     } else forward(url, incoming, outgoing);
   });
 }
