@@ -184,7 +184,7 @@ groups:
           runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychProblem
-        expr: triptych_problems{kind=~"certificate|copy|handshake|secret"} > 0
+        expr: triptych_problems{kind=~"certificate|copy|handshake|purge|secret"} > 0
         for: 5m
         labels:
           severity: ticket
@@ -192,6 +192,18 @@ groups:
           summary: '{{ $labels.instance }} has a {{ $labels.kind }} problem'
           description: For details, see the log of the process, or "problems" in its /admin/state.
           runbook: docs/operate/monitoring.md#problems
+
+      - alert: TriptychClockOffset
+        expr: |
+          abs(triptych_clock_seconds - timestamp(triptych_clock_seconds)
+            - scalar(quantile(0.5, triptych_clock_seconds - timestamp(triptych_clock_seconds)))) > 5
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} differs from the other hosts by {{ $value | humanizeDuration }}'
+          description: Synchronize the clock with NTP. Until then, dates and the order of new items can be wrong.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychCertificate
         expr: triptych_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400 or triptych_tls_renewal_failed == 1

@@ -34,6 +34,8 @@ const STATUS = 'triptych region status --context us';
 /** On a busy machine, writes time out and all gateways shed load. This many attempts outlast two seconds of immediate failures. */
 const RETRIES = { attempts: 35, repeatsUnknown: true };
 const POLL = { timeout: 180_000, interval: 250 };
+/** For a condition that takes a command to check. */
+const SLOW_POLL = { ...POLL, interval: 3_000 };
 
 interface StoreState {
   readonly peers: Readonly<Record<string, { readonly state: string }>>;
@@ -52,6 +54,7 @@ let usDevices: RemoteDevices;
 let euDevices: RemoteDevices;
 /** A session token that the former release issued. */
 let formerSession: string;
+let clockOffsetFile: string;
 const us: Host[] = [];
 const eu: Host[] = [];
 /** The processes of each host, in the order in which they are stopped. */
@@ -108,6 +111,21 @@ function startInUs(host: Host, more: Values, ...command: string[]): RunningComma
     ...more,
   };
   return host.start('env', ...Object.entries(variables).map(([name, value]) => `TRIPTYCH_${name}=${value}`), ...command);
+}
+
+/** Makes the processes that a host starts from now on add the ms in the returned file to their clock. */
+function withAdjustableClock(host: Host): string {
+  const [script, offset] = [inDirectory('clock.cjs'), inDirectory('clock-offset')];
+  writeFileSync(offset, '0');
+  writeFileSync(
+    script,
+    `const { now } = Date;
+    let offsetMs = 0;
+    Date.now = () => now() + offsetMs;
+    setInterval(() => (offsetMs = Number(require('node:fs').readFileSync(${JSON.stringify(offset)}, 'utf8'))), 200).unref();`,
+  );
+  host.environment = { ...host.environment, NODE_OPTIONS: `--require=${script}` };
+  return offset;
 }
 
 /** Restarts a host from the installed package. In the first region, this turns on remote operation and managed certificates. */
@@ -172,6 +190,18 @@ const sessionOf = ({ headers }: Response): string => headers.get('session-token'
 async function filmsOf(host: Host, user: string, headers: Values = {}): Promise<string[]> {
   const response = await succeed(host, 'GET', `/v1/users/${user}/favorites?limit=500`, headers);
   return ((await response.json()) as { items: { filmId: string }[] }).items.map(({ filmId }) => filmId).toSorted();
+}
+
+const erase = (host: Host, user: string): Promise<Response> => succeed(host, 'POST', `/v1/users/${user}/erase`);
+
+async function erasureOf(user: string): Promise<object | undefined> {
+  const { stdout } = await laptop.start('triptych', 'users', 'erasures', '--json', '--context', 'us').ended;
+  return (JSON.parse(stdout) as { userId: string }[]).find(({ userId }) => userId === user);
+}
+
+/** Returns the files of the first region's data directories that contain the text. */
+async function filesWith(text: string): Promise<string> {
+  return (await laptop.start('grep', '-rls', text, ...us.map((host) => path.join(host.directory, 'data'))).ended).stdout;
 }
 
 /** Writes at EACH_QUORUM through every host, which needs each node's own connections to the other region. */
@@ -302,7 +332,9 @@ describe.skipIf(isSkipped)('two regions on production hosts', () => {
   });
 
   it('serves on both sides of a cut, and converges without a removed film', async () => {
+    for (const film of ['alien-1979', 'heat-1995']) await write(us[0]!, 'PUT', 'leaver', film, { consistency: 'each_quorum' });
     await network.cut(us, eu);
+    const erased = sessionOf(await erase(us[0]!, 'leaver'));
     const session = sessionOf(await write(us[0]!, 'DELETE', 'eve', 'heat-1995'));
     await write(eu[0]!, 'PUT', 'eve', 'fargo-1996');
     await expect.poll(() => operate(STATUS), POLL).toContain('link to eu: unreachable');
@@ -313,6 +345,9 @@ describe.skipIf(isSkipped)('two regions on production hosts', () => {
       (await send(us[0]!, 'PUT', '/v1/users/cut/favorites/dune-1984', { consistency: 'each_quorum' })).status,
     ).toBeGreaterThan(500);
     await expectStatus([...us, ...eu], '/health/region', 200);
+    const unerased = await succeed(eu[1]!, 'GET', '/v1/users/leaver/favorites', { 'session-token': erased });
+    expect(unerased.headers.get('consistency-achieved')).toContain('token-ahead=yes');
+    await write(eu[0]!, 'PUT', 'leaver', 'alien-1979');
 
     await network.heal();
     for (const host of [us[2]!, eu[2]!])
@@ -320,6 +355,7 @@ describe.skipIf(isSkipped)('two regions on production hosts', () => {
   });
 
   it('restarts a host in each region', async () => {
+    clockOffsetFile = withAdjustableClock(us[1]!);
     await Promise.all([restart(us[1]!), restart(eu[0]!)]);
     await expectAllHostsLinked('restarted');
   });
@@ -334,6 +370,11 @@ describe.skipIf(isSkipped)('two regions on production hosts', () => {
     await expect.poll(() => withFormerSession(eu[0]!), POLL).toBe(200);
     await operateIn('us', 'rotate', 'token-secret', '--retire');
     for (const host of [us[0]!, eu[0]!]) await expect.poll(() => withFormerSession(host), POLL).toBe(400);
+  });
+
+  it('has kept the film that an erased user added again on the other side of the cut', async () => {
+    await expect.poll(() => erasureOf('leaver'), SLOW_POLL).toMatchObject({ state: 'complete' });
+    for (const host of [us[2]!, eu[2]!]) expect(await filmsOf(host, 'leaver')).toEqual(['alien-1979']);
   });
 
   it('unlinks a drained region after its last write has arrived', async () => {
@@ -361,6 +402,23 @@ describe.skipIf(isSkipped)('two regions on production hosts', () => {
     expect(await operateIn('us', 'region', 'unlink', 'eu', '--gone', '--yes')).toMatch(/watermark[^]*Unlinked eu from us/);
     expect(await operate(STATUS)).toContain('region us is serving, and has no links');
     await write(us[0]!, 'PUT', 'alone', 'heat-1995', { consistency: 'each_quorum' });
+  });
+
+  it('reports a clock that is ahead, keeps a film that follows an erasure through that host, and purges the disks', async () => {
+    await write(us[0]!, 'PUT', 'early', 'a-secret-film', { consistency: 'all' });
+    expect(await filesWith('a-secret-film')).not.toBe('');
+    writeFileSync(clockOffsetFile, '300000');
+    const status = async () => (await laptop.start('triptych', 'status', '--context', 'us').ended).output;
+    await expect.poll(status, POLL).toMatch(/b1 has a problem: its clock is (29\d|300) s ahead/);
+    await erase(us[1]!, 'early');
+    writeFileSync(clockOffsetFile, '0');
+    await write(us[0]!, 'PUT', 'early', 'heat-1995');
+    expect(await erasureOf('early')).toMatchObject({ purged: false });
+
+    await operateIn('us', 'settings', 'purge-within=10s');
+    await expect.poll(() => erasureOf('early'), SLOW_POLL).toMatchObject({ state: 'complete', purged: true });
+    expect(await filesWith('a-secret-film')).toBe('');
+    expect(await filmsOf(us[2]!, 'early')).toEqual(['heat-1995']);
   });
 
   it('has failed no operation of the devices, and lost none of their writes', async () => {

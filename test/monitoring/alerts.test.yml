@@ -226,3 +226,15 @@ tests:
           - { labels: '{alertname="TriptychStrangers", instance="a1"}', value: 1 }
           - { labels: '{alertname="TriptychProblem", instance="gateway-a"}', value: 1 }
           - { labels: '{alertname="TriptychCertificate", instance="a1"}', value: 1 }
+
+  - name: only the host whose clock differs from the others raises a ticket, even if Prometheus has another time
+    interval: 1m
+    input_series:
+      - { series: 'triptych_clock_seconds{job="triptych", instance="a1"}', values: '1000+60x30' }
+      - { series: 'triptych_clock_seconds{job="triptych", instance="b1"}', values: '1002+60x30' }
+      - { series: 'triptych_clock_seconds{job="triptych", instance="c1"}', values: '700+60x30' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing", severity="ticket"})'
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TriptychClockOffset", instance="c1"}', value: 1 }

@@ -5,6 +5,8 @@ const ERASE_SPEC = 'libs/services/privacy/erase-user.spec.ts';
 const MIGRATION_SPEC = 'libs/services/privacy/during-migration.spec.ts';
 const REGIONS_SPEC = 'libs/services/privacy/across-regions.spec.ts';
 const BACKUP_SPEC = 'libs/data-tools/backup/restore/backup-erasures.spec.ts';
+const PURGE_SPEC = 'libs/store/src/adapters/lmdb-purge.spec.ts';
+const ROUNDS_SPEC = 'libs/store/src/node/storage/purge-rounds.spec.ts';
 const SEEDS = 'test/mutants/erasure-seeds.ts';
 
 export const ERASURE_MUTANTS: readonly Mutant[] = [
@@ -215,6 +217,30 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     find: 'this.cutoffOf(user) === 0 && !this.#open.has(user)',
     replace: 'true',
     foundBy: BACKUP_SPEC,
+  },
+  {
+    name: 'purge-keeps-free-pages',
+    breaks: 'a purge rewrites the table',
+    file: 'libs/store/src/node/storage/buffered-table.ts',
+    find: 'this.table.rewrite?.() ?? []',
+    replace: '[]',
+    foundBy: PURGE_SPEC,
+  },
+  {
+    name: 'rewrite-misses-writes',
+    breaks: 'the copy of a table receives every write',
+    file: 'libs/store/src/adapters/lmdb-table.ts',
+    find: 'copy.table.apply(mutations, lsn);',
+    replace: '',
+    foundBy: PURGE_SPEC,
+  },
+  {
+    name: 'purge-discards-live-hints',
+    breaks: 'a purge discards only the hints for removed items',
+    file: 'libs/store/src/node/replication/hinted-handoff.ts',
+    find: 'sameDot(version.dot, dot)',
+    replace: 'false',
+    foundBy: ROUNDS_SPEC,
   },
   {
     name: 'import-keeps-old-read-of-erasures',

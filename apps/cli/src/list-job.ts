@@ -1,6 +1,6 @@
 /** What `migrate` and `import` share: the pacing options, the connection to the stores, and stopping on a signal. */
 import { Command, type CommandUnknownOpts } from '@commander-js/extra-typings';
-import { dataDirectoryOf } from '@app/cluster-admin';
+import { type ClusterConnection, dataDirectoryOf } from '@app/cluster-admin';
 import { TriptychError } from '@app/contracts';
 import { GatewaysBehind } from '@app/migration';
 import { type Connection, type JobPorts, type Pace, withConnection } from '@app/migration-control';
@@ -51,7 +51,7 @@ export interface JobOptions extends Pace {
 export async function runJob(
   context: Context,
   { data, context: contextName, json, reportsAs, audit, ...pace }: JobOptions,
-  job: (connection: Connection, ports: JobPorts) => Promise<boolean>,
+  job: (connection: Connection, ports: JobPorts, cluster: ClusterConnection) => Promise<boolean>,
 ): Promise<void> {
   const { environment, build } = context;
   const output = json ? { ...context.output, print: context.output.warn } : context.output;
@@ -69,7 +69,7 @@ export async function runJob(
     setTimeout(exitStopped, CLEAN_UP_MS).unref();
   }, exitStopped);
   const hasSucceeded = await withConnection({ ...target, build, reportsAs: reportsAs ?? null, signal }, (connection) =>
-    job(connection, { clock: systemClock, output, pace, signal }),
+    job(connection, { clock: systemClock, output, pace, signal }, cluster),
   )
     .catch((error: unknown) => {
       if (signal.aborted) return false;

@@ -23,6 +23,8 @@ export interface CommonState {
   readonly notReadyReason?: string | null;
   readonly problems?: readonly ProcessProblem[];
   readonly handshakeFailures?: readonly object[];
+  /** The clock of the process, as Unix time in ms. */
+  readonly wallMs?: number;
 }
 
 export interface StoreNodeState extends CommonState {
@@ -40,6 +42,14 @@ export interface StoreNodeState extends CommonState {
   readonly disk?: { readonly usedBytes: number; readonly freeBytes: number } | null;
   /** Unix time, or null if the node has recorded no backup. */
   readonly lastBackupMs?: number | null;
+  readonly purge?: {
+    /** The node's files hold nothing that was deleted before this Unix time. Null until its second purge. */
+    readonly purgedBeforeMs: number | null;
+    /** The setting `purge-within`. */
+    readonly withinMs: number;
+    /** The directories that were set aside, which no purge reaches. */
+    readonly setAside: readonly string[];
+  };
   readonly store: {
     /** The requests sent to peers, by kind. */
     readonly asked?: { readonly apply: number };

@@ -54,6 +54,7 @@ export { changeSettings, readSettings, readSettingsHistory } from './settings/cl
 export { detailLines, historyLines, problemLines, problemsOf } from './status-report.js';
 export { cacheLines, cacheStatusOf, cacheZonesOf } from './status/cache-status.js';
 export { healthOf, lastBackupLine, lastBackupOf } from './status/process-table.js';
+export { type PurgeStatus, purgeStatusOf } from './status/purge-status.js';
 export { surveyCluster } from './status/survey.js';
 export { stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';
 export { waitForVerdict } from './status/wait-for-verdict.js';

@@ -4,21 +4,26 @@ import { counted, tableOf } from '@app/terminal';
 import type { MembersState } from './membership/read-members.js';
 import { featuresOf } from './process-health.js';
 import { lagLines, versionOf } from './settings/gateway-versions.js';
+import { clockProblem } from './status/clock-offsets.js';
 import type { Survey } from './status/survey.js';
 
 export interface ReportedProblem {
   readonly process: string;
-  /** `not-ready`, or the kind of a problem in `/admin/state`. */
+  /** `not-ready`, `clock`, or the kind of a problem in `/admin/state`. */
   readonly kind: string;
   readonly detail: string;
 }
 
 /** Returns the problems that gateways and store nodes report. Unresponsive processes and older releases report none. */
-export function problemsOf({ record, stores, gateways }: Survey): ReportedProblem[] {
+export function problemsOf({ record, stores, gateways, clocks }: Survey): ReportedProblem[] {
   return record.processes.flatMap(({ name }) => {
     const { notReadyReason, problems = [] } = stores.get(name) ?? gateways.get(name) ?? {};
     const readiness = notReadyReason ? [{ kind: 'not-ready', detail: notReadyReason }] : [];
-    return [...readiness, ...problems].map((problem) => ({ process: name, ...problem }));
+    const offset = clockProblem({ clocks }, name);
+    return [...readiness, ...problems, ...(offset === null ? [] : [{ kind: 'clock', detail: offset }])].map((problem) => ({
+      process: name,
+      ...problem,
+    }));
   });
 }
 

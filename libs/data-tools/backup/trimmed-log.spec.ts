@@ -47,3 +47,18 @@ it('--undo-removals names the period in which it cannot find items that were bot
     await cluster.end();
   }
 });
+
+it('a backup that runs between every two purges misses no log', async () => {
+  const cluster = await WireCluster.startOne();
+  try {
+    for (const film of ['alien', 'brazil', 'contact']) {
+      await cluster.add(film);
+      await cluster.purge();
+      await cluster.backUp();
+    }
+    expect(cluster.printed).not.toContainEqual(expect.stringContaining('back up more often'));
+    expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
+  } finally {
+    await cluster.end();
+  }
+});

@@ -5,7 +5,13 @@
  * `Settings` is a plain frozen object that is replaced on each change. A request that holds a reference to it sees one version
  * throughout, and reading a setting is an ordinary property access.
  */
-import { type CacheNodeAddress, REBUILD_BYTES_PER_SECOND_MAX, USER_TABLES, type UserTable } from '@app/contracts';
+import {
+  type CacheNodeAddress,
+  PURGE_WITHIN_MS,
+  REBUILD_BYTES_PER_SECOND_MAX,
+  USER_TABLES,
+  type UserTable,
+} from '@app/contracts';
 import {
   byteRate,
   cacheNodes,
@@ -15,6 +21,7 @@ import {
   type Levels,
   levels,
   percent,
+  purgeLimit,
   requestsPerSecond,
   toggle,
   type ValueKind,
@@ -193,6 +200,12 @@ export const DEFINITIONS = {
     about:
       'The maximum rate at which each store node fetches rows after a disk loss or a membership change, measured before compression. A node that is busy with client requests uses a quarter of this rate.',
     byDefault: () => REBUILD_BYTES_PER_SECOND_MAX,
+  },
+  'purge-within': {
+    kind: purgeLimit,
+    about:
+      'The time within which erased and removed items leave the files of each store node. A node rewrites all of its data two or three times in this period.',
+    byDefault: () => PURGE_WITHIN_MS,
   },
   drained: {
     kind: onOrOff,

@@ -13,4 +13,4 @@ export { type DescribedChange, type DescribedSetting, describeHistory, describeS
 export { experimentsOf, isInExperiment, placeOf } from './experiment.js';
 export { followSettings, readLatestSettings, readSettings } from './follow-settings.js';
 export { LiveSettings } from './live-settings.js';
-export { byteRate, type Levels } from './value-kinds.js';
+export { byteRate, purgeLimit, type Levels } from './value-kinds.js';

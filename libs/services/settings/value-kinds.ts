@@ -24,15 +24,19 @@ export interface Levels {
   readonly fallback?: ConsistencyLevel;
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 };
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 /** A duration in whole milliseconds. Both bounds are inclusive. */
 export function duration(leastMs: number, mostMs: number): ValueKind<number> {
-  const write = (ms: number): string => (ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`);
+  const write = (ms: number): string => {
+    const unit = ['d', 'h', 's'].find((name) => ms % UNIT_MS[name]! === 0) ?? 'ms';
+    return `${ms / UNIT_MS[unit]!}${unit}`;
+  };
+  const example = mostMs < 2_000 ? '50ms' : mostMs < UNIT_MS['d']! ? '1500ms or 2s' : '12h or 3d';
   return {
-    expected: `a duration from ${write(leastMs)} to ${write(mostMs)}, such as ${mostMs < 2_000 ? '50ms' : '1500ms or 2s'}`,
+    expected: `a duration from ${write(leastMs)} to ${write(mostMs)}, such as ${example}`,
     read(text) {
-      const [, count = '', unit = ''] = /^(\d+(?:\.\d+)?) ?(ms|s|m)$/i.exec(text) ?? [];
+      const [, count = '', unit = ''] = /^(\d+(?:\.\d+)?) ?(ms|s|m|h|d)$/i.exec(text) ?? [];
       const ms = Math.round(Number(count) * (UNIT_MS[unit.toLowerCase()] ?? NaN));
       return ms >= leastMs && ms <= mostMs ? ms : undefined;
     },
@@ -138,3 +142,6 @@ export function levels(...allowed: readonly ConsistencyLevel[]): ValueKind<Level
     write: ({ level = 'QUORUM', fallback }) => [level, fallback ?? []].flat().join(', ').toLowerCase(),
   };
 }
+
+/** The time within which deleted items leave the disk. */
+export const purgeLimit = duration(10_000, 365 * UNIT_MS['d']!);

@@ -3,23 +3,24 @@ import { hostname } from 'node:os';
 import { buffer } from 'node:stream/consumers';
 import { Command } from '@commander-js/extra-typings';
 import { lastValueFrom } from 'rxjs';
+import { purgeStatusOf, surveyCluster } from '@app/cluster-admin';
 import { type CallContext, ID_PATTERN, serviceContext } from '@app/contracts';
 import { localPath } from '@app/environment';
 import { replaceFile } from '@app/files';
-import type { Connection, JobPorts } from '@app/migration-control';
-import { erasureView, eraseUsers, exportUser, listErasures, parseUserIds } from '@app/privacy';
-import { CommandError, counted, tableOf, UsageError } from '@app/terminal';
+import { erasureView, eraseUsers, exportUser, listErasures, listSweeps, parseUserIds } from '@app/privacy';
+import { CommandError, counted, UsageError } from '@app/terminal';
 import { systemClock, systemRandom } from '@app/time';
 import { confirm } from '../confirm.js';
 import type { Context } from '../context.js';
 import { type JobOptions, runJob } from '../list-job.js';
 import { jsonOption, report, withClusterOptions } from '../options.js';
+import { erasureReport } from './erasure-report.js';
 
 const CALL_TIMEOUT_MS = 30_000;
 const callContext = (): CallContext => serviceContext('users', systemClock.monotonicMs() + CALL_TIMEOUT_MS);
 
 export function users(context: Context): Command {
-  const run = (options: Omit<JobOptions, 'workers'>, job: (connection: Connection, ports: JobPorts) => Promise<boolean>) =>
+  const run = (options: Omit<JobOptions, 'workers'>, job: Parameters<typeof runJob>[2]) =>
     runJob(context, { ...options, workers: 1 }, job);
   const group = new Command('users')
     .summary("export or erase a user's data")
@@ -71,15 +72,17 @@ export function users(context: Context): Command {
       });
     });
   withClusterOptions(group.command('erasures'))
-    .description('list the records of erased users, or save them for a restore')
+    .description('list the erased users and whether their items have left the disks, or save the records for a restore')
     .option('--save <file>', 'write the records to this file, for `triptych restore --erasures`')
     .addOption(jsonOption())
     .action(({ save, ...options }) =>
-      run(options, async ({ engine }) => {
+      run(options, async ({ engine }, _, cluster) => {
         const all = await lastValueFrom(listErasures(engine.store, callContext));
-        const views = all.map((one) => ({ ...erasureView(one), state: one.isOpen ? 'sweeping' : 'complete' }));
-        const rows = views.map(({ userId, erasedAt, state }) => [userId, erasedAt, state]);
-        let lines = all.length === 0 ? ['No user has been erased.'] : tableOf([['user', 'erased at', 'state'], ...rows]);
+        const sweeps = all.length === 0 ? [] : await lastValueFrom(listSweeps(engine.store, callContext));
+        // A cluster that is configured by variables may have no reachable admin ports.
+        const purge = await surveyCluster(cluster).then(purgeStatusOf, () => null);
+        const { views, lines: table } = erasureReport(all, sweeps, purge);
+        let lines = table;
         if (save !== undefined) {
           saveTo(localPath(save, '--save'), `[${all.map((one) => `\n${JSON.stringify(erasureView(one))}`).join()}\n]\n`);
           lines = [`Saved ${counted(all.length, 'erasure record')} to ${save}.`];

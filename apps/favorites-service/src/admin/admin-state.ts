@@ -2,14 +2,15 @@ import type { AdminRoute, Current, StoreNodeState } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { StoreConfiguration } from '@app/environment';
 import { lastBackupMs } from '@app/store';
-import { diskSpaceOf } from '@app/store/adapters';
+import { diskSpaceOf, setAsideDirectories } from '@app/store/adapters';
 import type { RunningNode } from '@app/store/server';
+import { systemClock } from '@app/time';
 import type { TlsNetwork } from '@app/wire';
 
 export function adminState(
   configuration: StoreConfiguration,
   release: string | null,
-  { node, recovery, restorePoint, engine, server, peerMessages, peerCalls }: RunningNode,
+  { node, recovery, restorePoint, engine, purges, server, peerMessages, peerCalls }: RunningNode,
   network: TlsNetwork | null,
   monitor: Pick<ProcessMonitor, 'status'>,
 ): AdminRoute {
@@ -22,7 +23,8 @@ export function adminState(
       'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
       '`unprotectedConnections`), `recovery` (what the node found at startup, including its recovery `method` and the ' +
       '`reason`), `restorePoint`, `disk` (`usedBytes` and ' +
-      '`freeBytes` of the file system), `lastBackupMs` (Unix time, or null), and `peers.NAME.state` ' +
+      '`freeBytes` of the file system), `lastBackupMs` (Unix time, or null), `wallMs` (its clock), ' +
+      '`purge.purgedBeforeMs` (its files hold nothing that was deleted before this Unix time), and `peers.NAME.state` ' +
       '(`up`, `suspect` or `down`). `store` includes `slotSync.waitingSlots`, `damagedRows`, ' +
       '`summary.isTreeReady` (anti-entropy works), `summary.areCountsReady` (item counts work), ' +
       '`hints.targets.NAME.waitingCount`, and `membership.features` with the `active` and `waiting` features.',
@@ -39,11 +41,13 @@ export function adminState(
         tls: network?.state() ?? null,
         draining: server.draining,
         ...monitor.status(),
+        wallMs: systemClock.wallMs(),
         recovery,
         restorePoint,
         storage: { state: engine.state, failure: engine.failure?.message ?? null, durableLsn: engine.durableLsn },
         disk: diskOf(configuration.dataDirectory),
         lastBackupMs: lastBackupMs(engine),
+        purge: { ...purges.state(), setAside: setAsideDirectories(configuration.dataDirectory) },
         store,
         wire: {
           connections: server.connections,

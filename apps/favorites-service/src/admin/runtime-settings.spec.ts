@@ -2,6 +2,7 @@ import type { ClusterAgent } from '@app/cluster-agent';
 import type { StoreConfiguration } from '@app/environment';
 import { createLogger } from '@app/logging';
 import type { StoreNode } from '@app/store';
+import type { RunningNode } from '@app/store/server';
 import { SimClock } from '@app/time';
 import { expect, it } from 'vitest';
 import { RuntimeSettings } from './runtime-settings.js';
@@ -17,14 +18,16 @@ function polling(gateways: readonly string[]) {
   const log = createLogger({ role: 'store' }, 'warn', { write() {} });
   const rates: number[] = [];
   const node = { setRebuildRate: (rate: number) => void rates.push(rate) } as unknown as StoreNode;
-  new RuntimeSettings({ configuration: { logLevel: 'warn' } as StoreConfiguration, log }, agent, { node }).onModuleInit();
+  const limits: number[] = [];
+  const purges = { setLimit: (withinMs: number) => void limits.push(withinMs) } as RunningNode['purges'];
+  new RuntimeSettings({ configuration: { logLevel: 'warn' } as StoreConfiguration, log }, agent, { node, purges }).onModuleInit();
   const askAll = async (): Promise<void> => {
     for (const _ of gateways) {
       clock.advance(5_000);
       await new Promise((resolve) => setImmediate(resolve));
     }
   };
-  return { responses, log, rates, askAll };
+  return { responses, log, rates, limits, askAll };
 }
 
 it('a store node and its child loggers follow the newest log-level, and return to their own level when it is unset', async () => {
@@ -51,4 +54,12 @@ it('a store node follows rebuild-rate, and keeps it when a gateway of an earlier
     await askAll();
   }
   expect(rates).toEqual([2_500_000, Infinity]);
+});
+
+it('a store node follows purge-within', async () => {
+  const { responses, limits, askAll } = polling(['current', 'earlier']);
+  responses['earlier'] = { version: 2, settings: [] };
+  responses['current'] = { version: 2, settings: [{ name: 'purge-within', value: '2d', from: 'changed' }] };
+  await askAll();
+  expect(limits).toEqual([172_800_000]);
 });

@@ -1,12 +1,12 @@
 /**
- * Applies the runtime settings `log-level` and `rebuild-rate` to a store node. The node polls a gateway for them every few seconds.
+ * Applies the runtime settings `log-level`, `rebuild-rate` and `purge-within` to a store node, which polls a gateway for them.
  *
  * The node does not read the settings row itself, for two reasons: every node would need a store client, and after a migration
  * the current settings are stored in the other engine. Gateways already have a store client, and read the settings from the
  * correct engine.
  */
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
-import { byteRate, type DescribedSetting } from '@app/settings';
+import { byteRate, type DescribedSetting, purgeLimit } from '@app/settings';
 import { RUNNING_NODE } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { type Cancel, repeat } from '@app/time';
@@ -31,7 +31,7 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: Pick<StoreNodeOptions, 'configuration' | 'log'>,
     @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
-    @Inject(RUNNING_NODE) private readonly running: Pick<RunningNode, 'node'>,
+    @Inject(RUNNING_NODE) private readonly running: Pick<RunningNode, 'node' | 'purges'>,
   ) {}
 
   onModuleInit(): void {
@@ -54,14 +54,15 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
     if (response?.version == null || response.version < this.#version) return;
     this.#version = response.version;
     this.#applyLogLevel(response.settings);
-    this.#applyRebuildRate(response.settings);
+    this.#applyLimits(response.settings);
   }
 
-  #applyRebuildRate(settings: readonly DescribedSetting[]): void {
-    // A gateway of an earlier release does not list the setting.
-    const text = settings.find(({ name }) => name === 'rebuild-rate')?.value;
-    const bytesPerSecond = byteRate.read(text ?? '');
+  #applyLimits(settings: readonly DescribedSetting[]): void {
+    // A gateway of an earlier release does not list these settings.
+    const textOf = (wanted: string): string => settings.find(({ name }) => name === wanted)?.value ?? '';
+    const [bytesPerSecond, withinMs] = [byteRate.read(textOf('rebuild-rate')), purgeLimit.read(textOf('purge-within'))];
     if (bytesPerSecond !== undefined) this.running.node.setRebuildRate(bytesPerSecond);
+    if (withinMs !== undefined) this.running.purges.setLimit(withinMs);
   }
 
   #applyLogLevel(settings: readonly DescribedSetting[]): void {

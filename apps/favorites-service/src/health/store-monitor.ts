@@ -7,7 +7,7 @@ import type { RunningNode } from '@app/store/server';
 import type { Clock } from '@app/time';
 import { certificateProblem, type Peer, type TlsNetwork } from '@app/wire';
 import { storeObservations } from './store-observations.js';
-import { storeProblems } from './store-problems.js';
+import { purgeProblems, storeProblems } from './store-problems.js';
 import { notReadyReason } from './store-readiness.js';
 
 export interface StoreMonitorPorts {
@@ -61,7 +61,11 @@ export function storeMonitor({
     connections: connections.connections,
     calls: server.callsByPattern(),
   });
-  const problems = () => [...storeProblems({ node: node.id, zone }, node.stats(), ownCertificateProblem()), ...otherProblems()];
+  const problems = () => [
+    ...storeProblems({ node: node.id, zone }, node.stats(), ownCertificateProblem()),
+    ...purgeProblems(running.purges.state()),
+    ...otherProblems(),
+  ];
   const observations = () => storeObservations(snapshot());
   return new ProcessMonitor({ notReadyReason: readiness, problems, observations, connections }, log, clock);
 }

@@ -1,6 +1,7 @@
 /** Conditions of a store node that need an operator. They appear in the log, /admin/state, `triptych status` and the metrics. */
 import type { ProcessProblem } from '@app/metrics';
 import type { StoreNodeStats } from '@app/store';
+import type { RunningNode } from '@app/store/server';
 
 /** The name and the zone with which the process was started. */
 interface Self {
@@ -18,6 +19,11 @@ export function storeProblems(self: Self, stats: StoreNodeStats, certificateProb
     'data-loss': dataLoss(stats),
   };
   return Object.entries(details).flatMap(([kind, detail]) => (detail === null ? [] : [{ kind, detail }]));
+}
+
+export function purgeProblems({ isOverdue, failure }: ReturnType<RunningNode['purges']['state']>): ProcessProblem[] {
+  const detail = `erased items may have been on disk for longer than purge-within allows: ${failure ?? 'the node is catching up'}`;
+  return isOverdue ? [{ kind: 'purge', detail }] : [];
 }
 
 function wrongZone(self: Self, { membership: { members } }: StoreNodeStats): string | null {

@@ -1,6 +1,7 @@
 import type { AdminRoute, Current, GatewayState } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { LiveSettings } from '@app/settings';
+import { systemClock } from '@app/time';
 import type { Readiness } from '../health/readiness.js';
 import type { Admission } from '../http/admission.js';
 import type { Drain } from '../http/drain.js';
@@ -50,6 +51,7 @@ export function adminState({
       settingsVersion: settings.version,
       obstacle: readiness.obstacle()?.code ?? null,
       ...monitor.status(),
+      wallMs: systemClock.wallMs(),
       requests: counters.counts(),
       clientRequests: counters.clientRequests,
       latencies: counters.latencies(),

@@ -2,7 +2,7 @@
 import type { GatewayReport, ReportedMembership, StoreReport } from '@app/admin-api';
 import { latestFirst } from '@app/store';
 import type { AdminConnection } from '../admin-call.js';
-import type { ClusterRecord } from '../cluster-file.js';
+import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
 import { pollProcesses } from '../poll-processes.js';
 
 export interface Survey {
@@ -10,18 +10,34 @@ export interface Survey {
   /** The reports by process name. A process that is not running, or does not respond, has no report. */
   readonly stores: ReadonlyMap<string, StoreReport>;
   readonly gateways: ReadonlyMap<string, GatewayReport>;
+  /** The offset of each process's clock from this machine's. Older releases do not report their clocks. */
+  readonly clocks?: ReadonlyMap<string, ClockOffset>;
+}
+
+/** Bounds in ms, positive if the process is ahead. They differ by the duration of the request that read the clock. */
+export interface ClockOffset {
+  readonly leastMs: number;
+  readonly mostMs: number;
 }
 
 /** Polls all processes in parallel, and waits at most POLL_TIMEOUT_MS for them. */
 export async function surveyCluster(cluster: AdminConnection): Promise<Survey> {
   const record = await cluster.status();
-  const reportsOf = async <T>(role: string): Promise<Map<string, T>> => {
+  const clocks = new Map<string, ClockOffset>();
+  const reportsOf = async <T extends StoreReport | GatewayReport>(role: string): Promise<Map<string, T>> => {
     const processes = record.processes.filter((process) => process.role === role && process.state === 'running');
-    const reports = await pollProcesses<T>(cluster, processes, 'state');
+    const poll = async (process: ProcessRecord): Promise<T | null> => {
+      const sentAtMs = Date.now();
+      const [report = null] = await pollProcesses<T>(cluster, [process], 'state');
+      if (report?.wallMs !== undefined)
+        clocks.set(process.name, { leastMs: report.wallMs - Date.now(), mostMs: report.wallMs - sentAtMs });
+      return report;
+    };
+    const reports = await Promise.all(processes.map(poll));
     return new Map(reports.flatMap((report, i) => (report === null ? [] : [[processes[i]!.name, report]])));
   };
   const [stores, gateways] = await Promise.all([reportsOf<StoreReport>('store'), reportsOf<GatewayReport>('gateway')]);
-  return { record, stores, gateways };
+  return { record, stores, gateways, clocks };
 }
 
 /** Returns the membership with the highest epoch, or null if no store node reports one. */

@@ -116,6 +116,12 @@ export class WireCluster {
     await eventually('the checkpoint is complete', () => engine.stats().checkpoints > before, 30_000);
   }
 
+  /** Runs one purge on the first node. */
+  async purge(): Promise<void> {
+    const outcome = await new Promise<number | Error>((resolve) => this.nodes.get('a1')!.engine.purge(resolve));
+    if (outcome instanceof Error) throw outcome;
+  }
+
   readonly remove = (film: string): Promise<void> => this.write(film, { kind: 'remove' });
   readonly filmsOn = (node: string): Promise<string[]> => this.list('favorites', 'ann', node);
 

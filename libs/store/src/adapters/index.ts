@@ -5,7 +5,7 @@ export { FullableDisk } from './fullable-disk.js';
 export { openLmdbEngine, type LmdbEngineOptions } from './lmdb-engine.js';
 export { decodePeerRequest, encodePeerReply, encodePeerRequest } from './peer-messages.js';
 export { diskSpaceOf, freeBytesIn, takesBytes } from './disk-space.js';
-export { openOrSetAside, type SetAside } from './open-or-set-aside.js';
+export { openOrSetAside, setAsideDirectories, type SetAside } from './open-or-set-aside.js';
 export { WirePeerTransport, type WirePeerTransportOptions } from './wire-peer-transport.js';
 export { RemoteNode, type CopiedFiles } from './remote-node.js';
 export { RemovedItems } from './removed-items.js';

@@ -6,16 +6,22 @@
  * Reads return views of LMDB's buffers. Copying each key and value would make scans five times slower.
  */
 import fs from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { open, type RootDatabase, type Transaction } from 'lmdb';
 import type { Mutation } from '../core/codec/log-record.js';
 import type { Settled } from '../ports/disk.js';
 import type { OrderedTable, TableCache, TableFiles } from '../ports/ordered-table.js';
 import { MAX_KEY_BYTES, type KeyRange } from '../ports/storage-engine.js';
+import { diskSpaceOf } from './disk-space.js';
 import { MapSize } from './map-size.js';
 import { cacheOf, checkWriteBack } from './page-cache.js';
 
 export const LIVE_FILE = 'live.table';
+/** Names the copy during a rewrite. A number follows, because the lmdb package would take a reused name for the open table. */
+const COPY_PREFIX = 'copy.table-';
+const COPIED_AT_ONCE = { records: 500, bytes: 256 * 1024 };
+/** A rewrite leaves this much space for the commit log. */
+const RESERVE_BYTES = 128 * 1024 * 1024;
 /** Key of the table's LSN. It is longer than any record key, and sorts last. */
 const LSN_KEY = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 const FIRST_KEY = Buffer.alloc(1);
@@ -27,6 +33,8 @@ export class LmdbTables implements TableFiles {
 
   constructor(directory: string) {
     this.#path = join(directory, LIVE_FILE);
+    for (const name of fs.readdirSync(directory))
+      if (name.startsWith(COPY_PREFIX)) fs.rmSync(join(directory, name), { force: true });
   }
 
   create(): OrderedTable {
@@ -75,14 +83,24 @@ export class LmdbTables implements TableFiles {
   }
 }
 
+interface Copy {
+  readonly table: LmdbTable;
+  failure?: unknown;
+}
+
 class LmdbTable implements OrderedTable {
-  readonly #map = new MapSize();
-  readonly #database: RootDatabase<Uint8Array, Uint8Array>;
+  static #copyCount = 0;
+  #map = new MapSize();
+  #database: RootDatabase<Uint8Array, Uint8Array>;
   /**
    * Read transaction shared by all lookups until the next write. Without it, lmdb starts a transaction for the first lookup in
    * each millisecond, and then wakes the process with a timer to end that transaction.
    */
   #reading: { readonly transaction: Transaction } | null = null;
+
+  /** The new file during a rewrite. It receives every write, until one fails. */
+  #copy: Copy | null = null;
+  readonly #held: number[] = [];
 
   constructor(private readonly path: string) {
     this.#map.checkRoomFor(path);
@@ -92,7 +110,8 @@ class LmdbTable implements OrderedTable {
       maxDbs: 1,
       mapSize: this.#map.bytes,
       noSync: true,
-      noMemInit: true,
+      // Otherwise, the unused parts of new pages could receive deleted records from the heap.
+      noMemInit: false,
       keyEncoder: {
         writeKey(key: Uint8Array, target: Uint8Array, start: number): number {
           target.set(key, start);
@@ -127,6 +146,65 @@ class LmdbTable implements OrderedTable {
       for (const { key, value } of mutations) void (value === null ? database.remove(key) : database.put(key, value));
       if (lsn !== undefined) void database.put(LSN_KEY, encodeLsn(lsn));
     }, SYNCHRONOUS_COMMIT);
+    const copy = this.#copy;
+    if (copy === null || copy.failure !== undefined) return;
+    try {
+      copy.table.apply(mutations, lsn);
+    } catch (error) {
+      copy.failure = error;
+    }
+  }
+
+  *rewrite(): Generator<void> {
+    const directory = dirname(this.path);
+    requireRoom(directory, fs.statSync(this.path).size);
+    const copy: Copy = { table: new LmdbTable(join(directory, `${COPY_PREFIX}${++LmdbTable.#copyCount}`)) };
+    this.#copy = copy;
+    try {
+      for (let records = this.#recordsFrom(FIRST_KEY); records.length > 0;) {
+        requireRoom(directory, 0);
+        copy.table.apply(records);
+        yield;
+        if (copy.failure !== undefined) throw copy.failure;
+        records = this.#recordsFrom(Buffer.concat([records.at(-1)!.key, FIRST_KEY]));
+      }
+      this.#exchangeWith(copy.table);
+    } finally {
+      this.#dropCopy();
+    }
+  }
+
+  /** Returns copies of the next few records, including the LSN. */
+  #recordsFrom(start: Uint8Array): Mutation[] {
+    const records: Mutation[] = [];
+    let byteCount = 0;
+    for (const { key, value } of this.#database.getRange({ start, limit: COPIED_AT_ONCE.records })) {
+      records.push({ key: Buffer.from(key), value: Buffer.from(value) });
+      if ((byteCount += value.length) >= COPIED_AT_ONCE.bytes) break;
+    }
+    return records;
+  }
+
+  /** Takes over the other table's file, and leaves it the old database to close. */
+  #exchangeWith(other: LmdbTable): void {
+    this.#endReading();
+    other.#holdFile(this.path);
+    fs.renameSync(other.path, this.path);
+    [this.#database, other.#database, this.#map] = [other.#database, this.#database, other.#map];
+  }
+
+  /** Freeing a large file blocks the thread that closes it last, so a descriptor is kept and closed on the thread pool. */
+  #holdFile(path: string): void {
+    this.#held.push(fs.openSync(path, 'r'));
+  }
+
+  #dropCopy(): void {
+    const table = this.#copy?.table;
+    this.#copy = null;
+    if (table === undefined) return;
+    if (fs.existsSync(table.path)) table.#holdFile(table.path);
+    for (const file of [table.path, `${table.path}-lock`]) fs.rmSync(file, { force: true });
+    table.close(null, () => table.#held.forEach((descriptor) => fs.close(descriptor, () => {})));
   }
 
   close(lsn: number | null, settled: Settled): void {
@@ -147,6 +225,7 @@ class LmdbTable implements OrderedTable {
 
   async #shut(lsn: number | null): Promise<void> {
     this.#endReading();
+    this.#dropCopy();
     if (lsn !== null) this.apply([], lsn);
     await this.#database.close();
     if (lsn === null) return;
@@ -157,6 +236,12 @@ class LmdbTable implements OrderedTable {
       await file.close();
     }
   }
+}
+
+function requireRoom(directory: string, byteCount: number): void {
+  const neededBytes = byteCount + RESERVE_BYTES;
+  if (diskSpaceOf(directory).freeBytes < neededBytes)
+    throw new Error(`rewriting ${LIVE_FILE} needs ${Math.ceil(neededBytes / 2 ** 20)} MiB of free disk space`);
 }
 
 function encodeLsn(lsn: number): Uint8Array {

@@ -42,6 +42,18 @@ export function openOrSetAside(options: LmdbEngineOptions): OpenedEngine & { rea
   }
 }
 
+/** Returns the directories that were set aside for this data directory and still exist. Skips a folder that cannot be listed. */
+export function setAsideDirectories(directory: string): string[] {
+  return [`${directory}.set-aside-`, path.join(directory, 'set-aside-')].flatMap((prefix) => {
+    const parent = path.dirname(prefix);
+    try {
+      return fs.readdirSync(parent).flatMap((name) => (name.startsWith(path.basename(prefix)) ? path.join(parent, name) : []));
+    } catch {
+      return [];
+    }
+  });
+}
+
 function isBeyondRepair(error: unknown): boolean {
   if (error instanceof TriptychError) return error.code === 'STORE_RECORD_CORRUPT' || error.reasonCode === 'not-a-data-directory';
   return isUnreadable(error);

@@ -24,7 +24,7 @@ import { DynamicSnitch } from './replication/dynamic-snitch.js';
 import { DotMinter } from './rows/dot-minter.js';
 import { EpochOperations } from './membership/epoch-operations.js';
 import { FailureDetector } from './membership/failure-detector.js';
-import { HINT_SETTINGS, HintedHandoff } from './replication/hinted-handoff.js';
+import { HINT_SETTINGS, HintedHandoff, isObsoleteHint } from './replication/hinted-handoff.js';
 import { LatencyTracker } from './replication/latency-tracker.js';
 import { PeerAnswers } from './replication/peer-answers.js';
 import { PeerCalls } from './replication/peer-calls.js';
@@ -396,6 +396,10 @@ export class NodeParts {
 
   tablesWithRows(): string[] {
     return [...this.#tables.keys()].filter((table) => rowsIn(this.options.engine, table).next().done !== true);
+  }
+
+  discardObsoleteHints(done: () => void): void {
+    this.#handoff.discard((key, delta) => isObsoleteHint(this.rows, key, delta), done);
   }
 
   stats(): StoreNodeStats {

@@ -208,6 +208,11 @@ export class StoreNode {
     this.#parts.slotSync.setRate(bytesPerSecond);
   }
 
+  /** Discards the hints that name a removed item. Calls `done` unless the storage fails. */
+  discardObsoleteHints(done: () => void): void {
+    this.#parts.discardObsoleteHints(done);
+  }
+
   onSynced(listener: () => void): Cancel {
     return this.#parts.slotSync.onSynced(listener);
   }

@@ -24,6 +24,12 @@ export interface OrderedTable {
    * nothing is kept.
    */
   close(lsn: number | null, settled: Settled): void;
+  /**
+   * Copies the records into a new file, which replaces the table's file in the last step. The free space of the old file may still
+   * hold deleted records. The table remains usable between steps. If a step throws, the old file remains. A table without such free
+   * space can omit this method.
+   */
+  rewrite?(): Iterable<void>;
 }
 
 /** Creates or opens a data directory's single live table. */

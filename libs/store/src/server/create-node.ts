@@ -27,6 +27,7 @@ import {
 } from '@app/wire';
 import { openLmdbEngine } from '../adapters/lmdb-engine.js';
 import { processIdentity } from '../adapters/process-identity.js';
+import { readPurges, writePurges } from '../adapters/purge-file.js';
 import { readRestorePoint } from '../adapters/restore-point-file.js';
 import { ServedBackups } from '../adapters/served-backups.js';
 import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
@@ -37,6 +38,7 @@ import { checkLayout, type Survival } from '../core/ring/check-layout.js';
 import { digestKeyOf } from '../core/row/row-header.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { ClusterView, type MemberAddress } from '../node/membership/cluster-view.js';
+import { PurgeRounds } from '../node/storage/purge-rounds.js';
 import type { StoreNodeOptions } from '../node/store-node-options.js';
 import { StoreNode } from '../node/store-node.js';
 import type { Recovery, StorageEngine } from '../ports/storage-engine.js';
@@ -121,6 +123,8 @@ export interface RunningNode {
   readonly restorePoint: string | null;
   readonly engine: StorageEngine;
   readonly recovery: Recovery;
+  /** Removes deleted items from the node's files, by default within 7 days. */
+  readonly purges: Pick<PurgeRounds, 'setLimit' | 'state'>;
   readonly server: WireServer;
   /** Creates the context for an in-process call. `timeoutMs` defaults to 5,000. */
   readonly context: (timeoutMs?: number) => CallContext;
@@ -225,6 +229,14 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   const counts = new PeerMessageCounts();
   handleHotMessages(checkingRoles(server), node, counts);
   const backups = new ServedBackups({ node, engine, directory, clock });
+  const purges = new PurgeRounds({
+    engine,
+    clock,
+    discardHints: (done) => node.discardObsoleteHints(done),
+    history: readPurges(directory),
+    save: (history) => writePurges(directory, history),
+    stagger: systemRandom.fraction(),
+  });
 
   const drain = once(async (graceMs = DRAIN_GRACE_MS) => {
     const drained = lastValueFrom(server.drain(graceMs), { defaultValue: undefined });
@@ -236,6 +248,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     await drain(graceMs);
     await new Promise<void>((flushed) => node.regions.shipping.flush(flushed));
     backups.close();
+    purges.stop();
     node.farewell();
     // The farewell messages are flushed at the end of this event loop turn.
     await new Promise<void>((sent) => network.defer(sent));
@@ -250,6 +263,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     restorePoint: restorePoint ?? null,
     engine,
     recovery,
+    purges,
     server,
     context: (timeoutMs = CALL_TIMEOUT_MS) => serviceContext(self.node, clock.monotonicMs() + timeoutMs, 'write'),
     peerMessages: () => counts.counts(),

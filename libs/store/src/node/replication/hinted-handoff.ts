@@ -11,17 +11,22 @@
  * The exception is a hint stored by a stand-in for a sloppy quorum. Such a hint does count towards the level. It is rejected if
  * there is no room, but once stored it is never dropped.
  *
+ * A hint can hold an item that has since been removed or erased. A purge discards such a hint if this node's row has its effect.
+ *
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.6.
  */
 import type { Subscription } from 'rxjs';
 import type { NodeId, RowKey } from '@app/contracts';
 import { backoffMs, type Cancel, type Clock, type Random } from '@app/time';
+import { sameDot } from '../../core/causality/dot.js';
 import { physicalMs } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeHint, targetOf } from '../../core/hints/hint-record.js';
+import { hasSeen } from '../../core/row/causal-map.js';
 import { decodeDelta, type Delta } from '../../core/row/delta.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
 import type { ClusterView } from '../membership/cluster-view.js';
+import type { RowStore } from '../rows/row-store.js';
 import { HintQueue, type HintBudget, type QueuedHint, type SentDelta } from './hint-queue.js';
 import { Pace } from '../repair/pace.js';
 
@@ -73,7 +78,8 @@ interface TargetState {
    */
   after: Uint8Array | null;
   replay: HintReplay | null;
-  isReaddressing: boolean;
+  /** Whether hints are being readdressed or discarded. */
+  isRemoving: boolean;
   /**
    * For each hint being readdressed, the new owners for which it has already been stored. If space runs out, the next round
    * resumes with the remaining owners.
@@ -84,6 +90,7 @@ interface TargetState {
 }
 
 const POLL_MS = 1_000;
+const BUSY_POLL_MS = 100;
 const RETRY_MAX_MS = 10_000;
 const REPLAY_TIMEOUT_MS = 2_000;
 const PAGE_MAX_COUNT = 64;
@@ -146,6 +153,42 @@ export class HintedHandoff {
     this.#dropped(target, null);
   }
 
+  /**
+   * Deletes the hints that `isObsolete` selects, and leaves their rows to repair. Waits for the replays that are running. Calls
+   * `done` unless the storage fails.
+   */
+  discard(isObsolete: (key: RowKey, delta: Delta) => boolean, done: () => void): void {
+    const queue = this.#queue;
+    const later = (delayMs: number, task: () => void): void =>
+      void this.ports.clock.after(delayMs, () => {
+        try {
+          if (!this.#isStopped && this.ports.engine.state === 'open') task();
+        } catch (error) {
+          // An unreadable table fails the engine, which is handled elsewhere.
+          if (this.ports.engine.state === 'open') throw error;
+        }
+      });
+    const discardFrom = (nodes: readonly NodeId[], after: Uint8Array | null): void => {
+      const [node, ...others] = nodes;
+      if (node === undefined) return done();
+      const target = this.#target(node);
+      if (target.replay !== null || target.isRemoving) return later(BUSY_POLL_MS, () => discardFrom(nodes, after));
+      const page = queue.page(node, after, PAGE_MAX_COUNT, MESSAGE_MAX_BYTES);
+      if (page.length === 0) return discardFrom(others, null);
+      const next = (): void => later(0, () => discardFrom(nodes, page.at(-1)!.recordKey));
+      const obsolete = page.filter(({ hint }) => hint === null || isObsolete(hint.key, decodeDelta(hint.delta)));
+      if (obsolete.length === 0) return next();
+      target.isRemoving = true;
+      queue.remove(node, obsolete, () => {
+        target.isRemoving = false;
+        this.ports.onDropped(node, null);
+        next();
+      });
+    };
+    const begin = (): void => (queue.countSome() ? discardFrom(queue.targets, null) : later(0, begin));
+    later(0, begin);
+  }
+
   isReplayingTo(node: NodeId): boolean {
     return this.#targets.get(node)?.failures === 0 && this.#queue.waiting(node).count > 0;
   }
@@ -192,7 +235,7 @@ export class HintedHandoff {
     }
     for (const node of this.#queue.targets) {
       const target = this.#target(node);
-      if (target.replay !== null || target.isReaddressing || this.#queue.waiting(node).count === 0) continue;
+      if (target.replay !== null || target.isRemoving || this.#queue.waiting(node).count === 0) continue;
       if (!view.isMember(node)) {
         this.#readdress(target);
         continue;
@@ -209,7 +252,7 @@ export class HintedHandoff {
     const replicas = page.map(({ hint }) => (hint === null ? [] : view.replicasOf(hint.key)));
     if (page.some(({ hint }, i) => hint !== null && replicas[i]!.length === 0)) return; // the replicas are not known yet
     if (page.length === 0) return;
-    target.isReaddressing = true;
+    target.isRemoving = true;
     const readdressed: QueuedHint[] = [];
     let left = page.length;
     const settled = (queued: QueuedHint, isReaddressed: boolean): void => {
@@ -219,10 +262,10 @@ export class HintedHandoff {
       }
       if (--left > 0 || this.#isStopped) return;
       // A hint that did not fit stays under its old target, because a write may have counted the hint towards its quorum.
-      if (readdressed.length === 0) target.isReaddressing = false;
+      if (readdressed.length === 0) target.isRemoving = false;
       else {
         this.#queue.remove(target.node, readdressed, () => {
-          target.isReaddressing = false;
+          target.isRemoving = false;
           this.#schedule(0);
         });
       }
@@ -287,7 +330,7 @@ export class HintedHandoff {
         dropped: 0,
         after: null,
         replay: null,
-        isReaddressing: false,
+        isRemoving: false,
         readdressedTo: new Map(),
         failures: 0,
         notBeforeMs: 0,
@@ -295,6 +338,15 @@ export class HintedHandoff {
       this.#targets.set(node, target);
     }
     return target;
+  }
+}
+
+/** Whether the local row has the effect of a hinted write, but no longer its item. Repair can then deliver that effect. */
+export function isObsoleteHint(rows: Pick<RowStore, 'header' | 'versions'>, key: RowKey, { item, dot }: Delta): boolean {
+  try {
+    return hasSeen(rows.header(key), dot) && !rows.versions(key, item).some((version) => sameDot(version.dot, dot));
+  } catch {
+    return false; // a damaged row proves nothing
   }
 }
 

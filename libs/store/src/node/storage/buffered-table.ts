@@ -100,6 +100,10 @@ export class BufferedTable implements OrderedTable {
     this.table.close(lsn, settled);
   }
 
+  rewrite(): Iterable<void> {
+    return this.table.rewrite?.() ?? [];
+  }
+
   #flushWith(mutations: readonly Mutation[], lsn?: number): void {
     this.table.apply([...this.#slots.filter((mutation) => mutation !== null), ...mutations], lsn);
     this.#slots.fill(null);

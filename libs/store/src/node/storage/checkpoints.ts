@@ -102,6 +102,10 @@ export class Checkpoints {
     return this.kept[0]?.lsn ?? 0;
   }
 
+  get oldestLsn(): number {
+    return this.kept.at(-1)?.lsn ?? 0;
+  }
+
   get names(): readonly string[] {
     return this.kept.map(({ name }) => name);
   }

@@ -96,6 +96,11 @@ export class CommitLog {
     return this.#settledLsn;
   }
 
+  /** The log holds no batch up to this LSN. */
+  get trimmedLsn(): number {
+    return (this.#segments[0]?.firstLsn ?? 1) - 1;
+  }
+
   get pendingBatches(): number {
     return this.#appendedLsn - this.#settledLsn;
   }

@@ -69,6 +69,9 @@ export interface OpenedEngine {
  * checkpoint.
  */
 const SEGMENTS_MAX = 1_000;
+const CHECKPOINT_POLL_MS = 100;
+/** Leaves most of the time to requests. */
+const REWRITE_PAUSE_MS = 4;
 
 /**
  * Opens a data directory, recovering it if the last stop was unclean.
@@ -258,6 +261,42 @@ class LogEngine implements StorageEngine {
       if (this.#log.segmentCountAfter(this.#checkpoints.newestLsn) >= SEGMENTS_MAX) this.takeCheckpoint();
       closed(name);
     });
+  }
+
+  get trimmedLsn(): number {
+    return Math.min(this.#log.trimmedLsn, this.#checkpoints.oldestLsn);
+  }
+
+  purge(settled: (outcome: number | Error) => void): void {
+    const run = (steps: Generator<number, number>): void => {
+      if (this.state !== 'open') return void steps.return(0);
+      let step: IteratorResult<number, number>;
+      try {
+        step = steps.next();
+      } catch (error) {
+        return settled(error as Error);
+      }
+      if (step.done) settled(step.value);
+      else this.options.clock.after(step.value, () => run(steps));
+    };
+    // A checkpoint needs a new LSN, and the log can be trimmed only up to the start of a later segment.
+    this.write([], (error) => {
+      if (error === undefined) this.#log.closeSegment(() => run(this.#purgeSteps(this.#log.settledLsn)));
+    });
+  }
+
+  /** Yields the time to wait before the next step, in ms. */
+  *#purgeSteps(lsn: number): Generator<number, number> {
+    const checkpoints = this.#checkpoints;
+    // A checkpoint that is already running is too old.
+    for (const { failures } = checkpoints; checkpoints.newestLsn < lsn; yield CHECKPOINT_POLL_MS) {
+      if (checkpoints.failures > failures) throw new Error('a checkpoint failed; the disk may be nearly full');
+      checkpoints.take();
+    }
+    this.#table.apply([], this.#log.settledLsn);
+    for (const _ of this.#table.rewrite?.() ?? []) yield REWRITE_PAUSE_MS;
+    this.trust.renew(this.#table, this.#log.settledLsn);
+    return lsn;
   }
 
   raiseFormat(format = FORMAT_WITH_FEATURES): void {

@@ -63,6 +63,11 @@ export class TableTrust {
     }
   }
 
+  /** Call this after the table has moved to a new file. */
+  renew(table: OrderedTable, lsn: number): void {
+    if (this.#isMarked) this.grant(table, lsn, false);
+  }
+
   /** Makes the next start rebuild the table, unless this run stops cleanly. */
   revoke(doubt: string): void {
     if (!this.#isMarked) return;
