@@ -64,7 +64,7 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     file: 'libs/services/privacy/erasure-rows.ts',
     find: 'isPartial, bases: rows }',
     replace: 'isPartial }',
-    foundBy: SEEDS,
+    foundBy: ERASE_SPEC,
   },
   {
     name: 'older-release-sweeps-by-date',

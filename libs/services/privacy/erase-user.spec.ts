@@ -143,14 +143,14 @@ describe.each<[string, () => TestUser]>([
   });
 });
 
-describe('an unacknowledged add in a cut-off zone, after an erasure by an older release', () => {
+describe('an add that only a cut-off zone has, after an erasure by an older release', () => {
   function erasedDuringPartition() {
     const { cluster, user, transport } = onCluster();
     user.add('alien');
     const prepared = ['brazil', 'contact'].map((film) => cluster.prepare('ann', film, addOf(), { via: 'c1' }));
     cluster.advance(10);
     cluster.isolate('c1');
-    for (const { result } of prepared) cluster.commit('ann', result.delta!, { via: 'c1' });
+    for (const { result } of prepared) cluster.commit('ann', result.delta!, { via: 'c1', level: 'ONE' });
     cluster.advance(3_000);
     expect(cluster.locally('c1', 'ann')).toEqual(['alien', 'brazil', 'contact']);
     user.eraseAsOlderRelease();
@@ -204,6 +204,7 @@ describe('an unacknowledged add in a cut-off zone, after an erasure by an older 
     cluster.heal();
     cluster.advance(10_000);
     user.add('dune', OLD_DATE);
+    user.sweep();
     expect(user.items()).toEqual(['dune']);
   });
 });
