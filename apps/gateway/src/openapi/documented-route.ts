@@ -50,7 +50,7 @@ export function documentedRoute({ method, url, config }: RouteOptions): Document
           ...(deadlineMs === undefined ? [] : [DEADLINE_HEADER]),
           ...(method === 'GET' ? [] : [RETRY_TOKEN_HEADER]),
         ],
-        success: { headers: direct ? ANSWER_HEADERS : PAGE_HEADERS },
+        success: { headers: direct || method !== 'GET' ? ANSWER_HEADERS : PAGE_HEADERS },
         refusals: [400, 403, 503, ...(events === undefined ? [504] : []), ...refusals],
       };
   return {

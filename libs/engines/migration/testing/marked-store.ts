@@ -56,7 +56,7 @@ function changed(
   value: unknown,
   text: (text: string) => string,
   bytes: (bytes: Uint8Array) => Uint8Array,
-  isOwn = (_: Uint8Array) => true,
+  isOwn: (bytes: Uint8Array) => boolean = () => true,
 ): unknown {
   if (Array.isArray(value)) return value.map((each) => changed(each, text, bytes));
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || value instanceof Error) return value;

@@ -118,7 +118,7 @@ it('a purge that runs out of disk space fails, and leaves the table usable and n
   );
   const { statfsSync } = fs;
   const hasCopy = (): boolean => holding('kept').some((name) => name.startsWith('copy.'));
-  vi.spyOn(fs, 'statfsSync').mockImplementation((path) => ({ ...statfsSync(path), ...(hasCopy() && { bavail: 0 }) }));
+  vi.spyOn(fs, 'statfsSync').mockImplementation((path) => Object.assign(statfsSync(path), hasCopy() ? { bavail: 0 } : {}));
   expect(await purge(engine)).toMatchObject({ message: expect.stringContaining('free disk space') });
   expect(fs.readdirSync(directory).filter((name) => name.startsWith('copy.'))).toEqual([]);
   await write(
