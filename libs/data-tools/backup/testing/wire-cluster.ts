@@ -118,7 +118,7 @@ export class WireCluster {
 
   /** Runs one purge on the first node. */
   async purge(): Promise<void> {
-    const outcome = await new Promise<number | Error>((resolve) => this.nodes.get('a1')!.engine.purge(resolve));
+    const outcome = await new Promise<number | Error>((resolve) => this.nodes.get('a1')!.engine.purge!(resolve));
     if (outcome instanceof Error) throw outcome;
   }
 

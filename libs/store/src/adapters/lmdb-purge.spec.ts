@@ -13,7 +13,7 @@ const records = (count: number, value: (at: number) => string | null): Mutation[
   Array.from({ length: count }, (_, at) => ({ key: keyOf(at), value: value(at) === null ? null : Buffer.from(value(at)!) }));
 
 const write = (engine: StorageEngine, batch: Mutation[]) => new Promise((resolve) => engine.write(batch, resolve));
-const purge = (engine: StorageEngine) => new Promise<number | Error>((resolve) => engine.purge(resolve));
+const purge = (engine: StorageEngine) => new Promise<number | Error>((resolve) => engine.purge!(resolve));
 const close = (engine: StorageEngine) => new Promise((resolve) => engine.close(resolve));
 
 function contentOf(engine: StorageEngine): string[] {

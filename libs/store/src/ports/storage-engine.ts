@@ -73,11 +73,11 @@ export interface StorageEngine {
   /**
    * Takes a checkpoint and rewrites the table, and passes the LSN up to which both include every batch. What those batches have
    * deleted has left all files once `trimmedLsn` reaches that LSN, which takes one more checkpoint. Run one purge at a time.
-   * `settled` is never called if the engine fails or is closed.
+   * `settled` is never called if the engine fails or is closed. A node whose engine omits this method confirms no purge.
    */
-  purge(settled: (outcome: number | Error) => void): void;
+  purge?(settled: (outcome: number | Error) => void): void;
   /** The log holds no batch up to this LSN, and no checkpoint is older. */
-  readonly trimmedLsn: number;
+  readonly trimmedLsn?: number;
   /**
    * Synchronously and durably marks the directory, so that releases without feature support (features.ts) cannot open it.
    * @param format a format newer than the one for features, so more releases reject it (data-directory.ts)

@@ -80,7 +80,9 @@ export class PurgeRounds {
   /** A round that is dated in the future proves nothing about later deletions. */
   get #purgedBeforeMs(): number | null {
     const { engine, clock } = this.ports;
-    const done = this.#history.rounds.findLast(({ lsn, beganAtMs }) => lsn <= engine.trimmedLsn && beganAtMs <= clock.wallMs());
+    const done = this.#history.rounds.findLast(
+      ({ lsn, beganAtMs }) => lsn <= (engine.trimmedLsn ?? 0) && beganAtMs <= clock.wallMs(),
+    );
     return done?.beganAtMs ?? null;
   }
 
@@ -105,7 +107,7 @@ export class PurgeRounds {
     const dueMs = Math.min(lastMs + intervalMs, catchUpMs);
     if (nowMs < dueMs && nowMs >= lastMs) return this.#lookIn(dueMs - nowMs);
     this.#phase = 'running';
-    this.ports.discardHints(() => this.ports.engine.purge((outcome) => this.#ended(nowMs, outcome)));
+    this.ports.discardHints(() => this.ports.engine.purge?.((outcome) => this.#ended(nowMs, outcome)));
   }
 
   #ended(beganAtMs: number, outcome: number | Error): void {
