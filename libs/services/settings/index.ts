@@ -2,6 +2,7 @@
 export { type ChangedSettings, type ChangeRequest, changeSettings, type ChangeSettingsPorts } from './change-settings.js';
 export {
   DEFAULT_SETTINGS,
+  definitionOf,
   type ListTable,
   type MigrationSettings,
   migrationTexts,
@@ -12,4 +13,4 @@ export { type DescribedChange, type DescribedSetting, describeHistory, describeS
 export { experimentsOf, isInExperiment, placeOf } from './experiment.js';
 export { followSettings, readLatestSettings, readSettings } from './follow-settings.js';
 export { LiveSettings } from './live-settings.js';
-export { byteRate, type Levels } from './value-kinds.js';
+export { byteRate, purgeLimit, type Levels } from './value-kinds.js';
