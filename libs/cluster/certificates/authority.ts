@@ -67,7 +67,7 @@ export function certify(
   const certificate = signed({
     issuer: { name: nameIn(issuer), key: createPrivateKey(authority.key) },
     subject: { name: 'Triptych process', key: publicKey, uris: [names].flat().map(certificateUri) },
-    ...{ nowMs, untilMs: Math.min(nowMs + days * DAY_MS, issuer.validToDate.getTime()), isAuthority: false },
+    ...{ nowMs, untilMs: Math.min(nowMs + days * DAY_MS, Date.parse(issuer.validTo)), isAuthority: false },
   });
   return { certificate, key: pemOf(privateKey) };
 }

@@ -70,7 +70,7 @@ export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] 
       writeIfOther(path.join(own, 'tls.key'), key);
       writeIfOther(path.join(own, 'tls.crt'), certificate);
     }
-    const { validToDate: validUntil } = certificateIn(own)!;
+    const validUntil = new Date(certificateIn(own)!.validTo);
     const change = isKept ? 'kept' : existing === null ? 'made' : 'renewed';
     made.push({ process: `${process.role}/${process.name}`, directory: own, validUntil, change });
   }
@@ -126,10 +126,10 @@ function certificateIn(directory: string): X509Certificate | null {
 }
 
 /** Whether the certificate was issued while the clock was ahead, so that no peer accepts it yet. */
-const isFromFuture = ({ validFromDate }: X509Certificate, nowMs: number): boolean => validFromDate.getTime() > nowMs;
+const isFromFuture = ({ validFrom }: X509Certificate, nowMs: number): boolean => Date.parse(validFrom) > nowMs;
 
 function isDue(certificate: X509Certificate, nowMs: number): boolean {
-  const [fromMs, toMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+  const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   return isFromFuture(certificate, nowMs) || toMs - nowMs <= (toMs - fromMs) / 3;
 }
 

@@ -82,7 +82,7 @@ export class ManagedCertificates {
 
 /** Whether a certificate is due for renewal, or is not valid yet. */
 export function isNearExpiry(certificate: X509Certificate, nowMs: number): boolean {
-  const [fromMs, untilMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+  const [fromMs, untilMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
   // A certificate never outlives its CA, so its whole lifetime can be shorter than RENEWAL_MS. A short-lived certificate is
   // renewed after a third of its lifetime.
   return nowMs < fromMs || untilMs - nowMs < Math.min(RENEWAL_MS, (2 * (untilMs - fromMs)) / 3);

@@ -32,7 +32,7 @@ export class TlsChannel extends TcpChannel {
   get certificate(): PeerCertificate | undefined {
     if (!this.#tls.authorized) return undefined;
     const shown = this.shown();
-    return { uris: urisOf(shown), validUntilMs: Math.min(shown?.validToDate.getTime() ?? 0, this.own.validToDate.getTime()) };
+    return { uris: urisOf(shown), validUntilMs: Math.min(shown ? Date.parse(shown.validTo) : 0, Date.parse(this.own.validTo)) };
   }
 }
 

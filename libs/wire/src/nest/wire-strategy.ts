@@ -3,8 +3,8 @@
  * `@MessagePattern` methods whose Observables are unsubscribed when the caller cancels. Nest's dispatch costs 15 to 25 us per
  * message, so hot handlers can bypass it with `handle`.
  */
-import { type CustomTransportStrategy, Server, type MessageHandler, type WritePacket } from '@nestjs/microservices';
-import { EMPTY, lastValueFrom, Observable, throwError, type Subscriber, type Subscription } from 'rxjs';
+import { type CustomTransportStrategy, Server, type MessageHandler } from '@nestjs/microservices';
+import { EMPTY, finalize, lastValueFrom, Observable, throwError, type Subscriber } from 'rxjs';
 import type { WireAddress } from '../byte-channel.js';
 import type { WireHandler } from '../wire-handler.js';
 import { WireServer, type WireServerOptions } from '../wire-server.js';
@@ -21,19 +21,15 @@ interface ExistingServerOptions extends Pick<WireTransportOptions, 'address' | '
   readonly server: WireServer;
 }
 
-/**
- * A response function with the caller's subscriber attached. Nest's hooks forward the function unchanged, so `send` can read the
- * subscriber from it.
- */
-interface Respond {
-  (packet: WritePacket): void;
-  readonly subscriber: Subscriber<unknown>;
-}
+type StartHook = Parameters<Server['setOnProcessingStartHook']>[0];
+type EndHook = Parameters<Server['setOnProcessingEndHook']>[0];
 
 export class WireTransport extends Server implements CustomTransportStrategy {
   override readonly transportId = Symbol('wire');
   readonly server: WireServer;
   #port: number | undefined;
+  #startHook: StartHook = (_transportId, _context, done) => void done();
+  #endHook: EndHook = () => {};
 
   constructor(private readonly options: WireTransportOptions | ExistingServerOptions) {
     super();
@@ -79,16 +75,14 @@ export class WireTransport extends Server implements CustomTransportStrategy {
     return this.server as T;
   }
 
-  /** Called by `handleRequest`. Forwards values without queuing, and unsubscribes from the stream when the caller cancels. */
-  override send(stream$: Observable<unknown>, respond: (packet: WritePacket) => void): Subscription {
-    const { subscriber: caller } = respond as Respond;
-    const subscription = stream$.subscribe({
-      next: (value) => caller.next(value),
-      error: (error) => caller.error(error),
-      complete: () => caller.complete(),
-    });
-    caller.add(subscription);
-    return subscription;
+  override setOnProcessingStartHook(hook: StartHook): void {
+    super.setOnProcessingStartHook(hook);
+    this.#startHook = hook;
+  }
+
+  override setOnProcessingEndHook(hook: EndHook): void {
+    super.setOnProcessingEndHook(hook);
+    this.#endHook = hook;
   }
 
   protected nestHandler(pattern: string): WireHandler | undefined {
@@ -102,7 +96,10 @@ export class WireTransport extends Server implements CustomTransportStrategy {
       });
   }
 
-  /** Runs Nest's hooks around the handler. They are asynchronous, so the caller may cancel before they finish. */
+  /**
+   * Runs Nest's hooks around the handler. They are asynchronous, so the caller may cancel before they finish. This does not use
+   * Nest's own dispatch, which queues values, and whose protected members differ between the supported versions.
+   */
   #request(handler: MessageHandler, payload: unknown, context: WireContext, caller: Subscriber<unknown>): void {
     const produce = async (): Promise<Observable<unknown>> => {
       try {
@@ -112,7 +109,16 @@ export class WireTransport extends Server implements CustomTransportStrategy {
         return throwError(() => error);
       }
     };
-    this.handleRequest(context, produce, Object.assign(() => {}, { subscriber: caller }) satisfies Respond);
+    this.#startHook(this.transportId, context, async () => {
+      const stream$ = (await produce()).pipe(finalize(() => this.#endHook(this.transportId, context)));
+      caller.add(
+        stream$.subscribe({
+          next: (value) => caller.next(value),
+          error: (error) => caller.error(error),
+          complete: () => caller.complete(),
+        }),
+      );
+    });
   }
 
   /** Handles an event, which has no response. The call completes once the handlers have started. */
