@@ -71,7 +71,11 @@ function emitDeclarations(outDir) {
 
 const SPECIFIER = /(?<=(?:^(?:import|export) .*from |^import |import\()['"])[^'"]+/g;
 
-/** Copies the declarations that are reachable from the entry points, and replaces tsconfig.json's aliases with relative paths. */
+/**
+ * Copies the declarations that are reachable from the entry points, and replaces tsconfig.json's aliases with relative paths.
+ * package.json exports them as `internal/*`, because a project with `declaration: true` must be able to name every type that it
+ * infers from the libraries.
+ */
 function writeTypes() {
   const [emitted, types] = ['emitted', 'types'].map((name) => path.join(folder, name));
   emitDeclarations(emitted);

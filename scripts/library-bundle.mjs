@@ -22,15 +22,26 @@ const bundlesOfPrograms = {
   resolveId: (id) => (Object.hasOwn(LAZY_IMPORTS, id) ? { id: `../../apps/${LAZY_IMPORTS[id]}.js`, external: true } : null),
 };
 
-/** Resolves `fastify` to the copy that Nest's adapter uses, on first use. Only a gateway needs it, for its admin API. */
+/**
+ * Loads `fastify` on first use, because only the admin API needs it. A gateway shares the copy of Nest's adapter. An application on
+ * Express has none, and gets the bundled copy.
+ */
 const fastifyOfNest = {
   name: 'fastify-of-nest',
-  resolveId: (id) => (id === 'fastify' ? 'virtual:fastify' : null),
+  resolveId: (id, importer) => (id === 'fastify' && importer !== undefined ? 'virtual:fastify' : null),
   load: {
     filter: { id: /^virtual:fastify$/ },
     handler: () => `import { createRequire } from 'node:module';
-      const adapter = () => createRequire(__filename).resolve('@nestjs/platform-fastify');
-      export const fastify = (options) => createRequire(adapter())('fastify')(options);`,
+      function load(own = createRequire(__filename)) {
+        let adapter;
+        try {
+          adapter = own.resolve('@nestjs/platform-fastify');
+        } catch {
+          return own('./fastify.cjs');
+        }
+        return createRequire(adapter)('fastify');
+      }
+      export const fastify = (options) => load()(options);`,
   },
 };
 
@@ -38,7 +49,10 @@ const fastifyOfNest = {
 export async function bundleLibraries() {
   const bundle = await rolldown({
     cwd: root,
-    input: Object.fromEntries(Object.entries(LIBRARY_SOURCES).map(([name, source]) => [chunkNameOf(name), source])),
+    input: {
+      ...Object.fromEntries(Object.entries(LIBRARY_SOURCES).map(([name, source]) => [chunkNameOf(name), source])),
+      fastify: 'fastify',
+    },
     platform: 'node',
     tsconfig: path.join(root, 'tsconfig.json'),
     external: (id) => EXTERNAL.has(packageOf(id)),

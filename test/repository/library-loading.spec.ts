@@ -32,7 +32,15 @@ function packagesOf(library: string): string[] {
 }
 
 it('the package exports every library', () =>
-  expect(Object.keys(manifest.exports)).toEqual([...Object.keys(LIBRARY_SOURCES), 'package.json'].map((name) => `./${name}`)));
+  expect(Object.keys(manifest.exports)).toEqual(
+    [...Object.keys(LIBRARY_SOURCES), 'internal/*', 'package.json'].map((name) => `./${name}`),
+  ));
+
+it('the libraries use nothing that Node 20 lacks', () => {
+  const newer = /\.valid(?:To|From)Date\b|\b(?:Map|Object)\.groupBy\(|Promise\.(?:withResolvers|try)\(|Array\.fromAsync\(/g;
+  const chunks: { readonly code: string }[] = Object.keys(LIBRARY_SOURCES).flatMap((name) => loadedWith(name, output).chunks);
+  expect([...new Set(chunks.flatMap(({ code }) => code.match(newer) ?? []))]).toEqual([]);
+});
 
 it('both bundled and external packages are found', () => expect(packagesOf('circuit').sort()).toEqual(['opossum', 'rxjs']));
 

@@ -10,7 +10,7 @@ import { HomeModule } from './home/home.module.js';
 import { HttpLayerModule } from './http/http-layer.module.js';
 import { PrivacyModule } from './privacy/privacy.module.js';
 import { RatingsModule } from './ratings/ratings.module.js';
-import { TriptychModule } from './store/triptych.module.js';
+import { triptychOfGateway } from './store/triptych.module.js';
 
 export interface GatewayFeatures {
   /** The built-in feature modules to serve. Default: all six. Health checks are always served. */
@@ -35,7 +35,7 @@ const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<GatewayModuleO
  */
 @Global()
 @Module({
-  imports: [TriptychModule.forRootAsync(TRIPTYCH_OPTIONS_FACTORY), HttpLayerModule, HealthModule],
+  imports: [triptychOfGateway(TRIPTYCH_OPTIONS_FACTORY), HttpLayerModule, HealthModule],
   providers: [...CONFIGURATION_PROVIDERS],
   exports: [GATEWAY_OPTIONS, CONFIGURATION, LOGGER, SECRETS, CLUSTER_AGENT.gateway],
 })

@@ -61,6 +61,6 @@ export { BookmarksService, FavoritesService, FilmsService, RatingsService, RowsS
 export { orMissing } from './services/or-missing.js';
 export { implementationOf, type ServiceProvider, ServicesModule } from './services/services.module.js';
 export { StoreConnection } from './store/store-connection.js';
-export type { TriptychModuleOptions } from './store/triptych-options.js';
+export type { JoinedOptions, TriptychModuleOptions } from './store/triptych-options.js';
 export { TriptychModule } from './store/triptych.module.js';
 export { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from './tokens.js';

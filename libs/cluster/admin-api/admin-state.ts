@@ -102,6 +102,10 @@ export interface Features {
 
 export interface GatewayState extends CommonState {
   readonly gateway: string;
+  /** The `NAME@VERSION` of a team's own program. Null for the built-in gateway. */
+  readonly application?: string | null;
+  /** True for an existing application that embeds `TriptychModule`, and does not serve the REST API. */
+  readonly isEmbedded?: boolean;
   /** The runtime setting `drained`. */
   readonly drained?: boolean;
   /** Null until the settings have been read. */

@@ -36,9 +36,8 @@ export async function openHost(
 ): Promise<OpenHost> {
   const files = filesOf(directory);
   const identities = identitiesIn(directory, flags.role);
-  const settings = { ...withoutEmpty(readSettings(files.settings)), ...withoutEmpty(ports.environment) };
-  const address = hostAddress(flags, settings);
-  const host: Host = { files, address, settings, store: readIdentity(files.agent('store'))?.name ?? null };
+  const host = hostOf(files, flags, ports.environment);
+  const { address } = host;
   const locks: { release(): void }[] = [];
   const unlock = (): void => locks.forEach((held) => held.release());
   try {
@@ -55,6 +54,29 @@ export async function openHost(
     );
   }
 }
+
+/**
+ * Returns the gateway's variables, for an existing application that takes that role. Unlike `openHost`, it does not wait, because
+ * the application must start even if the cluster is down. It takes no lock, which would need Node 22; the admin port keeps a
+ * second process from starting.
+ * @throws UsageError if the directory is not that of a host, or the host was removed
+ */
+export function applicationVariables(directory: string, environment: Environment): Environment {
+  const files = filesOf(directory);
+  const [identity] = identitiesIn(directory, 'gateway') as [AgentIdentity];
+  const state = openState(files.agent('gateway'), systemClock);
+  const reason = exclusionOf(identity, state);
+  if (reason !== null) throw excluded(reason, directory);
+  return hostVariables(hostOf(files, {}, environment), identity, state);
+}
+
+function hostOf(files: HostFiles, flags: Partial<Pick<ServeFlags, 'advertise'>>, environment: Environment): Host {
+  const settings = { ...withoutEmpty(readSettings(files.settings)), ...withoutEmpty(environment) };
+  return { files, address: hostAddress(flags, settings), settings, store: readIdentity(files.agent('store'))?.name ?? null };
+}
+
+const excluded = (reason: string, directory: string): UsageError =>
+  new UsageError(`${reason}: to use this host again, delete ${directory} and run triptych join with a new token`);
 
 async function untilStartable(
   host: Host,
@@ -76,8 +98,7 @@ async function untilStartable(
 
   const included = identities.filter(isIncluded);
   const reason = identities.flatMap((identity) => exclusionOf(identity, stateOf(identity)) ?? []).join(', and ');
-  if (included.length === 0)
-    throw new UsageError(`${reason}: to use this host again, delete ${directory} and run triptych join with a new token`);
+  if (included.length === 0) throw excluded(reason, directory);
   if (reason !== '') roleOf(included[0]!).log.warn({ reason }, 'only one role of this host starts');
   return Object.fromEntries(included.map((identity) => [identity.role, variablesOf(identity)]));
 }

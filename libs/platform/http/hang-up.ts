@@ -13,19 +13,26 @@ export const hasHungUp = (socket: Socket): boolean => socket.destroyed || socket
 /**
  * Calls `then` once everything that has arrived on the connection has been read, unless the client has hung up. This usually
  * takes two turns of the event loop, which is microseconds on an idle loop.
+ * @param otherwise is called instead if the client has hung up
  */
-export function unlessHungUp(socket: Socket, then: () => void): void {
+export function unlessHungUp(socket: Socket, then: () => void, otherwise?: () => void): void {
   // A request that a test injects has no connection.
-  if (socket instanceof Socket) setImmediate(check, socket, then, -1, TURNS_MAX);
+  if (socket instanceof Socket) setImmediate(check, socket, then, otherwise, -1, TURNS_MAX);
   else then();
 }
 
 /** The event loop polls the sockets between two calls. A poll that reads no bytes has reached the end of what has arrived. */
-function check(socket: Socket, then: () => void, bytesBefore: number, turnsLeft: number): void {
-  if (hasHungUp(socket)) return;
+function check(
+  socket: Socket,
+  then: () => void,
+  otherwise: (() => void) | undefined,
+  bytesBefore: number,
+  turnsLeft: number,
+): void {
+  if (hasHungUp(socket)) return otherwise?.();
   const { bytesRead } = socket;
   if (bytesRead === bytesBefore || turnsLeft === 0) return then();
   // Node stops reading when the body of a pipelined request fills its buffer, which would hide a hang-up behind that body.
   if (socket.isPaused()) socket.resume();
-  setImmediate(check, socket, then, bytesRead, turnsLeft - 1);
+  setImmediate(check, socket, then, otherwise, bytesRead, turnsLeft - 1);
 }

@@ -11,7 +11,11 @@ export const invite = (context: Context) =>
     .option('--expires <duration>', 'how long the token is valid, at most 7d (default: 1h)', (text) =>
       readDuration('--expires', text),
     )
-    .addOption(new Option('--role <role>', 'invite a host that can run only a gateway').choices(['gateway'] as const))
+    .addOption(
+      new Option('--role <role>', 'invite a host that runs only a gateway or an existing Nest application').choices([
+        'gateway',
+      ] as const),
+    )
     .addOption(new Option('--operator <name>', 'invite an operator, replacing any credential of that name').conflicts('role'))
     .option('--read-only', 'with --operator: the operator cannot change anything or read lists')
     .action(async ({ expires, role, operator, readOnly, ...options }) => {

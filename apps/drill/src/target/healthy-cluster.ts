@@ -42,7 +42,9 @@ export async function readyProcesses(
 ): Promise<ProcessRecord[]> {
   const check = async () => {
     const survey = await surveyCluster(cluster);
-    return { processes: survey.record.processes, verdict: survivalVerdict(survey) };
+    // An existing application does not serve the routes that a drill calls.
+    const processes = survey.record.processes.filter(({ name }) => survey.gateways.get(name)?.isEmbedded !== true);
+    return { processes, verdict: survivalVerdict(survey) };
   };
   const { processes, verdict } = await waitForVerdict(check, mustSurvive ? withinMs : 0, output);
   if (mustSurvive && !verdict.ok)

@@ -13,6 +13,8 @@ it("the admin state has the gateway's identity, readiness, requests served and s
   const route = adminState({
     ...gateway,
     process: { name: 'gateway-a', zone: zoneId('zone-a'), release: '0.1.0-5f1c09a' },
+    application: 'shop@1.2.0',
+    isEmbedded: false,
     connection: { state: () => ({ epoch: 7, circuits: { a1: 'open' } }) as never, tlsState: () => null },
     monitor: { status: () => ({ notReadyReason: 'too few', problems: [], handshakeFailures: [] }) },
     settings: new LiveSettings(),
@@ -22,6 +24,8 @@ it("the admin state has the gateway's identity, readiness, requests served and s
     gateway: 'gateway-a',
     wallMs: expect.any(Number),
     release: '0.1.0-5f1c09a',
+    application: 'shop@1.2.0',
+    isEmbedded: false,
     tls: null,
     zone: 'zone-a',
     draining: false,

@@ -11,6 +11,9 @@ import type { RequestCounters } from './request-counters.js';
 
 export interface GatewayParts {
   readonly process: ProcessName;
+  /** `NAME@VERSION`, or null for the built-in gateway. */
+  readonly application: string | null;
+  readonly isEmbedded: boolean;
   readonly connection: Pick<ClusterConnection, 'state' | 'tlsState'> & Partial<Pick<ClusterConnection, 'cache'>>;
   readonly settings: LiveSettings;
   readonly readiness: Readiness;
@@ -22,6 +25,8 @@ export interface GatewayParts {
 
 export function adminState({
   process,
+  application,
+  isEmbedded,
   connection,
   settings,
   readiness,
@@ -40,10 +45,13 @@ export function adminState({
       '`clientRequests` (a count without health checks), `latencies`, `admission` (the concurrency limit, ' +
       'queues and rejections), `cache` (null without cache nodes; otherwise the lookups and nodes of each zone) and ' +
       '`store.circuits`. With Cassandra, it also includes `store.warning` and ' +
-      '`store.commitLogSync`.',
+      '`store.commitLogSync`. `application` is the `NAME@VERSION` of your own program, and `isEmbedded` is true for an ' +
+      'existing application, which does not serve the REST API.',
     handle: (): Current<GatewayState> => ({
       gateway: process.name,
       release: process.release,
+      application,
+      isEmbedded,
       zone: process.zone,
       tls: connection.tlsState(),
       draining: drain.begun,

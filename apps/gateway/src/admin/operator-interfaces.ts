@@ -8,6 +8,7 @@ import { type ProcessMonitor, serveMetrics } from '@app/metrics';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from '../configuration/gateway-options.js';
+import { applicationOf } from '../configuration/package-files.js';
 import { Readiness } from '../health/readiness.js';
 import { Admission } from '../http/admission.js';
 import { Drain } from '../http/drain.js';
@@ -28,6 +29,8 @@ import { settingsRoutes } from './settings-routes.js';
 /** Runs the interfaces for operators: the health monitor, the admin API and the metrics endpoint. */
 @Injectable()
 export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
+  /** Whether the process is an existing application instead of a gateway. */
+  isEmbedded = false;
   #stop = async (): Promise<void> => {};
 
   constructor(
@@ -95,7 +98,18 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     const { replicationFactor: copies, cassandra, migration } = this.configuration;
     const isSharedByRegions = Boolean(cassandra ?? migration?.cassandra);
     return [
-      adminState({ process: this.process, connection, settings, readiness, drain, counters, admission, monitor }),
+      adminState({
+        process: this.process,
+        application: applicationOf(),
+        isEmbedded: this.isEmbedded,
+        connection,
+        settings,
+        readiness,
+        drain,
+        counters,
+        admission,
+        monitor,
+      }),
       servicesState(this.services),
       keysRoute(() => this.live.reloadKeys()),
       loopDelayRoute(),

@@ -40,21 +40,31 @@ export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
   },
 ];
 
+export function connectionOptionsOf(
+  configuration: GatewayConfiguration,
+): TriptychModuleOptions & { readonly release: string | null } {
+  const { nodeId, limits, logLevel, cacheNodes = [] } = configuration;
+  const build = buildDirectory();
+  return {
+    ...configuration,
+    name: nodeId,
+    release: build === null ? null : releaseIn(build),
+    defaultSettings: { userLimit: limits.perUser, addressLimit: limits.perAddress ?? Infinity, logLevel, cacheNodes },
+  };
+}
+
 export const TRIPTYCH_OPTIONS_FACTORY: Omit<FactoryProvider<TriptychModuleOptions>, 'provide'> = {
   inject: [CONFIGURATION, LOGGER, GATEWAY_OPTIONS],
   async useFactory(configuration: GatewayConfiguration, log: Logger, { environment = process.env }: GatewayModuleOptions) {
-    const { nodeId, zone, auth, limits, logLevel, cacheNodes = [] } = configuration;
-    const build = buildDirectory();
-    const release = build === null ? null : releaseIn(build);
+    const { nodeId, zone, auth } = configuration;
+    const connection = connectionOptionsOf(configuration);
+    const { release } = connection;
     const problems = new SummarizedLog(log, systemClock);
     return {
-      ...configuration,
-      name: nodeId,
-      release,
+      ...connection,
       log,
       tracing: await tracingOf({ role: 'gateway', node: nodeId, zone, release }, environment, { log, problems }),
       accessPolicy: auth === null ? allowEverything : ownLists,
-      defaultSettings: { userLimit: limits.perUser, addressLimit: limits.perAddress ?? Infinity, logLevel, cacheNodes },
       // A gateway listens before it is ready, and reports its readiness at /health/ready.
       connectTimeoutMs: 0,
     };

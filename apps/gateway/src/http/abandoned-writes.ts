@@ -11,6 +11,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from
 import { TriptychError } from '@app/contracts';
 import { hasHungUp, isSafeMethod, PROBLEM_JSON, unlessHungUp } from '@app/http';
 import type { Clock } from '@app/time';
+import type { ReplyHeaders } from '../request/request-contexts.js';
 import type { Admission } from './admission.js';
 import { preparedProblem, sendRefusal } from './refusal.js';
 
@@ -33,6 +34,25 @@ declare module 'fastify' {
 
 type Done = (error?: Error) => void;
 
+/**
+ * Converts the header `Write-Expires` to monotonic ms.
+ * @throws REQUEST_INVALID
+ */
+export function expiryOf(header: string | readonly string[], clock: Clock): number {
+  if (!/^\d{1,16}$/.test(String(header)))
+    throw new TriptychError('REQUEST_INVALID', 'Write-Expires must be a Unix time in whole milliseconds');
+  return clock.monotonicMs() + (Number(header) - clock.wallMs());
+}
+
+export const writeExpired = (clock: Clock): TriptychError =>
+  new TriptychError('WRITE_EXPIRED', 'the time in Write-Expires has passed', { gatewayTime: Math.floor(clock.wallMs()) });
+
+export function addGatewayTime(reply: ReplyHeaders, clock: Clock): void {
+  // A cache would replay the time.
+  if (!String(reply.getHeader('cache-control')).includes('max-age'))
+    reply.header('gateway-time', String(Math.floor(clock.wallMs())));
+}
+
 export class AbandonedWrites {
   readonly #parsedMs = new WeakMap<IncomingMessage, number>();
 
@@ -48,9 +68,7 @@ export class AbandonedWrites {
       if (!isSafeMethod(request.method!)) this.#parsedMs.set(request, this.clock.monotonicMs());
     });
     server.addHook('onSend', (_, reply, payload, done) => {
-      // A cache would replay the time.
-      if (!String(reply.getHeader('cache-control')).includes('max-age'))
-        void reply.header('gateway-time', String(Math.floor(this.clock.wallMs())));
+      addGatewayTime(reply, this.clock);
       done(null, payload);
     });
   }
@@ -94,18 +112,17 @@ export class AbandonedWrites {
     if (write === undefined) return done();
     write.waitingSinceMs ??= this.clock.monotonicMs();
     if (!expires) return done();
-    if (!/^\d{1,16}$/.test(String(expires)))
-      return done(new TriptychError('REQUEST_INVALID', 'Write-Expires must be a Unix time in whole milliseconds'));
-    write.expiresMs = this.clock.monotonicMs() + (Number(expires) - this.clock.wallMs());
+    try {
+      write.expiresMs = expiryOf(expires, this.clock);
+    } catch (error) {
+      return done(error as Error);
+    }
     if (!this.#refuseIfExpired(request, reply)) done();
   }
 
   #refuseIfExpired(request: FastifyRequest, reply: FastifyReply): boolean {
     if (this.clock.monotonicMs() < request.write!.expiresMs) return false;
-    const gatewayTime = Math.floor(this.clock.wallMs());
-    const { status, textFor } = preparedProblem(
-      new TriptychError('WRITE_EXPIRED', 'the time in Write-Expires has passed', { gatewayTime }),
-    );
+    const { status, textFor } = preparedProblem(writeExpired(this.clock));
     sendRefusal(request, reply, { status, headers: { 'content-type': PROBLEM_JSON }, bodyFor: textFor });
     return true;
   }

@@ -4,12 +4,11 @@
  * token.
  */
 import type { IncomingMessage } from 'node:http';
-import type { FastifyRequest } from 'fastify';
 import { openRetryToken, type PendingWrite, type SealSecret, sealRetryToken } from '@app/list-store';
 import { openFor, ownersOf } from '../access/owners.js';
 
 /** @throws RETRY_TOKEN_INVALID */
-export function openRetryTokens(request: FastifyRequest, secrets: readonly SealSecret[]): PendingWrite[] {
+export function openRetryTokens(request: Parameters<typeof ownersOf>[0], secrets: readonly SealSecret[]): PendingWrite[] {
   const header = request.headers['retry-token'];
   if (!header) return [];
   return String(header)

@@ -21,7 +21,7 @@ export class LiveConfiguration implements OnModuleInit, OnModuleDestroy {
   readonly #readSecrets: () => readonly SealSecret[];
 
   constructor(
-    @Inject(CONFIGURATION) { secretFile }: GatewayConfiguration,
+    @Inject(CONFIGURATION) { secretFile }: Pick<GatewayConfiguration, 'secretFile'>,
     @Inject(CLUSTER_AGENT.gateway) private readonly agent: ClusterAgent | null,
     @Inject(SECRETS) private readonly secrets: SealSecret[],
     @Inject(StoreConnection) private readonly connection: ClusterConnection,

@@ -98,3 +98,7 @@ function forgetSchemaTypes(target: object, key: string | symbol): void {
     key,
   );
 }
+
+/** Returns the options of a controller method's `@Operation`, if it has one. */
+export const termsOf = (handler: object): RouteTerms | undefined =>
+  (Reflect.getMetadata(ROUTE_CONFIG, handler) as { readonly operation?: RouteTerms } | undefined)?.operation;

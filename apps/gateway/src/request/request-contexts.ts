@@ -6,8 +6,9 @@
  * write also supersedes an earlier write whose outcome is unknown. If a client sends requests in parallel, the token from one
  * response does not cover the other requests (docs/use/consistency.md). libs/contracts/list-store defines the token.
  */
+import type { IncomingMessage } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { cacheStatusHeader } from '@app/cache';
 import type { CallContext, Priority } from '@app/contracts';
 import { type SealSecret, SessionToken } from '@app/list-store';
@@ -52,15 +53,41 @@ declare module 'fastify' {
   }
 }
 
+/** The parts of a request from which its context is made. An existing application supplies them on any HTTP platform. */
+export type ContextSource = Pick<
+  FastifyRequest,
+  'id' | 'raw' | 'headers' | 'params' | 'caller' | 'arrivedMs' | 'terms' | 'trace' | 'write' | 'requestContext'
+>;
+
+/** A response whose headers have not been sent. */
+export interface ReplyHeaders {
+  readonly statusCode: number;
+  getHeader(name: string): unknown;
+  header(name: string, value: string): void;
+}
+
+/** For each request of an existing application, a function that creates its context from the platform's request object. */
+export const applicationContexts = new WeakMap<object, (request: object) => RequestContext>();
+
 /**
  * Returns the context that `@Context()` injects, for guards and interceptors that call services.
+ * @param request the request object of Fastify or Express
  * @throws TriptychError if a request header is invalid. `Context` lists the codes.
- * @throws Error if the application does not import `GatewayModule`
+ * @throws Error if the application is not a gateway, and `TriptychModule` has neither `data` nor `secretFile`
  */
-export function contextOf(request: FastifyRequest): RequestContext {
-  const contexts = (request.server as FastifyInstance | undefined)?.requestContexts;
-  if (contexts === undefined) throw new Error('@Context() and @Operation() need an application that imports GatewayModule.');
-  return (request.requestContext ??= contexts.create(request));
+export function contextOf(request: FastifyRequest | IncomingMessage): RequestContext {
+  const known = request as FastifyRequest;
+  return (known.requestContext ??=
+    (known.server as FastifyInstance | undefined)?.requestContexts?.create(known) ?? applicationContextOf(known));
+}
+
+export const NO_CONTEXTS =
+  '@Context() needs the secrets that seal session and retry tokens: import GatewayModule, or give TriptychModule the option data or secretFile.';
+
+function applicationContextOf(request: FastifyRequest): RequestContext {
+  const create = applicationContexts.get(request.raw ?? request);
+  if (create === undefined) throw new Error(NO_CONTEXTS);
+  return create(request);
 }
 
 @Injectable()
@@ -79,15 +106,23 @@ export class RequestContexts {
     server.decorateRequest('requestContext');
     server.decorateRequest('terms');
     server.addHook('onSend', (request, reply, payload, done) => {
-      const { requestContext } = request;
       // The headers are set in a hook, because a custom exception filter may have written the response.
-      if (reply.statusCode >= 400 && requestContext?.scope.isRetryInvalid !== true) void reply.headers(echoRetryToken(request));
-      if (requestContext !== undefined) this.#setHeaders(reply, requestContext);
+      this.report(request, reply);
       done(null, payload);
     });
   }
 
-  create(request: FastifyRequest): RequestContext {
+  /** Adds the tokens and the achieved consistency to a response. */
+  report(request: Pick<ContextSource, 'headers' | 'requestContext'>, reply: ReplyHeaders): void {
+    const { requestContext } = request;
+    if (reply.statusCode >= 400 && requestContext?.scope.isRetryInvalid !== true) {
+      const { 'retry-token': sent } = echoRetryToken(request);
+      if (sent !== undefined) reply.header('retry-token', sent);
+    }
+    if (requestContext !== undefined) this.#setHeaders(reply, requestContext);
+  }
+
+  create(request: ContextSource): RequestContext {
     const { headers, terms, trace, write } = request;
     const settings = this.settings.current;
     const deadlineMs = terms?.deadlineMs;
@@ -113,7 +148,7 @@ export class RequestContexts {
   }
 
   /** @throws SESSION_TOKEN_INVALID */
-  #sessionOf(request: FastifyRequest): SessionToken {
+  #sessionOf(request: ContextSource): SessionToken {
     const token = request.headers['session-token'];
     const { sessionMemory } = this.connection;
     // Many clients send an empty header for a value that they do not have yet.
@@ -121,22 +156,20 @@ export class RequestContexts {
     return openFor(ownersOf(request), (owner) => SessionToken.open(String(token), owner, this.secrets, sessionMemory));
   }
 
-  #setHeaders(reply: FastifyReply, { scope, principal }: RequestContext): void {
+  #setHeaders(reply: ReplyHeaders, { scope, principal }: RequestContext): void {
     const { achieved, cacheStatuses } = scope;
-    if (cacheStatuses !== undefined)
-      void reply.header('cache-status', [...cacheStatuses.values()].map(cacheStatusHeader).join(', '));
+    if (cacheStatuses !== undefined) reply.header('cache-status', [...cacheStatuses.values()].map(cacheStatusHeader).join(', '));
     // The header is empty instead of absent, because some clients copy it from every successful response without checking.
-    if (scope.isPublic) void reply.header('session-token', '');
+    if (scope.isPublic) reply.header('session-token', '');
     else if (scope.isSessionNeeded || (!scope.isDirect && reply.statusCode < 400))
-      void reply.header('session-token', scope.session.seal(principal.name, this.secrets));
+      reply.header('session-token', scope.session.seal(principal.name, this.secrets));
     if (achieved !== null) {
       this.levels.count(achieved);
-      void reply
-        .header('served-by', servedBy(this.process, achieved) + (this.settings.current.isDrained ? DRAINED : ''))
-        .header('consistency-achieved', consistencyAchieved(achieved));
+      reply.header('served-by', servedBy(this.process, achieved) + (this.settings.current.isDrained ? DRAINED : ''));
+      reply.header('consistency-achieved', consistencyAchieved(achieved));
     }
     if (scope.retried === undefined || scope.isRetryInvalid) return;
     const retryTokens = sealRetryTokens(scope.retried.toSend(reply.statusCode >= 400), principal.name, this.secrets);
-    if (retryTokens !== '') void reply.header('retry-token', retryTokens);
+    if (retryTokens !== '') reply.header('retry-token', retryTokens);
   }
 }

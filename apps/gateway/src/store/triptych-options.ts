@@ -1,4 +1,4 @@
-import type { AccessPolicy, Tracing } from '@app/contracts';
+import type { AccessPolicy, Principal, Tracing } from '@app/contracts';
 import type { Address, GatewayConfiguration } from '@app/environment';
 import type { Settings } from '@app/settings';
 import type { Log } from '../tokens.js';
@@ -28,9 +28,17 @@ export interface TriptychModuleOptions {
    * startup fails if the settings cannot be read within this time, and 0 waits for them indefinitely. Default: 5,000.
    */
   readonly connectTimeoutMs?: number;
+  /** The file of the cluster's token secrets (TRIPTYCH_SECRET_FILE), which `@Context()` needs. */
+  readonly secretFile?: string | undefined;
+  /**
+   * Returns the caller of a request, or undefined if the caller is anonymous. It receives the request object of Express or
+   * Fastify when the request's context is first needed, which for `@Context()` is after the guards. Default: all callers are
+   * anonymous.
+   */
+  readonly principalOf?: (request: any) => Principal | undefined;
   /** Default: Nest's logger. */
   readonly log?: Log;
-  /** Decides which rows a call's principal may access. Default: all rows. */
+  /** Decides which rows a call's principal may access. Default: all rows, or with `principalOf`, the caller's own. */
   readonly accessPolicy?: AccessPolicy;
   /** Records spans. The module stops it on shutdown. */
   readonly tracing?: Tracing | null;
@@ -42,5 +50,16 @@ export interface TriptychModuleOptions {
   readonly faults?: boolean;
 }
 
+/** The options of an application that has joined a cluster, which then supplies the addresses, certificates and secrets. */
+export interface JoinedOptions extends Pick<
+  TriptychModuleOptions,
+  'principalOf' | 'accessPolicy' | 'connectTimeoutMs' | 'log' | 'tracing'
+> {
+  /** The data directory that `triptych join` created. Each process needs its own. */
+  readonly data: string;
+}
+
+/** Injects the options that an application gave to `TriptychModule`. */
+export const GIVEN_OPTIONS = Symbol.for('triptych.given-options');
 /** Injects the `TriptychModuleOptions`. */
 export const TRIPTYCH_OPTIONS = Symbol.for('triptych.options');

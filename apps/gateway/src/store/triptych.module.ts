@@ -1,20 +1,30 @@
-import { ConfigurableModuleBuilder, type FactoryProvider, Global, Logger, Module, type ValueProvider } from '@nestjs/common';
+import {
+  ConfigurableModuleBuilder,
+  type DynamicModule,
+  type FactoryProvider,
+  Global,
+  Logger,
+  Module,
+  type ValueProvider,
+} from '@nestjs/common';
 import { connectCache, ZonedCache } from '@app/cache';
 import { HttpErrorsModule } from '@app/circuit/nest';
 import { zoneId } from '@app/contracts';
 import { DEFAULT_SETTINGS, LiveSettings } from '@app/settings';
 import { systemClock, systemRandom } from '@app/time';
 import { allowEverything } from '../access/policy.js';
+import { ApplicationModule } from '../application/application.module.js';
 import { ServicesModule } from '../services/services.module.js';
 import { ACCESS_POLICY, CIRCUIT_MACHINE, CLOCK, LOG, type Log, ProcessName, RANDOM, TRACING } from '../tokens.js';
 import { ClusterConnection } from './cluster-connection.js';
 import { StoreConnection } from './store-connection.js';
-import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from './triptych-options.js';
+import { GIVEN_OPTIONS, type JoinedOptions, TRIPTYCH_OPTIONS, type TriptychModuleOptions } from './triptych-options.js';
 
-const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<TriptychModuleOptions>({
-  optionsInjectionToken: TRIPTYCH_OPTIONS,
+const { ConfigurableModuleClass } = new ConfigurableModuleBuilder<TriptychModuleOptions | JoinedOptions>({
+  optionsInjectionToken: GIVEN_OPTIONS,
 })
   .setClassMethodName('forRoot')
+  .setExtras({}, (module) => ({ ...module, imports: [...(module.imports ?? []), ApplicationModule], exports: [GIVEN_OPTIONS] }))
   .build();
 
 function fromOptions<T>(
@@ -56,6 +66,12 @@ const CACHE: FactoryProvider<ZonedCache> = {
   exports: [...ENVIRONMENT.map(({ provide }) => provide), StoreConnection, ZonedCache],
 })
 export class TriptychModule extends ConfigurableModuleClass {}
+
+/** Returns the module for a gateway, which has its own HTTP layer, agent and secrets. */
+export const triptychOfGateway = (options: Omit<FactoryProvider<TriptychModuleOptions>, 'provide'>): DynamicModule => ({
+  module: TriptychModule,
+  providers: [{ provide: TRIPTYCH_OPTIONS, ...options }],
+});
 
 function nestLog(): Log {
   const logger = new Logger('Triptych');

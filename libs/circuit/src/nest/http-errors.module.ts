@@ -60,7 +60,10 @@ export function asHttpException(error: unknown, host: ArgumentsHost): unknown {
   const reply = host.switchToHttp().getResponse<ServerResponse & { raw?: ServerResponse }>();
   const response = reply.raw ?? reply;
   const { code } = error as TriptychError;
-  if ([503, 429].includes(PROBLEMS[code].status) && !response.headersSent)
+  // Without a request context, the response to an uncertain write has no retry token. A retry could then undo a later write.
+  const isRetryUnsafe =
+    'pending' in (error as object) && host.switchToHttp().getRequest<{ requestContext?: object }>().requestContext === undefined;
+  if ([503, 429].includes(PROBLEMS[code].status) && !isRetryUnsafe && !response.headersSent)
     response.setHeader('Retry-After', retryAfterSeconds(error as TriptychError));
   return converted;
 }

@@ -28,7 +28,9 @@ export function outageCheckOf(survey: Survey): OutageCheck {
     ...[...stores].flatMap(([name, report]) => (storeFault(name, report) === null ? name : [])),
     ...record.processes.flatMap(({ name, role, state }) => (role === 'cassandra' && state === 'running' ? name : [])),
   ]);
-  const ready = [...gateways].filter(([name, report]) => gatewayFault(name, report) === null);
+  // An existing application does not serve the REST API, so it cannot stand in for a gateway.
+  const hasApi = record.processes.some(({ name, role }) => role === 'gateway' && gateways.get(name)?.isEmbedded !== true);
+  const ready = [...gateways].filter(([name, report]) => gatewayFault(name, report) === null && !(hasApi && report.isEmbedded));
   const areLinked = (a: string, b: string): boolean => a === b || !(isCutOff(survey, a, b) || isCutOff(survey, b, a));
 
   return (stopped) => {
@@ -49,7 +51,7 @@ export function outageCheckOf(survey: Survey): OutageCheck {
   };
 }
 
-/** Applications that embed `TriptychModule` are not among the processes, so a working cluster can have no gateways. */
+/** Applications that embed `TriptychModule` need not be among the processes, so a working cluster can have no gateways. */
 export const hasGateways = ({ record }: Survey): boolean => record.processes.some(({ role }) => role === 'gateway');
 
 /** Returns whether the store node `from` reports that it cannot reach `to`. A suspect peer is only slow. */

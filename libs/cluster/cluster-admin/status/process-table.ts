@@ -10,6 +10,8 @@ export interface ProcessHealth {
   readonly state: 'ready' | 'not-ready' | 'unreachable';
   /** Null if the process does not report it. */
   readonly release: string | null;
+  /** The `NAME@VERSION` of a team's own gateway or application. Absent for Triptych's own programs. */
+  readonly application?: string;
   /** The file system of a store node's data directory. Null if the process does not report it. */
   readonly disk: NonNullable<StoreReport['disk']> | null;
 }
@@ -21,7 +23,17 @@ export function healthOf({ record, stores, gateways }: Survey): Record<string, P
     const [store, gateway] = [stores.get(name), gateways.get(name)];
     const fault = role === 'store' ? storeFault(name, store) : gatewayFault(name, gateway);
     const state = fault === null ? 'ready' : fault.kind === 'unresponsive' ? 'unreachable' : 'not-ready';
-    return [[name, { state, release: (store ?? gateway)?.release ?? null, disk: store?.disk ?? null }]];
+    return [
+      [
+        name,
+        {
+          state,
+          release: (store ?? gateway)?.release ?? null,
+          disk: store?.disk ?? null,
+          ...(gateway?.application && { application: gateway.application }),
+        },
+      ],
+    ];
   });
   return Object.fromEntries(entries);
 }
@@ -30,14 +42,16 @@ export function productionLines(survey: Survey): string[] {
   const health = healthOf(survey);
   const placeOf = ({ zone, role, name }: ProcessRecord): string => `${zone} ${role === 'store' ? 0 : 1} ${name}`;
   const processes = survey.record.processes.toSorted((a, b) => placeOf(a).localeCompare(placeOf(b), 'en', { numeric: true }));
+  const hasApplications = Object.values(health).some(({ application }) => application);
+  const applicationCells = (text = '-'): string[] => (hasApplications ? [text] : []);
   const rows = processes.map(({ name, role, zone, host, port }) => {
-    const { release, state, disk } = health[name]!;
+    const { release, state, disk, application } = health[name]!;
     const address = textOfAddresses([{ host, port }]);
-    return [name, role, zone ?? '-', address, release ?? '-', state, ...diskCells(disk)];
+    return [name, role, zone ?? '-', address, release ?? '-', state, ...diskCells(disk), ...applicationCells(application)];
   });
   for (const { name, role, zone } of survey.record.neverStarted ?? [])
-    rows.push([name, role, zone, '-', '-', 'never-started', ...diskCells(undefined)]);
-  const header = ['name', 'role', 'zone', 'address', 'release', 'state', ...DISK_HEADER];
+    rows.push([name, role, zone, '-', '-', 'never-started', ...diskCells(undefined), ...applicationCells()]);
+  const header = ['name', 'role', 'zone', 'address', 'release', 'state', ...DISK_HEADER, ...applicationCells('application')];
   return [`cluster ${survey.record.clusterId}`, ...tableOf([header, ...rows])];
 }
 
