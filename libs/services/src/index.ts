@@ -29,7 +29,8 @@ export type {
 } from './film-marks.js';
 export type { FilmsLookup, FilmsPage, FilmsPageRequest, FilmsService } from './films-service.js';
 export { defineList, isListDeclaration, type ListDeclaration, listRow } from './lists/list-declaration.js';
-export type { ListEntry, ListEvent, MapService, PlacedEntry, SetService } from './lists/list-service.js';
+export type { ListEntry, ListEvent, ListResult, MapService, PlacedEntry, SetService } from './lists/list-service.js';
+export { LIST_VALUE_MAX_BYTES } from './lists/list-value.js';
 export { storedList } from './lists/stored-list.js';
 export { readInPages } from './read-in-pages.js';
 export type { FilmRow, RowFilmsRequest, RowsRequest, RowsService } from './rows-service.js';

@@ -11,7 +11,7 @@ import { EventListener } from '../testing/event-listener.js';
 import { knownCallers } from '../testing/known-callers.js';
 import { type Reply, testGateway, type TestGateway, type TestGatewayOptions } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
-import { BATCH_BODY_MAX_BYTES } from './batch-view.js';
+import { BATCH_BODY_MAX_BYTES } from '../lists/list-batches.js';
 
 const films = (count: number, prefix = 'film-'): string[] => Array.from({ length: count }, (_, at) => `${prefix}${at}`);
 const outcomes = ({ body }: Reply): string[] => body.results.map(({ filmId, result }: any) => `${filmId} ${result}`);

@@ -51,7 +51,8 @@ export const defaultAdmission: GatewayAdmissionPolicy = Object.freeze({
 
 /** The priority is chosen before the route is known. Custom routes use POST for long queries, so it usually counts as a read. */
 const READS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'POST']);
-const WRITING_POST = /\/v1\/users\/[^/]+\/(?:favorites|erase)$/;
+const USER_ROUTE = /\/v1\/users\/[^/]+\/([^/]+)$/;
+const BUILT_IN_BULK_WRITES: readonly string[] = ['favorites', 'erase'];
 
 type RefusalReason = AdmissionRefusal | 'late' | 'streams';
 
@@ -85,6 +86,8 @@ export class Admission {
   readonly eventLoopLag: EventLoopLag;
   readonly #refusedLate: Record<AdmissionPriority, number> = { write: 0, read: 0, prefetch: 0 };
   readonly #streams = { open: 0, refused: 0 };
+  /** The names under `/v1/users/:userId` at which a POST writes, such as those of declared lists. */
+  readonly #bulkWrites: string[] = [...BUILT_IN_BULK_WRITES];
   readonly #problems: Readonly<Record<AdmissionPriority, Readonly<Record<RefusalReason, PreparedProblem>>>>;
 
   constructor(
@@ -104,11 +107,13 @@ export class Admission {
   /** Adds admission control to a route, unless the route is public. Call it when Fastify registers the route. */
   guard(route: RouteOptions): void {
     if (isPublic(route.url)) return;
+    const name = USER_ROUTE.exec(route.url)?.[1];
+    if (name !== undefined && route.config?.operation?.destructive) this.#bulkWrites.push(name);
     const isStream = route.url.endsWith('/events');
     const weight = route.config?.operation?.weight;
     const { settings } = this.ports;
     const atBody = (request: FastifyRequest, reply: FastifyReply, done: () => void): void => {
-      const priority = priorityOf(request.raw);
+      const priority = priorityOf(request.raw, this.#bulkWrites);
       request.arrivedMs = request.write?.waitingSinceMs ?? this.ports.clock.monotonicMs();
       const timeMs = timeLimitOf(route, settings.current);
       const patienceMs = timeoutMsOf(request, timeMs);
@@ -134,7 +139,7 @@ export class Admission {
   refuseIfLate(route: RouteOptions, request: FastifyRequest, reply: FastifyReply): boolean {
     const { clock, settings } = this.ports;
     if (clock.monotonicMs() < request.arrivedMs + timeLimitOf(route, settings.current)) return false;
-    const priority = priorityOf(request.raw);
+    const priority = priorityOf(request.raw, this.#bulkWrites);
     this.#refusedLate[priority]++;
     sendRefusal(request, reply, this.#refusal(priority, 'deadline', request.raw));
     return true;
@@ -147,7 +152,7 @@ export class Admission {
 
   /** Checks a limited request using only its headers. Returns null if it may proceed. */
   refusalAtHead(request: IncomingMessage): Refusal | null {
-    const priority = priorityOf(request);
+    const priority = priorityOf(request, this.#bulkWrites);
     const why = this.#refusalReason(priority, isEventStream(request));
     return why === null ? null : this.#refusal(priority, why, request);
   }
@@ -215,9 +220,10 @@ function refusalError(priority: AdmissionPriority, why: RefusalReason): Triptych
   return new TriptychError('GATEWAY_OVERLOADED', DETAILS[why], { priority, why });
 }
 
-export function priorityOf(request: IncomingMessage): AdmissionPriority {
+export function priorityOf(request: IncomingMessage, bulkWrites = BUILT_IN_BULK_WRITES): AdmissionPriority {
   const { method, url } = request;
-  if (!READS.has(method!) || (method === 'POST' && WRITING_POST.test(routedPath(url!)))) return 'write';
+  if (!READS.has(method!) || (method === 'POST' && bulkWrites.includes(USER_ROUTE.exec(routedPath(url!))?.[1] ?? '')))
+    return 'write';
   return isPrefetch(request) ? 'prefetch' : 'read';
 }
 

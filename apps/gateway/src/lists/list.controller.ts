@@ -1,9 +1,19 @@
 /** Creates the controller of a declared list. It is an ordinary controller, so guards, interceptors, pipes and filters apply. */
-import { Body, Controller, Delete, Get, Inject, Param, Patch, Put, Query, Res, type Type } from '@nestjs/common';
+import { Body, Controller, Delete, Get, Inject, Param, Patch, Post, Put, Query, Res, type Type } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { map, type Observable, of } from 'rxjs';
 import { z } from 'zod';
-import { type ListDeclaration, type ListEvent, listRow, type MapService, type SetService } from '@app/services';
+import { BATCH_ITEMS_MAX } from '@app/contracts';
+import type { SealSecret } from '@app/list-store';
+import {
+  LIST_VALUE_MAX_BYTES,
+  type ListDeclaration,
+  type ListEvent,
+  listRow,
+  type MapService,
+  type SetService,
+} from '@app/services';
+import { SECRETS } from '../configuration/gateway-options.js';
 import { EVENTS_OPERATION, LastEventId, RowEvents, type RowFeed } from '../events/row-events.js';
 import { UserPath } from '../http/schemas.js';
 import { type CountedPage, ListPages } from '../paging/list-pages.js';
@@ -12,7 +22,9 @@ import { Context } from '../request/context.decorator.js';
 import { foundItem } from '../request/found-item.js';
 import { Operation } from '../request/operation.js';
 import type { RequestContext } from '../request/request-context.js';
-import { type EntryView, ListViews, MoveBody, type PutBody, UserItemPath } from './list-views.js';
+import type { BatchBody } from './batch-schemas.js';
+import { BATCH_BODY_MAX_BYTES, BATCH_OPERATION, type BatchResponse, writeBatch } from './list-batches.js';
+import { type EntryView, ListViews, MoveBody, type NewEntry, type PutBody, UserItemPath } from './list-views.js';
 
 const EventsQuery = z.strictObject({ lastEventId: LastEventId });
 type EventsQuery = z.output<typeof EventsQuery>;
@@ -32,6 +44,7 @@ export function listController(service: Type & { readonly declaration: ListDecla
       @Inject(service) private readonly list: SetService<unknown> & MapService<unknown>,
       private readonly pages: ListPages,
       private readonly events: RowEvents,
+      @Inject(SECRETS) private readonly secrets: readonly SealSecret[],
     ) {}
 
     @Get()
@@ -52,6 +65,34 @@ export function listController(service: Type & { readonly declaration: ListDecla
         },
         query,
         context,
+      );
+    }
+
+    @Post()
+    @Operation({
+      ...BATCH_OPERATION,
+      ...named('change', 'Entries'),
+      summary: 'Adds and removes up to 500 items, or clears the list',
+      output: views.batchResponse,
+      bodyMaxBytes: BATCH_BODY_MAX_BYTES + (declaration.list.value === undefined ? 0 : BATCH_ITEMS_MAX * LIST_VALUE_MAX_BYTES),
+    })
+    change(
+      @Param({ schema: UserPath }) { userId: user }: UserPath,
+      @Body({ schema: views.batchBody }) body: BatchBody<NewEntry>,
+      @Context() context: RequestContext,
+    ): Observable<BatchResponse> {
+      return writeBatch(
+        {
+          clear: (pending) => this.list.clear({ user, pending }, context),
+          writeAll: ({ add, ...rest }) =>
+            this.list.writeAll({ user, ...rest, add: add.map(({ itemId: item, value }) => ({ item, value })) }, context),
+          idOf: ({ itemId }: NewEntry) => itemId,
+          viewOf: views.resultView,
+          absent: (itemId) => ({ itemId, result: 'absent' }),
+        },
+        body,
+        context,
+        this.secrets,
       );
     }
 

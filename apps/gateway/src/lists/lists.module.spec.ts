@@ -4,6 +4,7 @@ import { firstValueFrom, map, throwError } from 'rxjs';
 import supertest from 'supertest';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
+import { AdmissionQueue } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { clientOf, defineList } from '@app/services';
@@ -102,6 +103,62 @@ describe('the routes of a list', () => {
     expect(await idsIn(SET)).toEqual([]);
   });
 
+  it('write a batch, in which a set keeps an existing value and a map replaces it', async () => {
+    const { http, idsIn } = await start();
+    const post = async (path: string, body: object) => (await http.post(path).send(body).expect(200)).body;
+    await post(SET, { add: ['a', 'b'].map((itemId) => ({ itemId, value })) });
+    const other = { reason: 'too long' };
+    const add = ['c', 'a'].map((itemId) => ({ itemId, value: other }));
+    expect((await post(SET, { add, remove: ['b', 'b', 'x'] })).results).toMatchObject([
+      { itemId: 'c', result: 'added', entry: { itemId: 'c', value: other } },
+      { itemId: 'a', result: 'present', entry: { value } },
+      { itemId: 'b', result: 'removed', entry: { value } },
+      { itemId: 'b', result: 'absent' },
+      { itemId: 'x', result: 'absent' },
+    ]);
+    for (const note of ['one', 'two']) await post(MAP, { add: [{ itemId: 'a', value: note }] });
+    expect(await post(SET, { clear: true })).toEqual({ removed: 2 });
+    expect([await idsIn(SET), (await http.get(`${MAP}/a`)).body.value]).toEqual([[], 'two']);
+    const full = Array.from({ length: 500 }, (_, at) => ({ itemId: `${at}`.padEnd(128, 'x'), value: 'x'.repeat(1_022) }));
+    expect((await post(MAP, { add: full })).results).toHaveLength(500);
+  });
+
+  it('reject a whole batch that has one invalid item', async () => {
+    const { http, idsIn } = await start();
+    for (const [second, status, cause] of [
+      [{ itemId: 'b', value: 7 }, 400, 'add.1.value'],
+      [{ itemId: 'a', value: 'two' }, 400, 'has a twice'],
+      [{ itemId: 'b', value: 'x'.repeat(2_000) }, 413, 'limit is 1024'],
+    ] as const) {
+      const response = await http.post(MAP).send({ add: [{ itemId: 'a', value: 'one' }, second] });
+      expect([response.status, response.text]).toEqual([status, expect.stringContaining(cause)]);
+    }
+    await http.post(`${MAP}/`).send({ clear: true }).expect(400);
+    expect(await idsIn(MAP)).toEqual([]);
+  });
+
+  it('give a batch the priority of a write', async () => {
+    const { http, store } = await start();
+    const [clear, enter] = [vi.spyOn(store, 'clear'), vi.spyOn(AdmissionQueue.prototype, 'enter')];
+    onTestFinished(() => enter.mockRestore());
+    await http.post(SET).send({ clear: true }).expect(200);
+    expect([enter.mock.lastCall![0], clear.mock.lastCall![1].priority]).toEqual(['write', 'write']);
+  });
+
+  it('resume a batch with its retry token, only in its own list', async () => {
+    const { http, store, idsIn } = await start();
+    const add = [{ itemId: 'a', value }];
+    store.loseNextReply(true);
+    const { retryToken } = (await http.post(SET).send({ add })).body;
+    await http.delete(`${SET}/a`).expect(204);
+    await http
+      .post('/v1/users/ann/seen')
+      .send({ add: [{ itemId: 'a' }], retryToken })
+      .expect(400);
+    expect((await http.post(SET).send({ add, retryToken }).expect(200)).body.results[0].result).toBe('added');
+    expect(await idsIn(SET)).toEqual([]);
+  });
+
   it('use session and retry tokens', async () => {
     const { http, store, idsIn } = await start();
     store.loseNextReply(true);
@@ -124,6 +181,7 @@ describe('the routes of a list', () => {
     await http.put(`${SET}/a`).send({ value }).expect(403);
     await http.patch(`${SET}/a`).send({ position: 'first' }).expect(403);
     await http.delete(`${SET}/a`).expect(403);
+    for (const body of [{ remove: ['a'] }, { clear: true }]) await http.post(SET).send(body).expect(403);
     await http.put('/v1/users/bob/not-interested/a').send({ value }).expect(200);
   });
 
@@ -158,6 +216,8 @@ describe('the routes of a list', () => {
       required: ['value'],
       properties: { value: { required: ['reason'] } },
     });
+    expect(paths['/v1/users/{userId}/notes'].post.operationId).toBe('changeNotesEntries');
+    expect(schemas.NotesNewEntry.required).toEqual(['itemId', 'value']);
     expect(schemas.NotesEntry.properties.value).toMatchObject({ type: 'string', nullable: true });
     expect(schemas.WatchNotesEntriesAddedEvent.properties.data.$ref).toMatch(/NotesPlacedEntry$/);
     expect(schemas.AddedEvent.properties.data.$ref).toMatch(/ChangedFavorite$/);

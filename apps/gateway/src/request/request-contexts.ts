@@ -128,7 +128,8 @@ export class RequestContexts {
     const deadlineMs = terms?.deadlineMs;
     const timeoutMs =
       deadlineMs === undefined ? settings.requestTimeoutMs : timeLeftMs(headers['deadline-ms'], settings.pageTime * deadlineMs);
-    const priority: Priority = priorityOf(request.raw);
+    const priority: Priority =
+      request.method === 'POST' && request.routeOptions.config.operation?.destructive ? 'write' : priorityOf(request.raw);
     const context: CallContext = {
       deadlineMs: Math.min(request.arrivedMs + timeoutMs, write?.expiresMs ?? Infinity),
       traceId: request.id,

@@ -93,7 +93,7 @@ export class RequestScope implements CallScope {
   recordFailure(row: RowKey, error: unknown): void {
     const { code, seen, pending } = (error ?? {}) as Partial<WriteFailure>;
     this.isRetryInvalid ||= code === 'RETRY_TOKEN_INVALID';
-    // The retry token of a batch travels in the body (batch-retries.ts).
+    // The retry token of a batch travels in the body (list-batches.ts).
     if (pending !== undefined && !isUncertainBatch(error)) (this.retried ??= new RetriedWrites([])).recordUncertain(pending);
     if (seen === undefined) return;
     this.isSessionNeeded = true;

@@ -52,11 +52,14 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
   if (value !== undefined) requireJsonOutput(name, value);
   const row = ({ user }: { readonly user: string }): RowKey => listRow({ name, list }, user);
   const writeItem = write<ListWrite, unknown>({ row, item: ({ item }) => item });
+  const writeRow = write<{ readonly user: string }, unknown>({ row });
   const methods = {
     page: read<{ readonly user: string }, unknown>({ row }),
     lookup: read<any, any>({ row, batch: { keys: 'items', values: 'found', keysMax: LOOKUP_MAX } }),
     ...(kind === 'set' ? { add: writeItem, move: writeItem } : { set: writeItem }),
     remove: writeItem,
+    writeAll: writeRow,
+    clear: writeRow,
     watch: stream<{ readonly user: string }, unknown>({ access: row }),
   };
   return { ...defineService<unknown>(name, methods, LOOKUPS), list };

@@ -1,7 +1,7 @@
 /** The methods of a declared list. `Value` is the output type of the list's schema, and `Input` is its input type. */
-import type { Placement } from '@app/contracts';
+import type { ErrorCode, Placement } from '@app/contracts';
 import type { PendingWrite } from '@app/list-store';
-import type { FavoritesWatch } from '../favorites-service.js';
+import type { ClearedFavorites, FavoritesClear, FavoritesWatch } from '../favorites-service.js';
 import type { ConsistencyOptions, LookupReply, PageReply, PageRequest, ReplyMetadata, ServiceCall } from '../service.js';
 
 export interface ListEntry<Value> {
@@ -39,11 +39,19 @@ export type EntryReply<Value> = ReplyMetadata & { readonly entry: ListEntry<Valu
 /** `value` may be omitted only if the schema allows that. */
 type WithValue<Input> = undefined extends Input ? { readonly value?: Input } : { readonly value: Input };
 
+export type ListResult<Value> = { readonly item: string } &
+  /** `entry` is the entry in the list, or for `removed`, the entry that was removed. */
+  (
+    | { readonly result: 'added' | 'present' | 'removed'; readonly entry: ListEntry<Value> }
+    | { readonly result: 'absent' }
+    | { readonly result: 'rejected'; readonly error: { readonly code: ErrorCode; readonly detail: string } }
+  );
+
 /**
  * Calls fail with the errors of `ListStore`, with REQUEST_INVALID for a malformed id or a value that does not fit the schema, and
  * with STORE_VALUE_TOO_LARGE. A failed write may carry the fields of `WriteFailure`.
  */
-export interface ListService<Value> {
+export interface ListService<Value, Input = Value> {
   readonly page: ServiceCall<PageRequest & { readonly user: string }, PageReply<ListEntry<Value>>>;
   readonly lookup: ServiceCall<
     ConsistencyOptions & { readonly user: string; readonly items: readonly string[] },
@@ -51,19 +59,32 @@ export interface ListService<Value> {
   >;
   /** Succeeds if the item is not in the list. */
   readonly remove: ServiceCall<ListWrite, ReplyMetadata>;
+  /**
+   * Removes and then adds 1 to 500 distinct items, and replies with a result for each, adds first. An existing item keeps its value
+   * in a set, and gets the new value in a map. See `ListStore.writeAll`.
+   */
+  readonly writeAll: ServiceCall<
+    FavoritesClear & {
+      readonly add?: readonly ({ readonly item: string } & WithValue<Input>)[];
+      readonly remove?: readonly string[];
+    },
+    ReplyMetadata & { readonly results: readonly ListResult<Value>[] }
+  >;
+  /** Removes every item. See `ListStore.clear`. */
+  readonly clear: ServiceCall<FavoritesClear, ClearedFavorites>;
   /** Streams the changes to the list, made through any gateway, until unsubscribed. See `ListStore.watch`. */
   readonly watch: ServiceCall<FavoritesWatch, ListEvent<Value>>;
 }
 
 /** An ordered set, like favorites. If an add and a removal are concurrent, the add wins. */
-export interface SetService<Value, Input = Value> extends ListService<Value> {
+export interface SetService<Value, Input = Value> extends ListService<Value, Input> {
   /** By default, a new item goes last. An existing item keeps its value, and also its position unless one is given. */
   readonly add: ServiceCall<ListWrite & WithValue<Input> & { readonly position?: Placement }, EntryReply<Value>>;
   readonly move: ServiceCall<ListWrite & { readonly position: Placement }, EntryReply<Value>>;
 }
 
 /** A map, like ratings. Its entries are ordered by when each item was first set. */
-export interface MapService<Value, Input = Value> extends ListService<Value> {
+export interface MapService<Value, Input = Value> extends ListService<Value, Input> {
   /** Replaces any earlier value. If two values are set concurrently, the one with the later timestamp wins. */
   readonly set: ServiceCall<ListWrite & WithValue<Input>, EntryReply<Value>>;
 }

@@ -2,14 +2,23 @@
 import { catchError, concatMap, defer, map, type Observable } from 'rxjs';
 import { pause } from '@app/circuit';
 import { assert, type CallContext, ID_PATTERN, type Item, type Operation, type RowKey, TriptychError } from '@app/contracts';
-import type { ListStore, RowEvent, WriteReply } from '@app/list-store';
+import type { ItemResult, ListStore, RowEvent, WriteReply } from '@app/list-store';
 import type { Clock } from '@app/time';
 import type { ServiceCall } from '../service.js';
 import { rejectOwnNeighbour } from '../stored/stored-favorites.js';
 import { consistencyOf, metadataOf, storedLookup, storedPage } from '../stored/stored-page.js';
 import { isoOf } from '../stored/written-at.js';
 import { type ListDeclaration, listRow } from './list-declaration.js';
-import type { EntryReply, ListEntry, ListEvent, ListWrite, MapService, PlacedEntry, SetService } from './list-service.js';
+import type {
+  EntryReply,
+  ListEntry,
+  ListEvent,
+  ListResult,
+  ListWrite,
+  MapService,
+  PlacedEntry,
+  SetService,
+} from './list-service.js';
 import { decodeValue, encodeValue } from './list-value.js';
 
 /** A cluster rejects requests for about half a second while it activates the tables of declared lists, on their first use. */
@@ -18,7 +27,7 @@ const ACTIVATION = { retries: 6, pauseMs: 200 };
 /** Implements a list. list-service.ts describes the methods and their errors. */
 export function storedList<S>(
   declaration: ListDeclaration<S>,
-  store: Pick<ListStore, 'write' | 'list' | 'get' | 'watch'>,
+  store: Pick<ListStore, 'write' | 'writeAll' | 'clear' | 'list' | 'get' | 'watch'>,
   clock: Clock,
 ): S {
   const entryOf = ({ item, value, writtenAtMs }: Item): ListEntry<unknown> => ({
@@ -38,6 +47,12 @@ export function storedList<S>(
   const entryReply = (reply: WriteReply): EntryReply<unknown> => {
     assert(reply.item !== null, 'the store replies to an add or a move with the item');
     return { ...metadataOf(reply), entry: entryOf(reply.item) };
+  };
+  const resultOf = (item: string, one: ItemResult): ListResult<unknown> => {
+    if (one.result === 'absent') return { item, result: one.result };
+    if (one.result === 'rejected')
+      return { item, result: one.result, error: { code: one.error.code, detail: one.error.message } };
+    return { item, result: one.result, entry: entryOf(one.item) };
   };
   const write = (row: RowKey, request: ListWrite, operation: Operation, context: CallContext): Observable<WriteReply> => {
     const { item, pending } = request;
@@ -78,6 +93,19 @@ export function storedList<S>(
       write(row, request, { kind: 'move', placement: request.position }, context).pipe(map(entryReply)),
     ),
     remove: onRow((row, request, context) => write(row, request, { kind: 'remove' }, context).pipe(map(metadataOf))),
+    writeAll: onRow((row, request, context) => {
+      const { remove = [], pending } = request;
+      const add = (request.add ?? []).map(({ item, value }) => ({ item, value: encodeValue(declaration, value) }));
+      const items = [...add.map(({ item }) => item), ...remove].map((item) => checkId('item', item));
+      return store
+        .writeAll({ ...row, ...consistencyOf(request), pending, add, remove }, context)
+        .pipe(map((reply) => ({ ...metadataOf(reply), results: reply.results.map((one, at) => resultOf(items[at]!, one)) })));
+    }),
+    clear: onRow((row, request, context) =>
+      store
+        .clear({ ...row, ...consistencyOf(request), pending: request.pending }, context)
+        .pipe(map((reply) => ({ ...metadataOf(reply), removed: reply.removed }))),
+    ),
     watch: onRow((row, { seen, atLeast }, context) => store.watch({ ...row, seen, atLeast }, context).pipe(map(eventOf))),
   };
   return Object.fromEntries(Object.entries(service).filter(([method]) => method in declaration.methods)) as S;
