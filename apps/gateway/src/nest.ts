@@ -33,9 +33,10 @@ export {
   type WithFallback,
   write,
 } from '@app/services';
+export { Public } from './access/public.decorator.js';
 export type { SharedListPolicy } from './access/shared-lists.js';
 export { BookmarksModule } from './bookmarks/bookmarks.module.js';
-export { CONFIGURATION, type GatewayModuleOptions, LOGGER } from './configuration/gateway-options.js';
+export { CONFIGURATION, type DocsOptions, type GatewayModuleOptions, LOGGER } from './configuration/gateway-options.js';
 export { defineEndpoint, type Endpoint } from './endpoints/endpoint.js';
 export { EndpointsModule } from './endpoints/endpoints.module.js';
 export { EVENTS_OPERATION, LastEventId, RowEvents, type RowFeed } from './events/row-events.js';
@@ -44,6 +45,7 @@ export { FilmDetails, FilmDetailsModule } from './films/film-details.js';
 export { Film } from './films/film-view.js';
 export { FilmsModule } from './films/films.module.js';
 export { type GatewayFeatures, GatewayModule } from './gateway.module.js';
+export { ReadinessChecks } from './health/readiness-checks.js';
 export { HomeModule } from './home/home.module.js';
 export { Id, NextCursor, Page } from './http/schemas.js';
 export { type ListFeature, ListsModule } from './lists/lists.module.js';

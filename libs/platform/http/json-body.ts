@@ -8,9 +8,11 @@ import { parseJson, TriptychError } from '@app/contracts';
 
 export function acceptJsonOnly(server: FastifyInstance): void {
   server.removeAllContentTypeParsers();
-  server.addContentTypeParser('application/json', { parseAs: 'buffer' }, ({ headers }, bytes, done) => {
+  server.addContentTypeParser('application/json', { parseAs: 'buffer' }, (request, bytes, done) => {
     try {
-      requirePlainUtf8(headers);
+      requirePlainUtf8(request.headers);
+      // This is Nest's `rawBody`, which a webhook needs to verify a signature.
+      (request as { rawBody?: unknown }).rawBody = bytes;
       done(null, jsonOf(bytes as Buffer));
     } catch (error) {
       done(error as Error);

@@ -125,23 +125,31 @@ export interface ErrorLog {
   rejected?(error: TriptychError, status: number, request: FastifyRequest): void;
 }
 
-/**
- * Sends the error as a problem, unless a reply was already sent or the client has disconnected.
- * @param status see `refusalOf`
- * @param hasReasonCode whether the problem includes the error's reason code
- */
+interface RefuseOptions {
+  /** See `refusalOf`. */
+  readonly status?: number | undefined;
+  /** Whether the problem includes the error's reason code. */
+  readonly hasReasonCode?: boolean;
+  /** An application's own fields. Of the standard members, they can replace only `code`. An internal error hides them. */
+  readonly members?: Readonly<Record<string, unknown>> | undefined;
+}
+
+/** Sends the error as a problem, unless a reply was already sent or the client has disconnected. */
 export function refuse(
   thrown: unknown,
   request: FastifyRequest,
   reply: FastifyReply,
   log: ErrorLog,
-  { status, hasReasonCode = false }: { readonly status?: number | undefined; readonly hasReasonCode?: boolean } = {},
+  { status, hasReasonCode = false, members }: RefuseOptions = {},
 ): void {
   if (reply.sent || request.raw.socket.destroyed) return;
   const refusal = refusalOf(thrown, status);
   if (refusal.error.code === 'INTERNAL') log.error({ traceId: request.id, err: thrown }, 'a request failed unexpectedly');
   else log.rejected?.(refusal.error, refusal.status, request);
-  const problem = problemOf(refusal.error, refusal.status, request.id);
+  const standard = problemOf(refusal.error, refusal.status, request.id);
+  const own = standard.code === 'INTERNAL' ? undefined : members;
+  const problem =
+    own === undefined ? standard : { ...own, ...standard, ...(typeof own['code'] === 'string' && { code: own['code'] }) };
   // Send bytes, because Fastify would add a charset parameter to a string, and JSON does not define one.
   const body = Buffer.from(JSON.stringify(hasReasonCode ? { ...problem, reasonCode: refusal.error.reasonCode } : problem));
   void reply.code(refusal.status).header('content-type', PROBLEM_JSON).send(body);

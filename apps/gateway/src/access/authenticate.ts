@@ -1,6 +1,6 @@
 /**
- * Authenticates each request before it reaches a route. Every route except the health checks and the documentation requires a
- * token, so new routes are protected by default.
+ * Authenticates each request before it reaches a route. Every route except the health checks, the documentation and those with
+ * `@Public()` requires a token, so new routes are protected by default.
  *
  * Access to rows is decided by the access policy (policy.ts). In addition, this file checks that the caller may act for the user
  * in the path. That check protects endpoints that read none of the user's rows, and therefore never consult the policy.
@@ -8,8 +8,7 @@
 import type { FastifyReply, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify';
 import { TriptychError } from '@app/contracts';
 import { preparedProblem, refusalOf, sendRefusal } from '../http/refusal.js';
-import { isPublic } from '../http/routed-path.js';
-import type { Authenticator, Caller } from './caller.js';
+import { ANYONE, type Authenticator, type Caller } from './caller.js';
 import type { FairUse } from './fair-use.js';
 import { mayActFor } from './policy.js';
 import { SERVES_SHARED_LIST } from './shared-lists.js';
@@ -17,21 +16,26 @@ import { ME } from './user-ids.js';
 
 type Done = (error?: Error) => void;
 
-/** Adds authentication to a route, unless the route is public. Call it when Fastify registers the route. */
+/** Adds authentication to a route. Call it when Fastify registers the route. */
 export function lock(route: RouteOptions, authenticator: Authenticator, fairUse: FairUse): void {
-  if (isPublic(route.url)) return;
   const controller = route.config?.operation?.controller;
   const isOfGroup = controller !== undefined && Reflect.hasMetadata(SERVES_SHARED_LIST, controller);
+  const terms = { isOfGroup, allowsAnonymous: route.config?.allowsAnonymous === true };
   const decide: onRequestHookHandler = (request, reply, done) =>
-    authenticate(authenticator, fairUse, isOfGroup, request, reply, done);
+    authenticate(authenticator, fairUse, terms, request, reply, done);
   route.onRequest = [...[route.onRequest ?? []].flat(), decide];
 }
 
-/** @param isOfGroup whether `userId` names the group of a shared list, whose policy decides instead */
+interface AccessTerms {
+  /** Whether `userId` names the group of a shared list, whose policy decides instead. */
+  readonly isOfGroup: boolean;
+  readonly allowsAnonymous: boolean;
+}
+
 function authenticate(
   authenticator: Authenticator,
   fairUse: FairUse,
-  isOfGroup: boolean,
+  { isOfGroup, allowsAnonymous }: AccessTerms,
   request: FastifyRequest,
   reply: FastifyReply,
   done: Done,
@@ -40,6 +44,8 @@ function authenticate(
     // Stop if the client has already disconnected. The `close` event has fired by then, so an admission permit or a stream slot
     // acquired now would never be released.
     if (request.raw.socket.destroyed) return;
+    // Anonymous callers are not one user, so only the address limit applies to them.
+    if (caller === ANYONE) return done();
     request.caller = caller;
     const { principal } = caller;
     const refusal = fairUse.refusalOfUser(principal, request.raw, reply.raw);
@@ -51,10 +57,12 @@ function authenticate(
         return done(new TriptychError('ACCESS_DENIED', `the token of ${principal.name} does not identify a user for "${ME}"`));
       params.userId = caller.me;
     }
-    if (params.userId === undefined || isOfGroup || mayActFor(principal, params.userId)) return done();
+    if (params.userId === undefined || isOfGroup || allowsAnonymous || mayActFor(principal, params.userId)) return done();
     done(new TriptychError('ACCESS_DENIED', `${principal.name} may not act for another user`, { principal: principal.name }));
   };
   const refuse = (error: unknown): void => {
+    // The header of a webhook can hold credentials that only its own guard knows.
+    if (allowsAnonymous) return admit(ANYONE);
     if (error instanceof TriptychError && error.code === 'GATEWAY_STARTING')
       return sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(error), 1));
     if (error instanceof TriptychError && error.code === 'AUTHENTICATION_REQUIRED')

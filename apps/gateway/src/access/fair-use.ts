@@ -130,17 +130,26 @@ function withoutPort(address: string): string {
   return inBrackets ?? ipv4 ?? address;
 }
 
-/**
- * Returns the client's IPv4 address, or the /64 prefix of its IPv6 address. The prefix is used because one household controls
- * every address in it.
- */
-export function addressOf(
+/** Returns the address that the trusted proxies passed in `header`, or else the address of the connection. */
+export function clientAddressOf(
   { headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>,
   header?: string,
   trustedProxies: number = 1,
 ): string {
   const passed = header === undefined ? '' : passedIn(String(headers[header] ?? ''), trustedProxies);
-  const address = (passed || socket.remoteAddress || '').replace(/^::ffff:(?=\d+\.)/i, '');
+  return (passed || socket.remoteAddress || '').replace(/^::ffff:(?=\d+\.)/i, '');
+}
+
+/**
+ * Returns the client's IPv4 address, or the /64 prefix of its IPv6 address. The prefix is used because one household controls
+ * every address in it.
+ */
+export function addressOf(
+  request: Pick<IncomingMessage, 'headers' | 'socket'>,
+  header?: string,
+  trustedProxies?: number,
+): string {
+  const address = clientAddressOf(request, header, trustedProxies);
   if (!isIPv6(address)) return address;
   const [before = [], after = []] = address
     .replace(/%.*/, '')

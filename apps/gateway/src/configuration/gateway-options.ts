@@ -2,6 +2,18 @@
 export interface GatewayModuleOptions {
   /** The TRIPTYCH_* and OTEL_* variables (docs/reference/configuration.md). Default: `process.env`. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
+  /** The API description at /docs, or false to serve none. */
+  readonly docs?: DocsOptions | false;
+}
+
+export interface DocsOptions {
+  /** Default: Triptych. */
+  readonly title?: string;
+  readonly description?: string;
+  /** Default: 1. */
+  readonly version?: string;
+  /** If false, a gateway with access control requires a token for /docs/json, and does not serve Swagger UI. Default: true. */
+  readonly public?: boolean;
 }
 
 /** Injects the `GatewayModuleOptions`. */

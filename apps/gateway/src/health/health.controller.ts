@@ -1,4 +1,4 @@
-import { Controller, Get, Inject, Optional } from '@nestjs/common';
+import { Controller, Get, Inject, Optional, SetMetadata } from '@nestjs/common';
 import { z } from 'zod';
 import { TriptychError } from '@app/contracts';
 import type { GatewayConfiguration } from '@app/environment';
@@ -15,6 +15,8 @@ type Health = z.output<typeof Health>;
 const RegionHealth = Health.extend({ region: z.string().optional() }).meta({ id: 'RegionHealth' });
 
 /** Health checks for process managers, load balancers and DNS. */
+// This is `@SkipThrottle()` of @nestjs/throttler, which an application cannot add here. A throttled probe would remove the gateway.
+@SetMetadata('THROTTLER:SKIPdefault', true)
 @Controller('health')
 export class HealthController {
   constructor(

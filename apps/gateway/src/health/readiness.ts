@@ -4,6 +4,7 @@ import { TriptychError } from '@app/contracts';
 import { AccessControl } from '../access/access-control.js';
 import { Drain } from '../http/drain.js';
 import { StoreConnection } from '../store/store-connection.js';
+import { ReadinessChecks } from './readiness-checks.js';
 
 @Injectable()
 export class Readiness {
@@ -14,6 +15,7 @@ export class Readiness {
     private readonly connection: StoreConnection,
     private readonly drain: Drain,
     @Optional() @Inject(CLUSTER_AGENT.gateway) private readonly agent?: ClusterAgent | null,
+    @Optional() @Inject(ReadinessChecks) private readonly checks?: ReadinessChecks,
   ) {}
 
   /** Returns an error while the cluster waits for a restore, and otherwise null. */
@@ -41,6 +43,11 @@ export class Readiness {
    */
   notReadyReason(): TriptychError | null {
     if (this.drain.announced) return new TriptychError('STORE_DRAINING', 'this gateway is shutting down');
-    return this.obstacle() ?? (this.#warmUp.isOver ? null : new TriptychError('GATEWAY_STARTING', 'this gateway is warming up'));
+    return (
+      this.obstacle() ??
+      (this.#warmUp.isOver
+        ? (this.checks?.obstacle() ?? null)
+        : new TriptychError('GATEWAY_STARTING', 'this gateway is warming up'))
+    );
   }
 }

@@ -7,12 +7,19 @@ import type { HttpLayer } from './http-layer.js';
 import { BODY_MAX_BYTES, HEADERS_MAX_BYTES, RECEIVE_TIMEOUT_MS } from './limits.js';
 import { parseQuery } from './query.js';
 
+type ErrorHandler = Parameters<FastifyAdapter['setErrorHandler']>[0];
+
+interface Attached {
+  layer: HttpLayer;
+  onError: ErrorHandler;
+}
+
 export class GatewayAdapter extends FastifyAdapter {
   /** Holds the layer for Fastify's callbacks. The layer is attached later, because Nest needs the adapter before any provider. */
-  readonly #attached: { layer: HttpLayer };
+  readonly #attached: Attached;
 
   constructor() {
-    const attached = {} as { layer: HttpLayer };
+    const attached = {} as Attached;
     const options: FastifyHttpOptions<Server> = {
       logger: false,
       genReqId: ({ headers }) => attached.layer.traceIdOf(headers),
@@ -33,6 +40,10 @@ export class GatewayAdapter extends FastifyAdapter {
     };
     super(options);
     this.#attached = attached;
+    // Nest sets its handler last. A route that was added earlier, as by `SwaggerModule.setup`, would respond to a 401 with 500.
+    super.setErrorHandler(function (...args) {
+      return attached.onError.apply(this, args);
+    });
     // The hook is added here, so that it runs before any Nest middleware.
     this.getInstance<FastifyInstance>().addHook('onRequest', (request, reply, done) =>
       attached.layer.onRequest(request, reply, done),
@@ -45,8 +56,18 @@ export class GatewayAdapter extends FastifyAdapter {
     layer.install(this.getInstance());
   }
 
+  override setErrorHandler(handler: ErrorHandler): ReturnType<FastifyAdapter['setErrorHandler']> {
+    this.#attached.onError = handler;
+    return this.getInstance();
+  }
+
   /** Does nothing, because the layer installs a parser for JSON only. Nest's parsers would also accept form data. */
   override registerParserMiddleware(): void {}
+
+  /** Fails, because Nest's CORS would neither expose the tokens nor cover the requests that are rejected before routing. */
+  override enableCors(): never {
+    throw new Error('A gateway does not support enableCors(). List the allowed origins in TRIPTYCH_CORS instead.');
+  }
 
   /** Gives the errors of `HttpLayer` their HTTP status, so that custom exception filters respond correctly. */
   override mapException(error: unknown): unknown {

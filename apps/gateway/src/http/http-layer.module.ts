@@ -11,6 +11,7 @@ import { AchievedLevels } from '../admin/achieved-levels.js';
 import { RequestCounters } from '../admin/request-counters.js';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
 import { RowEvents } from '../events/row-events.js';
+import { ReadinessChecks } from '../health/readiness-checks.js';
 import { Readiness } from '../health/readiness.js';
 import { ListPages } from '../paging/list-pages.js';
 import { Pages } from '../request/pages.js';
@@ -50,6 +51,7 @@ import { ProblemFilter } from './problem.filter.js';
     Pages,
     ProblemFilter,
     Readiness,
+    ReadinessChecks,
     RequestContexts,
     RowEvents,
   ],
@@ -62,6 +64,7 @@ import { ProblemFilter } from './problem.filter.js';
     ListPages,
     Pages,
     Readiness,
+    ReadinessChecks,
     RequestCounters,
     RowEvents,
   ],

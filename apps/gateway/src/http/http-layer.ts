@@ -3,7 +3,8 @@
  * authentication, admission control, abandoned writes and the common response headers. It uses Fastify hooks instead of Nest
  * guards, so that a rejection is cheap and no controller can opt out.
  */
-import { Inject, Injectable, MethodNotAllowedException, type OnModuleInit } from '@nestjs/common';
+import { isIP } from 'node:net';
+import { Inject, Injectable, MethodNotAllowedException, type OnModuleInit, Optional } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
 import type { Logger } from 'pino';
 import type { Tracing } from '@app/contracts';
@@ -14,9 +15,9 @@ import type { Clock, Random } from '@app/time';
 import { AccessControl } from '../access/access-control.js';
 import { lock } from '../access/authenticate.js';
 import { ANYONE } from '../access/caller.js';
-import { FairUse } from '../access/fair-use.js';
+import { clientAddressOf, FairUse } from '../access/fair-use.js';
 import { type CountedRequest, RequestCounters } from '../admin/request-counters.js';
-import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER } from '../configuration/gateway-options.js';
 import { Readiness } from '../health/readiness.js';
 import { RequestContexts } from '../request/request-contexts.js';
 import { CLOCK, ProcessName, RANDOM, TRACING } from '../tokens.js';
@@ -73,6 +74,7 @@ export class HttpLayer implements OnModuleInit {
     private readonly readiness: Readiness,
     private readonly settings: LiveSettings,
     readonly listener: Listener,
+    @Optional() @Inject(GATEWAY_OPTIONS) private readonly options?: GatewayModuleOptions,
   ) {
     this.traceIdOf = traceIds(random);
     this.protocolErrors = new ProtocolErrors(clock, () => this.traceIdOf({}));
@@ -111,7 +113,7 @@ export class HttpLayer implements OnModuleInit {
       preconditions.guard(route);
       admission.guard(route);
       allowCaching(route);
-      if (authenticator !== undefined) lock(route, authenticator, fairUse);
+      if (authenticator !== undefined && this.#needsToken(route.url)) lock(route, authenticator, fairUse);
       guardDestructive(route, this.#cors);
     });
     const [cors, servedBy] = [this.#cors, this.#servedBy];
@@ -121,9 +123,15 @@ export class HttpLayer implements OnModuleInit {
     abandonedWrites.install(server);
   }
 
+  #needsToken(route: string): boolean {
+    const { docs = {} } = this.options ?? {};
+    return !isPublic(route) || (route.startsWith('/docs') && (docs === false || docs.public === false));
+  }
+
   onRequest(request: FastifyRequest, reply: FastifyReply, done: (error?: Error) => void): void {
     request.arrivedMs = this.clock.monotonicMs();
     request.caller = ANYONE;
+    if (this.configuration.limits.addressHeader !== undefined) setClientAddress(request, this.configuration.limits);
     request.counted = this.counters.follow(reply.raw);
     logRequest(request, reply, this.clock, this.log);
     if (this.tracing !== null) traceRequest(request, reply, this.tracing, this.traceIdOf);
@@ -150,6 +158,12 @@ export class HttpLayer implements OnModuleInit {
     void reply.header('trace-id', request.id).headers({ ...this.#cors.headersFor(request.headers), ...echoRetryToken(request) });
     this.filter.refuse(error, request, reply);
   }
+}
+
+/** Makes `request.ip` the address that the rate limits use. Fastify's `trustProxy` would read only `X-Forwarded-For`. */
+function setClientAddress(request: FastifyRequest, { addressHeader, trustedProxies }: GatewayConfiguration['limits']): void {
+  const value = clientAddressOf(request.raw, addressHeader, trustedProxies);
+  if (isIP(value) !== 0) Object.defineProperty(request, 'ip', { value, configurable: true });
 }
 
 /** Attaches the route's counter and terms to each request. This hook comes first, because the others may reject the request. */

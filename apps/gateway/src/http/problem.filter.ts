@@ -9,7 +9,8 @@ import {
 } from '@nestjs/common';
 import { ApplicationConfig } from '@nestjs/core';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { retryAfterSeconds } from '@app/circuit/nest';
+import type { Observable } from 'rxjs';
+import { failOutsideHttp, retryAfterSeconds } from '@app/circuit/nest';
 import { readRestBeforeClosing, refuse } from '@app/http';
 import { type ErrorCode, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -40,13 +41,15 @@ export class ProblemFilter implements ExceptionFilter, OnApplicationShutdown {
     application.addGlobalFilter(this);
   }
 
-  catch(thrown: unknown, host: ArgumentsHost): void {
+  catch(thrown: unknown, host: ArgumentsHost): Observable<never> | void {
+    if (host.getType() !== 'http') return failOutsideHttp(thrown, host);
     const http = host.switchToHttp();
     this.refuse(thrown, http.getRequest<FastifyRequest>(), http.getResponse<FastifyReply>());
   }
 
   refuse(thrown: unknown, request: FastifyRequest, reply: FastifyReply): void {
-    const error = thrown instanceof HttpException && !request.is404 ? errorOf(thrown) : thrown;
+    const isOfRoute = thrown instanceof HttpException && !request.is404;
+    const error = isOfRoute ? errorOf(thrown) : thrown;
     const isCircuitError =
       error instanceof TriptychError && (error.code === 'CIRCUIT_OPEN' || error.code === 'CIRCUIT_SATURATED');
     this.#accessFailures.record(error, request);
@@ -58,7 +61,8 @@ export class ProblemFilter implements ExceptionFilter, OnApplicationShutdown {
       readRestBeforeClosing(request.raw, reply.raw);
       request.raw.resume();
     }
-    refuse(error, request, reply, this.#rejections, { status: thrown instanceof HttpException ? thrown.getStatus() : undefined });
+    const status = thrown instanceof HttpException ? thrown.getStatus() : undefined;
+    refuse(error, request, reply, this.#rejections, { status, members: isOfRoute ? membersOf(thrown) : undefined });
   }
 
   onApplicationShutdown(): void {
@@ -72,8 +76,19 @@ function errorOf(exception: HttpException): unknown {
   if (exception instanceof TriptychError) return exception.cause;
   const status = exception.getStatus();
   const code = CODES[status] ?? (status >= 500 ? 'INTERNAL' : null);
-  // Nest's ValidationPipe lists the validation errors in the exception's response, not in its message.
-  const { message: findings } = exception.getResponse() as { readonly message?: unknown };
-  if (status === 400 && Array.isArray(findings)) return new TriptychError('REQUEST_INVALID', findings.join('; '));
+  const { issues } = membersOf(exception);
+  if (code === null && status >= 400 && Array.isArray(issues) && issues.every((issue) => typeof issue === 'string'))
+    return new TriptychError('REQUEST_INVALID', issues.join('; '));
   return code === null ? exception : new TriptychError(code, exception.message, {}, { cause: exception });
+}
+
+/** Returns the fields of an exception's response, except those that Nest adds and that a problem has under other names. */
+function membersOf(exception: HttpException): Readonly<Record<string, unknown>> {
+  const response: unknown = exception.getResponse();
+  if (exception instanceof TriptychError || typeof response !== 'object' || response === null) return {};
+  if (Array.isArray(response)) return { issues: response };
+  const { statusCode, message, error, ...fields } = response as Record<string, unknown>;
+  const isNests = statusCode !== undefined && typeof error === 'string';
+  // Nest's ValidationPipe lists the validation errors in `message`.
+  return { ...(typeof message === 'object' && { issues: message }), ...(!isNests && { error }), ...fields };
 }

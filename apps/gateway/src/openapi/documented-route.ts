@@ -21,6 +21,11 @@ export interface DocumentedRoute extends OperationOptions {
   readonly tag: string;
   readonly operationId: string;
   readonly inputs: { readonly path?: z.ZodType; readonly query?: z.ZodType; readonly body?: z.ZodType };
+  /** The inputs that have a schema: a whole place, such as `query`, or one parameter, such as `query limit`. */
+  readonly validated: ReadonlySet<string>;
+  /** The options as they were given. Undefined for a route without `@Operation`. */
+  readonly declared?: OperationOptions;
+  readonly allowsAnonymous: boolean;
   readonly headers: readonly ParameterObject[];
   /** The route's error statuses, except 500 and those that any request can get. Empty if the route cannot fail. */
   readonly refusals: readonly number[];
@@ -36,13 +41,47 @@ interface Parameter {
   readonly schema?: z.ZodType;
 }
 
-/** Returns null for a route without `@Operation`, and for the HEAD route that Fastify adds to each GET. */
+/** Converts a Fastify pattern to an OpenAPI path. */
+export const templateOf = (url: string): string => url.replace(/:(\w+)/g, '{$1}');
+
+/** Returns null for a route without `@Operation`, for one that is excluded, and for the HEAD route that Fastify adds to each GET. */
 export function documentedRoute({ method, url, config }: RouteOptions): DocumentedRoute | null {
   const operation = config?.operation;
   if (operation === undefined || typeof method !== 'string' || method === 'HEAD') return null;
-  const { controller, direct, deadlineMs, events, refusals = [] } = operation;
-  const inputs = { path: pathOf(operation, url), query: inputOf(operation, 'query'), body: inputOf(operation, 'body') };
-  const usual = isPublic(url)
+  const { controller } = operation;
+  const handler = (controller.prototype as Record<string, object>)[operation.method]!;
+  if (isExcluded(controller, handler)) return null;
+  const usual = usualOf(method, url, operation);
+  return {
+    ...usual,
+    ...operation,
+    declared: operation,
+    tag: operation.tag ?? tagOf(controller.name),
+    operationId: operation.operationId ?? operation.method,
+    refusals: usual.refusals,
+    status: (Reflect.getMetadata(HTTP_CODE, handler) as number | undefined) ?? defaultStatusOf(method),
+    method,
+    url,
+    inputs: { path: pathOf(operation, url), query: inputOf(operation, 'query'), body: inputOf(operation, 'body') },
+    validated: validatedIn(operation),
+    allowsAnonymous: config?.allowsAnonymous === true,
+  };
+}
+
+/** Returns what the gateway adds to a route without `@Operation`. Its names and inputs come from @nestjs/swagger. */
+export function plainRoute(method: string, url: string, allowsAnonymous = false): DocumentedRoute {
+  const unknown = { tag: 'default', operationId: '', inputs: {}, validated: new Set<string>() };
+  return { ...usualOf(method, url, {}), ...unknown, status: defaultStatusOf(method), method, url, allowsAnonymous };
+}
+
+const defaultStatusOf = (method: string): number => (method === 'POST' ? 201 : 200);
+
+function usualOf(
+  method: string,
+  url: string,
+  { direct, deadlineMs, events, refusals = [] }: OperationOptions,
+): Pick<DocumentedRoute, 'headers' | 'success' | 'refusals'> {
+  return isPublic(url)
     ? { headers: [], refusals }
     : {
         headers: [
@@ -53,17 +92,20 @@ export function documentedRoute({ method, url, config }: RouteOptions): Document
         success: { headers: direct || method !== 'GET' ? ANSWER_HEADERS : PAGE_HEADERS },
         refusals: [400, 403, 503, ...(events === undefined ? [504] : []), ...refusals],
       };
-  return {
-    ...usual,
-    ...operation,
-    tag: operation.tag ?? tagOf(controller.name),
-    operationId: operation.operationId ?? operation.method,
-    refusals: usual.refusals,
-    status: Reflect.getMetadata(HTTP_CODE, (controller.prototype as Record<string, object>)[operation.method]!) as number,
-    method,
-    url,
-    inputs,
-  };
+}
+
+/** Reads `@ApiExcludeController` and `@ApiExcludeEndpoint`. */
+const isExcluded = (controller: object, handler: object): boolean =>
+  Reflect.getMetadata('swagger/apiExcludeController', controller)?.[0] === true ||
+  Reflect.getMetadata('swagger/apiExcludeEndpoint', handler)?.disable === true;
+
+function validatedIn(operation: OperationHandler): Set<string> {
+  const keys = (['path', 'query', 'body'] as const).flatMap((place) =>
+    parametersOf(operation, place)
+      .filter(({ schema }) => schema !== undefined)
+      .map(({ data }) => (data === undefined || place === 'body' ? place : `${place} ${data}`)),
+  );
+  return new Set(keys);
 }
 
 function parametersOf({ controller, method }: OperationHandler, place: keyof typeof PARAMETER_TYPES): Parameter[] {

@@ -15,7 +15,12 @@ export const PROBLEM_SCHEMA: SchemaObject = {
     status: { type: 'integer' },
     detail: { type: 'string' },
     instance: { type: 'string', description: 'The trace id.' },
-    code: { type: 'string', enum: Object.keys(PROBLEMS) },
+    // An `enum` would make a generated client fail on the code of an application or a later release.
+    code: {
+      type: 'string',
+      description: 'The cause. Applications and later releases add codes, so handle an unknown one by its status.',
+      ...{ 'x-extensible-enum': Object.keys(PROBLEMS) },
+    },
     gatewayTime: {
       type: 'integer',
       format: 'int64',
@@ -47,7 +52,7 @@ export function errorResponsesOf(route: DocumentedRoute): Record<number, Respons
   const statuses = [
     400,
     ...Object.keys(OF_HTTP).map(Number),
-    ...(isPublic(url) ? [] : [401, 429]),
+    ...(isPublic(url) ? [] : [...(route.allowsAnonymous ? [] : [401]), 429]),
     // These statuses can occur even if the route takes no body, because the gateway reads the body anyway.
     ...(method === 'GET' ? [] : [413, 415]),
     ...(isSafeMethod(method) && route.cache === undefined ? [] : [412]),

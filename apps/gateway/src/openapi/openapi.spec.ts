@@ -121,7 +121,7 @@ describe('the OpenAPI description', () => {
     });
     expect(responses['503'].description).toContain('STORE_QUORUM_UNAVAILABLE');
     expect(responses['503'].headers['Retry-After'].description).toContain('GATEWAY_OVERLOADED');
-    expect(document.components.schemas.Problem.properties.code.enum).toEqual(Object.keys(PROBLEMS));
+    expect(document.components.schemas.Problem.properties.code['x-extensible-enum']).toEqual(Object.keys(PROBLEMS));
   });
 
   it('has no broken references', () => {

@@ -12,7 +12,7 @@ import {
   TRACE_HEADERS,
   WRITE_EXPIRES_HEADER,
 } from './documented-headers.js';
-import type { DocumentedRoute } from './documented-route.js';
+import { type DocumentedRoute, templateOf } from './documented-route.js';
 import { errorResponsesOf, PROBLEM_REFERENCE, PROBLEM_SCHEMA } from './openapi-errors.js';
 
 type Schemas = Record<string, SchemaObject>;
@@ -20,23 +20,34 @@ type Schemas = Record<string, SchemaObject>;
 const USER_DESCRIPTION =
   'The id of the user. If the gateway maps users (TRIPTYCH_AUTH_MAP_USERS), `me` is the user of the token.';
 
-export function describe(routes: readonly DocumentedRoute[], hasAccessControl: boolean): OpenAPIObject {
+/** @param complete adds to the description of a route */
+export function describe(
+  routes: readonly DocumentedRoute[],
+  info: OpenAPIObject['info'],
+  hasAccessControl: boolean,
+  complete: (operation: OperationObject, route: DocumentedRoute) => OperationObject,
+): OpenAPIObject {
   // Without access control, the token is described as optional, so that a generated client can still send one.
-  const security: Record<string, string[]>[] = hasAccessControl ? [{ bearer: [] }] : [{}, { bearer: [] }];
+  const securityOf = ({ allowsAnonymous }: DocumentedRoute): Record<string, string[]>[] =>
+    hasAccessControl && !allowsAnonymous ? [{ bearer: [] }] : [{}, { bearer: [] }];
+  const tagNames = new Set<string>();
   const schemas: Schemas = {};
   const paths: OpenAPIObject['paths'] = {};
   for (const route of routes) {
-    const url = route.url.replace(/:(\w+)/g, '{$1}');
+    const url = templateOf(route.url);
     const isTagged = routes.some((other) => other.method === 'GET' && other.url === route.url && other.cache !== undefined);
-    const operation = { ...operationOf(route, isTagged, schemas), ...(!isPublic(url) && { security }) };
+    const operation = complete(
+      { ...operationOf(route, isTagged, schemas), ...(!isPublic(url) && { security: securityOf(route) }) },
+      route,
+    );
+    for (const name of operation.tags ?? []) tagNames.add(name);
     paths[url] = { ...paths[url], [route.method.toLowerCase()]: operation };
   }
-  const info = { title: 'Triptych', description: 'A favorites queue that survives losing a zone.', version: '1' };
   const components = {
     schemas: { ...schemas, Problem: PROBLEM_SCHEMA },
     securitySchemes: { bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' } },
   };
-  const tags = [...new Set(routes.map(({ tag }) => tag))].map((name) => ({ name }));
+  const tags = [...tagNames].map((name) => ({ name }));
   // The URL is relative to this description, because a gateway does not know the address at which clients reach it.
   const servers = [{ url: '/', description: 'The gateway or load balancer that serves this description.' }];
   return JSON.parse(JSON.stringify({ openapi: '3.0.3', info, tags, servers, paths, components }), corrected);
@@ -80,8 +91,7 @@ function successOf({ operationId, output, events, success }: DocumentedRoute, sc
   return {
     description: output === null ? 'Done.' : 'Success.',
     ...(events !== undefined && { content: { [EVENT_STREAM]: { schema: eventsSchemaOf(operationId, events, schemas) } } }),
-    ...(events === undefined &&
-      output !== null && { content: { 'application/json': { schema: schemaOf(output, 'output', schemas) } } }),
+    ...(events === undefined && output && { content: { 'application/json': { schema: schemaOf(output, 'output', schemas) } } }),
     ...success,
     headers: { ...GATEWAY_HEADERS, ...success?.headers },
   };

@@ -3,7 +3,7 @@ import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { FastifyInstance } from 'fastify';
 import { AccessControl } from '../access/access-control.js';
-import { LOGGER } from '../configuration/gateway-options.js';
+import { GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER } from '../configuration/gateway-options.js';
 import type { GatewayAdapter } from '../http/gateway-adapter.js';
 import { HttpLayer } from '../http/http-layer.js';
 import { NestLogger } from './nest-logger.js';
@@ -30,8 +30,10 @@ export async function gatewayOf(create: Create): Promise<NestFastifyApplication>
   server.addHook('onReady', (done) =>
     done(server.hasRoute({ method: 'GET', url: '/health/ready' }) ? undefined : new Error(MOVED)),
   );
+  const { docs } = app.get<GatewayModuleOptions>(GATEWAY_OPTIONS);
+  if (docs === false) return app;
   const { serveDocs } = await import('../openapi/serve-docs.js');
-  serveDocs(app, app.get(AccessControl).authenticator !== undefined);
+  serveDocs(app, app.get(AccessControl).authenticator !== undefined, docs);
   return app;
 }
 

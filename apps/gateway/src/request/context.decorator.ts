@@ -1,7 +1,6 @@
 import { createParamDecorator, type ExecutionContext } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
 import type { RequestContext } from './request-context.js';
-import { contextOf } from './request-contexts.js';
+import { contextIn } from './request-contexts.js';
 
 /** The metadata of a controller class: the names of its methods that have a `@Context()` parameter. */
 const METHODS = Symbol.for('triptych.context-methods');
@@ -13,11 +12,11 @@ const recordMethod: ParameterDecorator = ({ constructor }, method) =>
   Reflect.defineMetadata(METHODS, [...methodsWithContext(constructor), method], constructor);
 
 /**
- * Injects the `RequestContext` into a method of a controller. The response then carries the session token and any retry
+ * Injects the `RequestContext` into a method of a controller or resolver. The response then carries the session token and any retry
  * tokens of the calls made with that context. Errors: LEVEL_UNKNOWN, SESSION_TOKEN_INVALID, and
  * REQUEST_INVALID for a malformed `Deadline-Ms`.
  */
 export const Context: () => ParameterDecorator = createParamDecorator(
-  (_: unknown, execution: ExecutionContext): RequestContext => contextOf(execution.getArgByIndex<FastifyRequest>(0)),
+  (_: unknown, execution: ExecutionContext): RequestContext => contextIn(execution),
   [recordMethod],
 );

@@ -1,10 +1,9 @@
 import { type CallHandler, type ExecutionContext, Inject, Injectable, type NestInterceptor } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
 import type { Observable } from 'rxjs';
 import { withDeadline } from '@app/circuit';
 import type { Cancel, Clock } from '@app/time';
 import { CLOCK } from '../tokens.js';
-import { contextOf } from './request-contexts.js';
+import { contextIn } from './request-contexts.js';
 
 /** Cancels a request's work at its deadline, and fails the request with DEADLINE_EXCEEDED. */
 @Injectable()
@@ -18,7 +17,7 @@ export class DeadlineInterceptor implements NestInterceptor {
   }
 
   intercept(execution: ExecutionContext, next: CallHandler): Observable<unknown> {
-    return next.handle().pipe(withDeadline(this.#clock, contextOf(execution.getArgByIndex<FastifyRequest>(0)).deadlineMs));
+    return next.handle().pipe(withDeadline(this.#clock, contextIn(execution).deadlineMs));
   }
 }
 

@@ -8,10 +8,13 @@ import { DeadlineInterceptor } from './deadline.interceptor.js';
 import type { RouteTerms } from './request-contexts.js';
 
 export interface OperationOptions extends RouteTerms {
-  readonly summary: string;
+  readonly summary?: string;
   readonly description?: string;
-  /** The schema of the 200 response, or null for an empty 204 response. It documents the response, but does not validate it. */
-  readonly output: z.ZodType | null;
+  /**
+   * The schema of the 200 response, or null for an empty 204 response. It documents the response, but does not validate it. Without
+   * this option, the route has Nest's default status.
+   */
+  readonly output?: z.ZodType | null;
   /**
    * For a GET route with a JSON body: adds an `ETag`, and responds to a matching `If-None-Match` with 304. Use `private` for a
    * user's data, and `shared` for data that is the same for all callers and may be five seconds old. A body whose `degraded` is
@@ -57,23 +60,24 @@ declare module 'fastify' {
 }
 
 /** The metadata key of `@RouteConfig`. That decorator cannot be imported here, because its package is optional. */
-const ROUTE_CONFIG = '__fastify_route_config__';
+export const ROUTE_CONFIG = '__fastify_route_config__';
 export const HTTP_CODE = '__httpCode__';
 const PARAMETER_TYPES = 'design:paramtypes';
 const DEADLINE_MAX_MS = 60_000;
 
 /**
  * Adds a route to the OpenAPI description, and sets its status and deadline. The inputs are documented from the schemas of
- * `@Param`, `@Query` and `@Body`.
+ * `@Param`, `@Query` and `@Body`, and merged with the decorators of @nestjs/swagger.
  * @throws InvariantViolation if `deadlineMs` is out of range
  */
-export function Operation(options: OperationOptions): MethodDecorator {
+export function Operation(options: OperationOptions = {}): MethodDecorator {
   const { output, deadlineMs } = options;
   return (target, key, descriptor) => {
     const handler = descriptor.value as object;
     const operation = { ...options, controller: target.constructor, method: String(key) } as OperationHandler;
     SetMetadata(ROUTE_CONFIG, { ...(Reflect.getMetadata(ROUTE_CONFIG, handler) as object), operation })(target, key, descriptor);
-    if (!Reflect.hasMetadata(HTTP_CODE, handler)) HttpCode(output === null ? 204 : 200)(target, key, descriptor);
+    if (output !== undefined && !Reflect.hasMetadata(HTTP_CODE, handler))
+      HttpCode(output === null ? 204 : 200)(target, key, descriptor);
     forgetSchemaTypes(target, key);
     if (deadlineMs === undefined) return;
     const name = `${target.constructor.name}.${operation.method}`;

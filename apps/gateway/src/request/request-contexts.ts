@@ -7,7 +7,7 @@
  * response does not cover the other requests (docs/use/consistency.md). libs/contracts/list-store defines the token.
  */
 import type { IncomingMessage } from 'node:http';
-import { Inject, Injectable } from '@nestjs/common';
+import { type ArgumentsHost, Inject, Injectable } from '@nestjs/common';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { cacheStatusHeader } from '@app/cache';
 import type { CallContext, Priority } from '@app/contracts';
@@ -79,6 +79,17 @@ export function contextOf(request: FastifyRequest | IncomingMessage): RequestCon
   const known = request as FastifyRequest;
   return (known.requestContext ??=
     (known.server as FastifyInstance | undefined)?.requestContexts?.create(known) ?? applicationContextOf(known));
+}
+
+/** Returns the context of the HTTP request that a controller or a GraphQL resolver is serving. */
+export function contextIn(host: ArgumentsHost): RequestContext {
+  const type = host.getType<string>();
+  if (type === 'http') return contextOf(host.getArgByIndex<FastifyRequest>(0));
+  // Nest's GraphQL drivers put the request in the GraphQL context. A subscription has none.
+  const { req } = Object(type === 'graphql' ? host.getArgByIndex(2) : null) as { readonly req?: FastifyRequest };
+  if (req?.headers === undefined)
+    throw new Error('@Context() needs an HTTP request; elsewhere, call services without a context.');
+  return contextOf(req);
 }
 
 export const NO_CONTEXTS =

@@ -12,7 +12,6 @@ import {
   type ExecutionContext,
   HttpException,
   Inject,
-  Logger,
   Module,
   type NestInterceptor,
   Optional,
@@ -21,6 +20,7 @@ import { ApplicationConfig, BaseExceptionFilter } from '@nestjs/core';
 import { TriptychError } from '@app/contracts';
 import { PROBLEMS } from '@app/http';
 import { catchError, type Observable, throwError } from 'rxjs';
+import { failOutsideHttp } from './outside-http.js';
 
 /** Provide this token globally to disable the conversion, if the application handles every TriptychError as a gateway does. */
 export const OWN_ERROR_RESPONSES = Symbol.for('triptych.own-error-responses');
@@ -43,19 +43,16 @@ class HttpErrors extends BaseExceptionFilter implements NestInterceptor {
   override catch(error: TriptychError, host: ArgumentsHost): Observable<never> | void {
     // oxlint-disable-next-line promise/valid-params -- This is the filter's method, not a promise's.
     if (host.getType() === 'http') return super.catch(asHttpException(error, host), host);
-    // A filter cannot pass an error on to the next filter, so this code repeats Nest's default behavior.
-    new Logger('ExceptionsHandler').error(error);
-    if (host.getType() === 'rpc') return throwError(() => ({ status: 'error', message: 'Internal server error' }));
-    throw error;
+    return failOutsideHttp(error, host);
   }
 }
 
 @Module({ providers: [HttpErrors] })
 export class HttpErrorsModule {}
 
-/** Converts an error with `withHttpStatus`, and sets Retry-After. */
+/** Converts an error with `withHttpStatus`, and sets Retry-After. Outside HTTP, it returns the error unchanged. */
 export function asHttpException(error: unknown, host: ArgumentsHost): unknown {
-  const converted = withHttpStatus(error);
+  const converted = host.getType() === 'http' ? withHttpStatus(error) : error;
   if (converted === error) return error;
   const reply = host.switchToHttp().getResponse<ServerResponse & { raw?: ServerResponse }>();
   const response = reply.raw ?? reply;

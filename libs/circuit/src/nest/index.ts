@@ -7,4 +7,5 @@ export {
   retryAfterSeconds,
   withHttpStatus,
 } from './http-errors.module.js';
+export { failOutsideHttp } from './outside-http.js';
 export { AttemptSignal, Protect, type ProtectOptions } from './protect.decorator.js';

@@ -18,6 +18,11 @@ export interface MethodOptions<Request, Reply, RequestInput = Request, ReplyInpu
   readonly reply?: z.ZodType<Reply, ReplyInput>;
   /** The route to call if the service is implemented by `overHttp`, such as `GET /films/{film}/similar`. */
   readonly http?: HttpMapping<NoInfer<Request>>;
+  /**
+   * The `@MessagePattern` to call if the service is implemented by `overClientProxy` on one of Nest's own transports, such as
+   * `{ cmd: 'quote' }`. Default: `SERVICE.METHOD`.
+   */
+  readonly pattern?: string | number | object;
   /** Returns the stored row that a request accesses. Calls then use that row's access check, consistency level and session. */
   readonly row?: (request: NoInfer<Request>) => RowKey;
   /** Like `row`, but calls get only the access check. */

@@ -1,4 +1,4 @@
-/** Calls a Nest microservice through any ClientProxy. The pattern is `service.method`, and the payload is the request itself. */
+/** Calls a Nest microservice through any ClientProxy. The default pattern is `service.method`, and the payload is the request itself. */
 import { catchError, defaultIfEmpty, defer, mergeMap, type Observable, take } from 'rxjs';
 import { withDeadline } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
@@ -12,7 +12,7 @@ import type { Transport } from './transport.js';
 /** The part of Nest's ClientProxy that the transport uses. */
 export interface ClientProxyLike {
   connect(): Promise<unknown>;
-  send(pattern: string, data: unknown): Observable<unknown>;
+  send(pattern: any, data: unknown): Observable<unknown>;
   /** Only WireClientProxy has this method. */
   sendWithContext?(pattern: string, data: unknown, context: CallContext): Observable<unknown>;
 }
@@ -33,26 +33,28 @@ export function overClientProxy(proxy: ClientProxyLike): Transport {
 
 function proxyService<S>(declaration: ServiceDeclaration<S>, proxy: ClientProxyLike, clock: Clock): S {
   const onWire = proxy.sendWithContext && wireCalls(declaration, proxy.sendWithContext.bind(proxy));
-  const calls = methodsOf(declaration).map(([method, { kind }]): [string, ServiceCall<unknown, unknown>] => [
-    method,
-    (request, context) => {
-      if (onWire) return onWire(method, request, context);
-      const replies$ = send(proxy, declaration.name, method, request).pipe(withDeadline(clock, context.deadlineMs));
-      // Nest sends no value if a handler returns undefined.
-      return kind === 'stream' ? replies$ : replies$.pipe(take(1), defaultIfEmpty(undefined));
-    },
-  ]);
+  const calls = methodsOf(declaration).map(
+    ([method, { kind, pattern = `${declaration.name}.${method}` }]): [string, ServiceCall<unknown, unknown>] => [
+      method,
+      (request, context) => {
+        if (onWire) return onWire(method, request, context);
+        const replies$ = send(proxy, declaration.name, method, pattern, request).pipe(withDeadline(clock, context.deadlineMs));
+        // Nest sends no value if a handler returns undefined.
+        return kind === 'stream' ? replies$ : replies$.pipe(take(1), defaultIfEmpty(undefined));
+      },
+    ],
+  );
   return Object.fromEntries(calls) as S;
 }
 
 /** Connects in a separate step, because a failure to connect proves that the request was not sent. */
-function send(proxy: ClientProxyLike, service: string, method: string, request: unknown): Observable<unknown> {
+function send(proxy: ClientProxyLike, service: string, method: string, pattern: unknown, request: unknown): Observable<unknown> {
   return defer(() => proxy.connect()).pipe(
     catchError((cause: unknown) => {
       throw serviceError('SERVICE_UNREACHABLE', service, 'is not reachable', cause);
     }),
     mergeMap(() =>
-      proxy.send(`${service}.${method}`, request ?? {}).pipe(
+      proxy.send(pattern, request ?? {}).pipe(
         catchError((sent: unknown) => {
           const hasNoHandler = typeof sent === 'string' && sent.startsWith('There is no matching message handler');
           throw hasNoHandler

@@ -1,0 +1,44 @@
+/**
+ * Installs the packed tarball beside Swagger, Terminus, the throttler, GraphQL and class-validator, and runs the tests in
+ * test/nest-conventions there. Those tests are compiled only in that project, because the repository does not install these packages.
+ */
+import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { compileAsUser, type InstalledPackage, installProject, packedTarball } from '../support/installed-package.js';
+
+const SOURCES = path.resolve(import.meta.dirname, '../nest-conventions');
+const NEST = ['common', 'core', 'testing', 'platform-fastify', 'microservices', 'swagger', 'terminus'];
+const PACKAGES = [
+  ...NEST.map((name) => `@nestjs/${name}@12`),
+  ...['@nestjs/graphql@14', '@nestjs/apollo@14', '@apollo/server@5', '@as-integrations/fastify@3', 'graphql@16'],
+  ...['@nestjs/throttler@6', 'class-validator@0.15', 'class-transformer@0.5', 'reflect-metadata', 'rxjs'],
+];
+
+const files = readdirSync(SOURCES).filter((file) => file.endsWith('.ts'));
+const directory = mkdtempSync(path.join(tmpdir(), 'triptych-conventions-'));
+let installed: InstalledPackage;
+
+beforeAll(async () => {
+  // Without scripts, because a dependency of Swagger sends install telemetry.
+  installed = await installProject(directory, 'module', ['--ignore-scripts', ...PACKAGES, await packedTarball()]);
+  for (const file of files) cpSync(path.join(SOURCES, file), path.join(installed.project, file));
+  const options = [
+    '--module',
+    'nodenext',
+    '--lib',
+    'esnext',
+    '--skipLibCheck',
+    '--experimentalDecorators',
+    '--emitDecoratorMetadata',
+  ];
+  await compileAsUser(installed, ...options, ...files);
+});
+
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+it.each(files.filter((file) => file.endsWith('.test.ts')))('%s passes with the installed package', async (file) => {
+  const options = ['--test', '--test-reporter=tap', '--test-timeout=300000'];
+  expect(await installed.run(process.execPath, ...options, file.replace(/ts$/, 'js'))).toMatch(/^# pass [1-9]\d*\n# fail 0$/m);
+});
