@@ -155,6 +155,11 @@ export function pageConfigurationOf(outputPath = path.join(root, 'dist')) {
   };
 }
 
+/** Properties of the device client that the minifier may rename. No application sees them, and they are neither sent nor stored. */
+const CLIENT_INTERNALS =
+  '^((monotonic|avoid|avoidMax|avoidedUntil|closedUntil|pause|pauseMax|patience|readPatience|writePatience|retryAfter|sent|until)Ms|' +
+  'patienceGrowth|mayHaveApplied|canRenewSession|hasRenewed|nextAttempt|forRequest|levelsOf|batchMax|addBody|callsMax)$';
+
 /**
  * The device client as one module, compiled for Chromium 68, which many TVs run.
  * @param {string} outputPath the folder of client.js
@@ -167,7 +172,16 @@ export function clientConfigurationOf(outputPath = path.join(root, 'dist/client'
     target: ['web', 'es2018'],
     devtool: false,
     entry: { [name]: path.join(root, 'libs/client/src', name === 'client' ? '' : name, 'index.ts') },
-    output: { path: outputPath, filename: '[name].js', module: true, library: { type: 'module' } },
+    output: { path: outputPath, filename: '[name].js', module: true, library: { type: 'modern-module' } },
+    // The bundles have a size limit. These options leave out the bundler's runtime, and compress further than its defaults.
+    optimization: {
+      avoidEntryIife: true,
+      minimizer: [
+        new rspack.SwcJsMinimizerRspackPlugin({
+          minimizerOptions: { module: true, ecma: 2018, compress: { passes: 3 }, mangle: { props: { regex: CLIENT_INTERNALS } } },
+        }),
+      ],
+    },
     resolve: { extensions: ['.ts'], extensionAlias: { '.js': ['.ts'] } },
     module: {
       rules: [

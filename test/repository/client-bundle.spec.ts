@@ -9,7 +9,7 @@ import { readSource, ROOT } from './source-tree.js';
 await requireCurrentBuild('client');
 
 const MAX_BYTES = 12_000;
-const OFFLINE_MAX_BYTES = 21_000;
+const OFFLINE_MAX_BYTES = 22_000;
 
 describe('the bundle of the device client', () => {
   const folder = path.join(ROOT, 'dist/client');
@@ -25,7 +25,7 @@ describe('the bundle of the device client', () => {
     expect(platformGlobals(code)).toEqual(['self']);
   });
 
-  it('has a second form with the offline queue, of at most 21 kB, for the same platforms', () => {
+  it('has a second form with the offline queue, of at most 22 kB, for the same platforms', () => {
     const offline = readFileSync(path.join(folder, 'offline.js'), 'utf8');
     expect([code, offline].map((each) => each.includes('createOfflineClient'))).toEqual([false, true]);
     expect(gzipSync(offline, { level: 9 }).length).toBeLessThanOrEqual(OFFLINE_MAX_BYTES);
@@ -48,14 +48,22 @@ describe('the bundle of the device client', () => {
 
   it('has types that an app for browsers can use, and that find its mistakes', () => {
     const app = `import { createClient, type Favorite, type ListUpdate } from './client.js';
-      import { createOfflineClient } from './offline.js';
+      import { createOfflineClient, type ListChange } from './offline.js';
       createOfflineClient({ gateways: ['/'], user: 'ann', queueStorage: localStorage, onConflict: ({ change }) => change.filmId });
       const client = createClient({ gateways: ['/'], user: 'ann', fetch, storage: localStorage, token: async () => 'token' });
       export const stop: () => void = client.favorites.follow(({ items }: ListUpdate) => console.log(items[0]?.filmId));
       export const added: Promise<Favorite> = client.favorites.add('heat-1995', { signal: new AbortController().signal, position: 'first' });
-      client.favorites.move('heat-1995', 'top'); client.home({ consistency: 'most' }); client.status.zones;`;
+      client.favorites.move('heat-1995', 'top'); client.home({ consistency: 'most' }); client.status.zones;
+      const wishes = client.list<{ note: string }>('wishlist'); wishes.get('a').then((entry) => entry?.value?.note.length);
+      client.list('seen').add('a'); wishes.add('a', { value: { note: 'x', stars: 1 } });
+      createOfflineClient<ListChange<number>>({ gateways: ['/'], user: 'ann', onConflict: ({ change }) => 'itemId' in change && change.value?.toFixed() });`;
     const errors = errorsInEs2018([], { [path.join(folder, 'app.mts')]: app }, ['lib.es2018.d.ts', 'lib.dom.d.ts']);
-    expect(errors.map((error) => /['"]+(top|most|zones)['"]+/.exec(error)?.[1] ?? error)).toEqual(['top', 'most', 'zones']);
+    expect(errors.map((error) => /['"]+(top|most|zones|stars)['"]+/.exec(error)?.[1] ?? error)).toEqual([
+      'top',
+      'most',
+      'zones',
+      'stars',
+    ]);
   });
 });
 

@@ -3,8 +3,8 @@ import type { AskOptions } from './call-options.js';
 import { ClientError, mistake } from './client-error.js';
 import type { Cancel } from './core/index.js';
 import { type Asked, type CallEnvironment, fly, type Ticket } from './flight.js';
-import { listWrites } from './list-writes.js';
-import { type Outcome, outcomeOfFilm } from './outcome.js';
+import type { OpenList } from './open-list.js';
+import { type Outcome, outcomeOfItem } from './outcome.js';
 import { listIn } from './session.js';
 import { turns } from './turns.js';
 
@@ -17,18 +17,19 @@ export type Ask = (asked: Asked, options?: AskOptions, retryToken?: string | nul
 /** A call waits this much past its deadline for a request that is about to end, because the request has a more precise error. */
 const GRACE_MS = 100;
 
-export function makeAsk(environment: CallEnvironment): Ask {
+/** @param lists the lists whose writes keep their order, by name */
+export function makeAsk(environment: CallEnvironment, lists: ReadonlyMap<string, OpenList>): Ask {
   const { ports, running } = environment;
   const { clock } = ports;
   const takeTurn = turns(1);
   const takeSlot = turns(ports.callsMax);
-  const writeToList = listWrites(environment);
 
   /** Queues the call, and returns a function that takes it out of the queues. */
   const enqueue = (ticket: Ticket): Cancel => {
     const { asked } = ticket;
     const isRead = asked.method === 'GET';
-    if (!isRead && /^(favorites|erase)$/.test(listIn(asked.path))) return writeToList(ticket);
+    const list = !isRead && lists.get(listIn(asked.path).replace(/^erase$/, 'favorites'));
+    if (list) return list.enqueue(ticket);
     let freeSlot: Cancel = () => {};
     const begin = (): void => {
       freeSlot = takeSlot('', () => fly(environment, ticket, [ticket], ticket.finish, () => freeSlot()));
@@ -47,7 +48,7 @@ export function makeAsk(environment: CallEnvironment): Ask {
       if (!(deadlineMs > 0)) throw mistake(`deadlineMs must be a positive number of milliseconds, not ${deadlineMs}`);
       const untilMs = clock.monotonicMs() + deadlineMs;
       const request = `${asked.method} ${asked.path}`;
-      const { filmId } = asked;
+      const { item } = asked;
       let dequeue: Cancel = () => {};
 
       const finish = (outcome: Outcome): void => {
@@ -59,11 +60,11 @@ export function makeAsk(environment: CallEnvironment): Ask {
         const mayHaveApplied = !!flight && flight.leave();
         dequeue();
         const sent = flight ? flight.asked : asked;
-        if (outcome.code === null && sent.isBatch && filmId) outcome = outcomeOfFilm(outcome.value, filmId);
+        if (outcome.code === null && sent.isBatch && item) outcome = outcomeOfItem(outcome.value, item);
         if (outcome.code === null) return resolve(outcome.value);
         const isUnknown = ticket.mayHaveApplied || mayHaveApplied;
         const token = isUnknown && (flight ? flight.machine : ticket).retryToken;
-        const resume = token ? () => ask({ ...sent, filmId }, { ...options, signal: undefined }, token) : null;
+        const resume = token ? () => ask({ ...sent, item }, { ...options, signal: undefined }, token) : null;
         reject(new ClientError(outcome.code, outcome.message, { ...outcome, applied: isUnknown ? 'unknown' : 'no', resume }));
       };
       const abort = (): void => finish({ code: 'ABORTED', message: `${request} was cancelled` });

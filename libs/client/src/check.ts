@@ -12,19 +12,25 @@ export function checkId(id: unknown, what: string): string {
   throw mistake(`${shown(id)} is not a valid ${what} id: expected 1 to 128 characters from A-Z a-z 0-9 . _ ~ -`);
 }
 
+/** Returns `name` if a declared list can have it. The built-in lists have other entries, and a POST to `erase` erases the user. */
+export function checkListName(name: unknown): string {
+  if (typeof name === 'string' && /^(?!(favorites|bookmarks|ratings|erase)$)[a-z][a-z\d-]*$/.test(name)) return name;
+  throw mistake(`${shown(name)} is not the name of a declared list`);
+}
+
 export function checkNumber(value: unknown, what: string, min: number, max: number): void {
   if (typeof value !== 'number' || value % 1 !== 0 || value < min || value > max) {
     throw mistake(`${what} must be a whole number from ${min} to ${max}, not ${shown(value)}`);
   }
 }
 
-export function checkPosition(position: AddFavorite['position']): void {
+export function checkPosition(position: AddFavorite['position'], noun: string): void {
   if (position === 'first' || position === 'last') return;
   const { before, after } = Object(position) as { readonly before?: unknown; readonly after?: unknown };
   if ((before === undefined) === (after === undefined)) {
-    throw mistake(`position must be 'first', 'last', { before: film } or { after: film }, not ${shown(position)}`);
+    throw mistake(`position must be 'first', 'last', { before: ${noun} } or { after: ${noun} }, not ${shown(position)}`);
   }
-  checkId(before === undefined ? after : before, 'film');
+  checkId(before === undefined ? after : before, noun);
 }
 
 /**
@@ -55,7 +61,7 @@ export function checkHeaders(given: Readonly<Record<string, string>>, method: st
 }
 
 /** Returns a copy of the body, which the caller may change while the call is queued or retried. */
-export function checkBody(body: unknown, method: string): unknown {
+export function checkBody(body: unknown, method?: string): unknown {
   if (body === undefined) return body;
   if (method === 'GET') throw mistake('a GET request cannot have a body');
   try {

@@ -32,8 +32,8 @@ export interface Asked {
   readonly isOnce?: boolean;
   /** Whether the request is a batch or a clear, whose retry token travels in the body. */
   readonly isBatch?: boolean;
-  /** The film of an add or a removal that a batch can serve. The call resolves with that film's result. */
-  readonly filmId?: string | undefined;
+  /** The item of an add or a removal that a batch can serve. The call resolves with that item's result. */
+  readonly item?: string | undefined;
 }
 
 /** A call that has not ended. */
@@ -87,7 +87,6 @@ export interface CallEnvironment {
   readonly session: Session;
   readonly times: GatewayTimes;
   readonly deadlineMs: number;
-  readonly listPath: string;
   readonly device: string | undefined;
   /** Cancellation functions of the calls and streams in progress, for `close()`. */
   readonly running: Set<Cancel>;

@@ -4,13 +4,12 @@
  * A broken or silent stream resumes on another gateway. A paused gateway keeps its connections open, so the client also switches
  * if the stream's gateway fails a request that another gateway serves, or if the client's own write does not appear in time. Once
  * every gateway has failed, the client polls, which also covers buffering proxies and browsers that cannot stream. Browsers allow
- * only six connections per server, so all listeners share one stream, and a hidden page has none.
+ * only six connections per server, so all listeners of a list share one stream, and a hidden page has none.
  */
-import type { Favorite } from './api-types.js';
 import type { CallOptions } from './call-options.js';
 import { type ClientError, mistake } from './client-error.js';
 import { type Cancel, verdictOn } from './core/index.js';
-import { FollowedList, isSameList, type ListUpdate } from './core/followed-list.js';
+import { FollowedList, idOf, isSameList, type Listed, type ListUpdate, type Update } from './core/followed-list.js';
 import { noteFailure, noteSuccess } from './core/gateways.js';
 import { openEventStream } from './event-stream.js';
 import { type CallEnvironment, POLICY } from './flight.js';
@@ -41,28 +40,29 @@ export interface FollowOptions {
 /** An option that only the offline queue sets. */
 export interface StepOptions extends FollowOptions {
   /** Called before the listeners after every step of the stream, even if the list looks unchanged. `list` is null for a poll. */
-  readonly onStep?: (list: FollowedList | null, update: ListUpdate) => void;
+  readonly onStep?: (list: FollowedList | null, update: Update) => void;
 }
 
 interface Follower extends StepOptions {
-  readonly listener: ListListener;
+  readonly listener: (update: any) => void;
 }
 
 export interface Following {
-  readonly follow: (listener: ListListener, options?: StepOptions) => Cancel;
-  /** Reports an acknowledged write. `isThere` is whether the film is in the list after the write. */
-  readonly written: (film: string, isThere: boolean) => void;
+  readonly follow: (listener: (update: any) => void, options?: StepOptions) => Cancel;
+  /** Reports an acknowledged write. `isThere` is whether the item is in the list after the write. */
+  readonly written: (item: string, isThere: boolean) => void;
 }
 
 /** @param readList reads the whole list */
 export function makeFollow(
-  { listPath, ports, board, session, running }: CallEnvironment,
-  readList: (options: CallOptions & Pick<FollowOptions, 'include'>) => Promise<readonly Favorite[]>,
+  { ports, board, session, running }: CallEnvironment,
+  listPath: string,
+  readList: (options: CallOptions & Pick<FollowOptions, 'include'>) => Promise<readonly Listed[]>,
 ): Following {
   const { clock } = ports;
   const followers = new Set<Follower>();
   let list = new FollowedList();
-  let shown: readonly Favorite[] | null = null;
+  let shown: readonly Listed[] | null = null;
   /** The gateways that have failed in this round. */
   let failed: number[] = [];
   let failedRounds = 0;
@@ -75,7 +75,7 @@ export function makeFollow(
   let isReceiving = false;
   /** Number of acknowledged writes by this client. */
   let writes = 0;
-  /** For each film, cancels the wait for a write to appear on the stream. */
+  /** For each item, cancels the wait for a write to appear on the stream. */
   const waits = new Map<string, Cancel>();
   /** Cancels the current stream, poll or pause. A listener can trigger this, so check `isCurrent` after notifying one. */
   let cancel: Cancel = () => {};
@@ -85,27 +85,27 @@ export function makeFollow(
   const tellAll = (tell: (follower: Follower) => void): void =>
     [...followers].forEach((follower) => followers.has(follower) && callSafely(clock, () => tell(follower)));
 
-  const show = ({ items, changes }: ListUpdate): void => {
+  const show = ({ items, changes }: Update): void => {
     if (changes ? changes.length === 0 : shown && isSameList(shown, items)) return;
     shown = items;
     tellAll(({ listener }) => listener({ items, changes }));
   };
 
-  const endWait = (film: string): void => {
-    const cancelWait = waits.get(film);
+  const endWait = (item: string): void => {
+    const cancelWait = waits.get(item);
     if (cancelWait) cancelWait();
-    waits.delete(film);
+    waits.delete(item);
   };
 
   const streamLeft = (): void => {
     streaming = null;
-    waits.forEach((_, film) => endWait(film));
+    waits.forEach((_, item) => endWait(item));
   };
 
   const connect = (): void => {
-    if (ports.isHidden()) return board.following('off');
+    if (ports.isHidden()) return board.following(listPath, 'off');
     const before = cancel;
-    if (board.status().following === 'off') board.following('connecting');
+    if ((board.followed.get(listPath) || 'off') === 'off') board.following(listPath, 'connecting');
     if (cancel !== before) return;
     const gateway = board.order().find((each) => !failed.includes(each));
     // While streaming is unavailable, make only one connection attempt between polls.
@@ -121,7 +121,7 @@ export function makeFollow(
     let cancelStep: Cancel = () => {};
     const showStep = (): void => {
       const update = list.update();
-      (update.changes || []).forEach(({ filmId }) => endWait(filmId));
+      (update.changes || []).forEach((change) => endWait(idOf(change)));
       followers.forEach(({ onStep }) => onStep && onStep(list, update));
       show(update);
     };
@@ -139,7 +139,7 @@ export function makeFollow(
           failed = [];
           failedRounds = 0;
           tell('following', number, attempt, { kind: 'answer', status: 200, headers: answered, body: '' });
-          if (isCurrent()) board.following('live');
+          if (isCurrent()) board.following(listPath, 'live');
         },
         received(isPartial) {
           isReceiving = isPartial;
@@ -160,7 +160,7 @@ export function makeFollow(
           if (verdict.next === 'new-session') session.drop(token);
           if (end.kind !== 'answer') noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
           tell('failed', failed.length + 1, attempt, end, verdict);
-          if (isCurrent() && failedRounds === 0) board.following('connecting');
+          if (isCurrent() && failedRounds === 0) board.following(listPath, 'connecting');
           if (!isCurrent()) return;
           // A stream that was merely disconnected may resume on the same gateway.
           if (!isLive || end.kind === 'answer') failed.push(gateway);
@@ -197,7 +197,7 @@ export function makeFollow(
           if (writes !== writesBefore) return void (failedRounds = 0);
           // A poll has no event id to resume from, so the next stream starts with the whole list.
           list = new FollowedList();
-          board.following('polling');
+          board.following(listPath, 'polling');
           if (signal.aborted) return;
           followers.forEach(({ onStep }) => onStep && onStep(null, { items, changes: null }));
           show({ items, changes: null });
@@ -214,23 +214,23 @@ export function makeFollow(
     connect();
   };
 
-  const watch: Following['written'] = (film, isThere) => {
-    endWait(film);
-    if (streaming === null || list.has(film) === isThere) return;
+  const watch: Following['written'] = (item, isThere) => {
+    endWait(item);
+    if (streaming === null || list.has(item) === isThere) return;
     const gateway = streaming;
     waits.set(
-      film,
+      item,
       clock.after(SHOWN_MS, () => {
-        if (isReceiving || list.has(film) === isThere) return watch(film, isThere);
+        if (isReceiving || list.has(item) === isThere) return watch(item, isThere);
         noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
         restart();
       }),
     );
   };
 
-  const written: Following['written'] = (film, isThere) => {
+  const written: Following['written'] = (item, isThere) => {
     writes++;
-    watch(film, isThere);
+    watch(item, isThere);
   };
 
   const follow: Following['follow'] = (listener, { signal, onError, onStep, include } = {}) => {
@@ -248,7 +248,7 @@ export function makeFollow(
       failed = [];
       failedRounds = 0;
       included = undefined;
-      board.following('off');
+      board.following(listPath, 'off');
     };
     if (signal && signal.aborted) return leave;
     if (signal) signal.addEventListener('abort', leave);

@@ -24,6 +24,7 @@ export type {
   RequestOptions,
   SortOptions,
 } from './interfaces.js';
+export type { List, ListEntry, ListPage, ListResult } from './list.js';
 export type { Change, ListUpdate } from './core/followed-list.js';
 export type { TokenSource } from './fetch-http.js';
 export type { FollowOptions, ListListener } from './follow.js';

@@ -19,6 +19,7 @@ import type {
   UserExport,
 } from './api-types.js';
 import type { CallOptions } from './call-options.js';
+import type { List } from './list.js';
 import type { TokenSource } from './fetch-http.js';
 import type { FollowOptions, ListListener } from './follow.js';
 import type { ClientStorage, FetchLike } from './platform.js';
@@ -152,6 +153,11 @@ export interface Films {
 
 export interface Client {
   readonly favorites: Favorites;
+  /**
+   * Returns a list that the gateway declares with `defineList`. `Value` is the type of its values; omit it if the list has none.
+   * @throws ClientError if a declared list cannot have the name
+   */
+  list<Value = undefined>(name: string): List<Value>;
   /** How far the user has watched, in seconds. */
   readonly bookmarks: Marks<Bookmark, BookmarksPage>;
   /** 1 to 5 stars. */

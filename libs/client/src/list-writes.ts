@@ -1,5 +1,5 @@
 /**
- * Sends the writes to the list one request at a time, so that they take effect in call order. The first call is sent immediately.
+ * Sends the writes to a list one request at a time, so that they take effect in call order. The first call is sent immediately.
  * Adds and removals that queue up behind it are combined into a batch.
  *
  * A batch with an unknown outcome could take effect after a later write, and undo it. The batch is therefore resumed with its
@@ -10,8 +10,20 @@ import type { Cancel } from './core/index.js';
 import { type Asked, type CallEnvironment, type Flight, fly, SLOW_MS, type Ticket } from './flight.js';
 import type { Outcome } from './outcome.js';
 
-/** Maximum number of calls in one batch. The API allows 500, but a smaller batch is sure to finish within its timeout. */
-export const BATCH_MAX = 100;
+export interface NewItem {
+  readonly itemId: string;
+  readonly value?: unknown;
+}
+
+/** Builds the requests in which favorites and declared lists differ. */
+export interface ListRoute {
+  readonly path: string;
+  /** Maximum number of calls in one batch. */
+  readonly batchMax: number;
+  readonly batch: (add: readonly NewItem[], remove: readonly string[], device: string | undefined) => Asked;
+  readonly addBody: (position: unknown, value: unknown, device: string | undefined) => object;
+}
+
 /** A batch is abandoned once the gateways have failed to complete it for this many later calls. */
 const RESUMPTIONS_MAX = 3;
 
@@ -24,11 +36,11 @@ export const batchOf = (path: string, body: object): Asked => ({
 });
 
 /** @returns a function that queues a call. Call its result when the call has ended. */
-export function listWrites(environment: CallEnvironment): (ticket: Ticket) => Cancel {
+export function listWrites(environment: CallEnvironment, list: ListRoute): (ticket: Ticket) => Cancel {
   const queue: Ticket[] = [];
   /** The calls that the current request serves. */
   const served = new Set<Ticket>();
-  /** Calls whose batch was rejected by a gateway without batches. */
+  /** Calls whose batch was rejected as a whole: by a gateway without batches, or because of one invalid value. */
   const singles = new WeakSet<Ticket>();
   /** The last request, if it is a batch that has not completed. */
   let open: Flight | null = null;
@@ -39,28 +51,29 @@ export function listWrites(environment: CallEnvironment): (ticket: Ticket) => Ca
 
   /** A write that supersedes one with an unknown outcome needs its own session token. */
   const canCombine = (ticket: Ticket): boolean =>
-    !!ticket.asked.filmId && !ticket.retryToken && !singles.has(ticket) && !environment.session.isUnsure(ticket.asked.path);
+    !!ticket.asked.item && !ticket.retryToken && !singles.has(ticket) && !environment.session.isUnsure(ticket.asked.path);
 
-  /** Returns the calls at the front of the queue that can share a request. A batch cannot name a film twice. */
+  /** Returns the calls at the front of the queue that can share a request. A batch cannot name an item twice. */
   const front = (first: Ticket): Ticket[] => {
-    const films = new Set<unknown>();
+    const items = new Set<unknown>();
     const fits = (ticket: Ticket): boolean =>
       first.retryToken
         ? ticket.retryToken === first.retryToken
         : canCombine(ticket) &&
           ticket.options.consistency === first.options.consistency &&
-          films.size < BATCH_MAX &&
-          films.size < films.add(ticket.asked.filmId).size;
+          items.size < list.batchMax &&
+          items.size < items.add(ticket.asked.item).size;
     const end = queue.findIndex((ticket) => !fits(ticket));
     return queue.slice(0, end < 0 ? queue.length : end || 1);
   };
 
-  const { listPath, device } = environment;
   const combined = (tickets: readonly Ticket[]): Asked => {
-    const add: unknown[] = [];
-    const remove: unknown[] = [];
-    tickets.forEach(({ asked }) => (asked.body ? add : remove).push(asked.filmId));
-    return batchOf(listPath, { add, remove, device });
+    const add: NewItem[] = [];
+    const remove: string[] = [];
+    tickets.forEach(({ asked: { item, body } }) =>
+      body ? add.push({ itemId: item!, value: (body as NewItem).value }) : remove.push(item!),
+    );
+    return list.batch(add, remove, environment.device);
   };
 
   const sendNext = (): void => {
@@ -81,9 +94,9 @@ export function listWrites(environment: CallEnvironment): (ticket: Ticket) => Ca
       const { retryToken, mayHaveApplied } = flight.machine;
       // After 400 or 405, the gateways no longer accept the retry token.
       if (!outcome.code || status === 400 || status === 405) open = null;
-      const isUnsupported = isCombined && status === 405 && !retryToken;
-      if (isResuming ? open : !isUnsupported) return tickets.forEach((ticket) => ticket.finish(outcome));
-      if (isUnsupported) {
+      const isSplit = isCombined && /400|405|413/.test(`${status}`) && !retryToken;
+      if (isResuming ? open : !isSplit) return tickets.forEach((ticket) => ticket.finish(outcome));
+      if (isSplit) {
         tickets.forEach((ticket) => singles.add(Object.assign(ticket, { flight: null, mayHaveApplied })));
       }
       served.clear();

@@ -1,6 +1,6 @@
 /** Converts a finished call to its value or its error. */
-import type { Favorite } from './api-types.js';
 import type { ClientErrorCode } from './client-error.js';
+import { idOf, type Listed } from './core/followed-list.js';
 import type { Call } from './core/index.js';
 
 export type Outcome =
@@ -38,10 +38,13 @@ export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>,
 }
 
 /** Returns the outcome of one add or removal, given the response to its batch. */
-export function outcomeOfFilm(batch: unknown, film: string): Outcome {
-  const { favorite, error } = Object((Object(batch).results || []).find(({ filmId }: Favorite) => filmId === film));
-  return error ? problemOf(error, 409) : { code: null, value: favorite };
+export function outcomeOfItem(batch: unknown, item: string): Outcome {
+  const result = Object((Object(batch).results || []).find((each: Listed) => idOf(each) === item));
+  return result.error ? problemOf(result.error, 409) : { code: null, value: entryIn(result) };
 }
+
+/** Returns the entry in one result of a batch. */
+export const entryIn = (result: any): Listed | undefined => result.favorite || result.entry;
 
 const problemOf = (details: { readonly code: ClientErrorCode; readonly detail: string }, status: number): Outcome => ({
   code: details.code,

@@ -12,7 +12,6 @@ import type { ClientStorage } from './platform.js';
 
 /** A token is at most 1 KiB of base64url. */
 const TOKEN = /^[\w.~+/=-]{1,1024}$/;
-const LISTS = ['favorites', 'bookmarks', 'ratings'];
 /** Levels that may read fewer replicas than a quorum if the token allows it. */
 const WEAK = /^(local_one|one|two|session)\b/;
 const STRONG = /^(each_quorum|quorum|all|linearizable)\b/;
@@ -40,6 +39,8 @@ export interface SessionAnswer {
 export interface Session {
   /** Null in a new session. */
   readonly token: string | null;
+  /** Starts to track a list besides bookmarks and ratings. The token may lack earlier writes to it. */
+  track(list: string): void;
   forRequest(asked: Asked): SentSession;
   /** Whether the last write to the path has an unknown outcome, so that the next one needs the token from `forRequest`. */
   isUnsure(path: string): boolean;
@@ -53,6 +54,7 @@ export interface Session {
 export function openSession(storage: ClientStorage | null, key: string): Session {
   let token: string | null = null;
   let writes = 0;
+  const lists = ['bookmarks', 'ratings'];
   /** For each list, the sequence number of its last write, or of the read that closed its gap. */
   const written = new Map<string, number>();
   /** Lists with writes that the token may not cover. */
@@ -74,11 +76,15 @@ export function openSession(storage: ClientStorage | null, key: string): Session
     if (typeof stored !== 'string' || !TOKEN.test(stored)) return;
     token = stored;
     // Another window may have overwritten this window's token.
-    LISTS.forEach((list) => gaps.add(list));
+    lists.forEach((list) => gaps.add(list));
   });
   return {
     get token() {
       return token;
+    },
+    track(list) {
+      lists.push(list);
+      if (token) gaps.add(list);
     },
     forRequest({ method, path }) {
       const known = method === 'GET' ? undefined : unsure.get(path);
@@ -87,7 +93,7 @@ export function openSession(storage: ClientStorage | null, key: string): Session
     isUnsure: (path) => unsure.has(path),
     levelsOf({ path }, wanted) {
       const list = listIn(path);
-      const hasGap = LISTS.includes(list) ? gaps.has(list) : list && gaps.size > 0;
+      const hasGap = lists.includes(list) ? gaps.has(list) : list && gaps.size > 0;
       return wanted && hasGap && WEAK.test(wanted) ? `quorum, ${wanted.split(', ').pop()}` : wanted;
     },
     keep({ method, path }, sent, { token: given, achieved, isUnsure }) {
@@ -120,5 +126,5 @@ export function openSession(storage: ClientStorage | null, key: string): Session
   };
 }
 
-/** Returns `favorites`, `bookmarks`, `ratings`, or a page that combines them, such as `home`. Returns '' for the catalog. */
+/** Returns the name of a list, or of a page that combines lists, such as `home`. Returns '' for the catalog. */
 export const listIn = (path: string): string => (/^\/v1\/users\/[^/]+\/([\w-]+)/.exec(path) || [])[1] || '';

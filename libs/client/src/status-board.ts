@@ -19,7 +19,9 @@ export interface StatusBoard {
   begin(request: string): AttemptReporter;
   /** Records that no gateway could serve a call. */
   failed(): void;
-  following(state: ClientStatus['following']): void;
+  /** The state of each list that has been followed, by path. */
+  readonly followed: ReadonlyMap<string, ClientStatus['following']>;
+  following(path: string, state: ClientStatus['following']): void;
   /** Calls `listener` with the index of a gateway that failed a request that another gateway then served. */
   onFailure(listener: (gateway: number) => void): Cancel;
   status(): ClientStatus;
@@ -56,6 +58,7 @@ export function openStatusBoard(regionOf: ReadonlyMap<string, string | null>, cl
   const failureListeners = new Set<(gateway: number) => void>();
   let state: ClientStatus['state'] = 'starting';
   let followingState: ClientStatus['following'] = 'off';
+  const followed = new Map<string, ClientStatus['following']>();
   let calls = 0;
 
   const order = (): number[] => gatewayOrder(gateways, home, clock.monotonicMs(), regions);
@@ -122,7 +125,10 @@ export function openStatusBoard(regionOf: ReadonlyMap<string, string | null>, cl
       state = 'offline';
       tell(null);
     },
-    following(now) {
+    followed,
+    following(path, own) {
+      const states = [...followed.set(path, own).values()];
+      const now = (['connecting', 'polling', 'live'] as const).find((each) => states.includes(each)) || 'off';
       if (now === followingState) return;
       followingState = now;
       tell(null);

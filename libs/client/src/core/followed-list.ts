@@ -1,5 +1,5 @@
 /**
- * Builds a favorites list from its events. One update (a step) can span several events. Only the last event has an id to resume
+ * Builds a list from its events. One update (a step) can span several events. Only the last event has an id to resume
  * from, and the first has the id `0`. Neither the list nor the id is valid until the step is complete.
  */
 import type { Favorite } from '../api-types.js';
@@ -17,7 +17,27 @@ export interface ListUpdate {
   readonly changes: readonly Change[] | null;
 }
 
-interface PlacedFavorite extends Favorite {
+/** A favorite has `filmId` and `addedAt`. An entry of a declared list has `itemId` and `writtenAt`. */
+export interface Listed extends Partial<Favorite> {
+  readonly itemId?: string;
+  readonly writtenAt?: string;
+  readonly value?: unknown;
+}
+
+export type Named = Pick<Listed, 'filmId' | 'itemId'>;
+
+export const idOf = (item: Named): string => item.filmId || item.itemId!;
+
+/** Identifies the write that created an entry. A map can get two values within one millisecond. */
+export const writeOf = (item: Listed): string => item.addedAt || item.writtenAt + JSON.stringify([item.value]);
+
+/** A `ListUpdate` of any list. */
+export interface Update {
+  readonly items: readonly Listed[];
+  readonly changes: readonly (Named & Pick<Change, 'type'>)[] | null;
+}
+
+interface Placed extends Listed {
   readonly position: string;
   readonly degraded?: boolean;
 }
@@ -28,9 +48,9 @@ const KNOWN = /^(list|added|moved|removed)$/;
 export class FollowedList {
   /** The event id to resume from, or null to start with the whole list. */
   lastEventId: string | null = null;
-  /** The entries by film id, with their positions. */
-  placed = new Map<string, PlacedFavorite>();
-  private changes: Change[] | null = null;
+  /** The entries by id, with their positions. */
+  placed = new Map<string, Placed>();
+  private changes: (Named & Pick<Change, 'type'>)[] | null = null;
 
   /**
    * @returns true if the last step is known to be complete; otherwise any remaining events follow immediately
@@ -40,15 +60,14 @@ export class FollowedList {
     let isComplete = true;
     for (const { event, data, id } of events) {
       if (!KNOWN.test(event)) continue;
-      const value = JSON.parse(data) as PlacedFavorite & { readonly items: readonly PlacedFavorite[] };
+      const value = JSON.parse(data) as Placed & { readonly items: readonly Placed[] };
       if (event === 'list') {
-        this.placed = new Map(value.items.map((favorite): [string, PlacedFavorite] => [favorite.filmId, favorite]));
+        this.placed = new Map(value.items.map((item): [string, Placed] => [idOf(item), item]));
         this.changes = null;
       } else {
-        const { filmId } = value;
-        if (event === 'removed') this.placed.delete(filmId);
-        else this.placed.set(filmId, value);
-        if (this.changes) this.changes.push({ type: event as Change['type'], filmId });
+        if (event === 'removed') this.placed.delete(idOf(value));
+        else this.placed.set(idOf(value), value);
+        if (this.changes) this.changes.push({ type: event as Change['type'], [value.filmId ? 'filmId' : 'itemId']: idOf(value) });
       }
       if (id !== undefined) this.lastEventId = id === NOT_RESUMABLE ? null : id;
       isComplete = event === 'list' || this.lastEventId !== null;
@@ -56,28 +75,23 @@ export class FollowedList {
     return isComplete;
   }
 
-  has(film: string): boolean {
-    return this.placed.has(film);
+  has(item: string): boolean {
+    return this.placed.has(item);
   }
 
   /** Returns the list, and the changes since the last call. */
-  update(): ListUpdate {
+  update(): Update {
     const { changes } = this;
     this.changes = [];
-    const items = [...this.placed.values()].sort((a, b) => compare(a.position, b.position) || compare(a.filmId, b.filmId));
-    return { items: items.map(({ position: _position, degraded: _degraded, ...favorite }) => favorite), changes };
+    const items = [...this.placed.values()].sort((a, b) => compare(a.position, b.position) || compare(idOf(a), idOf(b)));
+    return { items: items.map(({ position: _position, degraded: _degraded, ...item }) => item), changes };
   }
 }
 
 const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /** Whether two lists would be displayed identically. */
-export function isSameList(a: readonly Favorite[], b: readonly Favorite[]): boolean {
-  return (
-    a.length === b.length &&
-    a.every(
-      ({ filmId, addedAt, film }, index) =>
-        filmId === b[index]!.filmId && addedAt === b[index]!.addedAt && !film === !b[index]!.film,
-    )
-  );
-}
+export const isSameList = (a: readonly Listed[], b: readonly Listed[]): boolean =>
+  a.length === b.length && a.every((item, index) => shownOf(item) === shownOf(b[index]!));
+
+const shownOf = (item: Listed): string => idOf(item) + !item.film + writeOf(item);

@@ -2,11 +2,12 @@
  * Decides whether a delayed change may be sent. Clocks cannot order it against the changes of other devices, so each change
  * records what this device had seen when the user made it. Any difference on the server counts as a later change.
  */
-import type { Bookmark, Favorite, Rating } from '../api-types.js';
-import type { QueuedChange } from './interfaces.js';
+import type { Bookmark, Rating } from '../api-types.js';
+import { idOf, type Listed, writeOf } from '../core/followed-list.js';
+import { type AnyChange, isMark } from './change.js';
 
-/** A favorite has a `position` only if it came from the event stream. */
-export type Placed = Favorite & { readonly position?: string | undefined };
+/** An entry has a `position` only if it came from the event stream. */
+export type Placed = Listed & { readonly position?: string | undefined };
 export type Item = Placed | Bookmark | Rating;
 
 export interface ListState {
@@ -15,7 +16,7 @@ export interface ListState {
   readonly version: string | null;
 }
 
-/** Identifies one version of a film's entry. */
+/** Identifies one version of an item's entry. */
 export interface Stamp {
   readonly written: string;
   readonly position?: string | undefined;
@@ -25,22 +26,22 @@ export interface Stamp {
 export interface ListStamp {
   readonly version: string | null;
   readonly hash: number;
-  /** The latest `addedAt`, or '' if the list is empty. */
+  /** The latest `writeOf`, which starts with the date, or '' if the list is empty. */
   readonly newest: string;
 }
 
-/** How likely it is that another device made a change that the film's entry does not show, such as an add and a removal. */
+/** How likely it is that another device made a change that the item's entry does not show, such as an add and a removal. */
 export type Doubt = typeof NONE | typeof POSSIBLE | typeof LIKELY;
 export const NONE = 0;
 export const POSSIBLE = 1;
 export const LIKELY = 2;
 
-export interface Entry extends QueuedChange {
-  /** The film's entry that the user saw, or null if there was none or it was not known. */
+export interface Entry extends AnyChange {
+  /** The item's entry that the user saw, or null if there was none or it was not known. */
   readonly base: Stamp | null;
-  /** True if the device did not know whether the film had an entry. */
+  /** True if the device did not know whether the item had an entry. */
   readonly isBlind?: boolean | undefined;
-  /** The list of favorites that the user saw. Null if it was not known, or if this device has changed it since. */
+  /** The `baseListOf` the change, as the user saw it. Null if it was not known, or if this device has changed it since. */
   readonly listBase: ListStamp | null;
   readonly doubt: Doubt;
   /** Whether an attempt to send the change may have taken effect. */
@@ -49,41 +50,44 @@ export interface Entry extends QueuedChange {
   readonly isUnsure: boolean;
 }
 
-export const valueOf = (item: Item): number | undefined =>
-  'stars' in item ? item.stars : 'secondsWatched' in item ? item.secondsWatched : undefined;
+const valueOf = (item: Item): unknown =>
+  'stars' in item ? item.stars : 'secondsWatched' in item ? item.secondsWatched : item.value;
 
 export function stampOf(item: Item | null | undefined): Stamp | null {
   if (!item) return null;
-  return 'addedAt' in item ? { written: item.addedAt, position: item.position } : { written: `${item.at} ${valueOf(item)}` };
+  return 'at' in item
+    ? { written: `${item.at} ${valueOf(item) as number}` }
+    : { written: writeOf(item), position: item.position };
 }
 
 export function listStampOf({ items, version }: ListState): ListStamp {
   let hash = 0;
   let newest = '';
-  for (const { filmId, addedAt } of items) {
-    const text = filmId + addedAt;
+  for (const item of items) {
+    const written = writeOf(item);
+    const text = idOf(item) + written;
     for (let at = 0; at < text.length; at++) hash = (Math.imul(hash, 31) + text.charCodeAt(at)) | 0;
-    if (addedAt > newest) newest = addedAt;
+    if (written > newest) newest = written;
   }
   return { version, hash, newest };
 }
 
 /** Whether the list may have been emptied since `base`, because none of its earlier entries remains. */
 export const mayBeEmptied = (base: ListStamp | null, { items }: ListState): boolean =>
-  items.every(({ addedAt }) => !!base && addedAt > base.newest);
+  items.every((item) => !!base && writeOf(item) > base.newest);
 
 /** @param stamp the stamp of `now` */
 export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListStamp): Doubt {
   if (!listBase) return POSSIBLE;
   // Bookmarks and ratings have no version, so the favorites can only reveal an erasure.
-  if (listBase.version && listBase.version === now.version) return list === 'favorites' ? NONE : POSSIBLE;
+  if (listBase.version && listBase.version === now.version) return isMark(list) ? POSSIBLE : NONE;
   if (listBase.newest && mayBeEmptied(listBase, now)) return LIKELY;
   const isUnexplained = !!listBase.version && !!now.version && listBase.hash === stamp.hash;
-  return isUnexplained && list === 'favorites' ? LIKELY : POSSIBLE;
+  return isUnexplained && !isMark(list) ? LIKELY : POSSIBLE;
 }
 
 /**
- * - `send`: nobody else has changed the film.
+ * - `send`: nobody else has changed the item.
  * - `unsure`: there is no evidence of another change, but one cannot be ruled out.
  * - `done`: the server already has the result.
  * - `changed` and `unknown`: hold the change back, for that reason.
@@ -91,8 +95,8 @@ export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListSt
 export type Decision = 'send' | 'unsure' | 'done' | 'changed' | 'unknown';
 
 /**
- * @param theirs the film's entry on the server
- * @param isInPlace for a move, whether the film is already at the requested position
+ * @param theirs the item's entry on the server
+ * @param isInPlace for a move, whether the item is already at the requested position
  */
 export function decide({ type, value, base, isBlind, doubt }: Entry, theirs: Item | null, isInPlace: boolean): Decision {
   const now = stampOf(theirs);
@@ -104,9 +108,10 @@ export function decide({ type, value, base, isBlind, doubt }: Entry, theirs: Ite
   }
   const isSame = !!base && base.written === now.written;
   if (type === 'add' && !isSame) return 'done';
-  if (type === 'set' ? valueOf(theirs) === value && !isSame : type !== 'remove' && isInPlace) return 'done';
+  if (type === 'set' ? JSON.stringify(valueOf(theirs)) === JSON.stringify(value) && !isSame : type !== 'remove' && isInPlace)
+    return 'done';
   if (!isSame) return different;
   if (base.position && now.position) return base.position === now.position ? 'send' : 'changed';
   // Without both positions, a move by another device cannot be seen.
-  return doubt === NONE || !('addedAt' in theirs) ? 'send' : 'unsure';
+  return doubt === NONE || type === 'set' || 'at' in theirs ? 'send' : 'unsure';
 }

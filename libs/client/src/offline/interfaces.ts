@@ -2,6 +2,7 @@
 import type { AddFavorite, Bookmark, Favorite, Rating } from '../api-types.js';
 import type { ClientError } from '../client-error.js';
 import type { Client, ClientOptions } from '../interfaces.js';
+import type { ListEntry } from '../list.js';
 
 /** A key-value store such as `localStorage`. Its methods may return promises. */
 export interface QueueStorage {
@@ -24,8 +25,15 @@ export interface QueuedChange {
   readonly madeAt: string;
 }
 
-export interface Conflict {
-  readonly change: QueuedChange;
+/** A change to a declared list. Pass this type to `createOfflineClient` if you use `client.list`. */
+export interface ListChange<Value = unknown> extends Pick<QueuedChange, 'id' | 'type' | 'position' | 'madeAt'> {
+  readonly list: string;
+  readonly itemId: string;
+  readonly value?: Value;
+}
+
+export interface Conflict<Other extends ListChange = never> {
+  readonly change: QueuedChange | Other;
   /**
    * - `changed`: another device has changed the film since this device last saw it.
    * - `unknown`: the client cannot rule that out.
@@ -35,19 +43,19 @@ export interface Conflict {
   /** False if the change is held back until `resolve` is called. True if it has taken effect, and this is only a notice. */
   readonly isApplied: boolean;
   /** The film's entry that the client found on the server, or null if there was none. */
-  readonly theirs: Favorite | Bookmark | Rating | null;
+  readonly theirs: Favorite | Bookmark | Rating | (Other extends ListChange<infer Value> ? ListEntry<Value> : never) | null;
   /** The error code of a rejected change. */
   readonly code?: ClientError['code'];
 }
 
-export interface OfflineOptions extends ClientOptions {
+export interface OfflineOptions<Other extends ListChange = never> extends ClientOptions {
   /** Called once for each new conflict, and at startup for each unresolved one. Doing nothing keeps the other device's change. */
-  readonly onConflict: (conflict: Conflict) => void;
+  readonly onConflict: (conflict: Conflict<Other>) => void;
   /**
    * Called when a change has taken effect. `mayHaveRaced` is true for every delayed change, because another device may have changed
    * the film between the client's check and its write.
    */
-  readonly onSent?: (change: QueuedChange, mayHaveRaced: boolean) => void;
+  readonly onSent?: (change: QueuedChange | Other, mayHaveRaced: boolean) => void;
   /** Called if the stored queue is damaged, or if sending fails for a reason that needs attention, such as denied access. */
   readonly onError?: (error: ClientError) => void;
   /** Whether to send a delayed change when there is no sign of a conflict, but one cannot be ruled out. Default: `send`. */
@@ -60,31 +68,32 @@ export interface OfflineOptions extends ClientOptions {
   readonly changesMax?: number;
 }
 
-export interface QueueStatus {
+export interface QueueStatus<Other extends ListChange = never> {
   /** The changes that have not been acknowledged, oldest first. */
-  readonly changes: readonly QueuedChange[];
+  readonly changes: readonly (QueuedChange | Other)[];
   /** The conflicts whose changes are held back. */
-  readonly conflicts: readonly Conflict[];
+  readonly conflicts: readonly Conflict<Other>[];
   /** Whether the last attempt to send the changes failed. */
   readonly isDelayed: boolean;
 }
 
-export interface OfflineQueue {
-  readonly status: QueueStatus;
+export interface OfflineQueue<Other extends ListChange = never> {
+  readonly status: QueueStatus<Other>;
   /**
    * Calls `listener` with the status immediately, and again after every change.
    * @returns a function that unsubscribes
    */
-  onStatus(listener: (status: QueueStatus) => void): () => void;
+  onStatus(listener: (status: QueueStatus<Other>) => void): () => void;
   /** Sends the queue now. Resolves once the earlier changes are acknowledged or held back, and rejects if sending fails. */
   flush(): Promise<void>;
   /** Resolves a conflict. `mine` queues the change again as a new one, and `theirs` discards it. */
   resolve(conflict: Conflict, keep: 'mine' | 'theirs'): Promise<void>;
+  resolve(conflict: Conflict<Other>, keep: 'mine' | 'theirs'): Promise<void>;
   /** Deletes the queue, the conflicts and the last known lists from the device, for example when the user signs out. */
   discard(): Promise<void>;
 }
 
-/** Writes of single films resolve once they are stored on the device, and reads include them. */
+/** Writes of single items resolve once they are stored on the device, and reads include them. */
 export interface OfflineClient extends Client {
   readonly queue: OfflineQueue;
 }

@@ -1,30 +1,33 @@
-/** What this device last saw on the server. It serves reads while offline, and is the base of new changes. */
-import type { Bookmark, Favorite, Rating } from '../api-types.js';
+/**
+ * What this device last saw of one followed list; the copy of the favorites also holds the marks.
+ * It serves reads while offline, and is the base of new changes.
+ */
+import type { Bookmark, Rating } from '../api-types.js';
 import type { Cancel, ClientClock } from '../core/index.js';
-import { type Change, isSameList } from '../core/followed-list.js';
+import { idOf, isSameList, type Listed, type Named, writeOf } from '../core/followed-list.js';
 import { parsed } from '../outcome.js';
+import type { MarkList } from './change.js';
 import type { ListState, Placed } from './conflict-rule.js';
 import type { QueueStorage } from './interfaces.js';
 import { type ShownChange, shows, withChanges } from './overlay.js';
 
 export type Mark = Bookmark | Rating;
-export type MarkList = 'bookmarks' | 'ratings';
 
 /** Number of films per list whose entry is remembered individually. */
 const MARKS_MAX = 2_000;
 /** A long list is expensive to store, so changes in quick succession are stored together. */
 const SAVE_AFTER_MS = 200;
 
-const withoutFilm = <Item extends Mark | Favorite>({ film: _film, ...rest }: Item): Item => rest as Item;
+const withoutFilm = <Item extends Mark | Listed>({ film: _film, ...rest }: Item): Item => rest as Item;
 
-/** The favorites in a response: either the whole list, or entries by film id, where null means that the film is absent. */
-export type Reading = readonly Favorite[] | Map<string, Favorite | null>;
+/** The entries in a response: either the whole list, or entries by id, where null means that the item is absent. */
+export type Reading = readonly Listed[] | Map<string, Listed | null>;
 
 export class KnownLists {
   /** Null means that the film is known to have no value. The least recently seen film comes first. */
   readonly marks: Readonly<Record<MarkList, Map<string, Mark | null>>> = { bookmarks: new Map(), ratings: new Map() };
-  /** Favorites that were seen individually. Empty once the whole list is known. */
-  readonly glimpsed = new Map<string, Favorite | null>();
+  /** Entries that were seen individually. Empty once the whole list is known. */
+  readonly glimpsed = new Map<string, Listed | null>();
   /** Incremented by every update that makes a read in progress stale. */
   revision = 0;
   private served: ListState | null = null;
@@ -45,19 +48,19 @@ export class KnownLists {
   ) {}
 
   /** Null until the list has been seen. The same object is returned until the list changes. */
-  get favorites(): ListState | null {
+  get followed(): ListState | null {
     return (this.merged = this.merged || this.withAcknowledged(this.served));
   }
 
-  /** Like `favorites`, but includes the reads that the stream has not confirmed. */
+  /** Like `followed`, but includes the reads that the stream has not confirmed. */
   get latest(): ListState | null {
-    return this.withAcknowledged(this.ahead) || this.favorites;
+    return this.withAcknowledged(this.ahead) || this.followed;
   }
 
   /** Returns null if the film is known to be absent, and undefined if nothing is known about it. */
-  favoriteOf(film: string): Placed | null | undefined {
+  entryOf(film: string): Placed | null | undefined {
     const list = this.latest;
-    return list ? list.items.find(({ filmId }) => filmId === film) || null : this.glimpsed.get(film);
+    return list ? list.items.find((item) => idOf(item) === film) || null : this.glimpsed.get(film);
   }
 
   /** Damaged contents are ignored, because the server has the same data. */
@@ -66,7 +69,7 @@ export class KnownLists {
       try {
         const { favorites, marks, glimpsed = [] } = parsed((await this.storage.getItem(this.key)) || '');
         const isIntact = (item: any): boolean =>
-          typeof item.filmId === 'string' && typeof item.addedAt === 'string' && !!item.addedFrom;
+          typeof idOf(item) === 'string' && typeof ((item.addedFrom && item.addedAt) || item.writtenAt) === 'string';
         if (!this.served && favorites && favorites.items.every(isIntact)) this.served = favorites;
         for (const [film, item] of this.served ? [] : glimpsed)
           if (item === null || isIntact(item)) this.glimpsed.set(film, item);
@@ -82,14 +85,14 @@ export class KnownLists {
   }
 
   /** @param changes the events that led to this state, if it came from the stream */
-  sawFavorites(list: ListState, changes: readonly Change[] | null = null): void {
-    const heard = new Set((changes || []).map(({ filmId }) => filmId));
+  sawList(list: ListState, changes: readonly Named[] | null = null): void {
+    const heard = new Set((changes || []).map(idOf));
     this.served = list;
     this.ahead = null;
     this.glimpsed.clear();
     this.revision++;
     this.keep(
-      this.acknowledged.filter((change) => !shows(list.items, change) && !(change.type === 'move' && heard.has(change.filmId))),
+      this.acknowledged.filter((change) => !shows(list.items, change) && !(change.type === 'move' && heard.has(idOf(change)))),
     );
   }
 
@@ -100,10 +103,12 @@ export class KnownLists {
     if (!(reading instanceof Map)) items = reading;
     else if (!before) return reading.forEach((item, film) => this.remember(this.glimpsed, film, item));
     else {
-      const byFilm = new Map(before.items.map((item) => [item.filmId, item]));
+      const byFilm = new Map(before.items.map((item) => [idOf(item), item]));
       reading.forEach((item, film) => {
-        if (item && Object(byFilm.get(film)).addedAt === item.addedAt) return;
-        byFilm.delete(film);
+        const known = byFilm.get(film);
+        if (item && known && writeOf(known) === writeOf(item)) return;
+        // A new value in a map keeps its place, whereas a film that was added again has moved.
+        if (!item || item.filmId) byFilm.delete(film);
         if (item) byFilm.set(film, item);
       });
       items = [...byFilm.values()];
@@ -111,18 +116,18 @@ export class KnownLists {
     // A read has no version and no positions, so it must not replace an equal list that has them.
     if (before && isSameList(before.items.map(withoutFilm), items.map(withoutFilm)))
       return void (this.isStored || this.saveSoon());
-    if (!isStreamed) return this.sawFavorites({ items, version: null });
+    if (!isStreamed) return this.sawList({ items, version: null });
     this.ahead = { items, version: null };
     this.saveSoon();
   }
 
   /** Shows a change until the server's list does, or until `forget` is called. */
   acknowledge(change: ShownChange): void {
-    const others = this.acknowledged.filter(({ filmId }) => filmId !== change.filmId || change.type === 'move');
+    const others = this.acknowledged.filter((each) => idOf(each) !== idOf(change) || change.type === 'move');
     const isShown = !!this.served && others.length === 0 && shows(this.served.items, change);
     if (isShown) this.ahead = null;
     if (isShown) this.revision++;
-    if (!this.served) this.remember(this.glimpsed, change.filmId, change.favorite || null);
+    if (!this.served) this.remember(this.glimpsed, idOf(change), change.entry || null);
     this.keep(isShown ? others : [...others, change]);
   }
 
@@ -164,6 +169,7 @@ export class KnownLists {
     this.cancelSave = null;
     this.isStored = true;
     await this.inTurn(async () => {
+      // The key `favorites` was released before other lists had copies.
       const favorites = this.latest;
       const marks = { bookmarks: [...this.marks.bookmarks], ratings: [...this.marks.ratings] };
       await this.storage.setItem(this.key, JSON.stringify({ favorites, marks, glimpsed: [...this.glimpsed] }));
@@ -181,12 +187,12 @@ export class KnownLists {
   private withAcknowledged(list: ListState | null): ListState | null {
     const { acknowledged } = this;
     if (!list || acknowledged.length === 0) return list;
-    const changed = new Set(acknowledged.map(({ filmId }) => filmId));
-    const items = withChanges(list.items, acknowledged, undefined);
-    return { version: null, items: items.map((item) => (changed.has(item.filmId) ? { ...item, position: undefined } : item)) };
+    const changed = new Set(acknowledged.map(idOf));
+    const items = withChanges(list.items, acknowledged);
+    return { version: null, items: items.map((item) => (changed.has(idOf(item)) ? { ...item, position: undefined } : item)) };
   }
 
-  private remember<Item extends Mark | Favorite>(items: Map<string, Item | null>, film: string, item: Item | null): void {
+  private remember<Item extends Mark | Listed>(items: Map<string, Item | null>, film: string, item: Item | null): void {
     items.delete(film);
     items.set(film, item && withoutFilm(item));
     if (items.size > MARKS_MAX) items.delete(items.keys().next().value!);

@@ -1,39 +1,34 @@
 /** Connects the stored queue, the known lists and the sender, and notifies the application. */
-import type { Favorite } from '../api-types.js';
 import type { ClientParts } from '../client.js';
 import { ClientError, mistake } from '../client-error.js';
-import { isSameList } from '../core/followed-list.js';
+import { idOf } from '../core/followed-list.js';
 import type { Cancel } from '../core/index.js';
 import { newSignal } from '../signal.js';
 import { callSafely } from '../status-board.js';
+import { type AnyChange, baseListOf, changeOf, isMark } from './change.js';
 import { type Entry, type ListStamp, type ListState, listStampOf, NONE, stampOf } from './conflict-rule.js';
-import type { OfflineOptions, OfflineQueue, QueuedChange, QueueStatus } from './interfaces.js';
-import { KnownLists, type Mark, type Reading } from './known-lists.js';
+import type { Conflict, OfflineOptions, OfflineQueue, QueuedChange, QueueStatus } from './interfaces.js';
+import { KnownLists, type Mark } from './known-lists.js';
+import { type ListCopy, openListCopy } from './list-copy.js';
 import type { OfflinePorts } from './ports.js';
 import { withEntry, withoutConflict } from './queue-edits.js';
-import { changeOf, EMPTY } from './queue-state.js';
+import { EMPTY } from './queue-state.js';
 import { openQueueStore } from './queue-store.js';
-import { stateOf } from './read-list-state.js';
 import type { RunEnvironment } from './send-run.js';
 import { makeSender } from './sender.js';
 
 const CHANGES_MAX = 1_000;
-/** For this long after startup, a read of the whole list waits for the stream, which supplies the list's version. */
-const FIRST_STEP_MS = 1_000;
-/** How long an acknowledged change may take to appear in the followed list, for each state of the stream. */
-const SHOWN_MS: Readonly<Record<string, number>> = { live: 5_000, polling: 20_000 };
 
-export type NewChange = Omit<QueuedChange, 'id' | 'madeAt'>;
+export type NewChange = Omit<AnyChange, 'id' | 'madeAt'>;
 
 export interface QueueParts {
   readonly queue: OfflineQueue;
-  readonly known: KnownLists;
+  /** Returns the copy of a list, and starts to follow the list on the first call. */
+  readonly copyOf: (name: string) => ListCopy;
   /** Resolves once the stored state has been read. */
   readonly loaded: Promise<unknown>;
   /** Resolves once the change is stored. Rejects with QUEUE_FULL or STORAGE_FAILED. */
-  readonly enqueue: (change: NewChange) => Promise<QueuedChange>;
-  /** Sends a request, and stores the favorites that `readingOf` extracts from the result. */
-  readonly learn: <Result>(call: () => Promise<Result>, readingOf: (result: Result) => Reading) => Promise<Result>;
+  readonly enqueue: (change: NewChange) => Promise<AnyChange>;
   /** Reads what other windows have queued. */
   readonly reload: () => Promise<unknown>;
   /** Calls `listener` whenever the queue or the known list may have changed. */
@@ -64,7 +59,6 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   const closing = newSignal();
   const { signal } = closing;
   const listeners = new Set<() => void>();
-  const timers = new Set<Cancel>();
   const madeMs = new Map<string, number>();
   const listStamps = new WeakMap<ListState, ListStamp>();
   let told = new Set<string>();
@@ -83,49 +77,49 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     for (const conflict of conflicts) {
       const { id } = conflict.change;
       if (signal.aborted || before.has(id)) continue;
-      tell(() => onConflict(conflict));
+      tell(() => onConflict(conflict as Conflict));
       if (conflict.isApplied) void store.record((state) => withoutConflict(state, id));
     }
   };
 
-  const known = new KnownLists(offline.storage, key.replace('queue', 'known'), clock);
+  const copies = new Map<string, ListCopy>();
+  const copyKey = (name: string): string => key.replace('queue', 'known') + (name === 'favorites' ? '' : `/${name}`);
+  const copyOf: QueueParts['copyOf'] = (name) => {
+    if (!copies.has(name)) {
+      copies.set(name, openListCopy(parts, name, new KnownLists(offline.storage, copyKey(name), clock), signal, notify));
+      if (name !== 'favorites')
+        void store.record((state) => (state.lists.includes(name) ? state : { ...state, lists: [...state.lists, name] }));
+    }
+    return copies.get(name)!;
+  };
+  const eachCopy = (use: (known: KnownLists) => unknown): Promise<unknown> =>
+    Promise.all([...copies.values()].map((copy) => use(copy.known)));
+  /** Deletes the stored copies of all lists, including those that this client has not opened. */
+  const deleteCopies = async (forget: (known: KnownLists) => unknown): Promise<void> => {
+    await eachCopy(forget);
+    for (const name of store.state.lists) await offline.storage.removeItem(copyKey(name));
+  };
   const store = openQueueStore(offline, key, {
     changed() {
       notify();
       tellConflicts();
     },
-    makeRoom: () => known.unsave(),
+    makeRoom: () => deleteCopies((known) => known.unsave()),
     report,
   });
+  const favorites = copyOf('favorites');
+  const sawMark: RunEnvironment['sawMark'] = (list, film, mark) => favorites.known.sawMark(list, film, mark);
 
   const sent: RunEnvironment['sent'] = (entry, item, mayHaveRaced) => {
+    const { list } = entry;
     const change = changeOf(entry);
-    if (item !== undefined && entry.list !== 'favorites') known.sawMark(entry.list, entry.filmId, item as Mark | null);
-    else if (item !== undefined) {
-      const shown = { ...change, favorite: (item as Favorite | null) || undefined };
-      const expire = (waitedMs: number): void => {
-        if (!known.isAwaited(shown) || signal.aborted) return;
-        const limitMs = SHOWN_MS[board.status().following];
-        if (limitMs && waitedMs >= limitMs) {
-          known.forget(shown);
-          return notify();
-        }
-        const cancel = clock.after(1_000, () => {
-          timers.delete(cancel);
-          expire(limitMs ? waitedMs + 1_000 : 0);
-        });
-        timers.add(cancel);
-      };
-      known.acknowledge(shown);
-      expire(0);
-      parts.written(entry.filmId, !!item);
-    }
-    if (onSent) void Promise.resolve().then(() => tell(() => onSent(change, mayHaveRaced)));
+    if (item !== undefined && isMark(list)) sawMark(list, idOf(entry), item as Mark | null);
+    else if (item !== undefined) copyOf(list).acknowledge({ ...change, entry: item || undefined });
+    if (onSent) void Promise.resolve().then(() => tell(() => onSent(change as QueuedChange, mayHaveRaced)));
   };
 
   const sender = makeSender({
-    ...{ parts, store, key, window, madeMs, signal, sent, whenUnsure, lock: offline.lock },
-    sawMark: (list, film, mark) => known.sawMark(list, film, mark),
+    ...{ parts, store, key, window, madeMs, signal, sent, sawMark, whenUnsure, lock: offline.lock },
     ended(error) {
       if (error && error.advice !== 'retry') report(error);
       notify();
@@ -133,21 +127,24 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   });
 
   let isLoaded = false;
-  const loaded = Promise.all([known.load(), reload()]).then(() => {
+  const loaded = Promise.all([favorites.loaded, reload()]).then(() => {
     isLoaded = true;
     notify();
     send();
   });
 
   const enqueue: QueueParts['enqueue'] = async (asked) => {
-    if (!isLoaded) await loaded;
+    const { list } = asked;
+    const copy = copyOf(baseListOf(asked));
+    // Without a pause, the change shows before this call returns.
+    if (!isLoaded || !copy.isLoaded) await Promise.all([loaded, copy.loaded]);
     if (signal.aborted) throw new ClientError('ABORTED', 'the client is closed');
-    const { list, filmId } = asked;
-    const { favorites } = known;
-    if (favorites && !listStamps.has(favorites)) listStamps.set(favorites, listStampOf(favorites));
-    const seen = list === 'favorites' ? known.favoriteOf(filmId) : known.marks[list].get(filmId);
+    const { known } = copy;
+    const { followed } = known;
+    if (followed && !listStamps.has(followed)) listStamps.set(followed, listStampOf(followed));
+    const seen = isMark(list) ? known.marks[list].get(idOf(asked)) : known.entryOf(idOf(asked));
     const change = changeOf({ ...asked, id: `${window}.${++count}`, madeAt: offline.now() });
-    const listBase = favorites && listStamps.get(favorites)!;
+    const listBase = followed && listStamps.get(followed)!;
     const entry: Entry = {
       ...change,
       base: stampOf(seen),
@@ -171,38 +168,9 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     return change;
   };
 
-  // The stream keeps the known list current, so that a change is based on what the user sees.
-  let isStreamed = false;
-  let endWait!: () => void;
-  const firstStep = new Promise<void>((resolve) => (endWait = resolve));
-  parts.follow(notify, {
-    signal,
-    onStep(list, { items, changes }) {
-      isStreamed = !!list;
-      if (list) known.sawFavorites(stateOf(list, items), changes);
-      else if (known.favorites && isSameList(known.favorites.items, items)) known.read(items, false);
-      else known.sawFavorites({ items, version: null });
-      endWait();
-      notify();
-    },
-  });
-
-  const learn: QueueParts['learn'] = async (call, readingOf) => {
-    const { revision } = known;
-    const result = await call();
-    const reading = readingOf(result);
-    if (revision === known.revision) known.read(reading, isStreamed);
-    notify();
-    if (!(reading instanceof Map) && board.status().following !== 'off') await firstStep;
-    await known.save();
-    return result;
-  };
-
   const stops = [
-    clock.after(FIRST_STEP_MS, endWait),
-    endWait,
     ports.onWake(() => {
-      void known.save();
+      void eachCopy((known) => known.save());
       send();
     }),
     board.listen((_, activity) => activity && activity.type === 'following' && isLoaded && send()),
@@ -215,8 +183,8 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     return () => void listeners.delete(listener);
   };
   const status = (): QueueStatus => ({
-    changes: store.state.changes.map(changeOf),
-    conflicts: store.state.conflicts.filter(({ isApplied }) => !isApplied),
+    changes: store.state.changes.map(changeOf) as QueuedChange[],
+    conflicts: store.state.conflicts.filter(({ isApplied }) => !isApplied) as Conflict[],
     isDelayed: sender.isDelayed && store.state.changes.length > 0,
   });
 
@@ -250,24 +218,26 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     },
     async discard() {
       await loaded;
-      await store.record(({ erasedAt }) => ({ ...EMPTY, erasedAt }));
+      await store.record(({ erasedAt, lists }) => ({ ...EMPTY, erasedAt, lists }));
       await sender.idle();
-      await known.clear();
+      await deleteCopies((known) => known.clear());
       await offline.storage.removeItem(`${key}.damaged`);
     },
   };
 
   return {
-    ...{ queue, known, loaded, enqueue, learn, reload, onChange },
+    ...{ queue, copyOf, loaded, enqueue, reload, onChange },
     async erased(erasedAt) {
-      if (known.favorites && known.favorites.items.length > 0) known.sawFavorites({ items: [], version: null });
-      await known.clear().catch(() => {});
+      await deleteCopies((known) => {
+        if (known.followed && known.followed.items.length > 0) known.sawList({ items: [], version: null });
+        return known.clear();
+      }).catch(() => {});
       await store.record((state) => ({ ...state, erasedAt }));
     },
     close() {
-      void known.save();
+      void eachCopy((known) => known.save());
       closing.abort();
-      [...stops, ...timers].forEach((stop) => stop());
+      stops.forEach((stop) => stop());
     },
   };
 }

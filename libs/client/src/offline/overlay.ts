@@ -1,59 +1,61 @@
 /** Applies queued changes to what the server returned, so that the user sees them at once. */
-import type { Bookmark, Favorite, Rating } from '../api-types.js';
-import type { QueuedChange } from './interfaces.js';
+import type { Bookmark, Rating } from '../api-types.js';
+import { idOf, isSameList, type Listed } from '../core/followed-list.js';
+import type { AnyChange } from './change.js';
 
 type Mark = Bookmark | Rating;
 
-/** An acknowledged add carries the entry that the server created. */
-export type ShownChange = QueuedChange & { readonly favorite?: Favorite | undefined };
+/** An acknowledged change carries the entry that the server created. */
+export type ShownChange = AnyChange & { readonly entry?: Listed | undefined };
 
-export const favoriteOf = ({ filmId, madeAt }: QueuedChange, device: string | undefined): Favorite => ({
-  filmId,
-  addedAt: madeAt,
-  addedFrom: { zone: null, device: device || null },
-});
+export const entryOf = ({ filmId, itemId, value, madeAt }: AnyChange, device?: string): Listed =>
+  filmId
+    ? { filmId, addedAt: madeAt, addedFrom: { zone: null, device: device || null } }
+    : { itemId, ...(value !== undefined && { value }), writtenAt: madeAt };
 
-export const fieldOf = (list: QueuedChange['list']): string => (list === 'ratings' ? 'stars' : 'secondsWatched');
+export const fieldOf = (list: string): string => (list === 'ratings' ? 'stars' : 'secondsWatched');
 
 /** Returns null for a removal. */
-export const markOf = ({ list, type, filmId, value, madeAt }: QueuedChange): Mark | null =>
+export const markOf = ({ list, type, filmId, value, madeAt }: AnyChange): Mark | null =>
   type === 'set' ? ({ filmId, [fieldOf(list)]: value, at: madeAt } as unknown as Mark) : null;
 
-/** Returns the list after the changes to favorites. A film whose neighbour is missing stays in place, or is appended. */
-export function withChanges<Entry extends Favorite>(
+/** Returns the list after its changes. An item whose neighbour is missing stays in place, or is appended. */
+export function withChanges<Entry extends Listed>(
   items: readonly Entry[],
   changes: readonly ShownChange[],
-  device: string | undefined,
-): (Entry | Favorite)[] {
-  const list: (Entry | Favorite)[] = items.slice();
-  const films = items.map(({ filmId }) => filmId);
+  device?: string,
+): (Entry | Listed)[] {
+  const list: (Entry | Listed)[] = items.slice();
+  const ids = items.map(idOf);
   for (const change of changes) {
-    const { type, filmId, position } = change;
-    let at = films.indexOf(filmId);
-    if (change.list !== 'favorites' || (at < 0 && type !== 'add')) continue;
-    const entry = list[at] || change.favorite || favoriteOf(change, device);
-    if (at < 0) at = films.length;
+    const { type, position } = change;
+    const id = idOf(change);
+    let at = ids.indexOf(id);
+    if (at < 0 && type !== 'add' && type !== 'set') continue;
+    const written = change.entry || entryOf(change, device);
+    const entry = list[at] && (type !== 'set' || isSameList([list[at]!], [written])) ? list[at]! : written;
+    if (at < 0) at = ids.length;
     list.splice(at, 1);
-    films.splice(at, 1);
+    ids.splice(at, 1);
     if (type === 'remove') continue;
-    if (position === 'first' || position === 'last') at = position === 'first' ? 0 : films.length;
+    if (position === 'first' || position === 'last') at = position === 'first' ? 0 : ids.length;
     else if (position) {
-      const neighbour = films.indexOf('before' in position ? position.before : position.after);
+      const neighbour = ids.indexOf('before' in position ? position.before : position.after);
       if (neighbour >= 0) at = 'before' in position ? neighbour : neighbour + 1;
     }
     list.splice(at, 0, entry);
-    films.splice(at, 0, filmId);
+    ids.splice(at, 0, id);
   }
   return list;
 }
 
 /** Whether the list would look the same after the change. */
-export function shows(items: readonly Favorite[], change: QueuedChange): boolean {
-  const after = withChanges(items, [change], undefined);
+export function shows(items: readonly Listed[], change: AnyChange): boolean {
+  const after = withChanges(items, [change]);
   return after.length === items.length && after.every((entry, at) => entry === items[at]);
 }
 
 /** Returns each film's latest queued value in one list, or null if it is removed. */
-export function queuedMarks(list: QueuedChange['list'], changes: readonly QueuedChange[]): Map<string, Mark | null> {
-  return new Map(changes.filter((change) => change.list === list).map((change) => [change.filmId, markOf(change)]));
+export function queuedMarks(list: string, changes: readonly AnyChange[]): Map<string, Mark | null> {
+  return new Map(changes.filter((change) => change.list === list).map((change) => [idOf(change), markOf(change)]));
 }

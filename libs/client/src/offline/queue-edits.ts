@@ -1,15 +1,15 @@
 /** The transitions of the stored queue. */
+import { baseListOf, changeOf, isMark, isSameItem } from './change.js';
 import { type Entry, type Stamp } from './conflict-rule.js';
-import type { Conflict } from './interfaces.js';
-import { changeOf, isSameFilm, type QueueState } from './queue-state.js';
+import type { AnyConflict, QueueState } from './queue-state.js';
 
 /** The application has been told of every conflict, so the oldest can be dropped if it never resolves them. */
 const CONFLICTS_MAX = 1_000;
 
-/** Appends a change. It replaces an unsent bookmark or rating, and any held change, of the same film. */
+/** Appends a change. It replaces an unsent bookmark, rating or value of a map, and any held change, of the same item. */
 export function withEntry(state: QueueState, entry: Entry, changesMax: number): QueueState {
-  const earlier = state.changes.filter((each) => isSameFilm(each, entry)).pop();
-  const changes = state.changes.filter((each) => each !== earlier || each.list === 'favorites' || each.wasSent);
+  const earlier = state.changes.filter((each) => isSameItem(each, entry)).pop();
+  const changes = state.changes.filter((each) => each !== earlier || !(isMark(each.list) || each.type === 'set') || each.wasSent);
   if (changes.length >= changesMax) return state;
   return {
     ...state,
@@ -18,7 +18,7 @@ export function withEntry(state: QueueState, entry: Entry, changesMax: number): 
       ...changes,
       earlier ? { ...entry, base: earlier.base, isBlind: earlier.isBlind, isUnsure: earlier.isUnsure } : entry,
     ],
-    conflicts: state.conflicts.filter(({ change, isApplied }) => isApplied || !isSameFilm(change, entry)),
+    conflicts: state.conflicts.filter(({ change, isApplied }) => isApplied || !isSameItem(change, entry)),
   };
 }
 
@@ -35,8 +35,8 @@ export const withoutConflict = (state: QueueState, id: string): QueueState => ({
 /** How a change leaves the queue. */
 export interface Ending {
   readonly entry: Entry;
-  readonly conflict?: Omit<Conflict, 'change'> | undefined;
-  /** The film's entry after the change, if this device wrote it. Later changes to the film are then based on it. */
+  readonly conflict?: Omit<AnyConflict, 'change'> | undefined;
+  /** The item's entry after the change, if this device wrote it. Later changes to the item are then based on it. */
   readonly written?: Stamp | null | undefined;
   /** Whether another device may have written that entry. */
   readonly isGuess?: boolean;
@@ -51,8 +51,8 @@ export function withEndings(state: QueueState, endings: readonly Ending[]): Queu
     if (written === undefined) return rest;
     return withEach(rest, (later) => ({
       // This write has changed the list's version, so the version can no longer rule out other changes.
-      ...(entry.list === 'favorites' && { listBase: null }),
-      ...(isSameFilm(later, entry) && { base: written, isUnsure: later.isUnsure || !!isGuess }),
+      ...(entry.list === baseListOf(later) && { listBase: null }),
+      ...(isSameItem(later, entry) && { base: written, isUnsure: later.isUnsure || !!isGuess }),
     }));
   }, state);
 }

@@ -1,8 +1,9 @@
 /** The stored queue, and how to read it back from text that may be damaged. */
-import { checkId, checkPosition } from '../check.js';
+import { checkId, checkListName, checkPosition } from '../check.js';
 import { parsed } from '../outcome.js';
-import type { Entry } from './conflict-rule.js';
-import type { Conflict, QueuedChange } from './interfaces.js';
+import { type AnyChange, isMark } from './change.js';
+import type { Entry, Item } from './conflict-rule.js';
+import type { Conflict } from './interfaces.js';
 
 const FORMAT = 1;
 
@@ -15,17 +16,25 @@ export interface Resumable {
   readonly retryToken: string;
 }
 
+/** A `Conflict` in any list. */
+export interface AnyConflict extends Omit<Conflict, 'change' | 'theirs'> {
+  readonly change: AnyChange;
+  readonly theirs: Item | null;
+}
+
 export interface QueueState {
   readonly changes: readonly Entry[];
-  readonly conflicts: readonly Conflict[];
+  readonly conflicts: readonly AnyConflict[];
   readonly resumable: Resumable | null;
   /** The window that is sending the queue, and a number that it increases with every step. */
   readonly sender: readonly [window: string, step: number] | null;
   /** The user's last erasure that this device has taken into account. */
   readonly erasedAt: string | null;
+  /** The declared lists of which the device may have a copy, so that `discard` also finds those that are not open. */
+  readonly lists: readonly string[];
 }
 
-export const EMPTY: QueueState = { changes: [], conflicts: [], resumable: null, sender: null, erasedAt: null };
+export const EMPTY: QueueState = { changes: [], conflicts: [], resumable: null, sender: null, erasedAt: null, lists: [] };
 
 export const textOf = (state: QueueState): string => JSON.stringify({ format: FORMAT, ...state });
 
@@ -51,29 +60,25 @@ export function readQueue(text: string | null | undefined): { readonly state: Qu
       resumable: canResume ? stored.resumable : null,
       sender: Array.isArray(stored.sender) ? stored.sender : null,
       erasedAt: typeof stored.erasedAt === 'string' ? stored.erasedAt : null,
+      lists: Array.isArray(stored.lists) ? stored.lists : [],
     },
     isDamaged: changes.length < stored.changes.length || conflicts.length < stored.conflicts.length,
   };
 }
 
 function isChange(change: unknown): boolean {
-  const { id, list, type, filmId, position, value, madeAt } = Object(change) as QueuedChange;
+  const { id, list, type, filmId, itemId, position, value, madeAt } = Object(change) as AnyChange;
+  const isDeclared = !isMark(list) && list !== 'favorites';
   try {
-    checkId(filmId, 'film');
-    if (position !== undefined || type === 'move') checkPosition(position);
+    if (isDeclared) checkListName(list);
+    checkId(isDeclared ? itemId : filmId, 'item');
+    if (position !== undefined || type === 'move') checkPosition(position, 'item');
   } catch {
     return false;
   }
   const isKnown =
-    list === 'favorites'
-      ? ['add', 'move', 'remove'].includes(type)
-      : ['bookmarks', 'ratings'].includes(list) && ['set', 'remove'].includes(type);
-  return isKnown && typeof id === 'string' && typeof madeAt === 'string' && (type !== 'set' || typeof value === 'number');
+    type === 'set'
+      ? isDeclared || (isMark(list) && typeof value === 'number')
+      : type === 'remove' || (!isMark(list) && (type === 'add' || type === 'move'));
+  return isKnown && typeof id === 'string' && typeof madeAt === 'string';
 }
-
-/** Returns the public part of an entry. */
-export function changeOf({ id, list, type, filmId, position, value, madeAt }: QueuedChange): QueuedChange {
-  return { id, list, type, filmId, ...(position && { position }), ...(value !== undefined && { value }), madeAt };
-}
-
-export const isSameFilm = (a: QueuedChange, b: QueuedChange): boolean => a.list === b.list && a.filmId === b.filmId;

@@ -1,7 +1,7 @@
 /** Reads the current list with its version and positions, which only the event stream has. */
 import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
-import { FollowedList } from '../core/followed-list.js';
+import { FollowedList, idOf } from '../core/followed-list.js';
 import { openEventStream } from '../event-stream.js';
 import type { ListState, Placed } from './conflict-rule.js';
 
@@ -10,15 +10,16 @@ const STREAM_MS = 3_000;
 /** @param items the list in order */
 export const stateOf = (list: FollowedList, items: readonly Placed[]): ListState => ({
   version: list.lastEventId,
-  items: items.map((item) => ({ ...item, position: list.placed.get(item.filmId)!.position })),
+  items: items.map((item) => ({ ...item, position: list.placed.get(idOf(item))!.position })),
 });
 
 /** Falls back to a list without a version if the stream is not available. Rejects with a ClientError. */
-export async function readListState(parts: ClientParts, options: AskOptions): Promise<ListState> {
-  const { client, ports, board, session, listPath, running } = parts;
+export async function readListState(parts: ClientParts, name: string, options: AskOptions): Promise<ListState> {
+  const { ports, board, session, running } = parts;
+  const { methods, path } = parts.listOf(name);
   const atQuorum = { ...options, consistency: 'quorum' } as const;
   // A stream may start from one stale replica, but never from a state older than its session.
-  await client.favorites.list({ ...atQuorum, limit: 1 });
+  await methods.list({ ...atQuorum, limit: 1 });
   const streamed = await new Promise<ListState | null>((resolve) => {
     const list = new FollowedList();
     const { token } = session;
@@ -32,7 +33,7 @@ export async function readListState(parts: ClientParts, options: AskOptions): Pr
     const close = openEventStream(
       ports,
       board.order()[0]!,
-      { method: 'GET', path: `${listPath}/events`, headers },
+      { method: 'GET', path: `${path}/events`, headers },
       {
         opened() {},
         received() {},
@@ -43,5 +44,5 @@ export async function readListState(parts: ClientParts, options: AskOptions): Pr
     const cancelTimer = ports.clock.after(STREAM_MS, end);
     running.add(end);
   });
-  return streamed || { items: await client.favorites.all(atQuorum), version: null };
+  return streamed || { items: await methods.all(atQuorum), version: null };
 }

@@ -6,9 +6,11 @@ import type { FavoriteResult } from '../api-types.js';
 import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
 import type { ClientError } from '../client-error.js';
+import { idOf, type Named } from '../core/followed-list.js';
 import type { Asked } from '../flight.js';
-import { BATCH_MAX, batchOf } from '../list-writes.js';
+import { entryIn } from '../outcome.js';
 import type { AbortSignalLike } from '../platform.js';
+import { baseListOf, isMark, type MarkList } from './change.js';
 import {
   decide,
   type Decision,
@@ -25,11 +27,11 @@ import {
   POSSIBLE,
   stampOf,
 } from './conflict-rule.js';
-import type { Conflict, OfflineOptions } from './interfaces.js';
-import type { Mark, MarkList } from './known-lists.js';
+import type { OfflineOptions } from './interfaces.js';
+import type { Mark } from './known-lists.js';
 import { fieldOf, shows, withChanges } from './overlay.js';
 import { type Ending, withEach, withEndings } from './queue-edits.js';
-import type { QueueState, Resumable } from './queue-state.js';
+import type { AnyConflict, QueueState, Resumable } from './queue-state.js';
 import type { Edit } from './queue-store.js';
 import { readListState } from './read-list-state.js';
 
@@ -47,19 +49,25 @@ export interface RunEnvironment extends Pick<OfflineOptions, 'whenUnsure'> {
   /** Saves an edit. Rejects if this window may no longer send. */
   readonly step: (edit: Edit) => Promise<void>;
   readonly sawMark: (list: MarkList, film: string, mark: Mark | null) => void;
-  /** @param item the film's entry after the change; undefined if the change should not be shown */
+  /** @param item the item's entry after the change; undefined if the change should not be shown */
   readonly sent: (entry: Entry, item: Item | null | undefined, mayHaveRaced: boolean) => void;
 }
 
-const isPlain = ({ list, position }: Entry): boolean => list === 'favorites' && !position;
+/** Whether a batch can hold the change. For a value of a map, its result would not tell which value was replaced. */
+const isPlain = ({ list, type, position }: Entry): boolean => !isMark(list) && type !== 'set' && !position;
 
 /** Whether the error is a rejection of the change itself. After any other error, it stays in the queue. */
 const isRejection = ({ advice, code }: ClientError): boolean => /^(correct|reload)$/.test(advice) && code !== 'NOT_A_GATEWAY';
 
+/** Whether the gateways lack a declared list, or deny access to it. */
+const isListRejected = (list: string, { code }: ClientError): boolean =>
+  !isMark(list) && list !== 'favorites' && /^(ROUTE_UNKNOWN|ACCESS_DENIED)$/.test(code);
+
 export class SendRun {
-  /** The last check of the list, with the changes sent since. */
-  private list: ListState = { items: [], version: null };
-  private checkedMs = -Infinity;
+  /** The last check of each list, with the changes sent since. */
+  private readonly lists = new Map<string, ListState>();
+  /** When each list was checked. A list is omitted if that check is outdated. */
+  private readonly checkedMs = new Map<string, number>();
   /** Changes whose doubt has been assessed in this run, before its own writes hid the evidence. */
   private readonly assessed = new Set<string>();
   private hasBatches = true;
@@ -79,9 +87,9 @@ export class SendRun {
       const isPrompt = !resumable && this.isPrompt(first);
       if (
         !isPrompt &&
-        (!this.assessed.has(first.id) || (first.list === 'favorites' && this.nowMs() - this.checkedMs > CHECK_MS))
+        (!this.assessed.has(first.id) || (!isMark(first.list) && !(this.nowMs() - this.checkedMs.get(first.list)! <= CHECK_MS)))
       ) {
-        await this.checkList();
+        await this.checkLists(first);
       } else if (resumable) await this.resume(changes.slice(0, resumable.ids.length), resumable);
       else await this.sendFront(first, changes, isPrompt);
     }
@@ -95,16 +103,37 @@ export class SendRun {
     return this.nowMs() - this.environment.madeMs.get(id)! < PROMPT_MS;
   }
 
-  /** Reads the list, and records how likely hidden changes are for each queued change. */
-  private async checkList(): Promise<void> {
+  /**
+   * Reads the lists of the queued changes, and records how likely hidden changes are for each. It assesses all changes together,
+   * because an erasure is noticed only once.
+   */
+  private async checkLists(first: Entry): Promise<void> {
     const { parts, state, step } = this.environment;
     const entries = state().changes.filter(({ id }) => !this.assessed.has(id));
-    const list = await readListState(parts, this.options);
-    const stamp = listStampOf(list);
-    const emptied = new Set(entries.filter(({ listBase }) => mayBeEmptied(listBase, list)));
+    const doubts = new Map<string, number>();
+    const emptied: Entry[] = [];
+    const names = new Set([first, ...entries].map(baseListOf));
+    for (const name of names) {
+      const own = entries.filter((entry) => baseListOf(entry) === name);
+      let list: ListState;
+      try {
+        list = await readListState(parts, name, this.options);
+      } catch (error) {
+        // A list that the gateways lack, or that the user may no longer read, must not block the changes to other lists.
+        if (!isListRejected(name, error as ClientError)) throw error;
+        return this.reject(
+          state().changes.filter((entry) => entry.list === name),
+          error as ClientError,
+        );
+      }
+      const stamp = listStampOf(list);
+      own.forEach((entry) => doubts.set(entry.id, Math.max(entry.doubt, doubtOf(entry, list, stamp))));
+      emptied.push(...own.filter(({ listBase }) => mayBeEmptied(listBase, list)));
+      this.lists.set(name, list);
+    }
     let { erasedAt } = state();
     let erasure: Doubt = NONE;
-    if (emptied.size > 0) {
+    if (emptied.length > 0) {
       // Erasing a user leaves no trace in a list that was already empty.
       try {
         const exported = await parts.client.exportUser(this.options);
@@ -117,23 +146,25 @@ export class SendRun {
         if ((error as ClientError).status !== 404) erasure = POSSIBLE;
       }
     }
-    const doubts = new Map(
-      entries.map((entry) => [entry.id, Math.max(entry.doubt, doubtOf(entry, list, stamp), emptied.has(entry) ? erasure : NONE)]),
-    );
+    emptied.forEach(({ id }) => doubts.set(id, Math.max(doubts.get(id)!, erasure)));
     await step((before) => withEach({ ...before, erasedAt }, ({ id }) => doubts.has(id) && { doubt: doubts.get(id) as Doubt }));
     entries.forEach(({ id }) => this.assessed.add(id));
-    this.list = list;
-    this.checkedMs = this.nowMs();
+    names.forEach((name) => this.checkedMs.set(name, this.nowMs()));
   }
 
-  private favoriteOf(film: string): Placed | null {
-    return this.list.items.find(({ filmId }) => filmId === film) || null;
+  private itemsOf({ list }: Entry): readonly Placed[] {
+    return Object(this.lists.get(list)).items || [];
+  }
+
+  /** Returns the checked entry of the change's item, or of another item in its list. */
+  private checked(entry: Entry, id = idOf(entry)): Placed | null {
+    return this.itemsOf(entry).find((item) => idOf(item) === id) || null;
   }
 
   private decide(entry: Entry, theirs: Item | null): Decision {
     const { position } = entry;
-    const hasNeighbour = !position || typeof position === 'string' || !!this.favoriteOf(Object.values(position)[0]!);
-    const decided = decide(entry, theirs, entry.list === 'favorites' && hasNeighbour && shows(this.list.items, entry));
+    const hasNeighbour = !position || typeof position === 'string' || !!this.checked(entry, Object.values(position)[0]);
+    const decided = decide(entry, theirs, hasNeighbour && shows(this.itemsOf(entry), entry));
     const decision = decided === 'send' && entry.isUnsure ? 'unsure' : decided;
     return decision === 'unsure' && this.environment.whenUnsure === 'hold' ? 'unknown' : decision;
   }
@@ -142,14 +173,14 @@ export class SendRun {
   private async sendFront(first: Entry, changes: readonly Entry[], isPrompt: boolean): Promise<void> {
     const { parts, sawMark } = this.environment;
     let theirs: Item | null = null;
-    if (!isPrompt && first.list === 'favorites') theirs = this.favoriteOf(first.filmId);
-    else if (!isPrompt && first.list !== 'favorites') {
+    if (!isPrompt && !isMark(first.list)) theirs = this.checked(first);
+    else if (!isPrompt && isMark(first.list)) {
       try {
-        theirs = await parts.client[first.list].get(first.filmId, { ...this.options, consistency: 'quorum' });
+        theirs = await parts.client[first.list].get(idOf(first), { ...this.options, consistency: 'quorum' });
       } catch (error) {
         return this.reject([first], error as ClientError);
       }
-      sawMark(first.list, first.filmId, theirs);
+      sawMark(first.list, idOf(first), theirs as Mark | null);
     }
     const decision = isPrompt ? 'send' : this.decide(first, theirs);
     if (decision === 'done') return this.skip(first, theirs);
@@ -158,10 +189,10 @@ export class SendRun {
     }
 
     const group = [{ ...first, isUnsure: decision === 'unsure' }];
-    for (const entry of this.hasBatches && isPlain(first) ? changes.slice(1, BATCH_MAX) : []) {
-      if (!isPlain(entry) || group.some(({ filmId }) => filmId === entry.filmId)) break;
+    for (const entry of this.hasBatches && isPlain(first) ? changes.slice(1, parts.listOf(first.list).batchMax) : []) {
+      if (entry.list !== first.list || !isPlain(entry) || group.some((each) => idOf(each) === idOf(entry))) break;
       if (isPrompt ? !this.isPrompt(entry) : !this.assessed.has(entry.id)) break;
-      const next = isPrompt ? 'send' : this.decide(entry, this.favoriteOf(entry.filmId));
+      const next = isPrompt ? 'send' : this.decide(entry, this.checked(entry));
       if (next !== 'send' && next !== 'unsure') break;
       group.push({ ...entry, isUnsure: next === 'unsure' });
     }
@@ -179,13 +210,13 @@ export class SendRun {
   }
 
   private isForeign(item: Item | null, device: string | undefined): boolean {
-    return !!item && 'addedFrom' in item && item.addedFrom.device !== (device || null);
+    return !!item && 'addedFrom' in item && item.addedFrom!.device !== (device || null);
   }
 
   /** The token makes this the same operation as before, so it needs no decision. */
   private async resume(entries: readonly Entry[], resumable: Resumable): Promise<void> {
     // An add that no replica had stored takes effect only now.
-    const isLate = ({ type, filmId, doubt }: Entry): boolean => type === 'add' && doubt !== NONE && !this.favoriteOf(filmId);
+    const isLate = (entry: Entry): boolean => entry.type === 'add' && entry.doubt !== NONE && !this.checked(entry);
     await this.send(
       entries.map((entry) => ({ ...entry, isUnsure: entry.isUnsure || isLate(entry) })),
       resumable,
@@ -193,7 +224,7 @@ export class SendRun {
       null,
     );
     // The response describes the first attempt, not the current list.
-    this.checkedMs = -Infinity;
+    this.checkedMs.clear();
   }
 
   /** @param theirs the checked entry of a single change */
@@ -214,37 +245,35 @@ export class SendRun {
     } catch (thrown) {
       const error = thrown as ClientError;
       if (error.applied === 'no') await update(({ wasSent }) => ({ wasSent }));
-      if (error.status === 405 && request.isBatch) this.hasBatches = false;
+      // One invalid value rejects a whole batch, so send its changes one by one.
+      const isInvalid = group.length > 1 && /^(REQUEST_INVALID|STORE_VALUE_TOO_LARGE)$/.test(error.code);
+      if (isInvalid || (error.status === 405 && request.isBatch)) this.hasBatches = false;
       else if (error.code === 'NEIGHBOUR_NOT_FOUND' && group[0]!.type === 'add') await update(() => ({ position: undefined }));
       else if (error.code !== 'RETRY_TOKEN_INVALID') return this.reject(group, error);
-      this.checkedMs = -Infinity;
+      this.checkedMs.clear();
       return step((before) => ({ ...before, resumable: null }));
     }
 
     const endings = group.map((entry): Ending => {
-      const { type, filmId, base } = entry;
-      const {
-        result,
-        favorite: found,
-        error,
-      }: Partial<FavoriteResult> = request.isBatch
-        ? (response.results as FavoriteResult[]).find((each) => each.filmId === filmId)!
-        : { favorite: response };
-      const favorite = found || null;
+      const { type, base } = entry;
+      const id = idOf(entry);
+      const one = request.isBatch ? response.results.find((each: Named) => idOf(each) === id) : { entry: response };
+      const { result, error } = one as Partial<FavoriteResult>;
+      const found = entryIn(one) || null;
       if (error) return { entry, conflict: { ...conflictOf('rejected', false, null), code: error.code as ClientError['code'] } };
-      const item = type === 'remove' ? null : favorite;
-      const isKnown = !!favorite && !!base && favorite.addedAt === base.written;
+      const item = type === 'remove' ? null : found;
+      const isKnown = !!found && !!base && stampOf(found)!.written === base.written;
       const isTheirs =
         !isKnown && (type === 'move' || result === 'present' || (type === 'add' && this.isForeign(item, request.device)));
-      const checked = request.isBatch ? this.favoriteOf(filmId) : theirs;
-      if (entry.list === 'favorites') {
-        const items = withChanges(this.list.items, [{ ...entry, favorite: item || undefined }], undefined);
-        this.list = { items: items.map((each) => (each.filmId === filmId ? item! : each)), version: null };
+      const checked = request.isBatch ? this.checked(entry) : theirs;
+      if (!isMark(entry.list)) {
+        const items = withChanges(this.itemsOf(entry), [{ ...entry, entry: item || undefined }]);
+        this.lists.set(entry.list, { items: items.map((each) => (idOf(each) === id ? item! : each)), version: null });
       }
       sent(entry, request.retryToken ? undefined : item, !this.isPrompt(entry));
       const conflict =
         result === 'removed' && !isPrompt && !isKnown
-          ? conflictOf('changed', true, favorite)
+          ? conflictOf('changed', true, found)
           : entry.isUnsure && result !== 'present'
             ? conflictOf('unknown', true, checked)
             : undefined;
@@ -254,18 +283,24 @@ export class SendRun {
   }
 
   private requestOf(group: readonly Entry[], { isBatch, device }: Resumable): Asked {
-    const { listPath } = this.environment.parts;
-    const filmsTo = (type: Entry['type']): string[] => group.filter((each) => each.type === type).map(({ filmId }) => filmId);
-    if (isBatch) return batchOf(listPath, { add: filmsTo('add'), remove: filmsTo('remove'), device });
-    const { list, type, filmId, position, value } = group[0]!;
-    const path = `${listPath.replace(/\w+$/, list)}/${filmId}`;
+    const { userPath, listOf } = this.environment.parts;
+    const { list, type, position, value } = group[0]!;
+    if (isBatch) {
+      const add = group.filter((each) => each.type === 'add').map((each) => ({ itemId: idOf(each), value: each.value }));
+      return listOf(list).batch(add, group.filter((each) => each.type === 'remove').map(idOf), device);
+    }
+    const path = `${userPath}/${list}/${idOf(group[0]!)}`;
     if (type === 'remove') return { method: 'DELETE', path };
     if (type === 'move') return { method: 'PATCH', path, body: { position } };
-    return { method: 'PUT', path, body: type === 'add' ? { position, device } : { [fieldOf(list)]: value } };
+    return {
+      method: 'PUT',
+      path,
+      body: isMark(list) ? { [fieldOf(list)]: value } : listOf(list).addBody(position, value, device),
+    };
   }
 
   private async reject(group: readonly Entry[], error: ClientError): Promise<void> {
-    if (!isRejection(error)) throw error;
+    if (!isRejection(error) && !isListRejected(group[0]!.list, error)) throw error;
     await this.end(group.map((entry) => ({ entry, conflict: { ...conflictOf('rejected', false, null), code: error.code } })));
   }
 
@@ -274,7 +309,7 @@ export class SendRun {
   }
 }
 
-function conflictOf(reason: Conflict['reason'], isApplied: boolean, item: Item | null): Omit<Conflict, 'change'> {
+function conflictOf(reason: AnyConflict['reason'], isApplied: boolean, item: Item | null): Omit<AnyConflict, 'change'> {
   const { position: _position, ...theirs } = Object(item) as Placed;
   return { reason, isApplied, theirs: item && theirs };
 }

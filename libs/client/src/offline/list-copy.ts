@@ -1,0 +1,94 @@
+/** Keeps the device's copy of one list current, so that a change is based on what the user sees. */
+import type { ClientParts } from '../client.js';
+import { idOf, isSameList } from '../core/followed-list.js';
+import type { Cancel } from '../core/index.js';
+import type { AbortSignalLike } from '../platform.js';
+import type { KnownLists, Reading } from './known-lists.js';
+import type { ShownChange } from './overlay.js';
+import { stateOf } from './read-list-state.js';
+
+/** For this long after a list is opened, a read of the whole list waits for the stream, which supplies the list's version. */
+const FIRST_STEP_MS = 1_000;
+/** How long an acknowledged change may take to appear in the followed list, for each state of the stream. */
+const SHOWN_MS: Readonly<Record<string, number>> = { live: 5_000, polling: 20_000 };
+
+export interface ListCopy {
+  readonly known: KnownLists;
+  /** Resolves once the stored copy has been read. */
+  readonly loaded: Promise<unknown>;
+  isLoaded: boolean;
+  /** Sends a request, and stores the entries that `readingOf` extracts from the result. */
+  readonly learn: <Result>(call: () => Promise<Result>, readingOf: (result: Result) => Reading) => Promise<Result>;
+  /** Shows an acknowledged change until the followed list does. */
+  readonly acknowledge: (change: ShownChange) => void;
+}
+
+/**
+ * @param signal stops following the list
+ * @param notify called whenever the copy may have changed
+ */
+export function openListCopy(
+  { listOf, ports: { clock }, board }: ClientParts,
+  name: string,
+  known: KnownLists,
+  signal: AbortSignalLike,
+  notify: () => void,
+): ListCopy {
+  const { methods, path, written } = listOf(name);
+  let isStreamed = false;
+  let endWait!: () => void;
+  const firstStep = new Promise<void>((resolve) => (endWait = resolve));
+  const timers = new Set<Cancel>([endWait, clock.after(FIRST_STEP_MS, endWait)]);
+  signal.addEventListener('abort', () => timers.forEach((cancel) => cancel()));
+  const stop = methods.follow(notify, {
+    signal,
+    onStep(list, { items, changes }) {
+      isStreamed = !!list;
+      if (list) known.sawList(stateOf(list, items), changes);
+      else if (known.followed && isSameList(known.followed.items, items)) known.read(items, false);
+      else known.sawList({ items, version: null });
+      endWait();
+      notify();
+    },
+    // The application did not ask for the favorites, and a gateway may serve only declared lists.
+    onError: ({ code }) => name === 'favorites' && code === 'ROUTE_UNKNOWN' && stop(),
+  });
+
+  const copy: ListCopy = {
+    known,
+    isLoaded: false,
+    loaded: known.load().then(() => {
+      copy.isLoaded = true;
+      notify();
+    }),
+    async learn(call, readingOf) {
+      const { revision } = known;
+      const result = await call();
+      const reading = readingOf(result);
+      if (revision === known.revision) known.read(reading, isStreamed);
+      notify();
+      if (!(reading instanceof Map) && (board.followed.get(path) || 'off') !== 'off') await firstStep;
+      await known.save();
+      return result;
+    },
+    acknowledge(change) {
+      const expire = (waitedMs: number): void => {
+        if (!known.isAwaited(change) || signal.aborted) return;
+        const limitMs = SHOWN_MS[board.followed.get(path)!];
+        if (limitMs && waitedMs >= limitMs) {
+          known.forget(change);
+          return notify();
+        }
+        const cancel = clock.after(1_000, () => {
+          timers.delete(cancel);
+          expire(limitMs ? waitedMs + 1_000 : 0);
+        });
+        timers.add(cancel);
+      };
+      known.acknowledge(change);
+      expire(0);
+      written(idOf(change), !!change.entry);
+    },
+  };
+  return copy;
+}

@@ -1,0 +1,122 @@
+/** Maps the methods of one list to its routes. Favorites and declared lists differ only in what an entry holds. */
+import type { CallOptions } from './call-options.js';
+import type { Ask } from './calls.js';
+import { checkBody, checkId, checkPosition } from './check.js';
+import { idOf, isSameList, type Listed } from './core/followed-list.js';
+import type { Asked, CallEnvironment } from './flight.js';
+import { type Following, makeFollow } from './follow.js';
+import type { AddOptions, AllOptions, ListOptions } from './interfaces.js';
+import { batchOf, type ListRoute, listWrites, type NewItem } from './list-writes.js';
+import { type Read, readMany } from './reads.js';
+
+/** The methods that `Favorites` and `List` describe, for any kind of entry. */
+export interface ListMethods {
+  add(item: string, options?: AddOptions & { readonly value?: unknown }): Promise<any>;
+  remove(item: string, options?: CallOptions): Promise<void>;
+  move(item: string, position: AddOptions['position'], options?: CallOptions): Promise<any>;
+  batch(changes: { readonly add?: readonly any[]; readonly remove?: readonly string[] }, options?: CallOptions): Promise<any>;
+  clear(options?: CallOptions): Promise<number>;
+  has(item: string, options?: CallOptions): Promise<boolean>;
+  get(item: string, options?: AllOptions): Promise<any>;
+  getMany(items: readonly string[], options?: AllOptions): Promise<readonly any[]>;
+  list(options?: ListOptions): Promise<any>;
+  all(options?: AllOptions): Promise<readonly any[]>;
+  follow: Following['follow'];
+}
+
+export interface OpenList extends ListRoute, Pick<Following, 'written'> {
+  readonly methods: ListMethods;
+  /** What the list holds, for error messages. */
+  readonly noun: 'film' | 'item';
+  readonly enqueue: ReturnType<typeof listWrites>;
+}
+
+const PAGE_MAX = 500;
+/** Maximum number of times that `all` reads a list that keeps changing. */
+const READINGS_MAX = 4;
+
+/** @param isFilms whether the list is the favorites */
+export function openList(environment: CallEnvironment, ask: Ask, read: Read, path: string, isFilms: boolean): OpenList {
+  const noun = isFilms ? 'film' : 'item';
+  const route: ListRoute = {
+    path,
+    // The API allows 500, but a smaller batch is sure to finish within its timeout. A retry token must also hold the values.
+    batchMax: isFilms ? 100 : 30,
+    batch: (add, remove, device) => batchOf(path, isFilms ? { add: add.map(idOf), remove, device } : { add, remove }),
+    addBody: (position, value, device) => (isFilms ? { position, device } : { position, value }),
+  };
+  const { device } = environment;
+  const checked = (item: unknown): string => checkId(item, noun);
+
+  /** An item that moves to a later page during the read gets its later position. One that moves to an earlier page is missed. */
+  const readPages = async (options?: AllOptions): Promise<readonly [items: readonly Listed[], pageCount: number]> => {
+    const items = new Map<string, Listed>();
+    let cursor: string | null = null;
+    let pageCount = 0;
+    do {
+      const page: any = await read(path, { ...options, limit: PAGE_MAX, cursor }, 'limit cursor include');
+      page.items.forEach((item: Listed) => {
+        items.delete(idOf(item));
+        items.set(idOf(item), item);
+      });
+      cursor = page.nextCursor;
+      pageCount++;
+    } while (cursor);
+    return [[...items.values()], pageCount];
+  };
+  const all: ListMethods['all'] = async (options) => {
+    let [items, pageCount] = await readPages(options);
+    for (let readings = 1; pageCount > 1 && readings < READINGS_MAX; readings++) {
+      const before = items;
+      [items, pageCount] = await readPages(options);
+      if (isSameList(before, items)) break;
+    }
+    return items;
+  };
+
+  const { follow, written } = makeFollow(environment, path, all);
+
+  const write = async (method: Asked['method'], item: string, options?: CallOptions, body?: any): Promise<any> => {
+    // A batch cannot hold a position.
+    const result = await ask(
+      { method, path: `${path}/${checked(item)}`, body, item: body && body.position ? undefined : item },
+      options,
+    );
+    written(item, !!body);
+    return result;
+  };
+  const writeAll = async (asked: Asked, options?: CallOptions): Promise<any> => {
+    const result = await ask(asked, options);
+    // No item is awaited on the stream, but a poll that is in progress is now out of date.
+    written('', false);
+    return result;
+  };
+  const newItem = (given: any): NewItem =>
+    isFilms ? { itemId: checked(given) } : { itemId: checked(Object(given).itemId), value: checkBody(given.value) };
+  const getMany = readMany(read, path, noun);
+  // `?ids=` also finds an item named `events`, whose own path is the event stream.
+  const get: ListMethods['get'] = async (item, options) => (await getMany([item], options))[0] || null;
+
+  const methods: ListMethods = {
+    async add(item, options = {}) {
+      const { position, value } = options;
+      if (position !== undefined) checkPosition(position, noun);
+      return write('PUT', item, options, route.addBody(position, checkBody(value), device));
+    },
+    remove: async (item, options) => void (await write('DELETE', item, options)),
+    async move(item, position, options) {
+      checkPosition(position, noun);
+      return write('PATCH', item, options, { position });
+    },
+    batch: async ({ add = [], remove = [] }, options) =>
+      (await writeAll(route.batch(add.map(newItem), remove.map(checked), device), options)).results,
+    clear: async (options) => (await writeAll(batchOf(path, { clear: true }), options)).removed,
+    has: async (item, options) => !!(await get(item, options)),
+    get,
+    getMany,
+    list: (options) => read(path, options, 'limit cursor genre device sort order include'),
+    all,
+    follow,
+  };
+  return { ...route, noun, methods, written, enqueue: listWrites(environment, route) };
+}

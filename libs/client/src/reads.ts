@@ -1,0 +1,27 @@
+/** Builds the requests of reads. */
+import { checkId } from './check.js';
+import type { AllOptions, Query } from './interfaces.js';
+
+/** @param names the options that are query parameters, separated by spaces */
+export type Read = (path: string, options?: object, names?: string) => Promise<any>;
+
+/** Maximum number of ids in one URL. Some proxies reject URLs longer than 8 kB. */
+const IDS_MAX = 50;
+
+export const readMany =
+  (read: Read, path: string, noun = 'film') =>
+  async (items: readonly string[], options?: AllOptions): Promise<any[]> => {
+    const ids = items.map((item) => checkId(item, noun));
+    const found: unknown[] = [];
+    while (ids.length > 0)
+      found.push(...(await read(path, { ...options, ids: ids.splice(0, IDS_MAX).join() }, 'ids include')).items);
+    return found;
+  };
+
+export const withQuery = (path: string, query: Query, names = Object.keys(query)): string =>
+  names
+    .filter((name) => query[name] !== undefined && query[name] !== null)
+    .reduce(
+      (url, name) => `${url}${/\?/.test(url) ? '&' : '?'}${encodeURIComponent(name)}=${encodeURIComponent(query[name]!)}`,
+      path,
+    );
