@@ -57,7 +57,8 @@ declare module 'fastify' {
 export type ContextSource = Pick<
   FastifyRequest,
   'id' | 'raw' | 'headers' | 'params' | 'caller' | 'arrivedMs' | 'terms' | 'trace' | 'write' | 'requestContext'
->;
+> &
+  Partial<Pick<FastifyRequest, 'routeOptions'>>;
 
 /** A response whose headers have not been sent. */
 export interface ReplyHeaders {
@@ -140,7 +141,7 @@ export class RequestContexts {
     const timeoutMs =
       deadlineMs === undefined ? settings.requestTimeoutMs : timeLeftMs(headers['deadline-ms'], settings.pageTime * deadlineMs);
     const priority: Priority =
-      request.method === 'POST' && request.routeOptions.config.operation?.destructive ? 'write' : priorityOf(request.raw);
+      request.raw.method === 'POST' && request.routeOptions?.config.operation?.destructive ? 'write' : priorityOf(request.raw);
     const context: CallContext = {
       deadlineMs: Math.min(request.arrivedMs + timeoutMs, write?.expiresMs ?? Infinity),
       traceId: request.id,
