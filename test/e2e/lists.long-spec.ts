@@ -1,8 +1,10 @@
 /** A list that an endpoint file declares with its own copy of the library, on real processes whose tables are not active yet. */
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
 import { bundleLibraries } from '../../scripts/library-bundle.mjs';
 import { eventually, localCluster } from '../support/local-cluster.js';
@@ -14,7 +16,7 @@ const FILE = `
   export const notes = defineList('notes', { kind: 'map', value: z.string() });`;
 const USER = `/v1/users/${'u'.repeat(128)}`;
 
-it('declared lists are served from the first request, and survive the loss of a zone', async () => {
+it('declared lists are served from the first request, can be drilled, and survive the loss of a zone', async () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-lists-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   symlinkSync(path.resolve('node_modules'), path.join(directory, 'node_modules'));
@@ -31,6 +33,28 @@ it('declared lists are served from the first request, and survive the loss of a 
     .put(`${USER}/hidden/brazil`)
     .send({ value: { reason: 7 } })
     .expect(400);
+
+  const script = path.join(directory, 'script.json');
+  const steps = [{ atS: 2, forS: 1, fault: { kind: 'load', factor: 1 } }];
+  writeFileSync(script, JSON.stringify({ name: 'notes', warmUpS: 1, durationS: 5, steps }));
+  const load = '--list notes --rate 60 --users 10 --list-size 3 --mix list=50,add=30,remove=20'.split(' ');
+  const drill = [
+    'dist/apps/cli/main.js',
+    'drill',
+    '--data',
+    cluster.dataDirectory,
+    '--script',
+    script,
+    '--report',
+    directory,
+    ...load,
+  ];
+  const { stdout, stderr } = await new Promise<Record<string, string>>((resolve) =>
+    execFile(process.execPath, drill, (_, stdout, stderr) => resolve({ stdout, stderr })),
+  );
+  expect(stdout! + stderr!).toMatch(/guarantees: kept: .* \(checked \d+ reads and \d+ writes of notes\)/);
+  expect((JSON.parse(readFileSync(path.join(directory, 'notes.json'), 'utf8')) as DrillReport).notes).toEqual([]);
+
   const listener = new EventListener(`${cluster.gateway('b')}${USER}/hidden/events`);
   onTestFinished(() => listener.disconnect());
   await eventually(() => listener.events.length === 1, 10_000, 'the list arrives');

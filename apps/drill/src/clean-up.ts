@@ -9,13 +9,13 @@ import type { TestedCluster } from './target/tested-cluster.js';
 /** Returns a new prefix for user ids, and registers the removal of those users. Call it before the first write. */
 export function addTestUsers(
   { kind, gateways, access }: TestedCluster,
-  { users, setUpPerS, routes = {} }: Pick<LoadPlan, 'users' | 'setUpPerS' | 'routes'>,
+  { users, setUpPerS, list, routes = {} }: Pick<LoadPlan, 'users' | 'setUpPerS' | 'list' | 'routes'>,
   { undoList, output }: DrillPorts,
 ): string {
   const userPrefix = newUserPrefix();
   const hasOtherLists = Object.keys(routes).length > 0;
   if (kind === 'temporary') return userPrefix;
-  undoList.add({ kind: 'clear', userPrefix, users, gateways, access, setUpPerS, hasOtherLists });
+  undoList.add({ kind: 'clear', userPrefix, users, gateways, access, setUpPerS, list, hasOtherLists });
   output.print(`      the ids of the test users begin with ${userPrefix}`);
   return userPrefix;
 }
@@ -30,9 +30,14 @@ export async function removeTestUsers(options: DrillOptions, { undoList, output 
       // The removal has already been retried. Another retry by the guard process would only keep standard error open.
       undoList.forget([undo]);
       const { context, data, target, ca } = options;
-      const flags = Object.entries({ context, data, target: target?.join(','), ca, users: undo.users }).flatMap(([name, value]) =>
-        value === undefined ? [] : [`--${name}`, shellQuoted(String(value))],
-      );
+      const flags = Object.entries({
+        context,
+        data,
+        target: target?.join(','),
+        ca,
+        users: undo.users,
+        list: undo.list?.name,
+      }).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, shellQuoted(String(value))]));
       output.warn(`${error.message}. To try again, run ${commandTo('drill', '--clean', undo.userPrefix, ...flags)}`);
     });
   }

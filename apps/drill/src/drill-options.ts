@@ -19,7 +19,10 @@ export const DEFAULT_OPTIONS = {
 export type DrillOptions = Readonly<
   typeof DEFAULT_OPTIONS & { drills: readonly DrillName[]; target?: readonly string[]; maxErrorRate?: number | 'off' } & Partial<
       Record<'all' | 'peak' | 'brief', boolean> &
-        Record<'script' | 'slo' | 'routes' | 'data' | 'context' | 'ca' | 'clean' | 'push' | 'junit' | 'summary', string> &
+        Record<
+          'script' | 'slo' | 'routes' | 'list' | 'value' | 'data' | 'context' | 'ca' | 'clean' | 'push' | 'junit' | 'summary',
+          string
+        > &
         Record<'regions' | 'rate' | 'duration' | 'patience', number>
     >
 >;

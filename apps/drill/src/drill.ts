@@ -56,7 +56,7 @@ export async function runDrill(
   const compared = allUsers(plan).slice(0, COMPARED_MAX);
   const notCompared = await whyNoCopies(cluster, stores, compared[0]!);
   const copiesNow = async (): Promise<ListCopies[]> =>
-    notCompared === null ? copiesOf(cluster!, stores, compared, plan.setUpPerS) : [];
+    notCompared === null ? copiesOf(cluster!, stores, plan.list, compared, plan.setUpPerS) : [];
   const phase = <T>(label: string, work: Promise<T>): Promise<T> => inPhase(output, label, unlessAborted(work, signal));
   const generator = startGenerator(build, access);
   let injector: FaultInjector | null = null;
@@ -65,7 +65,7 @@ export async function runDrill(
   const over = new AbortController();
   try {
     const { lists, films } = await phase('filling lists', generator.prepare(plan));
-    output.print(`      filled ${lists} lists with ${films} films`);
+    output.print(`      filled ${lists} lists with ${films} ${plan.list === undefined ? 'films' : 'items'}`);
     const copiesBefore = await unlessAborted(copiesNow(), signal);
     const volumesBefore = cluster && (await volumesOf(cluster, processes));
     const view = liveView(script, zones, output);

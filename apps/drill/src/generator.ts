@@ -6,8 +6,9 @@ import { concurrently, waitUntil } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { SeededRandom } from '@app/time';
 import { PAGE } from './load/action.js';
+import { filmsIn, listPath } from './load/checked-list.js';
 import { closedLoop } from './load/closed-loop.js';
-import { Device, type DeviceEnvironment, filmsIn } from './load/device.js';
+import { Device, type DeviceEnvironment } from './load/device.js';
 import {
   FillFailed,
   type FromGenerator,
@@ -55,6 +56,7 @@ class Generator implements GeneratorCalls {
       http: this.#http,
       clock,
       recorder: this.#recorder,
+      list: plan.list,
       gateways: plan.gateways.length,
       regions: plan.regions,
       patience: plan.patience,
@@ -89,6 +91,8 @@ class Generator implements GeneratorCalls {
         const { ok, status, code } = await new Promise<Sample>((resolve) =>
           device.perform({ kind: 'add', film }, clock.monotonicMs(), resolve),
         );
+        if (status === 400 && plan.list !== undefined)
+          throw new CommandError(`${plan.list.name} rejected the body ${plan.list.body}: pass a valid value with --value JSON`);
         if (!ok) throw new FillFailed(`could not fill the lists: ${status === null ? 'no response' : `${status} ${code ?? ''}`}`);
       }
     });
@@ -173,12 +177,12 @@ class Generator implements GeneratorCalls {
       const films = await new Promise<string[] | null>((resolve) => {
         const request = {
           method: 'GET',
-          path: `/v1/users/${user}/favorites?limit=${PAGE}`,
+          path: `${listPath(this.#plan.list, user)}?limit=${PAGE}`,
           headers: { consistency: asked.toLowerCase() },
         } as const;
         const cancel = this.#http.send(gateway, request, (result) => {
           timeout();
-          resolve(result.kind === 'answer' && result.status === 200 ? filmsIn(result.body) : null);
+          resolve(result.kind === 'answer' && result.status === 200 ? filmsIn(result.body, this.#plan.list) : null);
         });
         const timeout = clock.after(untilMs - clock.monotonicMs(), () => {
           cancel();
@@ -212,7 +216,7 @@ class Generator implements GeneratorCalls {
   #watchers(): Watchers | null {
     const { watchersPerZone, gateways } = this.#plan;
     if (watchersPerZone === 0 || (this.#plan.generatorIndex ?? 0) > 0) return null;
-    const pathOf = (index: number): string => `/v1/users/${userName(this.#plan, index)}/favorites/events`;
+    const pathOf = (index: number): string => `${listPath(this.#plan.list, userName(this.#plan, index))}/events`;
     return new Watchers(
       this.#http,
       gateways.flatMap((_, zone) => Array.from({ length: watchersPerZone }, (_, index) => ({ zone, path: pathOf(index) }))),

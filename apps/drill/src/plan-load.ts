@@ -1,15 +1,18 @@
 /** Fits the load to a cluster: the operations that its gateways serve, and a rate that it can sustain. */
 import { unlessAborted } from '@app/runtime';
+import { CommandError } from '@app/terminal';
 import { addTestUsers } from './clean-up.js';
 import type { DrillOptions } from './drill-options.js';
 import { type DrillPorts, inPhase } from './drill-ports.js';
 import { startGenerator } from './generator-process.js';
+import { nameOf } from './load/checked-list.js';
 import { DEFAULT_PATIENCE, type PatiencePolicy } from './load/device.js';
 import type { LoadPlan } from './load/load-plan.js';
-import { routesOf } from './load/own-routes.js';
+import { routesOf, withChecks } from './load/own-routes.js';
 import type { DrillScript } from './script/drill-script.js';
 import { withCounts } from './target/caches.js';
-import { catalogOf, pathsOf, requireAccess } from './target/rest-api.js';
+import { chooseList } from './target/choose-list.js';
+import { catalogOf, descriptionOf } from './target/rest-api.js';
 import { isProduction, type TestedCluster } from './target/tested-cluster.js';
 
 const SHARE_OF_PEAK = 0.3;
@@ -42,19 +45,28 @@ export async function planLoad(
     ...(isProduction(tested) && PRODUCTION_DEFAULTS),
     ...given,
   };
-  await requireAccess(tested);
-  const paths = await pathsOf(tested);
-  const serves = (suffix: string): boolean => paths?.some((one) => one.endsWith(suffix)) ?? true;
-  const [hasHome, hasEvents] = [serves('/home'), serves('/favorites/events')];
+  const description = await descriptionOf(tested);
+  const routes = routesOf({ ...given, mix });
+  const list = await chooseList(tested, description, { ...given, mix }, routes);
+  if (list !== undefined) output.print(`the drill checks the ${list.kind} ${list.name}`);
+  const paths = description && Object.keys(description.paths);
+  const serves = (suffix: string): boolean | undefined => paths?.some((one) => one.endsWith(suffix));
+  const [hasHome, hasEvents] = [serves('/home') ?? list === undefined, serves(`/${nameOf(list)}/events`) ?? true];
   const missing = [!hasHome && 'home pages', !hasEvents && 'events'].filter(Boolean);
   if (missing.length > 0) output.print(`the load omits ${missing.join(' and ')}, which ${gateways[0]![0]} does not serve`);
-  const operations = { mix: hasHome ? mix : { ...mix, home: 0 }, routes: routesOf({ ...given, mix }) };
+  const operations = {
+    mix: { ...mix, ...(!hasHome && { home: 0 }), ...(list?.kind === 'map' && { move: 0 }) },
+    routes: withChecks(routes, list),
+  };
+  if (Object.values(operations.mix).every((weight) => weight === 0))
+    throw new CommandError(`--mix has no operation that ${gateways[0]![0]} serves`);
   const plan = {
     seed,
     gateways,
     users,
     skew,
     listSize,
+    list,
     ...(tested.usesCache ? withCounts(operations) : operations),
     // Behind a load balancer, no client belongs to a zone.
     roamingShare: isBalanced ? 1 : 0.5,

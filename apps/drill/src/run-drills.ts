@@ -26,7 +26,8 @@ import { type DrillScript, readScript } from './script/drill-script.js';
 import { BRIEF_TIMES, DEFAULT_TIMES, DRILL_NAMES, isCacheDrill, isRegionDrill, namedDrill } from './script/named-drills.js';
 import { requireLastingToken } from './target/access.js';
 import { rejectBuiltInFaults } from './target/built-in-faults.js';
-import { requireAccess } from './target/rest-api.js';
+import { chooseList } from './target/choose-list.js';
+import { descriptionOf } from './target/rest-api.js';
 import type { TestedCluster } from './target/tested-cluster.js';
 import { type DrillContext, type DrillsOutcome, exitCodeOf, withCluster } from './with-cluster.js';
 
@@ -42,7 +43,7 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
   await rejectBuiltInFaults(options, customScript, environment);
   return withCluster(options, customScript, context, async (tested, ports) => {
     if (options.clean !== undefined) {
-      await requireAccess(tested);
+      const list = await chooseList(tested, await descriptionOf(tested), options);
       const { gateways, access } = tested;
       const { clean: userPrefix, users } = options;
       ports.undoList.add({
@@ -52,6 +53,7 @@ export async function runDrills(options: DrillOptions, context: DrillContext, ci
         gateways,
         access,
         setUpPerS: setUpRateOf(options),
+        list,
         hasOtherLists: true,
       });
       return { exitCode: (await removeTestUsers(options, ports)) ? 0 : 1, result: null };

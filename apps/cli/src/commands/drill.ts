@@ -16,6 +16,7 @@ import {
   withCiFiles,
 } from '@app/drill';
 import type { CapacityOptions, CiResults, DrillName, Mix } from '@app/drill';
+import { LIST_NAME_PATTERN } from '@app/contracts';
 import { localPath } from '@app/environment';
 import { CommandError, type Output, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
@@ -74,6 +75,12 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
     )
     .option('--arrivals <kind>', 'spacing of the requests: poisson or uniform', oneOf('--arrivals', ARRIVALS), arrivals)
     .option('--users <n>', 'number of users', integer('--users', 1, 100_000), users)
+    .option(
+      '--list <name>',
+      'declared list to check (default: the favorites, or the first declared list of a gateway without them)',
+      readListName,
+    )
+    .option('--value <json>', "value of that list's items (default: derived from the list's schema)", readValue)
     .option('--list-size <n>', 'films in each list at the start', integer('--list-size', 1, 200), listSize)
     .option('--skew <n>', 'Zipf exponent of user activity, from 0 (even) to 2', number('--skew', 0, 2), skew)
     .option('--mix <weights>', `weights of the operations and of your routes (default: ${textOfMix(DEFAULT_MIX)})`, readMix)
@@ -234,6 +241,17 @@ function readErrorRate(text: string): number | 'off' {
 
 const readUserPrefix = (text: string): string =>
   isUserPrefix(text) ? text : invalid('--clean', text, 'the prefix that the drill printed, such as drill-0123456789abcdef-');
+
+const readListName = (text: string): string =>
+  LIST_NAME_PATTERN.test(text) ? text : invalid('--list', text, 'the name of a declared list, such as not-interested');
+
+function readValue(text: string): string {
+  try {
+    return JSON.stringify(JSON.parse(text));
+  } catch {
+    return invalid('--value', text, 'JSON, such as {"reason":"seen it"}');
+  }
+}
 
 function readPushUrl(text: string): string {
   if (/^https?:$/.test(URL.parse(text)?.protocol ?? '')) return text;

@@ -93,7 +93,7 @@ export async function runCapacity(options: CapacityOptions, context: DrillContex
         withZoneLost: (work) => {
           output.print(`\n== ${loss.zone} lost`);
           printRow(TRIAL_HEADER);
-          return withZoneLost(loss, tested, ports, (lost) => {
+          return withZoneLost(loss, tested, load.plan.list, ports, (lost) => {
             lostZone = lost;
             return work();
           });

@@ -1,6 +1,7 @@
 /** A trial is a short run at one rate. This file decides whether the goals were met and, if not, determines the cause. */
 import type { Evidence } from '../judge/evidence.js';
 import type { Figures } from '../judge/figures.js';
+import { hasCheckedOperations } from '../judge/checked-operations.js';
 import { type Goal, type Judged, judgeGoals, PROMISES, samplesNeededBy, targetOf } from '../judge/slo.js';
 import { judge, NO_CLAIMS } from '../judge/verdict.js';
 import type { Answers } from '../report/drill-report.js';
@@ -61,7 +62,8 @@ export function extensionNotice(ratePerS: number, goals: readonly Goal[], leastS
 export function judgeTrial(evidence: Evidence, goals: readonly Goal[]): Trial {
   const { figures, bounds, violations } = judge(evidence);
   const judged = judgeGoals(CAPACITY, figures, goals, bounds);
-  const isChecked = PROMISES.every(({ figure }) => !isTrialFigure(figure) || figures[figure] === 0);
+  const isChecked =
+    hasCheckedOperations(figures) && PROMISES.every(({ figure }) => !isTrialFigure(figure) || figures[figure] === 0);
   const guarantees = violations.length > 0 ? 'broken' : isChecked ? 'kept' : 'not checked';
   const trial = (result: Trial['result'], reason: string): Trial => ({
     ratePerS: evidence.plan.ratePerS,

@@ -8,6 +8,7 @@ import { CommandError } from '@app/terminal';
 import { type DrillPorts, inPhase } from '../drill-ports.js';
 import { affectedBy, harmedBy } from '../faults/fault-effects.js';
 import { FaultInjector } from '../faults/fault-injector.js';
+import { type CheckedList, listPath } from '../load/checked-list.js';
 import { machineClock as clock } from '../load/machine-clock.js';
 import { zoneIn } from '../load/node-http.js';
 import type { ClaimedAnswer } from '../load/sample.js';
@@ -73,6 +74,7 @@ export const namesZone = ({ servedBy, achieved }: Pick<ClaimedAnswer, 'servedBy'
 export async function withZoneLost<T>(
   loss: ZoneLoss,
   tested: TestedCluster,
+  list: CheckedList,
   { undoList, output, signal }: DrillPorts,
   work: (lost: LostZone) => Promise<T>,
   healthyWithinMs: number = HEALTHY_WITHIN_MS,
@@ -82,7 +84,7 @@ export async function withZoneLost<T>(
   const injector = new FaultInjector(tested.cluster, tested.processes, undoList, log, signal, tested.isZoneBack);
   try {
     const active = await injector.begin(loss.fault);
-    await inPhase(output, `waiting until ${loss.zone} is lost`, untilLost(loss, tested, signal));
+    await inPhase(output, `waiting until ${loss.zone} is lost`, untilLost(loss, tested, list, signal));
     let ending: Promise<void> | undefined;
     const restore = (): Promise<void> => (ending ??= injector.end(active));
     const result = await work({ zone: loss.zone, restore });
@@ -96,6 +98,7 @@ export async function withZoneLost<T>(
 async function untilLost(
   { zone, withinS }: ZoneLoss,
   { zones, gateways, access }: TestedCluster,
+  list: CheckedList,
   signal: AbortSignal,
 ): Promise<void> {
   const urls = gateways.filter((_, index) => zones[index] !== zone).flat();
@@ -105,7 +108,7 @@ async function untilLost(
     requestOnce(
       urls[index % urls.length]!,
       access,
-      { method: 'GET', path: `/v1/users/${prefix}${index}/favorites`, headers: { consistency: 'all, quorum' } },
+      { method: 'GET', path: listPath(list, `${prefix}${index}`), headers: { consistency: 'all, quorum' } },
       PROBE_TIMEOUT_MS,
     ).catch(() => null);
   const startMs = clock.monotonicMs();

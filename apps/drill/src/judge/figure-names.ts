@@ -6,6 +6,7 @@ const GROUPS = {
   survivors: 'operations failed slowestMs longestDarkMs baselineWindowMs worstWindowMs worstWindowTimesBaseline backWithinMs',
   cutOff: 'operations unanswered slowestMs slowestPageMs answeredShare backWithinMs',
   faultyZone: 'servedShare',
+  checked: 'reads writes',
   promises:
     'addsLost removedReturned readsWentBack ownWritesUnseen sessionsWentBack notLinearizable fromNowhere falseClaims lateWrites',
   plain: 'abandonedWrites',

@@ -15,6 +15,7 @@ import {
 } from '@app/history';
 import type { Sample } from '../load/sample.js';
 import { cacheFigures, cacheGaps } from './cache-figures.js';
+import { checkedFigures } from './checked-operations.js';
 import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
 import type { Bounds, Figures } from './figures.js';
@@ -80,6 +81,7 @@ export function judge(evidence: Evidence): Verdict {
   const figures: Record<string, number | null> = {
     ...Object.fromEntries(Object.entries(service.figures).filter(([name]) => isMeasurable(name, plan))),
     'faultyZone.servedShare': servedByFaultyZone(evidence),
+    ...checkedFigures(evidence),
     'promises.addsLost': rules.get('add-lost') ?? 0,
     'promises.removedReturned': rules.get('removed-came-back') ?? 0,
     'promises.readsWentBack': rules.get('read-went-back') ?? 0,

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { HttpRequest } from '@app/client/core';
 import type { Level } from '@app/history';
+import { type CheckedList, listPath } from './checked-list.js';
 import type { CacheResult } from './sample.js';
 
 /** A custom route (own-routes.ts). `path` and `body`, which is JSON, may contain {user} and {film}. */
@@ -13,6 +14,8 @@ export interface OwnRoute {
   readonly okStatuses: readonly number[];
   /** Text that marks a degraded response, if the route has no field `degraded`. */
   readonly degradedIf?: string | undefined;
+  /** Set if the route adds or removes {film} in the checked list. It is then sent and recorded like that operation. */
+  readonly checkedAs?: 'add' | 'remove';
 }
 export type OwnRoutes = Readonly<Record<string, OwnRoute>>;
 
@@ -26,7 +29,11 @@ export interface Sender {
 }
 
 export type Action =
-  | { readonly kind: 'add' | 'remove' | 'move'; readonly film: string }
+  | {
+      readonly kind: 'add' | 'remove' | 'move';
+      readonly film: string;
+      readonly own?: { readonly name: string; readonly route: OwnRoute };
+    }
   | { readonly kind: 'list' | 'home' }
   | { readonly kind: `route:${string}`; readonly route: OwnRoute; readonly film: string };
 
@@ -50,7 +57,12 @@ export interface RequestTokens {
   readonly tracePrefix: string | undefined;
 }
 
-export function requestOf(action: Action, sender: Sender, { session, retry, tracePrefix }: RequestTokens): HttpRequest {
+export function requestOf(
+  action: Action,
+  sender: Sender,
+  { session, retry, tracePrefix }: RequestTokens,
+  checked: CheckedList,
+): HttpRequest {
   const { user, name } = sender;
   const headers: Record<string, string> = {};
   if (retry !== null) headers['retry-token'] = retry;
@@ -62,14 +74,18 @@ export function requestOf(action: Action, sender: Sender, { session, retry, trac
   }
   headers['consistency'] = levelOf(action, sender).toLowerCase();
   if (session !== null) headers['session-token'] = session;
-  const list = `/v1/users/${user}/favorites`;
+  const list = listPath(checked, user);
   switch (action.kind) {
     case 'list':
       return { method: 'GET', path: `${list}?limit=${PAGE}`, headers };
     case 'home':
       return { method: 'GET', path: `/v1/users/${user}/home?rows=3&columns=10`, headers };
-    case 'add':
-      return { method: 'PUT', path: `${list}/${action.film}`, headers, body: JSON.stringify({ device: name }) };
+    case 'add': {
+      const body = checked
+        ? filledIn(action.own?.route.body ?? checked.body, user, action.film)
+        : JSON.stringify({ device: name });
+      return { method: 'PUT', path: `${list}/${action.film}`, headers, body };
+    }
     case 'remove':
       return { method: 'DELETE', path: `${list}/${action.film}`, headers };
     case 'move':

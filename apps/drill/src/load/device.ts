@@ -25,6 +25,7 @@ import {
 import type { HistoryRecorder, Level, Operation } from '@app/history';
 import type { Clock } from '@app/time';
 import { type Action, cacheResultOf, isDegraded, isExpectedError, isRead, levelOf, requestOf, type Sender } from './action.js';
+import { type CheckedList, filmsIn } from './checked-list.js';
 import { type Attempt, type ClaimedAnswer, type DeviceKind, type Sample, TRAIL_FROM_MS } from './sample.js';
 
 export interface PatiencePolicy {
@@ -45,6 +46,7 @@ export interface DeviceEnvironment {
   readonly http: HttpPort;
   readonly clock: Clock;
   readonly recorder: HistoryRecorder;
+  readonly list?: CheckedList;
   readonly gateways: number;
   /** The region of each gateway, if there are several regions. */
   readonly regions?: readonly string[] | undefined;
@@ -61,7 +63,6 @@ export interface DeviceProfile extends Sender {
 }
 
 const NOT_SENT = 'not sent';
-const FILM_ID = /"filmId":"([^"]+)"/g;
 
 export class Device {
   /** The session token. Null until the first one arrives, and in a session that does not use tokens. */
@@ -164,11 +165,12 @@ class OperationRun {
   #nextRequest(): HttpRequest {
     const { token, profile, environment } = this.device;
     if (!this.#isRead && this.#record === null) this.#record = this.#beginRecord();
-    return requestOf(this.action, profile, {
-      session: token,
-      retry: this.#call.retryToken,
-      tracePrefix: environment.tracePrefix,
-    });
+    return requestOf(
+      this.action,
+      profile,
+      { session: token, retry: this.#call.retryToken, tracePrefix: environment.tracePrefix },
+      environment.list,
+    );
   }
 
   #handleResult(result: HttpResult, { next, mayHaveApplied, code }: Verdict, { gateway, sentMs }: SentAttempt): void {
@@ -194,7 +196,7 @@ class OperationRun {
     const keptToken = profile.keepsToken && given !== undefined && !isAhead;
     const record = this.#record;
     if (record?.kind === 'read') {
-      record.films = filmsIn(body);
+      record.films = filmsIn(body, environment.list);
       if (achieved.includes('fallback=yes') && profile.fallback !== null) (record as { level: Level }).level = profile.fallback;
     }
     if (achieved !== '') {
@@ -229,8 +231,9 @@ class OperationRun {
     const endMs = environment.clock.monotonicMs();
     const ok = answer !== null || isExpectedError(this.action, this.#status, this.#code);
     const cacheStatus = 'route' in this.action ? answer?.headers['cache-status'] : undefined;
+    const own = 'own' in this.action ? this.action.own : undefined;
     this.done({
-      kind: this.action.kind,
+      kind: own === undefined ? this.action.kind : `route:${own.name}`,
       device: profile.kind,
       zone: profile.kind === 'zone' ? profile.home : plan.order[0]!,
       dueMs: this.dueMs,
@@ -281,6 +284,3 @@ function describeResult(result: HttpResult): string {
   const { status, body } = result;
   return status < 400 ? String(status) : `${status} ${codeIn(body) ?? ''}`.trim();
 }
-
-/** Returns the film ids in order. Uses a regular expression, because parsing the JSON would cost the generator too much CPU. */
-export const filmsIn = (body: string): string[] => Array.from(body.matchAll(FILM_ID), ([, film]) => film!);

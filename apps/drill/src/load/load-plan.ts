@@ -1,6 +1,7 @@
 /** The load of a run. The same plan and seed produce the same requests at the same times, regardless of the responses. */
 import type { OwnRoutes } from './action.js';
 import type { ArrivalPlan } from './arrivals.js';
+import type { CheckedList } from './checked-list.js';
 import type { PatiencePolicy } from './device.js';
 import type { Gateways } from './node-http.js';
 
@@ -37,6 +38,7 @@ export interface LoadPlan extends ArrivalPlan {
   readonly skew: number;
   /** Initial number of films per list. The size stays roughly constant during the run. */
   readonly listSize: number;
+  readonly list?: CheckedList;
   readonly mix: Mix;
   /** The custom routes that the mix includes. */
   readonly routes?: OwnRoutes;

@@ -1,5 +1,6 @@
 /**
- * Custom routes, which `--routes` declares and `--mix` includes by name. They are measured, but are not recorded in the history.
+ * Custom routes, which `--routes` declares and `--mix` includes by name. They are measured, but only their adds
+ * and removals in a checked declared list are recorded in the history.
  *
  *     {"routes": {"similar": {"path": "/v1/users/{user}/similar/{film}"}}}
  */
@@ -7,7 +8,8 @@ import { z } from 'zod';
 import { CommandError } from '@app/terminal';
 import { parseJsonFile, readUserFile } from '../json-file.js';
 import { suggestion } from '../suggestion.js';
-import type { OwnRoutes } from './action.js';
+import type { OwnRoute, OwnRoutes } from './action.js';
+import type { CheckedList } from './checked-list.js';
 import { DEFAULT_MIX, type Mix } from './load-plan.js';
 
 const BODY_MAX_CHARACTERS = 64 * 1_024;
@@ -75,4 +77,26 @@ export function routesOf({ routes: file, mix }: { readonly routes?: string; read
       `--mix does not include any route from ${file}: add one, as in --mix list=60,add=20,${known[BUILT_IN.length] ?? 'NAME'}=20`,
     );
   return Object.fromEntries(included);
+}
+
+/** Returns the list in which a route adds or removes {film}, or undefined if the route does anything else. */
+export function writtenItem({ method, path }: OwnRoute): { readonly list: string; readonly kind: 'add' | 'remove' } | undefined {
+  const list = /^\/v1\/users\/\{user\}\/([a-z0-9-]+)\/\{film\}$/.exec(path)?.[1];
+  if (list === undefined || (method !== 'PUT' && method !== 'DELETE')) return undefined;
+  return { list, kind: method === 'PUT' ? 'add' : 'remove' };
+}
+
+/**
+ * Marks the routes that add or remove an item of the checked list.
+ * @throws CommandError if a route changes that list in another way, which the history cannot record
+ */
+export function withChecks(routes: OwnRoutes, list: CheckedList): OwnRoutes {
+  const marked = Object.entries(routes).map(([name, route]): [string, OwnRoute] => {
+    const [, target] = /^\/v1\/users\/\{user\}\/([^/?]+)/.exec(route.path) ?? [];
+    if (list === undefined || route.method === 'GET' || target !== list.name) return [name, route];
+    const checkedAs = writtenItem(route)?.kind;
+    if (checkedAs !== undefined) return [name, { ...route, checkedAs }];
+    throw new CommandError(`the route ${name} changes ${list.name}, which the drill checks: use add, remove or move in --mix`);
+  });
+  return Object.fromEntries(marked);
 }

@@ -106,7 +106,7 @@ export class PlainDevice {
     this.#inFlight++;
     film.dueMs = Infinity;
     const sender = { name, user, readLevel: 'QUORUM', writeLevel: 'QUORUM', fallback: null } as const;
-    const request = requestOf(action, sender, { session: null, retry: null, tracePrefix: undefined });
+    const request = requestOf(action, sender, { session: null, retry: null, tracePrefix: undefined }, plan.list);
     const close = http.send(gateway, request, (result) => {
       cancelTimeout();
       if (result.kind === 'not-sent') end('refused');

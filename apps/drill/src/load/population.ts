@@ -100,8 +100,14 @@ export class Population {
     const { list, add, remove } = plan.mix;
     const kind = weightedKind(isLinearizable ? { list, add, remove, move: 0, home: 0 } : plan.mix, random);
     if (kind === 'list' || kind === 'home') return { kind };
-    if (kind !== 'add' && kind !== 'remove' && kind !== 'move')
-      return { kind: `route:${kind}`, route: plan.routes![kind]!, film: filmName(plan, random.below(2 * plan.listSize)) };
+    if (kind === 'add' || kind === 'remove' || kind === 'move') return this.#write(kind, user, isLinearizable);
+    const route = plan.routes![kind]!;
+    if (route.checkedAs !== undefined) return { ...this.#write(route.checkedAs, user, false), own: { name: kind, route } };
+    return { kind: `route:${kind}`, route, film: filmName(plan, random.below(2 * plan.listSize)) };
+  }
+
+  #write(kind: 'add' | 'remove' | 'move', user: string, isLinearizable: boolean): { kind: typeof kind; film: string } {
+    const { plan, random } = this;
     if (kind === 'add' && !isLinearizable && random.fraction() < KEPT_SHARE) {
       const kept = this.#kept.get(user) ?? 0;
       // Leave room for the other films, so that the list still fits in one page.

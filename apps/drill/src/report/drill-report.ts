@@ -1,4 +1,5 @@
 /** The stored result of a drill: the content of the JSON file, from which the HTML page is rendered. */
+import { hasCheckedOperations } from '../judge/checked-operations.js';
 import type { Evidence } from '../judge/evidence.js';
 import { isPromise, type Judged } from '../judge/slo.js';
 import type { Verdict } from '../judge/verdict.js';
@@ -30,6 +31,8 @@ export interface DrillReport extends Verdict {
     readonly seed: number;
     readonly users: number;
     readonly listSize: number;
+    /** The checked list, if it is a declared one. */
+    readonly list?: string;
     readonly mix: object;
     readonly peakPerS: number | null;
   };
@@ -64,10 +67,7 @@ export function reportOf(
   startedAtMs: number,
 ): DrillReport {
   const { script, plan } = evidence;
-  const answers = {
-    ...answersOf(verdict.faultsOfTheDrill, goals),
-    ...(verdict.stopReason !== undefined && { service: 'bad' as const }),
-  };
+  const answers = { ...answersOf(verdict, goals), ...(verdict.stopReason !== undefined && { service: 'bad' as const }) };
   return {
     format: 1,
     drill: script.name,
@@ -83,6 +83,7 @@ export function reportOf(
       seed: plan.seed,
       users: plan.users,
       listSize: plan.listSize,
+      ...(plan.list && { list: plan.list.name }),
       mix: plan.mix,
       peakPerS: evidence.peakPerS,
     },
@@ -95,13 +96,17 @@ export function reportOf(
 }
 
 /** A violated guarantee always counts. Every other verdict requires a run without coverage gaps. */
-function answersOf(faultsOfTheDrill: readonly string[], goals: readonly Judged[]): Answers {
+function answersOf({ faultsOfTheDrill, figures }: Verdict, goals: readonly Judged[]): Answers {
   const resultsOf = (ofPromises: boolean): string[] =>
     goals.filter(({ figure }) => isPromise(figure) === ofPromises).map(({ result }) => result);
   const [promises, service] = [resultsOf(true), resultsOf(false)];
   const isCovered = faultsOfTheDrill.length === 0;
   return {
-    promises: promises.includes('missed') ? 'broken' : isCovered && !promises.includes('open') ? 'kept' : 'not checked',
+    promises: promises.includes('missed')
+      ? 'broken'
+      : isCovered && hasCheckedOperations(figures) && !promises.includes('open')
+        ? 'kept'
+        : 'not checked',
     service: isCovered && service.includes('missed') ? 'bad' : isCovered && !service.includes('open') ? 'good' : 'not measured',
   };
 }

@@ -1,5 +1,6 @@
 /** Formats a report for the terminal: goals, key measurements, failures and coverage gaps. */
-import { tableOf } from '@app/terminal';
+import { counted, tableOf } from '@app/terminal';
+import { hasCheckedOperations } from '../judge/checked-operations.js';
 import { isRouteFigure } from '../judge/route-figures.js';
 import { isPromise, type Judged } from '../judge/slo.js';
 import type { DrillReport, OtherLoad } from './drill-report.js';
@@ -53,14 +54,27 @@ export function measuredText({ measured, worst }: Judged): string {
 
 export const resultText = ({ result }: Judged): string => ({ pass: 'pass', missed: 'MISSED', open: 'not measured' })[result];
 
-const KEPT = 'kept: no acknowledged add was lost, and no removed film came back';
+function promisesText({ answers: { promises }, figures, load: { list } }: DrillReport): string {
+  const verdict =
+    promises === 'kept'
+      ? `kept: no acknowledged add was lost, and no removed ${list === undefined ? 'film' : 'item'} came back`
+      : promises;
+  const [reads, writes, name] = [figures['checked.reads'], figures['checked.writes'], list ?? 'favorites'];
+  // Reports from earlier releases have no counts.
+  if (reads === undefined) return verdict;
+  if (hasCheckedOperations(figures))
+    return promises === 'not checked'
+      ? verdict
+      : `${verdict} (checked ${counted(reads!, 'read')} and ${counted(writes!, 'write')} of ${name})`;
+  const remedy = 'add list, add or remove to --mix, and name a declared list with --list';
+  return promises === 'broken' ? verdict : `${verdict}, because the mix has no operation on ${name}: ${remedy}`;
+}
 
 /** Returns the two verdicts of a drill, each with a short reason. */
-export function answerTexts({ answers: { promises: kept, service }, goals, figures, stopReason }: DrillReport): {
-  promises: string;
-  service: string;
-} {
-  const promises = kept === 'kept' ? KEPT : kept;
+export function answerTexts(report: DrillReport): { promises: string; service: string } {
+  const { answers, goals, figures, stopReason } = report;
+  const { service } = answers;
+  const promises = promisesText(report);
   if (stopReason !== undefined) return { promises, service: `bad: the drill was stopped, because ${stopReason}` };
   const open = goals.filter(({ result, worst }) => result === 'open' && worst !== undefined).map(({ figure }) => figure);
   const lateShare = figures['generator.unmeasuredShare'] ?? 0;

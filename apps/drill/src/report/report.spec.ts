@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { madeUpReport, quietSamples, START_MS } from '../testing/made-up-run.js';
+import { evidence, madeUpReport, quietSamples, START_MS } from '../testing/made-up-run.js';
 import { comparisonPage, comparisonsOf, linesOfComparison } from './comparison.js';
 import { lastRuns, readReports, reportName, writeReport } from './report-files.js';
 import { pageOf } from './report-page.js';
@@ -23,6 +23,19 @@ describe('a report', () => {
     expect(report().outcome).toBe('passed');
     expect(broken().outcome).toBe('failed');
     expect(report({ run: { claims: [] } }).outcome).toBe('not measured');
+  });
+  it('counts the operations that the guarantees cover, and is not checked if the mix has none', () => {
+    const { plan } = evidence();
+    const list = { name: 'wishlist', kind: 'set', body: '{}' } as const;
+    expect(linesOf(report({ more: { plan: { ...plan, list } } }))).toContain(
+      'guarantees: kept: no acknowledged add was lost, and no removed item came back (checked 2 reads and 1 write of wishlist)',
+    );
+    const mix = { list: 0, add: 0, remove: 0, move: 0, home: 0, rate: 1 };
+    const routes = { rate: { method: 'PUT', path: '/v1/users/{user}/ratings/{film}', okStatuses: [] } } as const;
+    const samples = quietSamples().map((sample) => ({ ...sample, kind: 'route:rate' as const }));
+    const unchecked = report({ samples, more: { plan: { ...plan, mix, routes } } });
+    expect([unchecked.answers, unchecked.outcome]).toEqual([{ promises: 'not checked', service: 'good' }, 'not measured']);
+    expect(linesOf(unchecked).join('\n')).toContain('not checked, because the mix has no operation on favorites');
   });
   it('answers two questions: a late generator leaves open how well the cluster served, but not whether it kept its promises', () => {
     expect(report().answers).toEqual({ promises: 'kept', service: 'good' });

@@ -3,7 +3,7 @@ import type { ProcessRecord } from '@app/cluster-admin';
 import { NodeHttp } from '../load/node-http.js';
 import { fakeGateway } from '../testing/fake-gateway.js';
 import { entranceAt, entranceOf } from './entrance.js';
-import { catalogOf, pathsOf, requireAccess } from './rest-api.js';
+import { catalogOf, descriptionOf, requireAccess } from './rest-api.js';
 import { isZoneBack } from './zone-recovery.js';
 
 const gatewayIn = (zone: string, host = `${zone}.example`) =>
@@ -76,5 +76,5 @@ it('works behind a proxy that hides the API description, and skips films that ha
     url!.startsWith('/v1/films') ? { body: { items } } : { status: 403, body: '<html>' },
   );
   const api = { gateways: [[url]], access: {} };
-  expect([await pathsOf(api), await catalogOf(api)]).toEqual([null, ['heat-1995']]);
+  expect([await descriptionOf(api), await catalogOf(api)]).toEqual([null, ['heat-1995']]);
 });

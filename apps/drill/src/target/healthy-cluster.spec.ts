@@ -69,5 +69,7 @@ it('a capacity search takes no zone away from a deployment that its overload has
   const tested = { kind: 'deployment', cluster: deployment('c1'), processes: [] } as unknown as TestedCluster;
   const ports = { output: plainOutput(() => {}), signal: new AbortController().signal } as DrillPorts;
   const loss = { zone: 'b', fault: { kind: 'external', zone: 'b', recoverS: 0 }, withinS: 1 } as const;
-  await expect(withZoneLost(loss, tested, ports, expect.unreachable as () => never, 0)).rejects.toThrow('could cause an outage');
+  await expect(withZoneLost(loss, tested, undefined, ports, expect.unreachable as () => never, 0)).rejects.toThrow(
+    'could cause an outage',
+  );
 });

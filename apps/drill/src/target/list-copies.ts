@@ -1,8 +1,9 @@
 /** Reads each store node's copy of a list from its admin port. A gateway would hide a stale copy by using another replica. */
 import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
-import type { HeldRow } from '@app/contracts';
+import { DECLARED_LIST_TABLES, type HeldRow, listRowPrefix, sharedRowName } from '@app/contracts';
 import { concurrently } from '@app/runtime';
 import { CommandError } from '@app/terminal';
+import type { CheckedList } from '../load/checked-list.js';
 import { pace } from '../load/pace.js';
 import { tryAdmin } from './cluster-processes.js';
 
@@ -30,18 +31,40 @@ export async function whyNoCopies(
   );
 }
 
-/** @param perS limit on the rows that are read per second */
+/**
+ * Returns a function that gives the path of a user's row. The API does not tell whether a list is shared, so this looks for the row.
+ * @param filled a user whose list has items
+ */
+async function rowPathsOf(
+  cluster: ClusterConnection,
+  stores: readonly ProcessRecord[],
+  list: CheckedList,
+  filled: string,
+): Promise<(user: string) => string> {
+  if (list === undefined) return (user) => `rows/favorites/${user}`;
+  const table = `rows/${DECLARED_LIST_TABLES[list.kind]}`;
+  const shared = (user: string): string => `${table}/${sharedRowName(user, list.name)}`;
+  const rows = await Promise.all(stores.map((store) => tryAdmin<HeldRow>(cluster, store, shared(filled))));
+  return rows.some((row) => row && row.context.length > 0) ? shared : (user) => `${table}/${listRowPrefix(user)}${list.name}`;
+}
+
+/**
+ * @param users starting with one whose list has been filled
+ * @param perS limit on the rows that are read per second
+ */
 export async function copiesOf(
   cluster: ClusterConnection,
   stores: readonly ProcessRecord[],
+  list: CheckedList,
   users: readonly string[],
   perS?: number,
 ): Promise<ListCopies[]> {
   const copies: ListCopies[] = [];
+  const pathOf = await rowPathsOf(cluster, stores, list, users[0]!);
   const next = pace(perS && perS / Math.min(REPLICAS, stores.length));
   await concurrently(users, AT_ONCE, async (user) => {
     await next();
-    const rows = await Promise.all(stores.map((store) => tryAdmin<HeldRow>(cluster, store, `rows/favorites/${user}`)));
+    const rows = await Promise.all(stores.map((store) => tryAdmin<HeldRow>(cluster, store, pathOf(user))));
     const digests = rows.flatMap((row, index) =>
       row?.context.length === 0 ? [] : [[stores[index]!.name, row?.vote ? row.digest : null] as const],
     );

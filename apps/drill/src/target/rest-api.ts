@@ -2,26 +2,30 @@
 import { codeIn, type HttpAnswer } from '@app/client/core';
 import { CommandError } from '@app/terminal';
 import { PAGE } from '../load/action.js';
+import { type DeclaredList, listPath, nameOf } from '../load/checked-list.js';
 import { isMadeUpFilm } from '../load/population.js';
 import { requestOnce } from './entrance.js';
+import type { Schema } from './sample-value.js';
 import { newUserPrefix } from './test-users.js';
 import type { TestedCluster } from './tested-cluster.js';
 
-type Api = Pick<TestedCluster, 'gateways' | 'access'>;
+export type Api = Pick<TestedCluster, 'gateways' | 'access'>;
 
 const get = ({ gateways, access }: Api, path: string, url = gateways[0]![0]!): Promise<HttpAnswer> =>
   requestOnce(url, access, { method: 'GET', path, headers: {} });
 
 /** @throws CommandError unless every gateway lets the drill read the list of a test user */
-export async function requireAccess(api: Api): Promise<void> {
+export async function requireAccess(api: Api, list?: Pick<DeclaredList, 'name'>): Promise<void> {
   const check = async (url: string): Promise<void> => {
-    const { status, body } = await get(api, `/v1/users/${newUserPrefix()}0/favorites`, url);
+    const { status, body } = await get(api, listPath(list, `${newUserPrefix()}0`), url);
     // A server error may be temporary. If it is not, filling the lists reports it.
     if ((status === 200 && body.includes('"items"')) || status === 429 || status >= 500) return;
     const remedy = 'set TRIPTYCH_TOKEN to a token with the role triptych-service';
     if (status === 401 && api.access.token === undefined) throw new CommandError(`${url} requires an access token: ${remedy}`);
     if (status === 401) throw new CommandError(`${url} rejected the token in TRIPTYCH_TOKEN; the gateway's log has the reason`);
     if (status === 403) throw new CommandError(`${url} denied access to the lists of the test users: ${remedy}`);
+    if (codeIn(body) === 'ROUTE_UNKNOWN')
+      throw new CommandError(`${url} does not serve the list ${nameOf(list)}: name one of its declared lists with --list`);
     throw new CommandError(
       `${url} responded with ${status} ${codeIn(body) ?? ''}`.trim() + ' instead of a list: is it the URL of a gateway?',
     );
@@ -29,10 +33,20 @@ export async function requireAccess(api: Api): Promise<void> {
   await Promise.all([...new Set(api.gateways.flat())].map(check));
 }
 
-/** Returns the paths in the OpenAPI description, or null if a proxy hides the description. */
-export async function pathsOf(api: Api): Promise<string[] | null> {
-  const paths = jsonIn<{ paths?: object }>(await get(api, '/docs/json'))?.paths;
-  return paths === undefined ? null : Object.keys(paths);
+/** The parts of an OpenAPI description that the drill reads. */
+export interface Description {
+  readonly paths: Readonly<Record<string, Readonly<Record<string, DescribedOperation | undefined>>>>;
+  readonly components?: { readonly schemas?: Readonly<Record<string, Schema>> };
+}
+
+interface DescribedOperation {
+  readonly requestBody?: { readonly content?: Readonly<Record<string, { readonly schema?: Schema }>> };
+}
+
+/** Returns null if a gateway or a proxy hides the description. */
+export async function descriptionOf(api: Api): Promise<Description | null> {
+  const description = jsonIn<Description>(await get(api, '/docs/json'));
+  return description?.paths === undefined ? null : description;
 }
 
 /** Returns the ids of the first films in the catalog. A list never has more films than one page. */

@@ -7,7 +7,7 @@ import { codeIn, type HttpAnswer, type HttpRequest } from '@app/client/core';
 import { concurrently, waitUntil } from '@app/runtime';
 import { CommandError, counted } from '@app/terminal';
 import { PAGE } from '../load/action.js';
-import { filmsIn } from '../load/device.js';
+import { type CheckedList, filmsIn, listPath, nameOf } from '../load/checked-list.js';
 import { type Access, type Gateways, NodeHttp } from '../load/node-http.js';
 import { pace } from '../load/pace.js';
 import { allUsers, plainUsers } from '../load/population.js';
@@ -23,7 +23,8 @@ export interface TestUsers {
   readonly access: Access;
   /** Limit on the requests per second. */
   readonly setUpPerS?: number | undefined;
-  /** Whether the load may have written to lists other than the favorites. */
+  readonly list?: CheckedList;
+  /** Whether the load may have written to lists other than the checked one. */
   readonly hasOtherLists: boolean;
 }
 
@@ -105,12 +106,13 @@ class ListCleaner {
   }
 
   async #clear(user: string): Promise<Cleared> {
-    const path = `/v1/users/${user}/favorites`;
+    const { list } = this.testUsers;
+    const path = listPath(list, user);
     const batch = await this.#send({ method: 'POST', path, body: '{"clear":true}' }, true);
     // Older releases have no batches.
     const response = batch.status === 200 ? batch : await this.#send({ method: 'GET', path: `${path}?limit=${PAGE}` });
     const items = [
-      ...(response === batch ? [] : filmsIn(response.body).map((film) => `favorites/${film}`)),
+      ...(response === batch ? [] : filmsIn(response.body, list).map((film) => `${nameOf(list)}/${film}`)),
       ...(this.testUsers.hasOtherLists ? await this.#otherItemsOf(user) : []),
     ];
     for (const item of items) await this.#send({ method: 'DELETE', path: `/v1/users/${user}/${item}` });

@@ -1,0 +1,16 @@
+/** Counts the operations that a verdict on the guarantees covers. */
+import type { Evidence } from './evidence.js';
+import type { Figures } from './figures.js';
+
+/**
+ * Counts the acknowledged operations on the checked list, from the start of the load. If the mix has no operation on that list, it counts
+ * none, because the drill's own background traffic says nothing about the load that was asked for.
+ */
+export function checkedFigures({ plan: { mix, routes = {} }, history, run }: Evidence): Figures {
+  const isInMix = mix.list + mix.add + mix.remove + mix.move > 0 || Object.values(routes).some(({ checkedAs }) => checkedAs);
+  const checked = history.filter(({ outcome, startMs }) => isInMix && outcome === 'acknowledged' && startMs >= run.startMs);
+  const reads = checked.filter(({ kind }) => kind === 'read').length;
+  return { 'checked.reads': reads, 'checked.writes': checked.length - reads };
+}
+
+export const hasCheckedOperations = (figures: Figures): boolean => Boolean(figures['checked.reads'] || figures['checked.writes']);

@@ -1,0 +1,27 @@
+/** The list whose guarantees a drill checks: the favorites, or a declared list. The drill calls the items of either one films. */
+
+export interface DeclaredList {
+  readonly name: string;
+  readonly kind: 'set' | 'map';
+  /** The JSON body of an add. */
+  readonly body: string;
+}
+
+/** Undefined stands for the favorites. */
+export type CheckedList = DeclaredList | undefined;
+
+export const nameOf = (list: Pick<DeclaredList, 'name'> | undefined): string => list?.name ?? 'favorites';
+
+export const listPath = (list: Pick<DeclaredList, 'name'> | undefined, user: string): string =>
+  `/v1/users/${user}/${nameOf(list)}`;
+
+const FILM_ID = /"filmId":"([^"]+)"/g;
+
+/**
+ * Returns the ids of a page in order. For favorites it uses a regular expression, because parsing the JSON would cost the generator
+ * too much CPU. The values of a declared list could contain anything that such an expression matches.
+ */
+export const filmsIn = (body: string, list: CheckedList): string[] =>
+  list === undefined
+    ? Array.from(body.matchAll(FILM_ID), ([, film]) => film!)
+    : (JSON.parse(body) as { items: { itemId: string }[] }).items.map(({ itemId }) => itemId);

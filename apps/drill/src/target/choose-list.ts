@@ -1,0 +1,70 @@
+/** Chooses the list that a drill checks, from its options and from what the gateways serve. These requests change nothing. */
+import { codeIn } from '@app/client/core';
+import { CommandError } from '@app/terminal';
+import type { DrillOptions } from '../drill-options.js';
+import type { OwnRoutes } from '../load/action.js';
+import { type CheckedList, listPath } from '../load/checked-list.js';
+import { writtenItem } from '../load/own-routes.js';
+import { suggestion } from '../suggestion.js';
+import { requestOnce } from './entrance.js';
+import { type Api, type Description, requireAccess } from './rest-api.js';
+import { sampleOf } from './sample-value.js';
+import { newUserPrefix } from './test-users.js';
+
+const ITEM_PATH = /^\/v1\/users\/\{userId\}\/([a-z0-9-]+)\/\{itemId\}$/;
+
+/**
+ * @param description null if the gateways hide it
+ * @param routes the custom routes in the mix
+ * @throws CommandError unless every gateway lets the drill read the list of a test user
+ */
+export async function chooseList(
+  api: Api,
+  description: Description | null,
+  { list: given, value, mix }: Pick<DrillOptions, 'list' | 'value' | 'mix'>,
+  routes: OwnRoutes = {},
+): Promise<CheckedList> {
+  const paths = description?.paths ?? {};
+  const declared = Object.keys(paths).flatMap((path) => (paths[path]!['put'] && ITEM_PATH.exec(path)?.[1]) || []);
+  const hasFavorites = description === null || '/v1/users/{userId}/favorites' in paths;
+  const ownAdds = Object.values(routes).flatMap((route) => {
+    const written = writtenItem(route);
+    return written?.kind === 'add' && declared.includes(written.list) ? { name: written.list, body: route.body } : [];
+  });
+  const own = !hasFavorites || mix.add + mix.remove + mix.move === 0 ? ownAdds[0]?.name : undefined;
+  const name = given ?? own ?? (hasFavorites ? undefined : declared[0]) ?? 'favorites';
+  if (name === 'favorites') {
+    if (value !== undefined) throw new CommandError('--value applies to a declared list: name one with --list');
+    await requireAccess(api);
+    return undefined;
+  }
+  if (description !== null && !declared.includes(name)) {
+    const hint = declared.length === 0 ? 'it serves none' : suggestion(name, declared);
+    throw new CommandError(`the gateway has no declared list ${JSON.stringify(name)}: ${hint}`);
+  }
+  await requireAccess(api, { name });
+  const item = paths[`/v1/users/{userId}/${name}/{itemId}`];
+  const schema = item?.['put']?.requestBody?.content?.['application/json']?.schema;
+  const body =
+    value === undefined
+      ? (ownAdds.find((add) => add.name === name)?.body ??
+        JSON.stringify(sampleOf(schema, description?.components?.schemas) ?? {}))
+      : `{"value":${value}}`;
+  const isSet = item === undefined ? await canMove(api, name) : 'patch' in item;
+  return { name, kind: isSet ? 'set' : 'map', body };
+}
+
+/** Moves an item in an empty list, which fails in either kind of list, but for different reasons. */
+async function canMove({ gateways, access }: Api, name: string): Promise<boolean> {
+  const path = `${listPath({ name }, `${newUserPrefix()}0`)}/none`;
+  const { status, body } = await requestOnce(gateways[0]![0]!, access, {
+    method: 'PATCH',
+    path,
+    headers: {},
+    body: '{"position":"first"}',
+  });
+  if (status === 404 || status === 405) return status === 404;
+  throw new CommandError(
+    `cannot tell whether ${name} is a set or a map: the gateway responded with ${status} ${codeIn(body) ?? ''}`,
+  );
+}

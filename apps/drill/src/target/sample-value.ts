@@ -1,0 +1,48 @@
+/** Makes up a small value for a schema of an OpenAPI description. It ignores patterns, for which the user must give a value. */
+
+export interface Schema {
+  readonly $ref?: string;
+  readonly type?: string;
+  readonly format?: string;
+  readonly enum?: readonly unknown[];
+  readonly default?: unknown;
+  readonly example?: unknown;
+  readonly anyOf?: readonly Schema[];
+  readonly oneOf?: readonly Schema[];
+  readonly allOf?: readonly Schema[];
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly required?: readonly string[];
+  readonly items?: Schema;
+  readonly minItems?: number;
+  readonly minLength?: number;
+  readonly minimum?: number;
+  readonly maximum?: number;
+}
+
+const FORMATS: Readonly<Record<string, string>> = {
+  'date-time': '2000-01-01T00:00:00.000Z',
+  date: '2000-01-01',
+  email: 'drill@example.com',
+  uri: 'https://example.com/',
+  uuid: '00000000-0000-4000-8000-000000000000',
+};
+/** Ends the recursion of a schema that refers to itself. */
+const DEPTH_MAX = 16;
+
+/** @param named the schemas that `$ref` refers to */
+export function sampleOf(schema: Schema | undefined, named: Readonly<Record<string, Schema>> = {}, depth = 0): unknown {
+  if (schema === undefined || depth > DEPTH_MAX) return null;
+  const inner = (other: Schema | undefined): unknown => sampleOf(other, named, depth + 1);
+  const { type, minimum = -Infinity, maximum = Infinity } = schema;
+  const given = schema.example ?? schema.default ?? schema.enum?.[0];
+  const choices = schema.anyOf ?? schema.oneOf ?? schema.allOf;
+  if (given !== undefined) return given;
+  if (schema.$ref !== undefined) return inner(named[schema.$ref.split('/').at(-1)!]);
+  if (choices !== undefined) return inner(choices[0]);
+  if (type === 'object')
+    return Object.fromEntries((schema.required ?? []).map((name) => [name, inner(schema.properties?.[name])]));
+  if (type === 'array') return Array.from({ length: schema.minItems ?? 0 }, () => inner(schema.items));
+  if (type === 'string') return FORMATS[schema.format ?? ''] ?? 'x'.repeat(schema.minLength ?? 1);
+  if (type === 'number' || type === 'integer') return Math.min(maximum, Math.max(minimum, 1));
+  return type === 'boolean' ? true : null;
+}
