@@ -8,7 +8,6 @@ import { PAGE_FIELDS } from '../paging/list-query.js';
 const SecondsWatched = z.int().min(BOOKMARKS.min).max(BOOKMARKS.max).describe('Seconds of the film watched.');
 
 export const SetBookmark = z.strictObject({ secondsWatched: SecondsWatched }).meta({ id: 'SetBookmark' });
-export type SetBookmark = z.output<typeof SetBookmark>;
 
 const At = z.iso.datetime({ precision: 3 }).describe('When the bookmark was set.');
 export const Bookmark = z
@@ -19,6 +18,5 @@ export type Bookmark = z.output<typeof Bookmark>;
 export const BookmarksPage = z
   .strictObject({ items: z.array(Bookmark), ...PAGE_FIELDS, degraded: FilmsDegraded })
   .meta({ id: 'BookmarksPage' });
-export type BookmarksPage = z.output<typeof BookmarksPage>;
 
 export const viewOf = ({ film, secondsWatched, at }: StoredBookmark): Bookmark => ({ filmId: film, secondsWatched, at });

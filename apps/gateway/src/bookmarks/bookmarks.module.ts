@@ -1,6 +1,19 @@
 import { Module } from '@nestjs/common';
 import { FilmDetailsModule } from '../films/film-details.js';
-import { BookmarksController } from './bookmarks.controller.js';
+import { marksController } from '../films/marks.controller.js';
+import { BookmarksService } from '../services/built-in-services.js';
+import { Bookmark, BookmarksPage, SetBookmark, viewOf } from './bookmark-view.js';
+
+const BookmarksController = marksController({
+  service: BookmarksService,
+  title: 'Bookmark',
+  order: 'when each was last set',
+  field: 'secondsWatched',
+  body: SetBookmark,
+  entry: Bookmark,
+  page: BookmarksPage,
+  viewOf,
+});
 
 @Module({ imports: [FilmDetailsModule], controllers: [BookmarksController] })
 export class BookmarksModule {}

@@ -1,6 +1,19 @@
 import { Module } from '@nestjs/common';
 import { FilmDetailsModule } from '../films/film-details.js';
-import { RatingsController } from './ratings.controller.js';
+import { marksController } from '../films/marks.controller.js';
+import { RatingsService } from '../services/built-in-services.js';
+import { Rating, RatingsPage, SetRating, viewOf } from './rating-view.js';
+
+const RatingsController = marksController({
+  service: RatingsService,
+  title: 'Rating',
+  order: 'when each film was first rated',
+  field: 'stars',
+  body: SetRating,
+  entry: Rating,
+  page: RatingsPage,
+  viewOf,
+});
 
 @Module({ imports: [FilmDetailsModule], controllers: [RatingsController] })
 export class RatingsModule {}
