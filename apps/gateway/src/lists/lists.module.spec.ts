@@ -1,4 +1,4 @@
-import { Module, type ModuleMetadata } from '@nestjs/common';
+import { Controller, Module, type ModuleMetadata, Post } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { firstValueFrom, map, throwError } from 'rxjs';
 import supertest from 'supertest';
@@ -222,6 +222,22 @@ describe('the routes of a list', () => {
     expect(schemas.WatchNotesEntriesAddedEvent.properties.data.$ref).toMatch(/NotesPlacedEntry$/);
     expect(schemas.AddedEvent.properties.data.$ref).toMatch(/ChangedFavorite$/);
   });
+});
+
+it("an application's own POST route replaces the batch route of a list", async () => {
+  @Controller('v1/users/:userId')
+  class OwnController {
+    @Post('/notes/')
+    create(): string {
+      return 'mine';
+    }
+  }
+  @Module({ controllers: [OwnController] })
+  class OwnModule {}
+  const { http } = await start({ imports: [ListsModule.forFeature(notes, seen), OwnModule] });
+  await http.post(MAP).expect(201, 'mine');
+  expect((await http.get('/docs/json').expect(200)).text).not.toContain('changeNotesEntries');
+  await http.post('/v1/users/ann/seen').send({ clear: true }).expect(200);
 });
 
 it('an endpoint writes to a list that has no routes', async () => {

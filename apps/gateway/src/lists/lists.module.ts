@@ -11,6 +11,7 @@ import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK } from '../tokens.js';
 import { CutoverCheck } from './cutover-check.js';
 import { listController } from './list.controller.js';
+import { yieldToOwnRoutes } from './own-batch-route.js';
 import { TableActivation } from './table-activation.js';
 
 /** A class that extends `clientOf(list)`. */
@@ -97,7 +98,8 @@ export class ListsModule {
       }),
     );
     const controllers = features.filter(({ routes }) => routes).map(controllerOf);
-    const routes = controllers.length === 0 ? [] : [{ module: ListRoutesModule, controllers }];
+    const routes =
+      controllers.length === 0 ? [] : [{ module: ListRoutesModule, controllers, providers: [yieldToOwnRoutes(controllers)] }];
     // Activating the tables prevents a rollback of the store nodes, so do it only if a list is registered.
     const tables = lists.length === 0 ? [] : [ListTablesModule];
     const registration: Provider = {
