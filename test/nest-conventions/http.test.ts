@@ -13,12 +13,24 @@ import {
   Post,
   type RawBodyRequest,
   Req,
+  ServiceUnavailableException,
   ValidationPipe,
 } from '@nestjs/common';
 import { APP_GUARD } from '@nestjs/core';
 import { HealthCheck, HealthCheckService, TerminusModule } from '@nestjs/terminus';
 import { ThrottlerGuard, ThrottlerModule } from '@nestjs/throttler';
-import { Context, FavoritesService, Public, ReadinessChecks, type RequestContext } from '@triptych-queue/triptych/nest';
+import {
+  clientOf,
+  Context,
+  defineList,
+  FavoritesService,
+  ListsModule,
+  type Principal,
+  type SharedListPolicy,
+  Public,
+  ReadinessChecks,
+  type RequestContext,
+} from '@triptych-queue/triptych/nest';
 import { IsInt, IsString } from 'class-validator';
 import { map } from 'rxjs';
 import { gatewayWith, type Reply, type Send } from './gateway.js';
@@ -37,6 +49,7 @@ class ShopController {
   @Post('loans')
   lend(@Body() { book }: LoanDto): never {
     if (book === 'bug') throw new InternalServerErrorException({ code: 'BUG', query: 'secret' });
+    if (book === 'late') throw new ServiceUnavailableException({ cause: { code: 'ETIMEDOUT' }, code: 'STOCK_DOWN' });
     throw new ConflictException({ code: 'ALREADY_LENT', to: 'bob', status: 'lent' });
   }
 
@@ -106,6 +119,8 @@ it('keeps the code and the fields of an exception, unless it reports a bug', asy
   await using gateway = await gatewayWith({ controllers });
   const { status, body } = await gateway.send('POST /shop/loans', { body: { book: 'emma' } });
   assert.deepEqual([status, body.status, body.code, body.to], [409, 409, 'ALREADY_LENT', 'bob']);
+  const late = (await gateway.send('POST /shop/loans', { body: { book: 'late' } })).body;
+  assert.deepEqual([/"code":"(\w+)"/.exec(JSON.stringify(late))?.[1], late.errorCode], ['SERVICE_FAILED', 'STOCK_DOWN']);
   const bug = await gateway.send('POST /shop/loans', { body: { book: 'bug' } });
   assert.deepEqual([bug.status, bug.body.code, bug.body.query], [500, 'INTERNAL', undefined]);
 });
@@ -145,6 +160,20 @@ it("opens a public route to anyone, but no user's data", async () => {
   for (const user of ['ann', 'anonymous']) assert.equal((await send(`GET /shop/profiles/${user}`)).status, 403);
   const { body } = await send('POST /shop/webhook', { body: { paid: 7 }, headers: { authorization: 'Basic c2hvcA==' } });
   assert.deepEqual(body, { signed: '{"paid":7}' });
+});
+
+it('checks the policy of a shared list in a test gateway', async () => {
+  class Shelf extends clientOf(defineList('shelf', { kind: 'set', shared: true })) {}
+  class Smiths implements SharedListPolicy {
+    mayAccess({ name }: Principal, _action: 'read' | 'write', family: string): boolean {
+      return family === 'smith' && ['ann', 'bob'].includes(name);
+    }
+  }
+  const imports = [ListsModule.forFeature({ service: Shelf, policy: Smiths })];
+  await using gateway = await gatewayWith({ imports }, { accessControl: true });
+  assert.equal((await gateway.send('PUT /v1/users/smith/shelf/emma', { user: 'ann' })).status, 200);
+  assert.equal((await gateway.send('GET /v1/users/smith/shelf', { user: 'bob' })).body.items[0].itemId, 'emma');
+  assert.equal((await gateway.send('GET /v1/users/smith/shelf', { user: 'eve' })).status, 403);
 });
 
 it('lets the throttler count each device behind a proxy, and not the health checks', async () => {

@@ -130,7 +130,7 @@ interface RefuseOptions {
   readonly status?: number | undefined;
   /** Whether the problem includes the error's reason code. */
   readonly hasReasonCode?: boolean;
-  /** An application's own fields. Of the standard members, they can replace only `code`. An internal error hides them. */
+  /** An application's own fields. Of the standard members, they replace only a 4xx `code`. An internal error hides them. */
   readonly members?: Readonly<Record<string, unknown>> | undefined;
 }
 
@@ -147,12 +147,18 @@ export function refuse(
   if (refusal.error.code === 'INTERNAL') log.error({ traceId: request.id, err: thrown }, 'a request failed unexpectedly');
   else log.rejected?.(refusal.error, refusal.status, request);
   const standard = problemOf(refusal.error, refusal.status, request.id);
-  const own = standard.code === 'INTERNAL' ? undefined : members;
-  const problem =
-    own === undefined ? standard : { ...own, ...standard, ...(typeof own['code'] === 'string' && { code: own['code'] }) };
+  const problem = members === undefined || standard.code === 'INTERNAL' ? standard : withMembers(standard, members);
   // Send bytes, because Fastify would add a charset parameter to a string, and JSON does not define one.
   const body = Buffer.from(JSON.stringify(hasReasonCode ? { ...problem, reasonCode: refusal.error.reasonCode } : problem));
   void reply.code(refusal.status).header('content-type', PROBLEM_JSON).send(body);
+}
+
+/** The standard members stay first, because the device client takes the first `code` in the text, even a nested one. */
+function withMembers(standard: Problem, members: Readonly<Record<string, unknown>>): object {
+  const { code } = members;
+  // The code of a server error tells a device whether its write may have been applied, so it is never replaced.
+  const own = typeof code !== 'string' ? {} : standard.status < 500 ? { code } : { errorCode: code };
+  return Object.assign({ ...standard }, members, standard, own);
 }
 
 export interface SchemaIssue {
