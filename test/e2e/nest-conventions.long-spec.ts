@@ -38,7 +38,7 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-it.each(files.filter((file) => file.endsWith('.test.ts')))('%s passes with the installed package', async (file) => {
+it.each(files.filter((file) => file.endsWith('.cases.ts')))('%s passes with the installed package', async (file) => {
   const options = ['--test', '--test-reporter=tap', '--test-timeout=300000'];
   expect(await installed.run(process.execPath, ...options, file.replace(/ts$/, 'js'))).toMatch(/^# pass [1-9]\d*\n# fail 0$/m);
 });

@@ -20,7 +20,7 @@ it('a schema becomes a type with its optional and nullable fields and its descri
       year: { type: 'integer' },
     },
   };
-  const Problem = { type: 'object', properties: { code: { type: 'string', enum: ['A', 'B'] } } };
+  const Problem = { type: 'object', properties: { code: { type: 'string', 'x-extensible-enum': ['A', 'B'] } } };
   const types = clientTypes({ components: { schemas: { Film, Problem, Health: {} } } });
   expect(types).toContain(
     'export interface Film {\n  /** Unique. */\n  readonly id: string;\n  readonly genre: string | null;\n' +

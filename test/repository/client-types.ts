@@ -31,7 +31,7 @@ const HEAD = `/**
 /** @throws Error if a schema cannot be expressed as a type */
 export function clientTypes({ components: { schemas } }: Description): string {
   const { Problem, Health, ...data } = schemas;
-  const codes = Problem?.properties?.['code']?.enum;
+  const codes = (Problem?.properties?.['code'] as { 'x-extensible-enum'?: string[] } | undefined)?.['x-extensible-enum'];
   if (codes === undefined || Health === undefined) throw new Error('the description has no error codes');
   const names = Object.keys(data).filter((name) => !OF_EVENTS.test(name));
   const types = names.sort().map((name) => `export interface ${name} ${typeOf(data[name]!, '')}\n`);

@@ -168,9 +168,9 @@ describe('a shared list', () => {
   });
 
   it('is open in a gateway without access control, like every list', async () => {
-    await supertest((await start(false)).url)
-      .put(`${SHELF}/a`)
-      .expect(200);
+    const { url, idsIn } = await start(false);
+    await supertest(url).put(`${SHELF}/a`).expect(200);
+    expect(await idsIn(SHELF)).toEqual(['a']);
   });
 
   it('needs a policy, which no other list accepts', () => {
