@@ -16,7 +16,7 @@ import type { LeafRow } from '../../core/merkle/leaf-rows.js';
 import type { SharedTree } from '../../core/merkle/merkle-diff.js';
 import { EMPTY_HASH, firstTokenOf, LEAF_COUNT, leafOf, MerkleTree, rowHash, slotOfLeaf } from '../../core/merkle/merkle-tree.js';
 import { tokenOf } from '../../core/ring/token.js';
-import { HASH_BYTES, sameBytes, xorInto, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
+import { EMPTY_HEADER, HASH_BYTES, sameBytes, xorInto, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
 import { rowId } from '../rows/row-records.js';
 import { isEmpty, type RowStore } from '../rows/row-store.js';
@@ -140,11 +140,14 @@ export class RowTree {
     const upTo = more ? leafOfRow(rows.at(-1)!.key) : LEAF_COUNT;
     const earlier = after === null || from === upTo ? [] : this.list([from], null, after, Infinity).rows;
     this.#refresh();
+    // A row that was rebuilt from nothing keeps its index entry, but is not in the tree.
+    const emptyDigest = this.hasher.digest(EMPTY_HEADER);
     const sums = new Map<number, Uint8Array>();
     for (const { key, digest } of [...earlier, ...rows]) {
+      if (digest === null || sameBytes(digest, emptyDigest)) continue;
       const leaf = leafOfRow(key);
       if (!sums.has(leaf)) sums.set(leaf, new Uint8Array(HASH_BYTES));
-      if (digest !== null) xorInto(sums.get(leaf)!, rowHash(this.hashKey, key.table, key.row, digest));
+      xorInto(sums.get(leaf)!, rowHash(this.hashKey, key.table, key.row, digest));
     }
     for (const { start, end } of ranges)
       for (let leaf = Math.max(start, from); leaf < Math.min(end, upTo); leaf++) {

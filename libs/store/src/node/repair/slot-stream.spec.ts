@@ -328,6 +328,19 @@ describe('[W13] damage', () => {
     },
   );
 
+  it('that left a row empty on every replica does not stall a later sync', () => {
+    const cluster = filled();
+    cluster.node('b1').rows.markDamaged(favorites(NEIGHBORS[0]!));
+    cluster.advance(30_000);
+    expect(cluster.node('b1').stats().damagedRows).toBe(0);
+    cluster.isolate('c1');
+    cluster.add(NEIGHBORS[1]!, 'y', { via: 'a1' });
+    cluster.advance(3_000);
+    cluster.heal();
+    wipe(cluster);
+    expectRebuilt(cluster, 'b1', [...USERS, ...NEIGHBORS]);
+  });
+
   it('to the token index does not hide a row from a node of an earlier release', () => {
     const cluster = withoutC1();
     loseEntry(cluster, NEIGHBORS[1]!);
