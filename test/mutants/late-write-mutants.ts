@@ -75,7 +75,7 @@ export const LATE_WRITE_MUTANTS: readonly Mutant[] = [
     breaks: 'C8: a dead connection is reset, so that the kernel discards its frames',
     file: 'libs/wire/src/frame-link.ts',
     find: "details), 'reset');",
-    replace: 'details));',
+    replace: "details), 'destroy');",
     foundBy: 'libs/wire/src/adapters/dead-connection.spec.ts',
   },
 ];

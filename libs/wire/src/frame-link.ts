@@ -226,7 +226,7 @@ export class FrameLink implements ChannelEvents {
       // The reason exceeds the peer's frame size limit, so close without it.
     }
     this.#flush();
-    this.close(reason, 'end');
+    this.close(reason, true);
   }
 
   // --- channel events ---
@@ -269,7 +269,11 @@ export class FrameLink implements ChannelEvents {
     if (!this.#closed) this.owner.outdated();
   }
 
-  close(reason: TriptychError, how: 'end' | 'destroy' | 'reset' = 'destroy'): void {
+  close(reason: TriptychError, gently = false): void {
+    this.#close(reason, gently ? 'end' : 'destroy');
+  }
+
+  #close(reason: TriptychError, how: 'end' | 'destroy' | 'reset'): void {
     if (this.#closed) return;
     this.#closed = true;
     this.#cancelHeartbeat?.();
@@ -293,7 +297,7 @@ export class FrameLink implements ChannelEvents {
     const silentMs = this.#clock.monotonicMs() - this.#lastReceivedMs;
     if (silentMs >= silenceLimitMs) {
       const details = { peer: this.peer, silentMs: Math.round(silentMs) };
-      return this.close(new TriptychError('WIRE_CONNECTION_LOST', 'The peer stopped responding.', details), 'reset');
+      return this.#close(new TriptychError('WIRE_CONNECTION_LOST', 'The peer stopped responding.', details), 'reset');
     }
     const isIdle = this.#decoder.missingBytes === 0 && this.owner.callsInFlight === 0;
     const mayGoIdle = keepaliveMs > heartbeatIntervalMs && this.#receivedBytes > 0 && isIdle;
