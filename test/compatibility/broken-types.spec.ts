@@ -6,7 +6,7 @@ declare const brand: unique symbol;
 export type Id = string & { readonly [brand]: 'Id' };
 export interface Options { seeds: readonly string[]; level?: 'one' | 'all'; onError?(error: Error): void }
 export interface Page<T> { items: T[]; total: number; map<U>(convert: (item: T) => U): Page<U> }
-export type Outcome = { kind: 'done'; count: number } | { kind: 'failed' };
+export type Outcome = { kind: 'done'; count: number } | { kind: 'failed'; code: 'REQUEST_INVALID' | 'ACCESS_DENIED' };
 export type Unwrapped<T> = T extends Promise<infer U> ? U : never;
 export declare class Store {
   #private;
@@ -48,6 +48,7 @@ it.each([
   ['Page<string>', 'Page<number>', 'Store.list()<1>.items<1>: changed from string to number'],
   ['total: number', 'total?: number', 'Store.list()<1>.total: is now optional'],
   ['count: number', 'count: string', 'Store.add().count: changed from number to string'],
+  ["'ACCESS_DENIED'", "'ACCESS_DENIED' | 'other'", 'Store.add().code: can now be "other"'],
   ['Options): Store', 'Options): Store | null', 'connect(): can now be null'],
   ['bytes: number', 'size: number', 'LIMITS[key].bytes: is gone'],
   ["'Id'", "'Key'", 'Id.__@brand: changed from "Id" to "Key"'],
@@ -66,6 +67,7 @@ it.each([
   ['seeds:', 'seeds?:'],
   ["'one' | 'all'", "'one' | 'two' | 'all'"],
   ['error: Error', 'error: Error, attempt: number'],
+  ["'ACCESS_DENIED'", "'ACCESS_DENIED' | 'WRITE_EXPIRED'"],
   ['total: number', 'total: number; cursor: string'],
   ['count: number', 'count: number; bytes: number'],
   ['limit?: number', 'limit?: number | null, cursor?: string'],
