@@ -127,3 +127,28 @@ it('a purge that runs out of disk space fails, and leaves the table usable and n
   );
   expect(contentOf(engine)).toHaveLength(2_001);
 });
+
+it('the retries of a purge that has no room for the copy leave the log for backups', async () => {
+  const { engine } = dataDirectory().open();
+  const { statfsSync } = fs;
+  // A checkpoint still fits.
+  vi.spyOn(fs, 'statfsSync').mockImplementation((path) => Object.assign(statfsSync(path), { bavail: 100, frsize: 2 ** 20 }));
+  for (let attempt = 0; attempt < 3; attempt++)
+    expect(await purge(engine)).toMatchObject({ message: expect.stringContaining('free disk space') });
+  expect([engine.stats().checkpoints, engine.trimmedLsn]).toEqual([1, 0]);
+  vi.restoreAllMocks();
+  const lsn = await purge(engine);
+  expect(engine.stats().checkpointLsn).toBe(lsn);
+});
+
+it('a purge does not rename its copy over a file, because ext4 would first flush the copy on the event loop', async () => {
+  const { engine } = dataDirectory().open();
+  const { renameSync } = fs;
+  const isReplacing: boolean[] = [];
+  vi.spyOn(fs, 'renameSync').mockImplementation((from, to) => {
+    if (String(to).endsWith('live.table')) isReplacing.push(fs.existsSync(to));
+    renameSync(from, to);
+  });
+  await purge(engine);
+  expect(isReplacing).toEqual([false]);
+});

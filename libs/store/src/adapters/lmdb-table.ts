@@ -189,6 +189,8 @@ class LmdbTable implements OrderedTable {
   #exchangeWith(other: LmdbTable): void {
     this.#endReading();
     other.#holdFile(this.path);
+    // A rename that replaces a file makes ext4 flush the new one first. A crash in between only causes a rebuild of the table.
+    fs.rmSync(this.path);
     fs.renameSync(other.path, this.path);
     [this.#database, other.#database, this.#map] = [other.#database, this.#database, other.#map];
   }

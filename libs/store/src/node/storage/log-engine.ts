@@ -105,6 +105,7 @@ class LogEngine implements StorageEngine {
   failure: Error | null = null;
   #isTableOpen = true;
   #isScanning = false;
+  #isRewriteUnfinished = false;
   #corruptRecords = 0;
   #onDamage: (keys: readonly Uint8Array[]) => void = () => {};
   #makeStopNote: () => Uint8Array | null = () => null;
@@ -288,15 +289,23 @@ class LogEngine implements StorageEngine {
   /** Yields the time to wait before the next step, in ms. */
   *#purgeSteps(lsn: number): Generator<number, number> {
     const checkpoints = this.#checkpoints;
+    // While the rewrite keeps failing, a checkpoint for each retry would trim the log before a backup has copied it.
+    if (this.#isRewriteUnfinished) yield* this.#rewriteSteps();
     // A checkpoint that is already running is too old.
     for (const { failures } = checkpoints; checkpoints.newestLsn < lsn; yield CHECKPOINT_POLL_MS) {
       if (checkpoints.failures > failures) throw new Error('a checkpoint failed; the disk may be nearly full');
       checkpoints.take();
     }
+    yield* this.#rewriteSteps();
+    return lsn;
+  }
+
+  *#rewriteSteps(): Generator<number, void> {
+    this.#isRewriteUnfinished = true;
     this.#table.apply([], this.#log.settledLsn);
     for (const _ of this.#table.rewrite?.() ?? []) yield REWRITE_PAUSE_MS;
     this.trust.renew(this.#table, this.#log.settledLsn);
-    return lsn;
+    this.#isRewriteUnfinished = false;
   }
 
   raiseFormat(format = FORMAT_WITH_FEATURES): void {
