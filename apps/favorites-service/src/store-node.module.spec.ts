@@ -3,7 +3,7 @@
  * sockets and a real disk.
  */
 import 'reflect-metadata';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -314,6 +314,13 @@ describe('a store node', () => {
       failure: expect.stringContaining('EIO'),
     });
     expect(node.died).toEqual([]);
+  });
+
+  it('rejects a directory that is in use before its agent starts, which would report the directory as a copy to delete', async () => {
+    await started();
+    const agent = { directory: path.join(directory, 'cluster'), seeds: [], advertise: undefined, managesCertificates: false };
+    await expect(started({ agent })).rejects.toMatchObject({ code: 'STORE_FAILED', details: { reason: 'in-use' } });
+    expect(existsSync(agent.directory)).toBe(false);
   });
 
   it('closes its data cleanly when it cannot listen', async () => {

@@ -6,6 +6,7 @@
  * Shutdown: stop the health checks, drain, close the admin and metrics ports, and then close the storage.
  */
 import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent } from '@app/cluster-agent';
+import { requireUnlocked } from '@app/store/adapters';
 import { ConfigurableModuleBuilder, type FactoryProvider, Global, Module } from '@nestjs/common';
 import { AdminModule } from './admin/admin.module.js';
 import { HealthModule } from './health/health.module.js';
@@ -21,7 +22,10 @@ const AGENT: FactoryProvider<ClusterAgent | null> = {
   inject: [STORE_NODE_OPTIONS],
   useFactory({ configuration, adminToken, log }: StoreNodeOptions) {
     const options = agentOptionsOf(configuration, adminToken);
-    return options && ClusterAgent.open(options, log);
+    if (options === null) return null;
+    // The agent would take a second start in one directory for a copy, and advise the operator to delete the directory.
+    requireUnlocked(configuration.dataDirectory);
+    return ClusterAgent.open(options, log);
   },
 };
 

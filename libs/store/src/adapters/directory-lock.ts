@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { TriptychError } from '@app/contracts';
 import { tryLock } from '@app/files';
@@ -12,4 +13,16 @@ export function lockDirectory(directory: string): { release(): void } {
   const lock = tryLock(join(directory, LOCK_FILE));
   if (lock !== null) return lock;
   throw new TriptychError('STORE_FAILED', `data directory refused: another process has ${directory} open`, { reason: 'in-use' });
+}
+
+/**
+ * Changes nothing, and leaves every other fault of the directory to the code that opens it.
+ * @throws TriptychError STORE_FAILED with reason `in-use`
+ */
+export function requireUnlocked(directory: string): void {
+  try {
+    if (existsSync(join(directory, LOCK_FILE))) lockDirectory(directory).release();
+  } catch (error) {
+    if (error instanceof TriptychError) throw error;
+  }
 }

@@ -1,6 +1,7 @@
 export { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 export { ArchiveCipher } from './archive-cipher.js';
 export { removeUnfinishedFiles } from './archive-folder.js';
+export { requireUnlocked } from './directory-lock.js';
 export { FullableDisk } from './fullable-disk.js';
 export { openLmdbEngine, type LmdbEngineOptions } from './lmdb-engine.js';
 export { decodePeerRequest, encodePeerReply, encodePeerRequest } from './peer-messages.js';
