@@ -20,5 +20,8 @@ export function explained(error: TriptychError): TriptychError {
   if (Number(details['frameBytes']) >>> 16 === TLS_RECORD) return because('The peer uses TLS, but this process does not.');
   const isHangUp = error.cause === undefined || (error.cause as { readonly code?: unknown }).code === 'ECONNRESET';
   if (code !== 'WIRE_CONNECTION_LOST' || !isHangUp) return error;
-  return because('The peer closed the connection during the TLS handshake. It may not trust the certificate of this process.');
+  return because(
+    'The peer closed the connection during the TLS handshake. It may have timed out while this process was busy or starting. ' +
+      'If this persists, it may not trust the certificate of this process.',
+  );
 }

@@ -32,7 +32,9 @@ export class TlsChannel extends TcpChannel {
   get certificate(): PeerCertificate | undefined {
     if (!this.#tls.authorized) return undefined;
     const shown = this.shown();
-    return { uris: urisOf(shown), validUntilMs: Math.min(shown?.validToDate.getTime() ?? 0, this.own.validToDate.getTime()) };
+    // Node 20 lacks `validToDate`.
+    const validUntilMs = shown === undefined ? 0 : Math.min(Date.parse(shown.validTo), Date.parse(this.own.validTo));
+    return { uris: urisOf(shown), validUntilMs };
   }
 }
 

@@ -144,8 +144,8 @@ class TlsSockets implements TlsNetwork {
     return {
       mode: this.options.mode,
       names: urisOf(certificate),
-      validFrom: certificate.validFromDate.toISOString(),
-      validUntil: certificate.validToDate.toISOString(),
+      validFrom: new Date(certificate.validFrom).toISOString(),
+      validUntil: new Date(certificate.validTo).toISOString(),
       failure: this.#files.failure,
       unprotectedConnections: this.#unprotected.size,
       issuer: authorityName(certificate.issuer),

@@ -3,8 +3,8 @@
  * `@MessagePattern` methods whose Observables are unsubscribed when the caller cancels. Nest's dispatch costs 15 to 25 us per
  * message, so hot handlers can bypass it with `handle`.
  */
-import { type CustomTransportStrategy, Server, type MessageHandler, type WritePacket } from '@nestjs/microservices';
-import { EMPTY, lastValueFrom, Observable, throwError, type Subscriber, type Subscription } from 'rxjs';
+import { type CustomTransportStrategy, Server, type MessageHandler } from '@nestjs/microservices';
+import { EMPTY, finalize, lastValueFrom, Observable, throwError, type Subscriber } from 'rxjs';
 import type { WireAddress } from '../byte-channel.js';
 import type { WireHandler } from '../wire-handler.js';
 import { WireServer, type WireServerOptions } from '../wire-server.js';
@@ -21,19 +21,15 @@ interface ExistingServerOptions extends Pick<WireTransportOptions, 'address' | '
   readonly server: WireServer;
 }
 
-/**
- * A response function with the caller's subscriber attached. Nest's hooks forward the function unchanged, so `send` can read the
- * subscriber from it.
- */
-interface Respond {
-  (packet: WritePacket): void;
-  readonly subscriber: Subscriber<unknown>;
-}
+type StartHook = (transportId: symbol, context: unknown, done: () => Promise<unknown>) => void;
+type EndHook = (transportId: symbol, context: unknown) => void;
 
 export class WireTransport extends Server implements CustomTransportStrategy {
   override readonly transportId = Symbol('wire');
   readonly server: WireServer;
   #port: number | undefined;
+  #onStart: StartHook = (_transportId, _context, done) => void done();
+  #onEnd: EndHook = () => {};
 
   constructor(private readonly options: WireTransportOptions | ExistingServerOptions) {
     super();
@@ -55,7 +51,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
   override listen(callback: (error?: unknown) => void): void {
     // The server keeps statistics only for registered patterns. A handler that was added with `handle` takes precedence.
     const registered = this.server.callsByPattern();
-    for (const pattern of this.messageHandlers.keys())
+    for (const pattern of this.getHandlers().keys())
       if (!registered.has(pattern)) this.server.handle(pattern, this.nestHandler(pattern)!);
     this.server
       .listen(this.options.address)
@@ -72,23 +68,22 @@ export class WireTransport extends Server implements CustomTransportStrategy {
 
   /** Looks up patterns as plain names. Nest's lookup first tries to parse them as JSON, which creates an error per message. */
   override getHandlerByPattern(pattern: string): MessageHandler | null {
-    return this.messageHandlers.get(pattern) ?? null;
+    return this.getHandlers().get(pattern) ?? null;
   }
 
   override unwrap<T>(): T {
     return this.server as T;
   }
 
-  /** Called by `handleRequest`. Forwards values without queuing, and unsubscribes from the stream when the caller cancels. */
-  override send(stream$: Observable<unknown>, respond: (packet: WritePacket) => void): Subscription {
-    const { subscriber: caller } = respond as Respond;
-    const subscription = stream$.subscribe({
-      next: (value) => caller.next(value),
-      error: (error) => caller.error(error),
-      complete: () => caller.complete(),
-    });
-    caller.add(subscription);
-    return subscription;
+  /** Nest keeps its hooks in protected members that vary between versions, and that early versions of Nest 11 lack. */
+  override setOnProcessingStartHook(hook: StartHook): void {
+    super.setOnProcessingStartHook(hook as never);
+    this.#onStart = hook;
+  }
+
+  override setOnProcessingEndHook(hook: EndHook): void {
+    super.setOnProcessingEndHook(hook as never);
+    this.#onEnd = hook;
   }
 
   protected nestHandler(pattern: string): WireHandler | undefined {
@@ -112,7 +107,17 @@ export class WireTransport extends Server implements CustomTransportStrategy {
         return throwError(() => error);
       }
     };
-    this.handleRequest(context, produce, Object.assign(() => {}, { subscriber: caller }) satisfies Respond);
+    // Unlike Nest's `send`, this forwards values without queuing, and unsubscribes from the stream when the caller cancels.
+    this.#onStart(this.transportId, context, async () => {
+      const stream$ = (await produce()).pipe(finalize(() => this.#onEnd(this.transportId, context)));
+      caller.add(
+        stream$.subscribe({
+          next: (value) => caller.next(value),
+          error: (error) => caller.error(error),
+          complete: () => caller.complete(),
+        }),
+      );
+    });
   }
 
   /** Handles an event, which has no response. The call completes once the handlers have started. */
