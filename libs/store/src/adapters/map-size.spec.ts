@@ -6,9 +6,9 @@ import { MapSize } from './map-size.js';
 
 const GIB = 2 ** 30;
 
-it('the map is 256 GiB unless a limit on the address space leaves less', () => {
-  expect(new MapSize(null).bytes).toBe(256 * GIB);
-  expect(new MapSize({ limitBytes: 1_000 * GIB, usedBytes: GIB }).bytes).toBe(256 * GIB);
+it('the map is 128 GiB unless a limit on the address space leaves less', () => {
+  expect(new MapSize(null).bytes).toBe(128 * GIB);
+  expect(new MapSize({ limitBytes: 1_000 * GIB, usedBytes: GIB }).bytes).toBe(128 * GIB);
   expect(new MapSize({ limitBytes: 9 * GIB, usedBytes: 0.75 * GIB }).bytes).toBe(4 * GIB);
 });
 

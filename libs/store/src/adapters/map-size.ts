@@ -6,7 +6,8 @@ import fs from 'node:fs';
 import { TriptychError } from '@app/contracts';
 
 const MIB = 2 ** 20;
-const USUAL_MAP_BYTES = 2 ** 38;
+/** A purge opens a second map, and some arm64 kernels give a process only 512 GiB. */
+const USUAL_MAP_BYTES = 2 ** 37;
 /** Address space reserved for threads that start later. Node aborts if it cannot create a thread. */
 const RESERVED_BYTES = 256 * MIB;
 /** Headroom for the pages that one transaction adds. */
