@@ -58,7 +58,7 @@ export function rivalRoute(agent: ClusterAgent): AdminRoute {
       const copy = hasOwnAddress ? { ...address, host: remoteAddress ?? address.host } : address;
       const conflict =
         `${name} is running at ${textOfAddresses([own])}, and a copy of its directory was started at ${textOfAddresses([copy])}: ` +
-        "delete the copy's data directory, and add that machine with triptych join. To move a process, stop it first";
+        'if the copy has a directory of its own, delete it, and add that machine with triptych join. To move a process, stop it first';
       agent.copyFound(conflict);
       return { conflict };
     },
