@@ -46,11 +46,10 @@ describe('the packaged docs', () => {
     expect(pages.filter(({ path }) => path !== 'CHANGELOG.md').flatMap(check.commands)).toEqual([]);
   });
 
-  it('have at most about 1,500 words a page, unless generated', () => {
+  it('have at most about 1,500 words a page, unless generated or the changelog, which must be complete', () => {
     const wordsIn = (text: string) => text.match(/\S*[a-z]\S*/gi)!.length;
-    expect(pages.filter(({ text }) => !text.includes('<!-- Generated') && wordsIn(text) > 1_650).map(({ path }) => path)).toEqual(
-      [],
-    );
+    const limited = pages.filter(({ path, text }) => path !== 'CHANGELOG.md' && !text.includes('<!-- Generated'));
+    expect(limited.filter(({ text }) => wordsIn(text) > 1_650).map(({ path }) => path)).toEqual([]);
   });
 });
 
