@@ -255,8 +255,9 @@ describe('Write-Expires', () => {
     gateway.store.delayMs = 10;
     const read = gateway.ask('GET', LIST);
     await until(() => gateway.admission.state().inFlight === 1);
-    const reply = gateway.ask('PUT', `${LIST}/heat-1995`, expiringIn(10));
-    await until(() => gateway.admission.state().lines.write.waiting === 1);
+    const reply = gateway.ask('POST', '/notes', expiringIn(10));
+    // Admission control counts a custom POST as a read.
+    await until(() => gateway.admission.state().lines.read.waiting === 1);
     gateway.clock.advance(10);
     expect([(await read).status, (await reply).status, begun]).toEqual([200, 412, []]);
   });
