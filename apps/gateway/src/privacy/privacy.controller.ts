@@ -3,6 +3,7 @@ import { Body, Controller, Get, Param, Post, StreamableFile } from '@nestjs/comm
 import { concatMap, map, type Observable } from 'rxjs';
 import { erasureView } from '@app/privacy';
 import { UserPath } from '../http/schemas.js';
+import { ANSWER_HEADERS } from '../openapi/documented-headers.js';
 import { Context } from '../request/context.decorator.js';
 import { Operation } from '../request/operation.js';
 import type { RequestContext } from '../request/request-context.js';
@@ -36,6 +37,7 @@ export class PrivacyController {
     summary: 'Erases everything that is stored about the user',
     description: 'This cannot be undone, even from a backup. Repeat the request until it succeeds. The id can be used again.',
     output: Erasure,
+    success: { headers: ANSWER_HEADERS },
     refusals: [409],
     deadlineMs: DEADLINE_MS,
     destructive: true,
