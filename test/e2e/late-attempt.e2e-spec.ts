@@ -4,7 +4,8 @@
  * returns with the old write, it must undo none of them.
  *
  * The test prepares the operation at a1 as a gateway would, and then holds back what a1 sends to other replicas, so that the COMMIT is
- * durable only at a1. (Cutting off a1 with its gateway would not work: a1 would notice the silence, and refuse to prepare.)
+ * durable only at a1. (Cutting off a1 with its gateway would not work: a1 would notice the silence, and refuse to prepare.) The COMMIT
+ * uses level ONE, because at QUORUM a1 would withhold its own copy until another zone has the write.
  */
 import path from 'node:path';
 import { adminToken, clusterSecrets, type Current, type StoreNodeState } from '@app/admin-api';
@@ -74,7 +75,7 @@ describe('a coordinator killed after its own durable write, before the others re
     await everywhere(user, []);
     expect(await held(COORDINATOR, user.name)).toBe(false);
 
-    // Without the token it was a second operation. The first was never acknowledged nor removed, so the film appears, once.
+    // Without the token it was a second operation. The first was never removed, so the film appears, once.
     await eventually(
       async () => (await cluster.films('a', other.name)).includes(FILM),
       60_000,
@@ -193,7 +194,7 @@ async function heldBack(operation: Operation, ...of: User[]): Promise<(string | 
   await admin(COORDINATOR, 'POST', 'faults', HOLD_SENDS);
   const before = await sends();
   for (const { table, row, delta } of writes)
-    void call(COORDINATOR, PATTERNS.commit, { table, row, delta, level: 'QUORUM' }).catch(() => {});
+    void call(COORDINATOR, PATTERNS.commit, { table, row, delta, level: 'ONE' }).catch(() => {});
   // A node only shows what is on its disk.
   const isDurable = async () =>
     (await Promise.all(of.map(({ name }) => held(COORDINATOR, name)))).every((isThere) => isThere === (operation.kind === 'add'));
