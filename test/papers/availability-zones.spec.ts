@@ -110,7 +110,8 @@ describe('availability zones (five NoSQL questions, question 1)', () => {
       const commit = cluster.commit('ann', delta, { via: 'a1', level });
       cluster.clock.runUntil(() => commit.state !== 'waiting', 1_000);
       expect(replied.length).toBeGreaterThanOrEqual(replicas - 1);
-      expect(replied.length).toBeLessThanOrEqual(Math.max(replicas - 1, 1));
+      // At QUORUM, the coordinator stores its copy after the first reply, so the second can arrive before that copy is durable.
+      expect(replied.length).toBeLessThanOrEqual(Math.min(replicas, 2));
     });
 
     it(`"the coordinator node will send the write to all replicas" (at ${level}); "as soon as enough success messages come back the coordinator will report success"`, () => {

@@ -142,6 +142,8 @@ describe('replication (Dynamo, 4.3)', () => {
       gateway.add(user, 'x');
       gateway.list(user);
       cluster.network.onDelivery = null;
+      // The write's confirmations must not count toward the next user.
+      cluster.advance(500);
       expect(hops.length).toBeGreaterThanOrEqual(5);
       for (const [from, to] of hops) {
         expect(replicas).toContain(to);

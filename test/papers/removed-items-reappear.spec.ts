@@ -104,7 +104,7 @@ describe('"deleted items can resurface" (Dynamo, 4.4)', () => {
             const side = sides[sideOf(via)]!;
             const live = [...side].filter((add) => films[add] === film);
             if (kind === 'remove') for (const add of live) side.delete(add);
-            else if (live.length === 0) side.add(films.push(film) - 1); // adding an existing film changes nothing
+            else side.add(films.push(film) - 1); // at ONE, adding an existing film is a new add
             for (const list of [union, ours]) list[kind as 'add' | 'remove'](via, film);
           }
         };
