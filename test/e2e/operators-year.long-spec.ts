@@ -197,7 +197,10 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     await installed.run('sh', '-ec', `unset TRIPTYCH_CACHE; cd ${offline.directory}\n${prepare}`);
     const install = onHost!.replaceAll(' /', ` ${root}/`).replace('chown -R triptych', 'chown -R root');
     await offline.shell(`rm -r triptych .cache; mkdir -p root/usr/local/lib root/var/cache/triptych\n${install}`);
-    await guide.run(offline, `triptych init --zone a --advertise a.example ${DATA} ${AUTH}`, { 'a.example': offline.name });
+    const init = `triptych init --zone a --advertise a.example ${DATA} ${AUTH}`;
+    const { output } = await guide.run(offline, init, { 'a.example': offline.name });
+    expect(output).toContain('triptych serve --data');
+    expect(output).not.toContain('Fetching Node');
     await offline.shell('rm -r root triptych.tar');
     await offline.destroy();
   });

@@ -49,19 +49,22 @@ export const isTemporaryRejection = (error: Error): boolean =>
 export async function begin({ cluster, output, signal }: StepPorts, change: MemberChange): Promise<void> {
   const newNode = 'member' in change ? change.member.node : null;
   const skipped = change.kind === 'leave' || change.kind === 'replace' ? change.node : null;
+  const progress = output.progress({ label: 'waiting for the members' });
   await retried(() => callAnyMember(cluster, skipped, { method: 'POST', path: 'members', body: { change, by: userName() } }), {
     intervalMs: POLL_MS,
     timeoutMs: BEGIN_TIMEOUT_MS,
-    onFirstRetry: () => output.warn('the members cannot begin the change yet; retrying'),
+    onFirstRetry: () => progress.update({ detail: 'they cannot begin the change yet' }),
     // If the cluster is stopping, do not retry, so that the command reports why the members rejected the change.
     isTemporary: (error) => !signal?.aborted && isTemporaryRejection(error),
-  }).catch(async (error: unknown) => {
-    if (newNode === null) throw error;
-    // The change may have begun despite the error. If the first node that was called died after the members agreed, the next
-    // node rejects the request as a duplicate.
-    const { latest } = await pollMembers(cluster);
-    if (!includes(latest?.members, newNode) && !includes(latest?.next, newNode)) throw error;
-  });
+  })
+    .finally(() => progress.end())
+    .catch(async (error: unknown) => {
+      if (newNode === null) throw error;
+      // The change may have begun despite the error. If the first node that was called died after the members agreed, the next
+      // node rejects the request as a duplicate.
+      const { latest } = await pollMembers(cluster);
+      if (!includes(latest?.members, newNode) && !includes(latest?.next, newNode)) throw error;
+    });
   output.print('a majority of the members agreed');
 }
 
