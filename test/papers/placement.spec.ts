@@ -138,7 +138,7 @@ describe('replication (Dynamo, 4.3)', () => {
       const replicas = cluster.replicasOf(user);
       const hops: [from: string, to: string][] = [];
       cluster.network.onDelivery = ({ from, to, isReply, kind }) =>
-        void (isReply || kind === 'store.ring' || kind === 'tree' || hops.push([from, to]));
+        void (isReply || ['store.ring', 'tree', 'gossip'].includes(kind) || hops.push([from, to]));
       gateway.add(user, 'x');
       gateway.list(user);
       cluster.network.onDelivery = null;

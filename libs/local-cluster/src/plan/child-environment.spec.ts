@@ -59,6 +59,7 @@ it('a gateway gets its location, ports and the store nodes', () => {
     drainNoticeMs: 0,
     keepAliveMs: 72_000,
     corsOrigins: [],
+    trustedProxies: 1,
     auth: null,
     cassandra: null,
     limits: { perUser: 50 },
