@@ -138,10 +138,12 @@ describe('replication (Dynamo, 4.3)', () => {
       const replicas = cluster.replicasOf(user);
       const hops: [from: string, to: string][] = [];
       cluster.network.onDelivery = ({ from, to, isReply, kind }) =>
-        void (isReply || kind === 'store.ring' || kind === 'tree' || hops.push([from, to]));
+        void (isReply || ['store.ring', 'tree', 'gossip'].includes(kind) || hops.push([from, to]));
       gateway.add(user, 'x');
       gateway.list(user);
       cluster.network.onDelivery = null;
+      // The write's confirmations must not count toward the next user.
+      cluster.advance(500);
       expect(hops.length).toBeGreaterThanOrEqual(5);
       for (const [from, to] of hops) {
         expect(replicas).toContain(to);

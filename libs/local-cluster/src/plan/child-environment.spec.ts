@@ -61,7 +61,7 @@ it('a gateway gets its location, ports and the store nodes', () => {
     corsOrigins: [],
     auth: null,
     cassandra: null,
-    limits: { perUser: 50 },
+    limits: { perUser: 50, trustedProxies: 1 },
     migration: null,
     zone: 'zone-c',
     httpPort: 3003,

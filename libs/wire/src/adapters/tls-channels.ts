@@ -32,7 +32,9 @@ export class TlsChannel extends TcpChannel {
   get certificate(): PeerCertificate | undefined {
     if (!this.#tls.authorized) return undefined;
     const shown = this.shown();
-    return { uris: urisOf(shown), validUntilMs: Math.min(shown ? Date.parse(shown.validTo) : 0, Date.parse(this.own.validTo)) };
+    // Node 20 lacks `validToDate`.
+    const validUntilMs = shown === undefined ? 0 : Math.min(Date.parse(shown.validTo), Date.parse(this.own.validTo));
+    return { uris: urisOf(shown), validUntilMs };
   }
 }
 

@@ -21,15 +21,15 @@ interface ExistingServerOptions extends Pick<WireTransportOptions, 'address' | '
   readonly server: WireServer;
 }
 
-type StartHook = Parameters<Server['setOnProcessingStartHook']>[0];
-type EndHook = Parameters<Server['setOnProcessingEndHook']>[0];
+type StartHook = (transportId: symbol, context: unknown, done: () => Promise<unknown>) => void;
+type EndHook = (transportId: symbol, context: unknown) => void;
 
 export class WireTransport extends Server implements CustomTransportStrategy {
   override readonly transportId = Symbol('wire');
   readonly server: WireServer;
   #port: number | undefined;
-  #startHook: StartHook = (_transportId, _context, done) => void done();
-  #endHook: EndHook = () => {};
+  #onStart: StartHook = (_transportId, _context, done) => void done();
+  #onEnd: EndHook = () => {};
 
   constructor(private readonly options: WireTransportOptions | ExistingServerOptions) {
     super();
@@ -51,7 +51,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
   override listen(callback: (error?: unknown) => void): void {
     // The server keeps statistics only for registered patterns. A handler that was added with `handle` takes precedence.
     const registered = this.server.callsByPattern();
-    for (const pattern of this.messageHandlers.keys())
+    for (const pattern of this.getHandlers().keys())
       if (!registered.has(pattern)) this.server.handle(pattern, this.nestHandler(pattern)!);
     this.server
       .listen(this.options.address)
@@ -68,21 +68,22 @@ export class WireTransport extends Server implements CustomTransportStrategy {
 
   /** Looks up patterns as plain names. Nest's lookup first tries to parse them as JSON, which creates an error per message. */
   override getHandlerByPattern(pattern: string): MessageHandler | null {
-    return this.messageHandlers.get(pattern) ?? null;
+    return this.getHandlers().get(pattern) ?? null;
   }
 
   override unwrap<T>(): T {
     return this.server as T;
   }
 
+  /** Nest keeps its hooks in protected members that vary between versions, and that early versions of Nest 11 lack. */
   override setOnProcessingStartHook(hook: StartHook): void {
-    super.setOnProcessingStartHook(hook);
-    this.#startHook = hook;
+    super.setOnProcessingStartHook(hook as never);
+    this.#onStart = hook;
   }
 
   override setOnProcessingEndHook(hook: EndHook): void {
-    super.setOnProcessingEndHook(hook);
-    this.#endHook = hook;
+    super.setOnProcessingEndHook(hook as never);
+    this.#onEnd = hook;
   }
 
   protected nestHandler(pattern: string): WireHandler | undefined {
@@ -96,10 +97,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
       });
   }
 
-  /**
-   * Runs Nest's hooks around the handler. They are asynchronous, so the caller may cancel before they finish. This does not use
-   * Nest's own dispatch, which queues values, and whose protected members differ between the supported versions.
-   */
+  /** Runs Nest's hooks around the handler. They are asynchronous, so the caller may cancel before they finish. */
   #request(handler: MessageHandler, payload: unknown, context: WireContext, caller: Subscriber<unknown>): void {
     const produce = async (): Promise<Observable<unknown>> => {
       try {
@@ -109,8 +107,9 @@ export class WireTransport extends Server implements CustomTransportStrategy {
         return throwError(() => error);
       }
     };
-    this.#startHook(this.transportId, context, async () => {
-      const stream$ = (await produce()).pipe(finalize(() => this.#endHook(this.transportId, context)));
+    // Unlike Nest's `send`, this forwards values without queuing, and unsubscribes from the stream when the caller cancels.
+    this.#onStart(this.transportId, context, async () => {
+      const stream$ = (await produce()).pipe(finalize(() => this.#onEnd(this.transportId, context)));
       caller.add(
         stream$.subscribe({
           next: (value) => caller.next(value),
