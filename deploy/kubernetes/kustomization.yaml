@@ -11,6 +11,13 @@ images:
   - name: triptych
     newName: registry.example/triptych
     newTag: 0.2.0
+  # Used only with the component below.
+  - name: own-gateway
+    newName: registry.example/my-gateway
+    newTag: 0.0.1
+
+# To run your own gateway, set its image above, and uncomment this line; see docs/operate/own-gateway.md.
+# components: [own-gateway]
 
 configMapGenerator:
   - name: triptych

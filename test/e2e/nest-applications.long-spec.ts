@@ -59,12 +59,13 @@ const JEST_TEST = `
   import { expect, test } from '@jest/globals';
   import { Test } from '@nestjs/testing';
   import { CircuitRegistry, FavoritesService } from '@triptych-queue/triptych/nest';
+  import { withMemoryStore } from '@triptych-queue/triptych/nest/testing';
   import { firstValueFrom } from 'rxjs';
   import { BillingModule, BillingService } from './billing.js';
   import { WatchlistModule } from './watchlist.js';
 
   test('both modules work', async () => {
-    const app = await (await Test.createTestingModule({ imports: [BillingModule, WatchlistModule] }).compile()).init();
+    const app = await (await withMemoryStore(Test.createTestingModule({ imports: [BillingModule, WatchlistModule] })).compile()).init();
     await expect(app.get(BillingService).invoice('unknown')).rejects.toThrow('no such invoice');
     expect(app.get(CircuitRegistry).circuit('billing').statistics().totals.mistake).toBe(1);
     const { favorite } = await firstValueFrom(app.get(FavoritesService).add({ user: 'jest', film: 'inception-2010' }));
@@ -99,6 +100,7 @@ beforeAll(async () => {
   environment = {
     BILLING_URL: `http://127.0.0.1:${(billing.address() as AddressInfo).port}`,
     CLUSTER_ID: clusterId,
+    SECRET_FILE: path.join(dataDirectory, 'cluster.secret'),
     STORE_SEEDS: processes.flatMap(({ role, host, port }) => (role === 'store' ? `${host}:${port}` : [])).join(),
   };
 });
@@ -125,13 +127,16 @@ describe.each(APPLICATIONS)('$title', (application) => {
     project().write('main.ts', mainOf(application.platform));
     project().write('app.test.ts', JEST_TEST);
     const decorators = ['--experimentalDecorators', '--emitDecoratorMetadata'];
-    expect(await compileAsUser(project(), ...decorators, ...application.resolution, 'main.ts', 'app.test.ts')).toBe('');
+    expect(
+      await compileAsUser(project(), ...decorators, ...application.resolution, '--declaration', 'main.ts', 'app.test.ts'),
+    ).toBe('');
   });
 
-  it('passes a Jest test without configuration', async () => {
-    const variables = Object.entries(environment).map((entry) => entry.join('='));
+  it('passes a Jest test without configuration or a cluster', async () => {
     const jest = [process.execPath, ...application.jestFlags, 'node_modules/jest/bin/jest.js', 'app.test.js'];
-    expect(await project().run('env', ...variables, ...jest)).toMatch(/^Tests: +1 passed, 1 total$/m);
+    expect(await project().run('env', `BILLING_URL=${environment['BILLING_URL']}`, ...jest)).toMatch(
+      /^Tests: +1 passed, 1 total$/m,
+    );
   });
 
   it.each([process.execPath, ...(lacksNode20() ? [] : [NODE_20])])(
@@ -145,7 +150,7 @@ describe.each(APPLICATIONS)('$title', (application) => {
         await eventually(() => output !== '' || server.exitCode !== null, START_MS, 'the application listens');
         const http = supertest(output.trim());
         const user = `user-${server.pid}`;
-        await http.put(`/watchlists/${user}/inception-2010`).expect(200);
+        await http.put(`/watchlists/${user}/inception-2010`).expect(200).expect('Session-Token', /.{20}/);
         await http.get(`/watchlists/${user}`).expect(200, ['inception-2010']);
         expect(await cluster.films('b', user)).toEqual(['inception-2010']);
         expect((await http.put(`/watchlists/${user}/not%20an%20id`).expect(400)).body.code).toBe('REQUEST_INVALID');

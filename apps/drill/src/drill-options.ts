@@ -23,6 +23,7 @@ export type DrillOptions = Readonly<
           'script' | 'slo' | 'routes' | 'list' | 'value' | 'data' | 'context' | 'ca' | 'clean' | 'push' | 'junit' | 'summary',
           string
         > &
+        Record<'gateway', string> &
         Record<'regions' | 'rate' | 'duration' | 'patience', number>
     >
 >;

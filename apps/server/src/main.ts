@@ -55,5 +55,7 @@ else if (application === undefined) await runGateway(AppModule);
 else {
   // Run the user's application in this process, because this process holds the lock on the data directory.
   process.argv.splice(1, Infinity, application);
+  // Stack traces then name the application's TypeScript files. The maps of its packages would only use memory.
+  Module.setSourceMapsSupport(true, { nodeModules: false });
   Module.runMain(application);
 }

@@ -68,6 +68,11 @@ export function drill(context: Context, run: typeof runDrills = runDrills, searc
     .option('--zones <n>', 'zones in each region of the temporary cluster', integer('--zones', 1, 9), zones)
     .option('--nodes-per-zone <n>', 'store nodes in each of those zones', integer('--nodes-per-zone', 1, 9), nodesPerZone)
     .option('--engine <name>', 'engine of the temporary cluster: triptych or cassandra', oneOf('--engine', ENGINES), engine)
+    .addOption(
+      new Option('--gateway <file>', 'your own gateway for the temporary cluster, such as dist/main.js')
+        .argParser(path('--gateway'))
+        .conflicts(['data', 'context', 'target']),
+    )
     .option(
       '--rate <n>',
       `requests per second (default: ${PRODUCTION_DEFAULTS.rate} in production, otherwise 30% of the measured peak)`,

@@ -27,6 +27,18 @@ it('writes a project that depends on its own copy of the package', () => {
   expect(packed).not.toContain('lmdb');
 });
 
+it('writes the files that ship the project, under its name', () => {
+  writeApp('shop', parent, installed);
+  const read = (file: string): string => readFileSync(path.join(parent, 'shop', file), 'utf8');
+  for (const file of ['Containerfile', 'deploy/shop.service', 'deploy/store-only.conf'])
+    expect(read(file)).not.toContain('new-app');
+  for (const file of ['.gitignore', '.dockerignore']) expect(read(file)).toMatch(/^\.env$/m);
+  expect(read('.github/workflows/ci.yml')).toContain('npm run drill');
+  // The unit is as hardened as Triptych's own, and stops in the same way.
+  const supervision = (unit: string): string => unit.slice(unit.indexOf('Restart=always'));
+  expect(supervision(read('deploy/shop.service'))).toBe(supervision(readFileSync('deploy/systemd/triptych.service', 'utf8')));
+});
+
 it('writes nothing if the name is invalid or taken, or if a step fails', () => {
   mkdirSync(path.join(parent, 'taken'));
   for (const name of ['', '../up', 'My App', '-x'])

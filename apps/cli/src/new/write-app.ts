@@ -46,8 +46,12 @@ function copyTemplate(template: string, project: string, name: string): void {
   cpSync(template, project, { recursive: true });
   for (const file of readdirSync(project).filter((one) => one.startsWith('_')))
     renameSync(path.join(project, file), path.join(project, file.slice(1)));
-  for (const file of ['package.json', 'README.md'].map((one) => path.join(project, one)))
-    writeFileSync(file, readFileSync(file, 'utf8').replace('new-app', name).replace('triptych.tgz', TARBALL));
+  const unit = `deploy/${name}.service`;
+  renameSync(path.join(project, 'deploy/new-app.service'), path.join(project, unit));
+  for (const file of ['package.json', 'README.md', 'Containerfile', 'deploy/store-only.conf', unit].map((one) =>
+    path.join(project, one),
+  ))
+    writeFileSync(file, readFileSync(file, 'utf8').replaceAll('new-app', name).replace('triptych.tgz', TARBALL));
 }
 
 /**

@@ -13,7 +13,7 @@ import type { DrillPorts } from '../drill-ports.js';
  * @throws CommandError, after cleaning up, if the cluster does not start
  */
 export async function startTemporaryCluster(
-  { regions = 1, zones, nodesPerZone, engine }: DrillOptions,
+  { regions = 1, zones, nodesPerZone, engine, gateway }: DrillOptions,
   { build, environment, output, undoList }: DrillPorts,
   hasCache: boolean,
 ): Promise<{ readonly directory: string; readonly end: () => Promise<void> }> {
@@ -23,6 +23,7 @@ export async function startTemporaryCluster(
       ' ',
     );
   if (hasCache) flags.push('--cache');
+  if (gateway !== undefined) flags.push('--gateway', gateway);
   const child = spawn(process.execPath, [path.join(build, 'apps/cli/main.js'), 'start', ...flags, '--data', directory], {
     // Ctrl-C must reach only the drill, which undoes its faults before it stops the cluster.
     detached: true,

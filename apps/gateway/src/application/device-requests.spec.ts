@@ -103,7 +103,7 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
     const { headers } = await http.put('/ann/emma').expect(503, { own: true }).expect('Retry-After', '1');
     await http.delete('/ann/emma').expect(200);
     await http.put('/ann/emma').set('Retry-Token', headers['retry-token']!).expect(200);
-    await http.get('/ann').expect(200, []);
+    expect((await http.get('/ann').expect(200)).body).toEqual([]);
   });
 
   it('an uncertain write without a context does not invite a retry', async () => {
@@ -115,12 +115,8 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
   it("a guard's rejection identifies the application, and keeps the retry token", async () => {
     const guard = { canActivate: () => Promise.reject(new UnauthorizedException()) };
     const { http } = await application(new Adapter(), {}, (app) => app.useGlobalGuards(guard));
-    await http
-      .put('/ann/emma')
-      .set('Retry-Token', 'earlier')
-      .expect(401)
-      .expect('Retry-Token', 'earlier')
-      .expect('Served-By', /zone=/);
+    const { headers } = await http.put('/ann/emma').set('Retry-Token', 'earlier').expect(401);
+    expect(headers).toMatchObject({ 'retry-token': 'earlier', 'served-by': expect.stringContaining('zone=') });
   });
 
   it('a write is rejected once Write-Expires has passed', async () => {
@@ -150,17 +146,15 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
     const principalOf: JoinedOptions['principalOf'] = ({ headers }) => headers.from && { kind: 'device', name: headers.from };
     const { http } = await application(new Adapter(), { principalOf });
     await http.put('/ann/emma').set('From', 'ann').expect(200);
-    await http.put('/ann/emma').set('From', 'bob').expect(403);
+    expect((await http.put('/ann/emma').set('From', 'bob').expect(403)).body.code).toBe('ACCESS_DENIED');
     await http.get('/ann').expect(403);
     await http.get('/anonymous').expect(403);
   });
 
   it('with enableCors, a browser can read the tokens', async () => {
     const { http } = await application(new Adapter(), {}, (app) => app.enableCors({ exposedHeaders: ['Link'] }));
-    await http
-      .get('/ann')
-      .set('Origin', 'https://shop.example')
-      .expect('Access-Control-Expose-Headers', /^Link, Session-Token, Retry-Token/);
+    const { headers } = await http.get('/ann').set('Origin', 'https://shop.example');
+    expect(headers['access-control-expose-headers']).toMatch(/^Link, Session-Token, Retry-Token/);
   });
 
   it('without secrets, startup fails and names the controller and the remedy', async () => {

@@ -165,7 +165,7 @@ export class DeviceRequests implements NestInterceptor {
     addGatewayTime(reply, this.clock);
     this.contexts.report({ headers, requestContext: context }, reply);
     if (reply.getHeader('access-control-allow-origin') === undefined) return;
-    const exposed = [reply.getHeader('access-control-expose-headers') ?? [], EXPOSED_HEADERS].flat();
+    const exposed = [(reply.getHeader('access-control-expose-headers') ?? []) as string | string[], EXPOSED_HEADERS].flat();
     reply.header('access-control-expose-headers', exposed.join(', '));
   }
 }

@@ -145,6 +145,14 @@ describe('the verdict of ok-to-stop', () => {
     expect(() => stopLines({}, 'a', 'x1')).toThrow('there is no zone, store node or gateway "x1": choose from a, b, c, a1,');
   });
 
+  it('does not count an existing application as the last gateway, and status shows its version', () => {
+    const survey = surveyOf({ gateways: ['gateway-a1', 'gateway-b2'] });
+    const gateways = new Map(survey.gateways).set('gateway-b2', { isEmbedded: true, application: 'shop@7.1.0' });
+    expect(stopVerdict({ ...survey, gateways }, ['gateway-a1']).ok).toBe(false);
+    expect(stopVerdict({ ...survey, gateways }, ['gateway-b2']).ok).toBe(true);
+    expect(productionLines({ ...survey, gateways }).join('\n')).toMatch(/ application$[^]*^gateway-b2 .* shop@7\.1\.0$/m);
+  });
+
   it('waits until a restarted node has received its hints, which status does not', () => {
     const world = { hints: ['b1>a1'] };
     expect(stopLines(world, 'b')).toEqual(['b1 still has 5 hints for a1', expect.stringMatching(/^not ok/)]);
