@@ -227,7 +227,7 @@ const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^@opentelemetry\//, /^libs\/observability\/tracing\/opentelemetry\//],
   [/^@(aws-sdk|smithy)\//, /^libs\/(data-tools\/backup\/storage\/s3|cluster\/dns\/route53\/sdk)\//],
   [/^undici$/, /^libs\/services\/src\/transports\/adapters\//],
-  [/^jose$/, /^apps\/gateway\/src\/access\/|^libs\/local-cluster\/src\/access\/local-issuer\.ts$/],
+  [/^jose$/, /^apps\/gateway\/src\/access\/|^libs\/local-cluster\/src\/access\/local-issuer\.ts$|^examples\/book-shop\//],
   [/^cassandra-driver$/, /^libs\/engines\/cassandra-driver\//],
   [/^lmdb$/, /^libs\/store\/src\/adapters\//],
   [/^msgpackr$/, /^libs\/wire\/|^apps\//],

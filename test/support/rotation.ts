@@ -12,7 +12,12 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/e2e/oldest-versions.long-spec.ts',
     'test/repository/nest-build.long-spec.ts',
   ],
-  ['test/deploy/kubernetes.long-spec.ts', 'test/e2e/bench.long-spec.ts', 'test/e2e/nest-applications.long-spec.ts'],
+  [
+    'test/deploy/kubernetes.long-spec.ts',
+    'test/e2e/bench.long-spec.ts',
+    'test/e2e/book-shop.long-spec.ts',
+    'test/e2e/nest-applications.long-spec.ts',
+  ],
   ['test/e2e/because-you-liked.long-spec.ts', 'test/e2e/bench-large-node.long-spec.ts', 'test/e2e/install.long-spec.ts'],
 ];
 

@@ -1,0 +1,6 @@
+import { Module } from '@nestjs/common';
+import { GatewayModule } from '@triptych-queue/triptych/nest';
+import { bookLists } from './lists.js';
+
+@Module({ imports: [GatewayModule.forRoot({ features: [] }), bookLists(true)] })
+export class AppModule {}

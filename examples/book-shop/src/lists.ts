@@ -1,0 +1,30 @@
+import { Injectable } from '@nestjs/common';
+import { clientOf, defineList, ListsModule, type Principal, type SharedListPolicy } from '@triptych-queue/triptych/nest';
+import { map } from 'rxjs';
+
+export class Wishes extends clientOf(defineList('wishes', { kind: 'set' })) {}
+export class Shelf extends clientOf(defineList('shelf', { kind: 'set', shared: true })) {}
+export class Members extends clientOf(defineList('members', { kind: 'set', shared: true })) {}
+
+@Injectable()
+export class MembersOnly implements SharedListPolicy {
+  constructor(private readonly members: Members) {}
+
+  mayAccess({ name }: Principal, _action: 'read' | 'write', family: string) {
+    return this.members.lookup({ user: family, items: [name], level: 'QUORUM' }).pipe(map(({ found }) => found[0] !== null));
+  }
+}
+
+/** A policy is not consulted for services. */
+@Injectable()
+export class ServicesOnly implements SharedListPolicy {
+  mayAccess = () => false;
+}
+
+/** @param routes whether to generate the REST routes, which only a gateway can */
+export const bookLists = (routes: boolean) =>
+  ListsModule.forFeature(
+    { service: Wishes, routes },
+    { service: Shelf, policy: MembersOnly, routes },
+    { service: Members, policy: ServicesOnly, routes },
+  );
