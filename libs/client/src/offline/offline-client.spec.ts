@@ -274,6 +274,26 @@ describe('a restart in the middle of sending', () => {
     expect([list(), tv.shown, tv.client.queue.status.changes]).toEqual([`abc${films.slice(1)}`, list(), []]);
   });
 
+  it.each([
+    [403, '{"code":"ACCESS_DENIED"}'],
+    [404, '{"message":"the body of a catch-all exception filter"}'],
+  ])('keeps the retry token if a later change is to a list that responds with %i', async (status, body) => {
+    const { world, tv, reconnect, list, told } = await offline();
+    await reconnect();
+    const respond = world.cluster.respond.bind(world.cluster);
+    world.cluster.respond = (request, ...rest) =>
+      request.path.includes('/shelf') ? { kind: 'answer', status, headers: OURS, body } : respond(request, ...rest);
+    tv.onWrite = () => 'uncertain';
+    await Promise.all([tv.client.favorites.add('x'), tv.client.list('shelf').add('emma')]);
+    await world.advance(25);
+    tv.onWrite = () => {};
+    tv.restart();
+    world.other('DELETE', 'favorites/x');
+    await world.advance(8_000);
+    expect(tv.writes.map((request) => JSON.stringify(request).includes('retry-0'))).toEqual([false, true]);
+    expect([list(), told()[0], tv.client.queue.status.changes]).toEqual(['abc', 'rejected held', []]);
+  });
+
   it('checks a change whose response was lost, instead of repeating it', async () => {
     const { world, tv, reconnect, list, told } = await offline();
     await reconnect();

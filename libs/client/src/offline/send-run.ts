@@ -59,9 +59,9 @@ const isPlain = ({ list, type, position }: Entry): boolean => !isMark(list) && t
 /** Whether the error is a rejection of the change itself. After any other error, it stays in the queue. */
 const isRejection = ({ advice, code }: ClientError): boolean => /^(correct|reload)$/.test(advice) && code !== 'NOT_A_GATEWAY';
 
-/** Whether the gateways lack a declared list, or deny access to it. */
+/** Whether the gateways lack a declared list, or deny access to it. After a custom exception filter, any 404 is ITEM_NOT_FOUND. */
 const isListRejected = (list: string, { code }: ClientError): boolean =>
-  !isMark(list) && list !== 'favorites' && /^(ROUTE_UNKNOWN|ACCESS_DENIED)$/.test(code);
+  !isMark(list) && list !== 'favorites' && /^(ROUTE_UNKNOWN|ITEM_NOT_FOUND|ACCESS_DENIED)$/.test(code);
 
 export class SendRun {
   /** The last check of each list, with the changes sent since. */
