@@ -20,15 +20,7 @@ import { PLACEMENT, type Placement, placementOf } from './placement.js';
 @Module({
   providers: [
     { provide: PLACEMENT, inject: [GIVEN_OPTIONS], useFactory: placementOf },
-    {
-      provide: TRIPTYCH_OPTIONS,
-      inject: [GIVEN_OPTIONS, PLACEMENT],
-      useFactory: (given: TriptychModuleOptions | JoinedOptions, { connection }: Placement): TriptychModuleOptions => ({
-        ...given,
-        ...connection,
-        accessPolicy: given.accessPolicy ?? (given.principalOf && ownLists),
-      }),
-    },
+    { provide: TRIPTYCH_OPTIONS, inject: [GIVEN_OPTIONS, PLACEMENT], useFactory: completeOptions },
     { provide: LOGGER, inject: [LOG], useFactory: loggerOver },
     {
       provide: CLUSTER_AGENT.gateway,
@@ -61,6 +53,13 @@ export class ApplicationModule implements NestModule {
   configure(): void {
     this.requests.install();
   }
+}
+
+function completeOptions(given: TriptychModuleOptions | JoinedOptions, { connection }: Placement): TriptychModuleOptions {
+  const accessPolicy = given.accessPolicy ?? (given.principalOf && ownLists);
+  // A copy would lack the getters of a class instance.
+  if (connection === given && accessPolicy === given.accessPolicy) return connection;
+  return { ...given, ...connection, accessPolicy };
 }
 
 /** Returns a pino logger, which the parts of a gateway expect, that writes to the application's log. */

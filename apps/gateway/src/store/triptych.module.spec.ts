@@ -5,6 +5,7 @@ import { firstValueFrom } from 'rxjs';
 import { expect, it, onTestFinished } from 'vitest';
 import { recordedLog } from '../../../../libs/observability/logging/testing/recorded-log.js';
 import { FavoritesService, TriptychModule, type TriptychModuleOptions } from '../nest.js';
+import { ProcessName } from '../tokens.js';
 
 const compile = (options: TriptychModuleOptions) =>
   Test.createTestingModule({ imports: [TriptychModule.forRootAsync({ useFactory: () => options })] }).compile();
@@ -39,6 +40,21 @@ it('during a migration, an application does not start without the settings', asy
   const app = await compile({ ...cluster, log: recordedLog().log, migration: { seeds: cluster.seeds, cassandra: null } });
   await expect(app.init()).rejects.toThrow('could not be read within 20 ms');
   await app.close();
+});
+
+it('the options can be an object with getters, such as a configuration service', async () => {
+  class Configuration {
+    readonly clusterId = 'test';
+    readonly seeds = '127.0.0.1:1';
+    readonly #zone = 'zone-b';
+
+    get zone(): string {
+      return this.#zone;
+    }
+  }
+  const app = await compile(new Configuration());
+  onTestFinished(() => app.close());
+  expect(app.get(ProcessName).zone).toBe('zone-b');
 });
 
 it.each(['', 'localhost', 'http://a1:7000'])('the seeds %j are rejected', async (seeds) => {
