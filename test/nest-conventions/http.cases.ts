@@ -154,7 +154,7 @@ it("opens a public route to anyone, but no user's data", async () => {
   await using gateway = await gatewayWith({ controllers }, { accessControl: true });
   const { send } = gateway;
   assert.equal((await send('POST /shop/loans', { body: {} })).status, 401);
-  assert.equal((await send('GET /shop/browse')).body.caller, 'anonymous');
+  assert.equal((await send('GET /shop/browse')).body.caller, 'an anonymous caller');
   assert.equal((await send('GET /shop/browse', { user: 'ann' })).body.caller, 'ann');
   assert.equal((await send('GET /shop/profiles/ann', { user: 'ann' })).status, 200);
   for (const user of ['ann', 'anonymous']) assert.equal((await send(`GET /shop/profiles/${user}`)).status, 403);

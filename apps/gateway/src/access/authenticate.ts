@@ -8,7 +8,7 @@
 import type { FastifyReply, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify';
 import { TriptychError } from '@app/contracts';
 import { preparedProblem, refusalOf, sendRefusal } from '../http/refusal.js';
-import { ANYONE, type Authenticator, type Caller } from './caller.js';
+import { ANYONE, type Authenticator, type Caller, NOBODY } from './caller.js';
 import type { FairUse } from './fair-use.js';
 import { mayActFor } from './policy.js';
 import { SERVES_SHARED_LIST } from './shared-lists.js';
@@ -44,10 +44,10 @@ function authenticate(
     // Stop if the client has already disconnected. The `close` event has fired by then, so an admission permit or a stream slot
     // acquired now would never be released.
     if (request.raw.socket.destroyed) return;
-    // Anonymous callers are not one user, so only the address limit applies to them.
-    if (caller === ANYONE) return done();
     request.caller = caller;
     const { principal } = caller;
+    // Anonymous callers are not one user, so only the address limit applies to them.
+    if (principal === NOBODY) return done();
     const refusal = fairUse.refusalOfUser(principal, request.raw, reply.raw);
     if (refusal !== null) return sendRefusal(request, reply, refusal);
     const params = request.params as { userId?: string };
@@ -62,7 +62,7 @@ function authenticate(
   };
   const refuse = (error: unknown): void => {
     // The header of a webhook can hold credentials that only its own guard knows.
-    if (allowsAnonymous) return admit(ANYONE);
+    if (allowsAnonymous) return admit({ ...ANYONE, principal: NOBODY });
     if (error instanceof TriptychError && error.code === 'GATEWAY_STARTING')
       return sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(error), 1));
     if (error instanceof TriptychError && error.code === 'AUTHENTICATION_REQUIRED')

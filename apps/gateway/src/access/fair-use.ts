@@ -10,7 +10,7 @@ import { type Principal, TriptychError } from '@app/contracts';
 import type { Settings } from '@app/settings';
 import type { Clock } from '@app/time';
 import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, refusalOf, sendRefusal } from '../http/refusal.js';
-import { ANONYMOUS, ANYONE } from './caller.js';
+import { ANONYMOUS, NOBODY } from './caller.js';
 import { CallerLimits } from './caller-limits.js';
 
 export interface FairUsePorts {
@@ -82,14 +82,14 @@ export class FairUse {
 
   /** Counts work whose size was not known in advance toward the user's limit. It delays only the user's later requests. */
   chargeUser({ kind, name }: Principal, requests: number): void {
-    if (name !== ANONYMOUS && this.#isLimited(kind)) this.#users.charge(name, requests);
+    if (isOneUser(name) && this.#isLimited(kind)) this.#users.charge(name, requests);
   }
 
   /** The user is checked first, so that one user's rejected requests do not use up the limit of a shared address. */
   #refusalOfExtra(extra: number, { raw, caller }: FastifyRequest): Refusal | null {
     const { settings, addressHeader, trustedProxies } = this.ports;
     const { kind, name } = caller.principal;
-    const userWaitMs = caller !== ANYONE && this.#isLimited(kind) ? this.#users.surcharge(name, extra) : 0;
+    const userWaitMs = isOneUser(name) && this.#isLimited(kind) ? this.#users.surcharge(name, extra) : 0;
     if (userWaitMs > 0) return refusalAfter(userWaitMs, this.#problems.user, raw);
     if (settings.current.addressLimit === Infinity) return null;
     const waitMs = this.#addresses.surcharge(addressOf(raw, addressHeader, trustedProxies), extra);
@@ -100,6 +100,8 @@ export class FairUse {
     return kind === 'device' && this.ports.settings.current.userLimit !== Infinity;
   }
 }
+
+const isOneUser = (name: string): boolean => name !== ANONYMOUS && name !== NOBODY.name;
 
 const problemFor = (caller: string): PreparedProblem =>
   preparedProblem(new TriptychError('TOO_MANY_REQUESTS', `too many requests or event streams from ${caller}`));

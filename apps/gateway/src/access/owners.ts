@@ -7,15 +7,19 @@
  * sealed for a named caller. Such a gateway allows everything anyway, so it trusts the identity that the client claims.
  */
 import type { FastifyRequest } from 'fastify';
-import { ANONYMOUS } from './caller.js';
+import type { Principal } from '@app/contracts';
+import { ANONYMOUS, NOBODY } from './caller.js';
 import { namesIn } from './claims.js';
 import { unverifiedClaims } from './token-authenticator.js';
 
 type Request = Pick<FastifyRequest, 'caller' | 'params' | 'headers'>;
 
+/** Returns the owner for which to seal a value. The values of an anonymous caller remain valid after the caller has signed in. */
+export const ownerOf = ({ name }: Principal): string => (name === NOBODY.name ? ANONYMOUS : name);
+
 /** Yields the owners for which a value in this request may have been sealed, most likely first. */
 export function* ownersOf({ caller, params, headers }: Request): Generator<string> {
-  const { name } = caller.principal;
+  const name = ownerOf(caller.principal);
   yield name;
   if (name !== ANONYMOUS) {
     yield ANONYMOUS;

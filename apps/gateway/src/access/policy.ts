@@ -4,10 +4,10 @@
  * (shared-lists.ts).
  */
 import { type AccessPolicy, type CallContext, ownerOfRow, type Principal, type RowKey, TriptychError } from '@app/contracts';
-import { ANONYMOUS } from './caller.js';
+import { NOBODY } from './caller.js';
 
 export const mayActFor = ({ kind, name, profiles }: Principal, user: string): boolean =>
-  kind !== 'device' || (name === user && name !== ANONYMOUS) || profiles?.includes(user) === true;
+  kind !== 'device' || (name === user && name !== NOBODY.name) || profiles?.includes(user) === true;
 
 export const ownLists: AccessPolicy = {
   mayAccess(principal, action, table, row) {

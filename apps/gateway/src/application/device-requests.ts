@@ -8,12 +8,12 @@ import { type CallHandler, type ExecutionContext, Inject, Injectable, type NestI
 import { ApplicationConfig, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import type { FastifyInstance } from 'fastify';
 import { Observable, switchMap } from 'rxjs';
-import { type Principal, TriptychError } from '@app/contracts';
+import { TriptychError } from '@app/contracts';
 import { EXPOSED_HEADERS, hasHungUp, isSafeMethod, type TraceIdOf, traceIds, unlessHungUp } from '@app/http';
 import type { SealSecret } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
-import { ANYONE } from '../access/caller.js';
+import { ANYONE, NOBODY } from '../access/caller.js';
 import { RequestCounters, type RouteCounter } from '../admin/request-counters.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import { addGatewayTime, expiryOf, writeExpired } from '../http/abandoned-writes.js';
@@ -31,9 +31,6 @@ import {
 } from '../request/request-contexts.js';
 import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
 import { CLOCK, ProcessName, RANDOM } from '../tokens.js';
-
-/** An anonymous caller of an application that identifies its callers. The name is not a valid id, so it owns no list. */
-const NOBODY: Principal = { kind: 'device', name: 'an anonymous caller' };
 
 /** What is known about a request in flight. */
 interface Exchange {

@@ -11,6 +11,7 @@ import type { SealSecret } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Cancel, Clock, Random } from '@app/time';
 import { AccessControl } from '../access/access-control.js';
+import { ownerOf } from '../access/owners.js';
 import { requireAccess } from '../access/policy.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import { Readiness } from '../health/readiness.js';
@@ -204,7 +205,7 @@ export class RowEvents {
             seen = Uint8Array.from(event.seen);
             isDegraded ||= degraded;
             if (isDegraded) return { events, id: null, endsInMs: DEGRADED_MS };
-            return { events, id: sealEventId(seen, row, context.principal.name, this.secrets) };
+            return { events, id: sealEventId(seen, row, ownerOf(context.principal), this.secrets) };
           }),
         ),
       ),

@@ -14,7 +14,7 @@ import {
   sealBatchToken,
   type SealSecret,
 } from '@app/list-store';
-import { openFor } from '../access/owners.js';
+import { openFor, ownerOf } from '../access/owners.js';
 import { CONSISTENCY_HEADER, SESSION_TOKEN_HEADER } from '../openapi/documented-headers.js';
 import type { RequestContext } from '../request/request-context.js';
 import type { BatchBody } from './batch-schemas.js';
@@ -95,7 +95,7 @@ function resume<T>(
   ).pipe(
     catchError((cause: unknown) => {
       if (!(cause instanceof TriptychError) || cause.about === 'request') throw cause;
-      const newer = isUncertainBatch(cause) ? sealBatchToken(cause.pending, holder(principal.name), secrets) : null;
+      const newer = isUncertainBatch(cause) ? sealBatchToken(cause.pending, holder(ownerOf(principal)), secrets) : null;
       const token = newer ?? retryToken;
       throw token ? new TriptychError(cause.code, cause.message, { ...cause.details, retryToken: token }, { cause }) : cause;
     }),

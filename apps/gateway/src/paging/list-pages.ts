@@ -12,7 +12,7 @@ import type { SealSecret } from '@app/list-store';
 import type { LookupReply, PageEnd, PageReply, PageRequest } from '@app/services';
 import type { Clock } from '@app/time';
 import { FairUse } from '../access/fair-use.js';
-import { openFor } from '../access/owners.js';
+import { openFor, ownerOf } from '../access/owners.js';
 import { CatalogReader } from '../catalog/catalog-reader.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import { openCursor, sealCursor } from '../request/cursor.js';
@@ -91,7 +91,7 @@ export class ListPages {
       },
       ({ items, next, total = null }) => ({
         items: items.map(viewOf),
-        nextCursor: next && sealCursor(next, row, context.principal.name, secrets, { sort, order }),
+        nextCursor: next && sealCursor(next, row, ownerOf(context.principal), secrets, { sort, order }),
         total,
       }),
     );

@@ -4,7 +4,7 @@ import { deferMap } from '@app/circuit';
 import type { RowKey } from '@app/contracts';
 import type { SealSecret } from '@app/list-store';
 import type { PageEnd, PageReply } from '@app/services';
-import { openFor } from '../access/owners.js';
+import { openFor, ownerOf } from '../access/owners.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import type { Page } from '../http/schemas.js';
 import { openCursor, sealCursor } from './cursor.js';
@@ -45,7 +45,7 @@ export class Pages {
       () => read(limit, cursor === undefined ? undefined : openFor(scope.owners(), (owner) => open(cursor, owner))),
       ({ items, next }) => ({
         items: items.map(viewOf),
-        nextCursor: next === null ? null : sealCursor(next, row, principal.name, secrets),
+        nextCursor: next === null ? null : sealCursor(next, row, ownerOf(principal), secrets),
       }),
     );
   }

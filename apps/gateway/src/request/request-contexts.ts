@@ -14,7 +14,7 @@ import type { CallContext, Priority } from '@app/contracts';
 import { type SealSecret, SessionToken } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Clock } from '@app/time';
-import { openFor, ownersOf } from '../access/owners.js';
+import { openFor, ownerOf, ownersOf } from '../access/owners.js';
 import { AchievedLevels } from '../admin/achieved-levels.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import { priorityOf } from '../http/admission.js';
@@ -175,14 +175,14 @@ export class RequestContexts {
     // The header is empty instead of absent, because some clients copy it from every successful response without checking.
     if (scope.isPublic) reply.header('session-token', '');
     else if (scope.isSessionNeeded || (!scope.isDirect && reply.statusCode < 400))
-      reply.header('session-token', scope.session.seal(principal.name, this.secrets));
+      reply.header('session-token', scope.session.seal(ownerOf(principal), this.secrets));
     if (achieved !== null) {
       this.levels.count(achieved);
       reply.header('served-by', servedBy(this.process, achieved) + (this.settings.current.isDrained ? DRAINED : ''));
       reply.header('consistency-achieved', consistencyAchieved(achieved));
     }
     if (scope.retried === undefined || scope.isRetryInvalid) return;
-    const retryTokens = sealRetryTokens(scope.retried.toSend(reply.statusCode >= 400), principal.name, this.secrets);
+    const retryTokens = sealRetryTokens(scope.retried.toSend(reply.statusCode >= 400), ownerOf(principal), this.secrets);
     if (retryTokens !== '') reply.header('retry-token', retryTokens);
   }
 }
