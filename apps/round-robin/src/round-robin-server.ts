@@ -5,8 +5,8 @@
  * It balances requests rather than connections, because clients keep their connections open and would otherwise depend on one
  * gateway. A request that has been sent is never retried, because its write may have been applied.
  *
- * A write that has been given up must not reach a gateway later. The end of a write is therefore forwarded only if its client is
- * still connected, and a connection that is given up is reset, so that the kernel discards what it has not delivered.
+ * An abandoned write must not reach a gateway later. The end of a write is therefore forwarded only if its client is
+ * still connected, and an abandoned connection is reset, so that the kernel discards what it has not delivered.
  */
 import {
   Agent,

@@ -103,8 +103,8 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 360
           # The Service needs a ready gateway, and the disruption budget needs a store node that is a member and has all its rows.
-          # A restart does not help with either, so the other probes use /health/live. Equal volumes fill up together, so a read-only
-          # node counts as ready once the zones have no write quorum to protect. Otherwise the Service would stop serving reads too.
+          # A restart does not help with either, so the other probes use /health/live. Volumes of equal size fill up together, so a
+          # read-only node counts as ready once the write quorum is lost. Otherwise the Service would stop serving reads too.
           readinessProbe:
             exec:
               command:

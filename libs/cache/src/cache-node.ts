@@ -39,7 +39,7 @@ export class CacheNode {
   #lastFailure: string | null = null;
   #cancelTimer: Cancel = () => {};
   #isStopped = false;
-  /** Whether any closed connection had a reply. */
+  /** Whether any earlier connection received a reply. */
   #hasReplied = false;
 
   constructor(

@@ -1,6 +1,6 @@
 /**
- * Computes `Write-Expires`, with which a gateway rejects a write that arrives after the client has given up. The device's own date
- * is never used: if it were ahead, a write would not expire.
+ * Computes `Write-Expires`, with which a gateway rejects a write that arrives after the client has given up. The device's wall
+ * clock is never used: if it were ahead, a write would not expire.
  */
 import type { ClientClock, HttpAnswer } from './core/index.js';
 import { parsed } from './outcome.js';
@@ -11,8 +11,8 @@ const KNOWN_MS = 600_000;
 export interface GatewayTimes {
   learn(gateway: number, response: HttpAnswer): void;
   /**
-   * Returns the gateway's Unix time in ms after `timeoutMs`, or 0 if its time is unknown. A gateway rejects 0, and tells its time.
-   * An earlier release ignores the header.
+   * Returns the gateway's Unix time in ms after `timeoutMs`, or 0 if its time is unknown. A gateway rejects 0, and reports its
+   * time. An earlier release ignores the header.
    */
   after(gateway: number, timeoutMs: number): number;
 }

@@ -14,7 +14,7 @@ export interface AgentOptions {
   readonly replicationFactor: number;
   /** Where other processes reach this one. */
   readonly address: ProcessAddress;
-  /** The Unix time at which the operating system's process started. It tells this process from a copy that has the same key. */
+  /** The Unix time at which the OS process started. It distinguishes this process from a copy that has the same key. */
   readonly startedAtMs: number;
   /** The address on which the admin port accepts TLS. */
   readonly listenHost: string;

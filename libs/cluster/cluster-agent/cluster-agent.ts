@@ -91,7 +91,7 @@ export class ClusterAgent {
       delayWhen(() => new Observable((due) => clock.after(EXIT_AFTER_REMOVAL_MS, () => due.next(null)))),
       map(
         () =>
-          `${name} was removed from the cluster: to use this machine again, delete its data directory and add it as a new one`,
+          `${name} was removed from the cluster: to use this machine again, delete its data directory and add it as a new host`,
       ),
     );
     this.expelled$ = merge(removal$, this.#sync.conflict$).pipe(take(1));

@@ -27,7 +27,7 @@ import { filesOf, portsOf, ROLES } from './host-directory.js';
 import { createSettings } from './settings-file.js';
 
 const KEYS_MAX_BYTES = 512 * 1024;
-/** More than the two copies of the cluster state need. */
+/** Enough for the two copies of the cluster state, with room to spare. */
 const TRIAL_BYTES = 4 * 1024 * 1024;
 const PROBE = { method: 'GET', path: 'state', timeoutMs: 2_000 } as const;
 
@@ -69,7 +69,7 @@ async function requireVacant({ host, port }: HostAddress): Promise<void> {
   client.close();
   if (responses.includes(true))
     throw new CommandError(
-      `a host is already running at ${textOfAddresses([{ host, port }])}: give this host's own --advertise and --port, or stop the other host`,
+      `a host is already running at ${textOfAddresses([{ host, port }])}: set --advertise and --port to this host's address, or stop the other host`,
     );
 }
 

@@ -114,7 +114,7 @@ export interface ClearRequest extends ListStoreRequest {
 
 export interface LimitedClearRequest extends ClearRequest {
   /**
-   * Limits the clear to the writes that these `seen` values of the row record. Values from another engine are ignored. Such a clear
+   * Limits the clear to the writes recorded in these `seen` values of the row. Values from another engine are ignored. Such a clear
    * needs no `pending`, because it never removes a later write. `removed` may be too low if the row has later writes.
    */
   readonly within?: readonly Uint8Array[];

@@ -1,6 +1,6 @@
 /**
- * Checks that abandoned writes stay dead. The other rules let a write of unknown outcome take effect at any time. This rule does
- * not let it undo a write that began after its `settledByMs`.
+ * Checks that no abandoned write undoes a write that began after its `settledByMs`. The other rules let a write of unknown
+ * outcome take effect at any time.
  */
 import { addsLost, quorumReadsOf, removedCameBack } from './list-rules.js';
 import { isQuorum, isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';

@@ -67,9 +67,9 @@ function eraseAndCount(
     );
   return forkJoin([readBases(ports, user, context, (key) => session.seenOf(key)), erasedAt(store, user, context)]).pipe(
     concatMap(([{ rows, isPartial, newestMs }, previousMs]) => {
-      // A restore orders erasures by their times, and can tell erased items by their dates, even if a clock was wrong.
+      // A restore orders erasures by their times, and identifies erased items by their dates, even if a clock was wrong.
       const erasure = { user, erasedAtMs: Math.max(Math.floor(clock.wallMs()), newestMs + 1, (previousMs ?? 0) + 1) };
-      // A cutover can move the items of an interrupted erasure out of its reach.
+      // A cutover can move the items of an interrupted erasure to a store that its bases do not cover.
       const { open, oversized } = fitted({ ...erasure, isPartial: isPartial || Boolean(ports.migration) }, rows);
       return concat(
         clear(oversized),
@@ -151,7 +151,7 @@ function record({ store }: ErasePorts, erasure: OpenErasure, context: NextContex
   );
 }
 
-/** During a migration, also erases the user in the store that is not serving. That store may be down, so this step cannot fail. */
+/** During a migration, also erases the user in the store that is not serving. That store may be down, so errors are ignored. */
 function finish(ports: ErasePorts, erasure: OpenErasure, keys: readonly RowKey[], context: NextContext): Observable<unknown> {
   if (!ports.migration) return of(null);
   const optional = briefly(context, ports.clock);

@@ -37,7 +37,7 @@ interface RowEdit {
   readonly key: RowKey;
   /** Removes the versions that are dated before this time, in ms since 1970. */
   readonly removeBeforeMs?: number;
-  /** Removes the versions that these `seen` values record. */
+  /** Removes the versions recorded in these `seen` values. */
   readonly removeWithin?: readonly Uint8Array[];
   readonly put?: readonly Required<NewItem>[];
 }

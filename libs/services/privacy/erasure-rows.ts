@@ -64,7 +64,7 @@ export const recordValue = ({ erasedAtMs }: Erasure): Uint8Array => encode({ era
 export const sweptValue = ({ erasedAtMs, sweptAtMs, keptItems }: SweptErasure): Uint8Array =>
   encode({ erasedAtMs, sweptAtMs, keptItems });
 
-/** An older release takes `wallMs` for the time of the erasure, so its sweep finds nothing that is old enough to remove. */
+/** An older release reads `wallMs` as the time of the erasure, so its sweep finds nothing that is old enough to remove. */
 export const openValue = ({ user, erasedAtMs, bases = [], isPartial }: Omit<OpenErasure, 'id'>): Uint8Array =>
   encode({
     user,

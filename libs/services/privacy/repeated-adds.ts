@@ -2,7 +2,7 @@
  * An add writes nothing if the list already has the item. If that item is left over from an interrupted erasure, a sweep would
  * remove it, and with it the acknowledged add. Such an add is therefore repeated after the old item has been removed.
  *
- * This is a best effort, because a failed erasure, like a failed clear, may take effect at any later time.
+ * This is best-effort, because a failed erasure, like a failed clear, may take effect at any later time.
  */
 import { catchError, concatMap, from, map, type Observable, of, throwError, toArray } from 'rxjs';
 import { type CallContext, type Item, ownerOfRow, type RowKey, TriptychError } from '@app/contracts';

@@ -80,7 +80,7 @@ function sweepAll(stores: UserStores, erasure: OpenErasure, context: NextContext
   );
 }
 
-/** Does what can be done while a replica or a region is unreachable. Emits once. */
+/** Sweeps at QUORUM, for when a replica or a region is unreachable. Emits once. */
 function sweepQuorum(stores: UserStores, erasure: OpenErasure, context: NextContext): Observable<number> {
   const { bases } = erasure;
   if (bases === undefined)

@@ -64,7 +64,7 @@ export function clearRow(calls: BatchCalls, request: LimitedClearRequest, contex
   });
 }
 
-/** Returns the writes that any of the values records. Only the writes that the row `now` lacks remain listed by item. */
+/** Returns the writes recorded in any of the values. Only the writes that the row `now` lacks remain listed by item. */
 function basisWithin(within: readonly Uint8Array[], now: SeenRow): SeenRow {
   const all = within.filter(isEncodedSeen).map((bytes) => decoded('REQUEST_INVALID', 'the limit', () => decodeSeen(bytes)));
   const listed = all.flatMap(listedWrites);

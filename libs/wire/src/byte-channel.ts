@@ -31,7 +31,7 @@ export interface ByteChannel {
   end(): void;
   /** Closes immediately and discards the bytes that the kernel has not accepted yet. */
   destroy(): void;
-  /** Like `destroy`, but also discards the kernel's bytes, which it would otherwise deliver when a cut ends, even minutes later. */
+  /** Like `destroy`, but also discards the kernel's send buffer, which could otherwise arrive minutes later, after a partition. */
   reset?(): void;
 }
 

@@ -60,7 +60,7 @@ export const wasNotSent = (error: unknown): boolean =>
 /** How long calls may continue on a connection that has been replaced. The limit is needed because a stream may never end. */
 const RETIRE_GRACE_MS = 10_000;
 
-/** A server can take a request for expired this much too early, because of rounding and drift. */
+/** Rounding and clock drift can make a server treat a request as expired up to this much too early. */
 const MISJUDGED_MS = 50;
 
 type Phase = 'connecting' | 'open' | 'draining' | 'dead';
@@ -183,7 +183,7 @@ export class ClientSession implements LinkOwner {
         if (call === undefined) return;
         const error = decodeError(this.link.decodePayload(bytes, start, end));
         peerErrors.add(error);
-        // If the call really has much time left, this machine's clock has stood still. A new connection measures it afresh.
+        // If the call still has ample time left, this machine's clock was paused. A new connection measures the offset again.
         const isMisjudged = error.details['delayMs'] !== undefined && error.code === 'WIRE_DEADLINE';
         if (isMisjudged && call.deadlineMs - this.ports.clock.monotonicMs() > MISJUDGED_MS) this.outdated();
         return call.failed(error);

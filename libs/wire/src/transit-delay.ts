@@ -1,12 +1,12 @@
 /**
- * Measures how long a request was on its way. A request carries the time that it has left, which would start afresh if TCP
- * delivered it late or a frozen process read it late. It therefore also carries a stamp from its sender's monotonic clock.
+ * Measures how long a request was in transit. A request carries its remaining timeout, which would restart if TCP
+ * delivered it late or a frozen process read it late. It therefore also carries a timestamp from its sender's monotonic clock.
  *
  * The two clocks need not agree. The smallest recent difference between the arrival time and the stamp belongs to a prompt
  * request, and any excess over it is delay. Older differences are forgotten, because clocks drift.
  */
 
-/** Longer than a connection survives without being heard, so that all the frames that a cut delayed arrive within one window. */
+/** Longer than a silent connection stays open, so that all frames delayed by a partition arrive within one window. */
 const WINDOW_MS = 5_000;
 /** Stamps are rounded down to whole milliseconds. */
 const ROUNDING_MS = 1;

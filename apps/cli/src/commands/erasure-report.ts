@@ -7,7 +7,7 @@ export interface ErasureState extends ReturnType<typeof erasureView> {
   readonly state: 'sweeping' | 'complete';
   /** See `SweptErasure`. */
   readonly keptItems: number;
-  /** Whether the items have left the files of all store nodes, or null if no store node can tell. */
+  /** Whether the items have been purged from all store nodes, or null if no store node can tell. */
   readonly purged: boolean | null;
   /** When a pending purge is due, or null. */
   readonly purgeDueAt: string | null;
@@ -37,7 +37,7 @@ export function erasureReport(
     ...kept.map(
       ({ userId, keptItems }) =>
         `${userId} still has ${counted(keptItems, 'item')} that may predate the erasure, because a replica or a region was ` +
-        'unreachable then. Unless the id is in use again, erase the user again.',
+        'unreachable at the time. Erase the user again, unless the id has been reused.',
     ),
   ];
   return { views, lines };

@@ -15,7 +15,7 @@ export function coveredHistory({ history, spans }: Pick<Evidence, 'history' | 's
   });
 }
 
-/** Counts the abandoned writes that could have been found late, because the opposite write was acknowledged late enough. */
+/** Counts the abandoned writes that were checked: those whose acknowledged reversal began after their `settledByMs`. */
 export function reversedCount(history: readonly Operation[]): number {
   const writes = history.filter((operation) => operation.kind !== 'read');
   const bySession = Map.groupBy(writes, ({ session }) => session);

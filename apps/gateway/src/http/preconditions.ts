@@ -31,7 +31,7 @@ export class Preconditions {
         // A custom route without the gateway's tags may evaluate the headers itself.
         if (!isConditional(request) || !(this.#isTagged.get(pattern) ?? operation?.destructive)) return done();
         from(evaluate(request, reply)).subscribe({
-          // After a hang-up, an admission permit would never be released.
+          // After a disconnect, an admission permit would never be released.
           next: (mayWrite) => mayWrite && !hasHungUp(request.raw.socket) && done(),
           error: done,
         });
@@ -69,7 +69,7 @@ async function evaluate(request: FastifyRequest, reply: FastifyReply): Promise<b
   return true;
 }
 
-/** The default level of reads may be weaker than that of writes, so the read names a level. */
+/** The default level of reads may be weaker than that of writes, so the read sets its level explicitly. */
 function headersOfRead({ id, headers }: FastifyRequest): IncomingHttpHeaders {
   const shared = Object.fromEntries(Object.entries(headers).filter(([name]) => !OF_THE_WRITE.test(name)));
   return { ...shared, 'x-request-id': id, consistency: headers['consistency'] || 'quorum' };

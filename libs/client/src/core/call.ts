@@ -48,7 +48,7 @@ export type Step =
   | { readonly do: 'wait'; readonly untilMs: number }
   | { readonly do: 'end' };
 
-/** An expired write may need several repetitions, because each gateway behind one URL may have a different time. */
+/** An expired write may need several retries, because each gateway behind one URL may have a different time. */
 const EXPIRIES_MAX = 3;
 
 export class Call {
@@ -70,7 +70,7 @@ export class Call {
   /** The gateway that rejected the session token or the expiry, and gets the request again immediately. */
   private refuser: number | null = null;
   private hasRenewed = false;
-  /** How often in a row an expired write has been repeated at once. */
+  /** The number of consecutive immediate retries of an expired write. */
   private expiries = 0;
 
   constructor(

@@ -28,7 +28,7 @@ const UNCERTAIN = new RegExp(
     'SERVICE_(FAILED|REPLY_INVALID)|CIRCUIT_TIMEOUT|DEADLINE_EXCEEDED|INTERNAL)$',
 );
 
-/** The codes of a gateway's errors that have none in their body. */
+/** Error codes by HTTP status, for gateway responses whose body has no code. */
 const CODES: Readonly<Record<number, string>> = {
   401: 'AUTHENTICATION_REQUIRED',
   403: 'ACCESS_DENIED',
@@ -44,7 +44,7 @@ export function verdictOn(result: HttpResult): Verdict {
   const { status, headers, body } = result;
   const isOurs = isGateway(headers);
   if (status < 300 && isOurs) return { next: 'done', mayHaveApplied: true, code: null, retryAfterMs: 0 };
-  // The round robin sends problems too, and so does a gateway before it has parsed a request.
+  // The round-robin proxy also sends problem details, and so does a gateway before it has parsed a request.
   const isProblem = body.includes('"urn:triptych:');
   const code =
     status >= 400 && (isOurs || isProblem)

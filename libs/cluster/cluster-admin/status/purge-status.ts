@@ -1,4 +1,4 @@
-/** Decides from the reports of the store nodes whether deleted items have left their disks. */
+/** Decides from the reports of the store nodes whether deleted items have been purged from their disks. */
 import { clockSpreadMs } from './clock-offsets.js';
 import { membershipOf, type Survey } from './survey.js';
 

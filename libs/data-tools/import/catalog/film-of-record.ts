@@ -64,7 +64,7 @@ export function filmOfRecord(
   const text = (field: CatalogField, check: (text: string) => string = String): string | null =>
     isList(row.value(field)) ? names(field).join(', ') || null : read(field, check);
 
-  /** TMDB and others write 0 for an unknown value. An export of this catalog is read exactly. */
+  /** TMDB and others write 0 for an unknown value. In Triptych's own exports, 0 is kept. */
   const unlessZero = (value: number | null): number | null => (value === 0 && !row.layout.isOwn ? null : value);
 
   const id = idIn(row, options);

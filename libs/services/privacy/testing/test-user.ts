@@ -19,7 +19,7 @@ export const ALL_ROWS: readonly RowKey[] = [
   { table: 'user-maps', row: 'ann:notes' },
 ];
 
-/** A session that has seen this of the favorites, and that keeps what an erasure records. */
+/** A session with the given `seen` value for the favorites. It keeps the replies that an erasure records. */
 export function sessionWith(seen?: Uint8Array): ErasingSession & { seen: Uint8Array | undefined } {
   return {
     seen,

@@ -71,8 +71,8 @@ export interface StorageEngine {
    */
   closeSegment(closed: (name: string) => void): void;
   /**
-   * Takes a checkpoint and rewrites the table, and passes the LSN up to which both include every batch. What those batches have
-   * deleted has left all files once `trimmedLsn` reaches that LSN, which takes one more checkpoint. Run one purge at a time.
+   * Takes a checkpoint and rewrites the table, and passes the LSN up to which both include every batch. Data that those batches
+   * deleted is gone from all files once `trimmedLsn` reaches that LSN, which takes one more checkpoint. Run one purge at a time.
    * `settled` is never called if the engine fails or is closed. A node whose engine omits this method confirms no purge.
    */
   purge?(settled: (outcome: number | Error) => void): void;

@@ -76,7 +76,7 @@ export class SimNetwork {
   }
 
   /**
-   * Cuts one direction of a link as TCP experiences it. The messages are not lost, but arrive when the link is mended, even if
+   * Cuts one direction of a link as TCP experiences it. The messages are not lost, but arrive when the link is restored, even if
    * their calls have ended long before.
    */
   stall(from: string, to: string): void {

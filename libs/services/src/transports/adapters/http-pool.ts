@@ -16,7 +16,7 @@ const CONNECT_TIMEOUT_MS = 2_000;
 
 /**
  * Makes connections that are reset when undici aborts their request. After a normal close, the kernel would still deliver an
- * abandoned write when a network cut ends. TCP and TLS are connected in two steps, because only a TCP socket can be reset.
+ * abandoned write when a partition heals. TCP and TLS are connected in two steps, because only a TCP socket can be reset.
  */
 function resetting(connect: buildConnector.connector): buildConnector.connector {
   return (options, done) => {

@@ -18,7 +18,7 @@ export interface RowEdit {
   readonly key: RowKey;
   /** Removes the versions that are dated before this time, in ms since 1970. */
   readonly removeBeforeMs?: number;
-  /** Removes the versions that these `seen` values record, like a clear with `within`. */
+  /** Removes the versions recorded in these `seen` values, like a clear with `within`. */
   readonly removeWithin?: readonly Uint8Array[];
   /** Adds these items, or replaces their values. */
   readonly put?: readonly Required<NewItem>[];

@@ -103,7 +103,7 @@ export class Commits {
       placement,
       required,
       spares,
-      // Nobody abandons the other writes, and relaying a slow import would only slow it down further.
+      // Only client writes can be abandoned, and relaying a slow import would only slow it down further.
       isTracked: origin === 'client',
       onTaken: isShipped ? () => shipping.ship(key, deltas) : undefined,
     };

@@ -11,7 +11,7 @@
  * The exception is a hint stored by a stand-in for a sloppy quorum. Such a hint does count towards the level. It is rejected if
  * there is no room, but once stored it is never dropped.
  *
- * A hint can hold an item that has since been removed or erased. A purge discards such a hint if this node's row has its effect.
+ * A hint can hold an item that has since been removed or erased. A purge discards such a hint if the local row already reflects it.
  *
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.6.
  */
@@ -341,7 +341,7 @@ export class HintedHandoff {
   }
 }
 
-/** Whether the local row has the effect of a hinted write, but no longer its item. Repair can then deliver that effect. */
+/** Whether the local row has applied a hinted write, but no longer has its item. Repair can then replace the hint. */
 export function isObsoleteHint(rows: Pick<RowStore, 'header' | 'versions'>, key: RowKey, { item, dot }: Delta): boolean {
   try {
     return hasSeen(rows.header(key), dot) && !rows.versions(key, item).some((version) => sameDot(version.dot, dot));

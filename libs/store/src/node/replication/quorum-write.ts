@@ -2,12 +2,12 @@
  * COMMIT: sends one or more deltas, exactly as prepared, to every replica of the row, and responds once enough replicas hold them
  * durably.
  *
- * The coordinator's zone may be the one that has failed. If it kept a write that nobody else took, that write would surface when
+ * The coordinator's zone may be the one that has failed. If it kept a write that no other zone stored, that write would surface when
  * the zone returns, and undo whatever the client has done since. So the write stays out of this zone, its hints and its
  * shipments until a replica in another zone has acknowledged it. Dots remain unique even if the local copy is never written,
  * because a node starts with a fresh actor after an unclean stop (row model, C1).
  *
- * A write that another replica took is never rolled back, because a read may already have returned it. The caller is told that
+ * A write that another replica stored is never rolled back, because a read may already have returned it. The caller is told that
  * the outcome is unknown, and that replica spreads the write (write-relay.ts). The coordinator can therefore give up as soon as
  * too many replicas are silent: the caller has the delta and can commit it elsewhere.
  */
@@ -61,7 +61,7 @@ export interface WritePlan {
   readonly spares: readonly NodeId[] | null;
   /** Whether replicas relay the write unless it is confirmed. Ignored if this node's copy can be enough. */
   readonly isTracked: boolean;
-  /** Called once, when the write may no longer vanish. */
+  /** Called once, when another replica has stored the write, or immediately if the write is not withheld. */
   readonly onTaken: (() => void) | undefined;
 }
 
@@ -76,7 +76,7 @@ export class QuorumWrite {
   /** The encoding of several deltas. */
   #difference: Uint8Array | null = null;
   #serial: number | null = null;
-  /** The replicas that get the write, and those that get a hint, once another replica has taken it. Null from then on. */
+  /** The replicas that get the write, and those that get a hint, once another replica has stored it. Null from then on. */
   #withheld: { readonly copies: readonly NodeId[]; readonly hints: NodeId[] } | null = null;
   /**
    * The other replicas usually form a quorum first. The response still waits for a prompt local disk, or a read that follows the
@@ -175,7 +175,7 @@ export class QuorumWrite {
     else this.#withheld.hints.push(node);
   }
 
-  /** Does everything that was withheld, even if the write has failed meanwhile. */
+  /** Delivers the withheld copies and hints, even if the write has already failed. */
   #release(): void {
     if (this.#withheld === null) return;
     const { copies, hints } = this.#withheld;

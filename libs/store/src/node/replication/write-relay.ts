@@ -3,8 +3,8 @@
  * with the only copy. A later removal can miss that copy, and repair would then bring the item back.
  *
  * A coordinator therefore numbers its writes, and confirms each one that has reached its quorum. A replica that gets no
- * confirmation in time relays the write to the row's other replicas. An abandoned write is thus soon either on a quorum or
- * nowhere. Confirmations travel with the next write to the same replica, so a busy cluster sends no additional message.
+ * confirmation in time relays the write to the row's other replicas. An abandoned write thus reaches a quorum soon or never
+ * takes effect. Confirmations are piggybacked on the next write to the same replica, so a busy cluster sends no extra messages.
  */
 import type { NodeId, RowKey } from '@app/contracts';
 import { afterReading, type Cancel, type Clock, InFlightMap } from '@app/time';
@@ -43,7 +43,7 @@ export class WriteConfirmations {
   #cancelTimer: Cancel | null = null;
   #isStopped = false;
 
-  /** @param actor is random. The numbering starts there, so that replicas need not know whose write a number denotes. */
+  /** @param actor is random. It seeds the serial numbers, so that replicas need not track them per coordinator. */
   constructor(
     private readonly ports: WriteRelayPorts,
     actor: ActorId,
@@ -55,7 +55,7 @@ export class WriteConfirmations {
     return ++this.#lastSerial;
   }
 
-  /** Returns what to send to a replica with a write, which includes the confirmations that wait for that replica. */
+  /** Returns what to send to a replica with a write, which includes the pending confirmations for that replica. */
   trackingFor(node: NodeId, serial: number): WriteTracking {
     const confirmed = this.#waiting.get(node)?.serials ?? [];
     this.#waiting.delete(node);
@@ -152,7 +152,7 @@ export class WriteRelay {
     for (const [node, relayed] of byReplica) for (const page of pagesOf(relayed)) this.#send(node, page);
   };
 
-  /** Sends the deltas as hints, without storing them first. Only those that the replica does not take are stored. */
+  /** Sends the deltas as hints, without storing them first. Only those that the replica does not accept are stored. */
   #send(node: NodeId, page: readonly Relayed[]): void {
     const { clock, send, storeHints } = this.ports;
     const hints = page.map(({ key, bytes }) => encodeHint({ key, delta: bytes }));

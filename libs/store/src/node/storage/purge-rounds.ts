@@ -1,7 +1,7 @@
 /**
  * Removes deleted items from a node's files within a time limit, however few writes the node receives. Each round discards the hints
- * for deleted items, takes a checkpoint and rewrites the table. Two checkpoints and the log between them are kept, so an item has
- * left the files after the second round that follows its deletion.
+ * for deleted items, takes a checkpoint and rewrites the table. Two checkpoints and the log between them are kept, so an item is
+ * gone from the files after the second round that follows its deletion.
  *
  * Two checkpoints in one round would be faster. They would also trim the whole log, including what no backup has copied yet.
  */
