@@ -1,6 +1,6 @@
 /**
- * Erases a user. The erasure is recorded before anything is removed, so that removed data always has a record that
- * prevents a restore from bringing it back. A retry is a new erasure, which needs no token.
+ * Erases a user. The erasure is recorded before its rows are cleared, so that removed data has a record that prevents a restore
+ * from bringing it back. Only oversized rows are cleared first; see `fitted`. A retry is a new erasure, which needs no token.
  */
 import {
   catchError,
@@ -166,6 +166,6 @@ const isFull = (error: unknown): boolean => error instanceof TriptychError && er
 /** Drops the `pending` of an inner write, which the caller cannot use. */
 function withoutPending(error: unknown): unknown {
   if (!(error instanceof TriptychError)) return error;
-  const message = isFull(error) ? 'the cluster has no room to record another erasure, so nothing was erased' : error.message;
+  const message = isFull(error) ? 'the cluster has no room to record another erasure' : error.message;
   return new TriptychError(error.code, message, error.details, { cause: error });
 }

@@ -37,7 +37,7 @@ export function erasureReport(
     ...kept.map(
       ({ userId, keptItems }) =>
         `${userId} still has ${counted(keptItems, 'item')} that may predate the erasure, because a replica or a region was ` +
-        'unreachable at the time. Erase the user again, unless the id has been reused.',
+        'unreachable, or a migration was running. Erase the user again, unless the id has been reused.',
     ),
   ];
   return { views, lines };
