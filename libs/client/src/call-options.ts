@@ -1,4 +1,5 @@
 /** The options of a call. */
+import type { AddFavorite } from './api-types.js';
 import type { AbortSignalLike } from './platform.js';
 
 /** See docs/use/consistency.md. */
@@ -23,6 +24,18 @@ export interface CallOptions {
   readonly consistency?: ConsistencyLevel | `${ConsistencyLevel}, ${ConsistencyLevel}`;
   /** Marks a read as a prefetch, which a busy gateway serves last. */
   readonly prefetch?: boolean;
+}
+
+export interface PageOptions extends CallOptions {
+  /** Maximum number of items per page, 1 to 500. Default: 50. */
+  readonly limit?: number;
+  /** The `nextCursor` of the previous page. */
+  readonly cursor?: string | null;
+}
+
+export interface AddOptions extends CallOptions {
+  /** By default, a new film is added at the end, and a film that is already in the list keeps its position. */
+  readonly position?: AddFavorite['position'];
 }
 
 /** Options that only the offline queue sets. */

@@ -3,7 +3,6 @@ import type { AskOptions } from './call-options.js';
 import { ClientError, mistake } from './client-error.js';
 import type { Cancel } from './core/index.js';
 import { type Asked, type CallEnvironment, fly, type Ticket } from './flight.js';
-import type { OpenList } from './open-list.js';
 import { type Outcome, outcomeOfItem } from './outcome.js';
 import { listIn } from './session.js';
 import { turns } from './turns.js';
@@ -18,7 +17,10 @@ export type Ask = (asked: Asked, options?: AskOptions, retryToken?: string | nul
 const GRACE_MS = 100;
 
 /** @param lists the lists whose writes keep their order, by name */
-export function makeAsk(environment: CallEnvironment, lists: ReadonlyMap<string, OpenList>): Ask {
+export function makeAsk(
+  environment: CallEnvironment,
+  lists: ReadonlyMap<string, { readonly enqueue: (ticket: Ticket) => Cancel }>,
+): Ask {
   const { ports, running } = environment;
   const { clock } = ports;
   const takeTurn = turns(1);

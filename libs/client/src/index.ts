@@ -9,9 +9,8 @@ export function createClient(options: ClientOptions): Client {
 }
 
 export { type Advice, ClientError, type ClientErrorCode } from './client-error.js';
-export type { CallOptions, ConsistencyLevel } from './call-options.js';
+export type { AddOptions, CallOptions, ConsistencyLevel, PageOptions } from './call-options.js';
 export type {
-  AddOptions,
   BatchChanges,
   Client,
   ClientOptions,
@@ -20,7 +19,6 @@ export type {
   ItemsOptions,
   ListOptions,
   Marks,
-  PageOptions,
   RequestOptions,
   SortOptions,
 } from './interfaces.js';

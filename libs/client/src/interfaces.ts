@@ -18,7 +18,7 @@ import type {
   SimilarFilms,
   UserExport,
 } from './api-types.js';
-import type { CallOptions } from './call-options.js';
+import type { AddOptions, CallOptions, PageOptions } from './call-options.js';
 import type { List } from './list.js';
 import type { TokenSource } from './fetch-http.js';
 import type { FollowOptions, ListListener } from './follow.js';
@@ -47,13 +47,6 @@ export interface ClientOptions {
   readonly fetch?: FetchLike;
 }
 
-export interface PageOptions extends CallOptions {
-  /** Maximum number of items per page, 1 to 500. Default: 50. */
-  readonly limit?: number;
-  /** The `nextCursor` of the previous page. */
-  readonly cursor?: string | null;
-}
-
 export interface ItemsOptions extends PageOptions {
   /** Adds the film's details to each item, as `film`. */
   readonly include?: 'film';
@@ -70,11 +63,6 @@ export interface ListOptions extends SortOptions {
   readonly genre?: string;
   /** Returns only the films that were added from this device. */
   readonly device?: string;
-}
-
-export interface AddOptions extends CallOptions {
-  /** By default, a new film is added at the end, and a film that is already in the list keeps its position. */
-  readonly position?: AddFavorite['position'];
 }
 
 export type AllOptions = CallOptions & Pick<ItemsOptions, 'include'>;

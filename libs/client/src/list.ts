@@ -1,9 +1,8 @@
 /** The public interface of a declared list. See docs/extend/lists.md. */
 import type { FavoriteResult } from './api-types.js';
-import type { CallOptions } from './call-options.js';
+import type { AddOptions, CallOptions, PageOptions } from './call-options.js';
 import type { Change } from './core/followed-list.js';
 import type { FollowOptions } from './follow.js';
-import type { AddOptions, PageOptions } from './interfaces.js';
 
 export interface ListEntry<Value> {
   readonly itemId: string;

@@ -1,11 +1,11 @@
 /** Maps the methods of one list to its routes. Favorites and declared lists differ only in what an entry holds. */
-import type { CallOptions } from './call-options.js';
+import type { AddOptions, CallOptions } from './call-options.js';
 import type { Ask } from './calls.js';
 import { checkBody, checkId, checkPosition } from './check.js';
 import { idOf, isSameList, type Listed } from './core/followed-list.js';
 import type { Asked, CallEnvironment } from './flight.js';
 import { type Following, makeFollow } from './follow.js';
-import type { AddOptions, AllOptions, ListOptions } from './interfaces.js';
+import type { AllOptions, ListOptions } from './interfaces.js';
 import { batchOf, type ListRoute, listWrites, type NewItem } from './list-writes.js';
 import { type Read, readMany } from './reads.js';
 
