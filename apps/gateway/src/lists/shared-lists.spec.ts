@@ -167,6 +167,16 @@ describe('a shared list', () => {
     expect(await idsIn(SHELF)).toEqual([]);
   });
 
+  it("answers a policy's lookup of a member, although a concurrent lookup has an invalid name", async () => {
+    const { app, as } = await start();
+    await as('ann').put(`${SHELF}/bob`).expect(200);
+    const lookUp = (name: string) => firstValueFrom(app.get(Shelf).lookup({ user: 'smith', items: [name] }));
+    expect(await Promise.allSettled(['bob', 'an anonymous caller'].map(lookUp))).toMatchObject([
+      { value: { found: [{ item: 'bob' }] } },
+      { reason: { code: 'REQUEST_INVALID' } },
+    ]);
+  });
+
   it('is open in a gateway without access control, like every list', async () => {
     const { url, idsIn } = await start(false);
     await supertest(url).put(`${SHELF}/a`).expect(200);

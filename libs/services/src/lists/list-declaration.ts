@@ -1,6 +1,14 @@
 /** Declares a per-user list. The result is a declared service, which stored-list.ts implements. */
 import { z } from 'zod';
-import { assert, DECLARED_LIST_TABLES, LIST_NAME_PATTERN, listRowPrefix, type RowKey, sharedRowName } from '@app/contracts';
+import {
+  assert,
+  DECLARED_LIST_TABLES,
+  ID_PATTERN,
+  LIST_NAME_PATTERN,
+  listRowPrefix,
+  type RowKey,
+  sharedRowName,
+} from '@app/contracts';
 import { LOOKUPS, serviceDeclarations } from '../declaration/built-in-declarations.js';
 import { read, stream, write } from '../declaration/method-declaration.js';
 import { defineService, type ServiceDeclaration } from '../declaration/service-declaration.js';
@@ -20,6 +28,11 @@ export interface ListDeclaration<S = unknown> extends ServiceDeclaration<S> {
 
 /** The built-in services, and the other built-in routes under `/v1/users/:userId`. */
 const TAKEN = [...Object.keys(serviceDeclarations), 'continue-watching', 'home'];
+
+/** The ids are checked before lookups are merged. Otherwise, one caller's invalid id would fail the lookups of other callers. */
+const Lookup = z.looseObject({
+  items: z.array(z.string().regex(ID_PATTERN, 'must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ -, and not "." or ".."')),
+});
 
 /**
  * Declares a list that every user or group has. The name, the kind and `shared` identify the stored data, so changing any of them
@@ -55,7 +68,7 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
   const writeRow = write<{ readonly user: string }, unknown>({ row });
   const methods = {
     page: read<{ readonly user: string }, unknown>({ row }),
-    lookup: read<any, any>({ row, batch: { keys: 'items', values: 'found', keysMax: LOOKUP_MAX } }),
+    lookup: read<any, any>({ row, request: Lookup, batch: { keys: 'items', values: 'found', keysMax: LOOKUP_MAX } }),
     ...(kind === 'set' ? { add: writeItem, move: writeItem } : { set: writeItem }),
     remove: writeItem,
     writeAll: writeRow,
