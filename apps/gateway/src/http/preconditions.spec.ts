@@ -63,6 +63,14 @@ describe('a condition', () => {
     expect((await ask('POST', list, { 'if-match': await tagOf(list) }, { clear: true })).body).toEqual({ removed: 1 });
   });
 
+  it('is rejected on a list of several pages, whose tag covers only the first', async () => {
+    const list = `${USER}/favorites`;
+    await ask('POST', list, {}, { add: Array.from({ length: 51 }, (_, index) => `film-${index}`) });
+    const { status, body } = await ask('POST', list, { 'if-match': await tagOf(list) }, { clear: true });
+    expect([status, body.detail]).toEqual([400, expect.stringContaining('only its first page')]);
+    expect((await ask('POST', list, { 'if-match': '*' }, { clear: true })).body).toEqual({ removed: 51 });
+  });
+
   it("is read at the request's level, and the write fails if that read does", async () => {
     const levels: unknown[] = [];
     gateway.store.get = ({ level }) => {

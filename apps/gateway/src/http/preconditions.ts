@@ -65,9 +65,13 @@ async function evaluate(request: FastifyRequest, reply: FastifyReply): Promise<b
   const matches = (tags: string): boolean => exists && isTagListed(tags, current.etag);
   const { 'if-match': required, 'if-none-match': excluded } = headers;
   if (required && !matches(required)) throw preconditionFailed('If-Match');
+  if (required && required.trim() !== '*' && hasNextPage(rawPayload))
+    throw new TriptychError('REQUEST_INVALID', 'If-Match cannot protect this list, because its ETag covers only its first page');
   if (excluded && matches(excluded)) throw preconditionFailed('If-None-Match');
   return true;
 }
+
+const hasNextPage = (body: Buffer): boolean => typeof Object(JSON.parse(body.toString())).nextCursor === 'string';
 
 /** The default level of reads may be weaker than that of writes, so the read sets its level explicitly. */
 function headersOfRead({ id, headers }: FastifyRequest): IncomingHttpHeaders {
