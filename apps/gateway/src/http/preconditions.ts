@@ -71,7 +71,8 @@ async function evaluate(request: FastifyRequest, reply: FastifyReply): Promise<b
   return true;
 }
 
-const hasNextPage = (body: Buffer): boolean => typeof Object(JSON.parse(body.toString())).nextCursor === 'string';
+const hasNextPage = (body: Buffer): boolean =>
+  body.includes('"nextCursor":"') && typeof Object(JSON.parse(body.toString())).nextCursor === 'string';
 
 /** The default level of reads may be weaker than that of writes, so the read sets its level explicitly. */
 function headersOfRead({ id, headers }: FastifyRequest): IncomingHttpHeaders {
