@@ -165,6 +165,12 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
   });
 });
 
+it('Express middleware may keep its own data in `raw`', async () => {
+  const keepRaw = (incoming: object, _: unknown, next: () => void) => (Object.assign(incoming, { raw: 'bytes' }), next());
+  const { http } = await application(new ExpressAdapter(), {}, (app) => app.use(keepRaw));
+  expect((await http.put('/ann/emma').expect(200)).headers).toHaveProperty('session-token');
+});
+
 it("a request from Fastify's inject has the tokens too", async () => {
   const { app } = await application(new FastifyAdapter());
   expect((await app.inject({ method: 'PUT', url: '/ann/emma' })).headers).toHaveProperty('session-token');

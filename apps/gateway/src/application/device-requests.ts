@@ -92,7 +92,7 @@ export class DeviceRequests implements NestInterceptor {
   intercept(execution: ExecutionContext, next: CallHandler): Observable<unknown> {
     if (execution.getType() !== 'http') return next.handle();
     const request = execution.getArgByIndex<IncomingMessage & { readonly raw?: IncomingMessage }>(0);
-    const raw = request.raw ?? request;
+    const raw = this.#exchanges.has(request) ? request : request.raw!;
     const [controller, handler] = [execution.getClass(), execution.getHandler()];
     this.#exchanges.get(raw)!.terms = termsOf(handler);
     if (isSafeMethod(raw.method!) || !methodsWithContext(controller).some((name) => controller.prototype[name] === handler))

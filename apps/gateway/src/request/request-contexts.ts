@@ -97,7 +97,7 @@ export const NO_CONTEXTS =
   '@Context() needs the secrets that seal session and retry tokens: import GatewayModule, or give TriptychModule the option data or secretFile.';
 
 function applicationContextOf(request: FastifyRequest): RequestContext {
-  const create = applicationContexts.get(request.raw ?? request);
+  const create = applicationContexts.get(request) ?? applicationContexts.get(request.raw);
   if (create === undefined) throw new Error(NO_CONTEXTS);
   return create(request);
 }
