@@ -21,7 +21,7 @@ export class ServicesOnly implements SharedListPolicy {
   mayAccess = () => false;
 }
 
-/** @param routes whether to generate the REST routes, which only a gateway can */
+/** @param routes whether to generate the REST routes, which requires a gateway */
 export const bookLists = (routes: boolean) =>
   ListsModule.forFeature(
     { service: Wishes, routes },

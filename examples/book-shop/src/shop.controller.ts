@@ -4,7 +4,7 @@ import { map } from 'rxjs';
 import { Shelf, Wishes } from './lists.js';
 import { TokenGuard } from './token.guard.js';
 
-/** These routes have the paths of a gateway's, so that the same devices can use either. */
+/** These routes use the same paths as a gateway, so that the same devices can use either. */
 @Controller('v1/users/:owner/:list')
 @UseGuards(TokenGuard)
 export class ShopController {

@@ -2,7 +2,7 @@ import { type CanActivate, type ExecutionContext, Injectable, UnauthorizedExcept
 import type { Principal } from '@triptych-queue/triptych/nest';
 import { createLocalJWKSet, jwtVerify } from 'jose';
 
-/** Stands for the authentication that an existing application already has. */
+/** A stand-in for the authentication that an existing application already has. */
 @Injectable()
 export class TokenGuard implements CanActivate {
   private readonly keys = createLocalJWKSet(JSON.parse(process.env.SHOP_KEYS!));

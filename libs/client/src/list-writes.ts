@@ -15,7 +15,7 @@ export interface NewItem {
   readonly value?: unknown;
 }
 
-/** Builds the requests in which favorites and declared lists differ. */
+/** Builds the requests that differ between favorites and declared lists. */
 export interface ListRoute {
   readonly path: string;
   /** Maximum number of calls in one batch. */

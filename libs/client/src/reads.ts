@@ -1,4 +1,4 @@
-/** Builds the requests of reads. */
+/** Builds read requests. */
 import { checkId } from './check.js';
 import type { AllOptions, Query } from './interfaces.js';
 

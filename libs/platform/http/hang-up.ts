@@ -13,7 +13,7 @@ export const hasHungUp = (socket: Socket): boolean => socket.destroyed || socket
 /**
  * Calls `then` once everything that has arrived on the connection has been read, unless the client has hung up. This usually
  * takes two turns of the event loop, which is microseconds on an idle loop.
- * @param otherwise is called instead if the client has hung up
+ * @param otherwise called instead if the client has disconnected
  */
 export function unlessHungUp(socket: Socket, then: () => void, otherwise?: () => void): void {
   // A request that a test injects has no connection.

@@ -1,4 +1,4 @@
-/** The list whose guarantees a drill checks: the favorites, or a declared list. The drill calls the items of either one films. */
+/** The list whose guarantees a drill checks: the favorites, or a declared list. The drill calls all items "films". */
 
 export interface DeclaredList {
   readonly name: string;
@@ -7,7 +7,7 @@ export interface DeclaredList {
   readonly body: string;
 }
 
-/** Undefined stands for the favorites. */
+/** Undefined means the favorites. */
 export type CheckedList = DeclaredList | undefined;
 
 export const nameOf = (list: Pick<DeclaredList, 'name'> | undefined): string => list?.name ?? 'favorites';

@@ -1,4 +1,4 @@
-/** Makes up a small value for a schema of an OpenAPI description. It ignores patterns, for which the user must give a value. */
+/** Generates a small value for a schema of an OpenAPI description. It ignores patterns, for which the user must give a value. */
 
 export interface Schema {
   readonly $ref?: string;

@@ -46,7 +46,7 @@ function authenticate(
     if (request.raw.socket.destroyed) return;
     request.caller = caller;
     const { principal } = caller;
-    // Anonymous callers are not one user, so only the address limit applies to them.
+    // Anonymous callers are not one user, so only the per-address rate limit applies to them.
     if (principal === NOBODY) return done();
     const refusal = fairUse.refusalOfUser(principal, request.raw, reply.raw);
     if (refusal !== null) return sendRefusal(request, reply, refusal);
@@ -61,7 +61,7 @@ function authenticate(
     done(new TriptychError('ACCESS_DENIED', `${principal.name} may not act for another user`, { principal: principal.name }));
   };
   const refuse = (error: unknown): void => {
-    // The header of a webhook can hold credentials that only its own guard knows.
+    // A webhook's Authorization header can hold credentials that only the route's own guard can verify.
     if (allowsAnonymous) return admit({ ...ANYONE, principal: NOBODY });
     if (error instanceof TriptychError && error.code === 'GATEWAY_STARTING')
       return sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(error), 1));

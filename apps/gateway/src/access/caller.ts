@@ -19,7 +19,7 @@ export const ANONYMOUS = 'anonymous';
 
 export const ANYONE: Caller = { principal: { kind: 'device', name: ANONYMOUS }, expiresAtMs: Infinity };
 
-/** A caller without an identity where others have one, as on a public route. The name is not a valid id, so no user has it. */
+/** An unauthenticated caller when access control is on, as on a public route. The name is not a valid id, so no user has it. */
 export const NOBODY: Principal = { kind: 'device', name: 'an anonymous caller' };
 
 export interface Authenticator {

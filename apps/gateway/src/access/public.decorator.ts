@@ -9,8 +9,9 @@ declare module 'fastify' {
 }
 
 /**
- * Lets callers without a valid token use a route of a gateway, or all routes of a controller. Such a caller is the device
- * `anonymous`, whose context can read the catalog but no user's lists. The address limit and admission control still apply.
+ * Lets callers without a valid token use a route of a gateway, or all routes of a controller. Such a caller is a device named
+ * `an anonymous caller`, whose context can read the catalog but no user's lists. The per-address rate limit and admission control
+ * still apply.
  */
 export function Public(): MethodDecorator & ClassDecorator {
   return (target: object, _?: string | symbol, descriptor?: PropertyDescriptor): void => {

@@ -28,7 +28,7 @@ export class SharedLists {
   constructor(private readonly environment: Pick<ClientEnvironment, 'clock' | 'settings'>) {}
 
   /**
-   * Emits once if the caller may access the row. Cold. A request is granted each access once, but a context without a scope is
+   * Emits once if the caller may access the row. Cold. A grant is cached for the request, but a context without a scope is
    * checked every time. Errors: ACCESS_DENIED, REQUEST_INVALID, DEADLINE_EXCEEDED, and those of the policy.
    */
   check(action: 'read' | 'write', row: RowKey, context: ScopedContext): Observable<unknown> {

@@ -1,4 +1,4 @@
-/** Gives an existing application what `GatewayModule` gives a gateway: a place in the cluster, and the guarantees for devices. */
+/** Gives an existing application what `GatewayModule` gives a gateway: cluster membership, and the guarantees for devices. */
 import { Global, Module, type NestModule } from '@nestjs/common';
 import type { Logger } from 'pino';
 import { adminToken } from '@app/admin-api';

@@ -151,7 +151,7 @@ export class DeviceRequests implements NestInterceptor {
     return context;
   }
 
-  /** Every response gets `Served-By`, because a device takes any other, such as a guard's 401, for that of a captive portal. */
+  /** Every response gets `Served-By`, even a guard's 401. A device attributes a response without it to a captive portal. */
   #addHeaders({ raw: { headers }, context }: Exchange, reply: ReplyHeaders): void {
     reply.header('served-by', servedBy(this.process) + (this.settings.current.isDrained ? DRAINED : ''));
     if (context !== undefined) {

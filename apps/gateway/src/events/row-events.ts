@@ -127,7 +127,7 @@ export class RowEvents {
       map(() => feed),
       catchError((error: unknown) => {
         if (request.method === 'HEAD' || refusalOf(error).status < 500) throw error;
-        // The stream reports a temporary failure in the way that lets an EventSource reconnect.
+        // The stream reports a temporary failure in a way that lets an EventSource reconnect.
         return of<RowFeed<E>>({ ...feed, watch: () => throwError(() => error) });
       }),
       concatMap((allowed) => (request.raw.socket.destroyed ? of(null) : this.#stream(allowed, context, reply))),

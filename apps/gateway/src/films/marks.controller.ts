@@ -14,7 +14,7 @@ import { FilmDetails, FilmListQuery } from './film-details.js';
 export interface MarksRoutes<Mark, Field extends string> {
   readonly service: Type<FilmMarks<Mark, number>>;
   readonly title: 'Bookmark' | 'Rating';
-  /** Completes "ordered by". */
+  /** The text after "ordered by" in the summary of the route. */
   readonly order: string;
   /** The field of `body` that holds the number. */
   readonly field: Field;

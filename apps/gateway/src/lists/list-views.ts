@@ -98,7 +98,7 @@ export class ListViews {
   }
 }
 
-/** An item is written only once, so one of two values would be dropped. */
+/** A batch writes each item only once, so a second value for the same item would be lost. */
 function rejectRepeats(entries: readonly NewEntry[] | null | undefined, context: z.RefinementCtx): void {
   const ids = new Set<string>();
   const repeated = entries?.find(({ itemId }) => ids.size === ids.add(itemId).size);

@@ -56,7 +56,7 @@ function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
     provide: Symbol(`the policy of ${name}`),
     inject: [ServiceLayer, policy, { token: AccessControl, optional: true }],
     useFactory({ sharedLists }: ServiceLayer, instance: SharedListPolicy, access: AccessControl | undefined) {
-      // A gateway without access control knows no users. An application without `GatewayModule` supplies its own principals.
+      // A gateway without access control has no users. An application without `GatewayModule` supplies its own principals.
       const isOpen = access !== undefined && access.authenticator === undefined;
       sharedLists.policies.set(name, isOpen ? { mayAccess: () => true } : instance);
     },

@@ -21,7 +21,7 @@ export interface DocumentedRoute extends OperationOptions {
   readonly tag: string;
   readonly operationId: string;
   readonly inputs: { readonly path?: z.ZodType; readonly query?: z.ZodType; readonly body?: z.ZodType };
-  /** The inputs that have a schema: a whole place, such as `query`, or one parameter, such as `query limit`. */
+  /** The inputs that have a schema: a whole location, such as `query`, or one parameter, such as `query limit`. */
   readonly validated: ReadonlySet<string>;
   /** The options as they were given. Undefined for a route without `@Operation`. */
   readonly declared?: OperationOptions;

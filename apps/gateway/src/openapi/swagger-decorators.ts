@@ -23,7 +23,7 @@ export function withDecorators(
     parameters: parametersOf(ours.parameters as ParameterObject[], parameters as ParameterObject[], route),
     requestBody: validated.has('body') ? ours.requestBody : (requestBody ?? ours.requestBody),
     responses: responsesOf(ours.responses, responses, route),
-    // Only a public route can have an authentication of its own.
+    // Only a public route can have its own security scheme.
     security: (allowsAnonymous ? security : undefined) ?? ours.security,
   };
 }
@@ -41,7 +41,7 @@ function parametersOf(
     const own = merged.get(keyOf(parameter));
     const isValidated = validated.has(parameter.in) || validated.has(keyOf(parameter));
     const { description = own?.description, example, examples, deprecated } = parameter;
-    // A schema for the whole query leaves no room for other parameters.
+    // A schema for the whole query excludes any other query parameter.
     if (!isValidated) merged.set(keyOf(parameter), { ...own, ...parameter });
     else if (own !== undefined) merged.set(keyOf(parameter), { ...own, description, example, examples, deprecated });
   }

@@ -169,7 +169,7 @@ export class KnownLists {
     this.cancelSave = null;
     this.isStored = true;
     await this.inTurn(async () => {
-      // The key `favorites` was released before other lists had copies.
+      // The key `favorites` is kept for compatibility with earlier releases.
       const favorites = this.latest;
       const marks = { bookmarks: [...this.marks.bookmarks], ratings: [...this.marks.ratings] };
       await this.storage.setItem(this.key, JSON.stringify({ favorites, marks, glimpsed: [...this.glimpsed] }));

@@ -47,7 +47,7 @@ export function withEndings(state: QueueState, endings: readonly Ending[]): Queu
     const changes = before.changes.filter(({ id }) => id !== entry.id);
     if (changes.length === before.changes.length) return before;
     const conflicts = conflict ? [...before.conflicts, { change: changeOf(entry), ...conflict }] : before.conflicts;
-    // The changes to a rejected list end out of turn, while an earlier request may still need its retry token.
+    // Changes to a rejected list are settled out of order, while an earlier request may still need its retry token.
     const resumable = before.resumable && before.resumable.ids.includes(entry.id) ? null : before.resumable;
     const rest = { ...before, changes, conflicts: conflicts.slice(-CONFLICTS_MAX), resumable };
     if (written === undefined) return rest;

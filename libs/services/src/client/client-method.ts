@@ -87,7 +87,7 @@ export class ClientMethod {
     const diverted = this.divert?.(given?.traceId);
     if (diverted !== undefined) return diverted.call(request, given);
     const { accessCheck } = this.service;
-    // A call without a context is the process's own.
+    // A call without a context comes from the process itself.
     return accessCheck === undefined || given === undefined
       ? this.#call(request, given)
       : this.#callChecked(accessCheck, request, given);
