@@ -138,7 +138,6 @@ export class DeviceRequests implements NestInterceptor {
     const write = isSafeMethod(raw.method!)
       ? undefined
       : {
-          waitingSinceMs: arrivedMs,
           expiresMs: expires ? expiryOf(expires, this.clock) : Infinity,
           isAbandoned: () => hasHungUp(socket) && !response.writableFinished,
         };

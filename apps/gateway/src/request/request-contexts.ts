@@ -14,6 +14,7 @@ import type { CallContext, Priority } from '@app/contracts';
 import { type SealSecret, SessionToken } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Clock } from '@app/time';
+import type { Caller } from '../access/caller.js';
 import { openFor, ownerOf, ownersOf } from '../access/owners.js';
 import { AchievedLevels } from '../admin/achieved-levels.js';
 import { SECRETS } from '../configuration/gateway-options.js';
@@ -54,11 +55,15 @@ declare module 'fastify' {
 }
 
 /** The parts of a request from which its context is made. An existing application supplies them on any HTTP platform. */
-export type ContextSource = Pick<
-  FastifyRequest,
-  'id' | 'raw' | 'headers' | 'params' | 'caller' | 'arrivedMs' | 'terms' | 'trace' | 'write' | 'requestContext'
-> &
-  Partial<Pick<FastifyRequest, 'routeOptions'>>;
+export interface ContextSource
+  extends
+    Pick<FastifyRequest, 'id' | 'raw' | 'headers' | 'params' | 'terms' | 'trace' | 'requestContext'>,
+    Partial<Pick<FastifyRequest, 'routeOptions'>> {
+  // Other files add these fields to `FastifyRequest`, and the package's declarations do not include all of those files.
+  readonly caller: Caller;
+  readonly arrivedMs: number;
+  readonly write: { readonly expiresMs: number; readonly isAbandoned: () => boolean } | undefined;
+}
 
 /** A response whose headers have not been sent. */
 export interface ReplyHeaders {
