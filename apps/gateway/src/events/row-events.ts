@@ -86,6 +86,8 @@ export interface RowFeed<E extends { readonly seen: Uint8Array }> {
 
 @Injectable()
 export class RowEvents {
+  /** Injected as a property, because the constructor's signature was released. */
+  @Inject(ServiceLayer) private readonly layer!: ServiceLayer;
   readonly #turns: Turns;
   /** A function for each open stream that ends the stream. */
   readonly #open = new Set<() => void>();
@@ -100,7 +102,6 @@ export class RowEvents {
     private readonly settings: LiveSettings,
     private readonly readiness: Readiness,
     private readonly drain: Drain,
-    private readonly layer: ServiceLayer,
   ) {
     this.#turns = new Turns(clock);
     settings.versions$.subscribe(() => {

@@ -12,7 +12,7 @@ import type { Transport } from './transport.js';
 /** The part of Nest's ClientProxy that the transport uses. */
 export interface ClientProxyLike {
   connect(): Promise<unknown>;
-  send(pattern: any, data: unknown): Observable<unknown>;
+  send(pattern: string, data: unknown): Observable<unknown>;
   /** Only WireClientProxy has this method. */
   sendWithContext?(pattern: string, data: unknown, context: CallContext): Observable<unknown>;
 }
@@ -54,7 +54,7 @@ function send(proxy: ClientProxyLike, service: string, method: string, pattern: 
       throw serviceError('SERVICE_UNREACHABLE', service, 'is not reachable', cause);
     }),
     mergeMap(() =>
-      proxy.send(pattern, request ?? {}).pipe(
+      proxy.send(pattern as string, request ?? {}).pipe(
         catchError((sent: unknown) => {
           const hasNoHandler = typeof sent === 'string' && sent.startsWith('There is no matching message handler');
           throw hasNoHandler
