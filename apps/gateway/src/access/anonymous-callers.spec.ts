@@ -3,7 +3,18 @@ import { Test } from '@nestjs/testing';
 import { map } from 'rxjs';
 import supertest from 'supertest';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { FavoritesService, GatewayModule, Context, type JoinedOptions, Public, RequestContext, TriptychModule } from '../nest.js';
+import {
+  clientOf,
+  defineList,
+  ListsModule,
+  FavoritesService,
+  GatewayModule,
+  Context,
+  type JoinedOptions,
+  Public,
+  RequestContext,
+  TriptychModule,
+} from '../nest.js';
 import { createTestGateway, withMemoryStore } from '../testing/nest.js';
 
 @Public()
@@ -60,4 +71,27 @@ describe.each([{ create: gateway }, { create: application }])('an anonymous call
 it("an application's user whose id is `anonymous` can access their own lists", async () => {
   const http = await start(application);
   expect((await http.get('/shop/anonymous').auth('anonymous', { type: 'bearer' })).status).toBe(200);
+});
+
+it('a shared list is closed in an application that does not identify its callers, whatever its policy', async () => {
+  class Shelf extends clientOf(defineList('shelf', { kind: 'set', shared: true })) {}
+  class Everyone {
+    mayAccess = () => true;
+  }
+  @Controller()
+  class ShelfController {
+    constructor(private readonly shelf: Shelf) {}
+
+    @Get()
+    page(@Context() context: RequestContext) {
+      return this.shelf.page({ user: 'smith', limit: 5 }, context);
+    }
+  }
+  const lists = ListsModule.forFeature({ service: Shelf, policy: Everyone, routes: false });
+  const builder = Test.createTestingModule({
+    imports: [TriptychModule.forRoot({ data: undefined! }), lists],
+    controllers: [ShelfController],
+  });
+  const http = await start(async () => (await withMemoryStore(builder).compile()).createNestApplication({ logger: false }));
+  expect((await http.get('/').expect(403)).body.message).toContain('principalOf');
 });

@@ -6,6 +6,7 @@ import { defer, first, map, type Observable, of } from 'rxjs';
 import { observableOf, withDeadline } from '@app/circuit';
 import { type Principal, type RowKey, sharedListOf, TriptychError } from '@app/contracts';
 import type { ClientEnvironment, ScopedContext } from '@app/services';
+import { ANYONE } from './caller.js';
 import { accessDenied } from './policy.js';
 
 /** Decides which users may read or write a shared list. */
@@ -17,6 +18,14 @@ export interface SharedListPolicy {
    */
   mayAccess(principal: Principal, action: 'read' | 'write', group: string): boolean | Promise<boolean> | Observable<boolean>;
 }
+
+/** Without `principalOf`, all callers have the name `anonymous`, which a policy could take for a user's. */
+export const forKnownCallers = (policy: SharedListPolicy): SharedListPolicy => ({
+  mayAccess(principal, action, group) {
+    if (principal !== ANYONE.principal) return policy.mayAccess(principal, action, group);
+    throw new TriptychError('ACCESS_DENIED', 'a shared list must know its caller: give TriptychModule the option principalOf');
+  },
+});
 
 /** The metadata key of a controller whose `userId` is a group, and whose routes all consult the list's policy. */
 export const SERVES_SHARED_LIST = Symbol.for('triptych.serves-shared-list');

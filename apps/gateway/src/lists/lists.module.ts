@@ -3,7 +3,7 @@ import { assert } from '@app/contracts';
 import { clientOf, isListDeclaration, type ListDeclaration, storedList } from '@app/services';
 import type { Clock } from '@app/time';
 import { AccessControl } from '../access/access-control.js';
-import { SERVES_SHARED_LIST, type SharedListPolicy } from '../access/shared-lists.js';
+import { forKnownCallers, SERVES_SHARED_LIST, type SharedListPolicy } from '../access/shared-lists.js';
 import { Pages } from '../request/pages.js';
 import { ServiceLayer } from '../services/service-layer.js';
 import { ServicesModule } from '../services/services.module.js';
@@ -58,7 +58,7 @@ function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
     useFactory({ sharedLists }: ServiceLayer, instance: SharedListPolicy, access: AccessControl | undefined) {
       // A gateway without access control has no users. An application without `GatewayModule` supplies its own principals.
       const isOpen = access !== undefined && access.authenticator === undefined;
-      sharedLists.policies.set(name, isOpen ? { mayAccess: () => true } : instance);
+      sharedLists.policies.set(name, isOpen ? { mayAccess: () => true } : forKnownCallers(instance));
     },
   };
   const singletonCheck: Provider = {
