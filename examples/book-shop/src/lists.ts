@@ -1,5 +1,5 @@
 import { Injectable } from '@nestjs/common';
-import { clientOf, defineList, ListsModule, type Principal, type SharedListPolicy } from '@triptych-queue/triptych/nest';
+import { clientOf, defineList, Id, ListsModule, type Principal, type SharedListPolicy } from '@triptych-queue/triptych/nest';
 import { map } from 'rxjs';
 
 export class Wishes extends clientOf(defineList('wishes', { kind: 'set' })) {}
@@ -11,6 +11,8 @@ export class MembersOnly implements SharedListPolicy {
   constructor(private readonly members: Members) {}
 
   mayAccess({ name }: Principal, _action: 'read' | 'write', family: string) {
+    // An anonymous caller's name is not an id, so the lookup would fail.
+    if (!Id.safeParse(name).success) return false;
     return this.members.lookup({ user: family, items: [name], level: 'QUORUM' }).pipe(map(({ found }) => found[0] !== null));
   }
 }
