@@ -60,7 +60,7 @@ def attempt(write, *arguments):
     if response.status_code < 300:
         return None
     assert response.status_code >= 500, response.content
-    return {"result": response.parsed.code.value, "isUnknown": "retry-token" in response.headers}
+    return {"result": response.parsed.code, "isUnknown": "retry-token" in response.headers}
 
 
 def insist(write, *arguments):
