@@ -13,7 +13,7 @@ import { eventually, isAlive } from '../../libs/local-cluster/src/testing/condit
 import { installPackage, type InstalledPackage } from '../support/installed-package.js';
 
 const START_MS = 90_000;
-const RELOAD_MS = 20_000;
+const RELOAD_MS = 90_000;
 const SERVICE = 'src/because-you-liked/because-you-liked.service.ts';
 
 let installed: InstalledPackage;

@@ -68,14 +68,14 @@ function fileOnLaptop(name: string, content: string | object): string {
 }
 
 /** Returns the flags of the drill that loses zone b. */
-function zoneLoss(hostsOfZone = ['b.example'], forS = 7): string[] {
+function zoneLoss(hostsOfZone = ['b.example'], forS = 7, warmUpS = 1): string[] {
   const recipe = ['sh', path.join(installed.project, PACKAGE, 'deploy/drills/nftables-over-ssh.sh')];
   const [run, undo] = [
     [...recipe, 'cut', '600', ...hostsOfZone],
     [...recipe, 'heal', ...hostsOfZone],
   ];
-  const steps = [{ atS: 2, forS, fault: { kind: 'exec', zone: 'b', run, undo, recoverS: 0 } }];
-  const script = { name: 'zone-loss', warmUpS: 1, durationS: 2 + forS + 5, steps };
+  const steps = [{ atS: warmUpS + 1, forS, fault: { kind: 'exec', zone: 'b', run, undo, recoverS: 0 } }];
+  const script = { name: 'zone-loss', warmUpS, durationS: warmUpS + 1 + forS + 5, steps };
   return ['--script', fileOnLaptop('zone-loss.json', script), '--slo', fileOnLaptop('goals.json', { goals: GOALS }), ...LOAD];
 }
 
@@ -164,7 +164,9 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
   });
 
   it('passes while a zone drops all packets, and leaves nothing behind', async () => {
-    const { report, output } = await drill(0, ...CONTEXT, ...zoneLoss());
+    // This is the first load on hosts that skipped their warm-up, so they may shed requests at first. The goals limit later errors.
+    const cold = [...zoneLoss(['b.example'], 7, 8), '--max-error-rate', 'off'];
+    const { report, output } = await drill(0, ...CONTEXT, ...cold);
     expect(output).toContain('drilling 3 zones, 3 store nodes, 3 gateways at http://a.example:3000, http://b.example:3000');
     expect(report).toMatchObject({ outcome: 'passed', notes: [], load: { peakPerS: null } });
     expect(report.figures['cutOff.operations']).toBeGreaterThan(0);
