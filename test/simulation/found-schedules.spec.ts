@@ -16,7 +16,7 @@ describe('a remove', () => {
     ended(cluster, first);
     cluster.disk('a1').stall();
     cluster.network.hold = ({ from, kind }) => from === 'a1' && kind === 'apply';
-    cluster.commit('ann', first.result.delta!, { via: 'a1' });
+    cluster.commit('ann', first.result.delta!, { via: 'a1', level: 'ONE' });
     cluster.advance(5);
     // For the second one, a1 no longer has the film, but a quorum still does.
     const second = cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'a1' });
@@ -42,11 +42,11 @@ describe('a remove', () => {
       // The second add supersedes the first, and only b1 has it.
       const where = which.startsWith('neither') ? 'b1' : 'a1';
       cluster.disk(where).stall();
-      cluster.commit('ann', first.result.delta!, { via: where });
+      cluster.commit('ann', first.result.delta!, { via: where, level: 'ONE' });
       const second = cluster.prepare('ann', 'x', addOf(), { via: where });
       ended(cluster, second);
       if (where === 'a1') cluster.disk('b1').stall();
-      cluster.commit('ann', second.result.delta!, { via: 'b1' });
+      cluster.commit('ann', second.result.delta!, { via: 'b1', level: 'ONE' });
       const remove = cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'b1' });
       ended(cluster, remove);
       cluster.disk('b1').resume();

@@ -370,11 +370,11 @@ describe('[C4] removals', () => {
     cluster.add('ann', 'y', { via: 'b1' });
     cluster.network.hold = ({ from, kind }) => from === 'a1' && kind === 'apply'; // the phone's commit only reaches a1
     cluster.disk('a1').stall();
-    cluster.commit('bob', prepared(cluster, 'bob', 'z', 'a1').delta, { via: 'a1' }); // later writes queue behind it
+    cluster.commit('bob', prepared(cluster, 'bob', 'z', 'a1').delta, { via: 'a1', level: 'ONE' }); // later writes queue behind it
     cluster.advance(1);
     const tvs = cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'a1' }); // finds that y is missing here and fetches it
     cluster.advance(20);
-    cluster.commit('ann', phones, { via: 'a1' });
+    cluster.commit('ann', phones, { via: 'a1', level: 'ONE' });
     cluster.advance(1);
     cluster.disk('a1').resume();
     ended(cluster, tvs);
