@@ -33,7 +33,7 @@ function partition(
     begin: (scene, victim) => {
       const cuts = cutsOf(scene, victim);
       for (const [from, to] of cuts) scene.cluster.network.cut(from, to);
-      return cuts.length === 0 ? null : () => cuts.forEach(([from, to]) => scene.cluster.network.mend(from, to));
+      return cuts.length === 0 ? null : () => cuts.forEach(([from, to]) => scene.cluster.network.repair(from, to));
     },
   };
 }
@@ -69,7 +69,7 @@ function someLinks(
     begin: (scene, victim) => {
       const { links, quality } = linksOf(scene, victim);
       for (const [from, to] of links) scene.cluster.network.degrade(from, to, quality);
-      return () => links.forEach(([from, to]) => scene.cluster.network.mend(from, to));
+      return () => links.forEach(([from, to]) => scene.cluster.network.repair(from, to));
     },
   };
 }
@@ -99,13 +99,13 @@ export const NETWORK_FAULTS: readonly Fault[] = [
       let isOver = false;
       const flap = (isCut: boolean): void => {
         if (isOver) return;
-        for (const [from, to] of links) network[isCut ? 'cut' : 'mend'](from, to);
+        for (const [from, to] of links) network[isCut ? 'cut' : 'repair'](from, to);
         clock.after(between(random, [2, 300]), () => flap(!isCut));
       };
       flap(true);
       return () => {
         isOver = true;
-        for (const [from, to] of links) network.mend(from, to);
+        for (const [from, to] of links) network.repair(from, to);
       };
     },
   },

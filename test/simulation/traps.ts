@@ -25,8 +25,8 @@ const FAILURES: readonly ((scene: FaultScene, node: string, lastsMs: number) => 
     cluster.isolate(node);
     cluster.clock.after(lastsMs, () => {
       for (const other of cluster.nodes) {
-        cluster.network.mend(node, other);
-        cluster.network.mend(other, node);
+        cluster.network.repair(node, other);
+        cluster.network.repair(other, node);
       }
     });
   },

@@ -64,7 +64,7 @@ function cut(name: string, directions: readonly ('in' | 'out')[]): ZoneFault {
       if (random.fraction() < 0.5) scene.after(DEAD_AFTER_MS, () => isOver || links.forEach((link) => network.reset(...link)));
       const recover = recoverEach(
         scene,
-        links.map((link) => () => network.mend(...link)),
+        links.map((link) => () => network.repair(...link)),
       );
       return () => {
         isOver = true;
@@ -93,7 +93,7 @@ export const ZONE_FAULTS: readonly ZoneFault[] = [
       return recoverEach(
         scene,
         nodes.map((node) => () => {
-          for (const { name } of allProcesses(scene)) cluster.network.mend(node, name);
+          for (const { name } of allProcesses(scene)) cluster.network.repair(node, name);
           startIfDown(cluster, node);
         }),
       );

@@ -30,7 +30,7 @@ function cut(name: string, linksOf: (one: string[], other: string[], random: See
     begin: ({ wan, random }, one, other) => {
       const links = linksOf(nodesOf(one), nodesOf(other), random);
       for (const link of links) wan.cut(...link);
-      return () => links.forEach((link) => wan.mend(...link));
+      return () => links.forEach((link) => wan.repair(...link));
     },
   };
 }
@@ -43,7 +43,7 @@ function degraded(name: string, qualityOf: (random: SeededRandom) => Partial<Lin
       const links = bothWays(nodesOf(one), nodesOf(other));
       const quality = { ...wan.quality, ...qualityOf(random) };
       for (const link of links) wan.degrade(...link, quality);
-      return () => links.forEach((link) => wan.mend(...link));
+      return () => links.forEach((link) => wan.repair(...link));
     },
   };
 }

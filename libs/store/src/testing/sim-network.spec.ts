@@ -65,7 +65,7 @@ describe('links', () => {
     cluster.network.degrade('a1', 'c1', { ...GOOD_LINK, loss: 1 });
     expect(() => cluster.add('ann', 'x', { via: 'a1', timeoutMs: TIMEOUT_MS })).toThrow(TriptychError);
     cluster.add('ann', 'x', { via: 'b1', timeoutMs: TIMEOUT_MS });
-    cluster.network.mend('a1', 'b1');
+    cluster.network.repair('a1', 'b1');
     cluster.add('ann', 'y', { via: 'a1', timeoutMs: TIMEOUT_MS });
   });
 

@@ -88,7 +88,7 @@ export class SimNetwork {
     this.#stalled.get(`${from}>${to}`)?.splice(0);
   }
 
-  mend(from: string, to: string): void {
+  repair(from: string, to: string): void {
     this.#unstall(`${from}>${to}`);
     this.#cut.delete(`${from}>${to}`);
     this.#links.delete(`${from}>${to}`);
