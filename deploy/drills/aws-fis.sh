@@ -1,7 +1,7 @@
 #!/bin/sh
 # UNTESTED: this recipe has not been run against AWS. Read it, and try it in a non-production account first.
 #
-# Starts and stops an AWS Fault Injection Service experiment. See docs/operate/drill-scripts.md.
+# Starts and stops an AWS Fault Injection Service experiment. See docs/drill/scripts.md.
 #
 #     aws-fis.sh cut TEMPLATE_ID      returns when the experiment is running
 #     aws-fis.sh heal TEMPLATE_ID     stops the template's experiments that this recipe started; succeeds if there are none

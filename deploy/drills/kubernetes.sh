@@ -1,7 +1,7 @@
 #!/bin/sh
 # UNTESTED: this recipe has not been run against a Kubernetes cluster. Read it, and try it on a non-production cluster first.
 #
-# Isolates the pods of one zone of deploy/kubernetes, in the current kubectl context. See docs/operate/drill-scripts.md.
+# Isolates the pods of one zone of deploy/kubernetes, in the current kubectl context. See docs/drill/scripts.md.
 #
 #     kubernetes.sh cut NAMESPACE ZONE
 #     kubernetes.sh heal NAMESPACE ZONE     succeeds if the zone is not isolated

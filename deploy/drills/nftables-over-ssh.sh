@@ -1,5 +1,5 @@
 #!/bin/sh
-# Cuts hosts off from the network with nftables. See docs/operate/drill-scripts.md.
+# Cuts hosts off from the network with nftables. See docs/drill/scripts.md.
 #
 #     nftables-over-ssh.sh cut SECONDS HOST...    drop the packets of each host, for at most SECONDS
 #     nftables-over-ssh.sh heal HOST...           stop dropping them; succeeds if nothing is dropped

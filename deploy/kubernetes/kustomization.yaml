@@ -16,7 +16,7 @@ images:
     newName: registry.example/my-gateway
     newTag: 0.0.1
 
-# To run your own gateway, set its image above, and uncomment this line; see docs/operate/own-gateway.md.
+# To run your own gateway, set its image above, and uncomment this line; see docs/extend/ship.md.
 # components: [own-gateway]
 
 configMapGenerator:

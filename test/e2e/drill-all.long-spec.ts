@@ -1,6 +1,6 @@
 /**
  * Runs `triptych drill --all` on temporary clusters, at 30% of this machine's capacity. Every drill must uphold all guarantees.
- * Latency goals are not asserted, because they depend on the machine and its load; docs/operate/drill.md has measurements from
+ * Latency goals are not asserted, because they depend on the machine and its load; docs/drill/index.md has measurements from
  * an idle machine.
  * Set TRIPTYCH_DRILL_REPORT to a directory to keep the reports.
  */

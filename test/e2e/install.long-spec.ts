@@ -118,7 +118,7 @@ it('runs a cluster that a program uses through two zones, with a service and an 
   await installed.run('npx', 'triptych', 'new', 'endpoint', 'top-films');
   await installed.compile('endpoints/top-films.mts');
   expect(await installed.run('npx', 'triptych', 'node', '--test', 'endpoints/top-films.test.mts')).toMatch(/^. pass 1$/m);
-  installed.write('endpoints/next-film.ts', /```ts\n([^]*?)```/.exec(readFileSync('docs/extend/endpoint-files.md', 'utf8'))![1]!);
+  installed.write('endpoints/next-film.ts', /```ts\n([^]*?)```/.exec(readFileSync('docs/extend/endpoints.md', 'utf8'))![1]!);
   await installed.compile('endpoints/next-film.ts');
   const cluster = installed.start(
     { TRIPTYCH_SERVICES: `rows=127.0.0.1:${port}`, TRIPTYCH_ENDPOINTS: 'endpoints' },

@@ -6,7 +6,7 @@ const INTRODUCTION = `# Admin API
 <!-- Generated from the admin routes of the gateway and the store node by \`npm run docs\`. Do not edit. -->
 
 Every gateway and store node serves an HTTP API for operators. The routes remain compatible across releases, and
-\`GET /admin/openapi.json\` describes them in OpenAPI. An error has a \`code\`, and often a [reason code](../use/errors.md#reason-codes).
+\`GET /admin/openapi.json\` describes them in OpenAPI. An error has a \`code\`, and often a [reason code](errors.md#reason-codes).
 
 ## Access
 

@@ -56,8 +56,8 @@ const OTHER_VARIABLES = `## Other variables
 | Variables | Described in |
 |---|---|
 | \`OTEL_*\` | [Traces](../operate/logs-and-traces.md#traces) |
-| \`AWS_*\`, \`TRIPTYCH_S3_ADDRESSING\` | [Backups in S3](../operate/backup-s3.md#credentials-and-endpoint) |
-| \`TRIPTYCH_TOKEN\` | [Drills](../operate/drill.md) |
+| \`AWS_*\`, \`TRIPTYCH_S3_ADDRESSING\` | [Backups in S3](../operate/backup.md#credentials-and-endpoint) |
+| \`TRIPTYCH_TOKEN\` | [Drills](../drill/index.md) |
 | \`TRIPTYCH_CACHE\`, \`XDG_CACHE_HOME\` | [Local cluster](../operate/local-cluster.md) |
 `;
 

@@ -36,7 +36,9 @@ export function clientTypes({ components: { schemas } }: Description): string {
   const names = Object.keys(data).filter((name) => !OF_EVENTS.test(name));
   const types = names.sort().map((name) => `export interface ${name} ${typeOf(data[name]!, '')}\n`);
   const union = codes.map((code) => `\n  | '${code}'`).join('');
-  return [HEAD, ...types, `/** docs/use/errors.md describes each of them. */\nexport type ErrorCode =${union};\n`].join('\n');
+  return [HEAD, ...types, `/** docs/reference/errors.md describes each of them. */\nexport type ErrorCode =${union};\n`].join(
+    '\n',
+  );
 }
 
 function typeOf(schema: Schema, indent: string): string {

@@ -5,7 +5,7 @@ import { REASON_CODES } from '../../libs/contracts/src/reason-codes.js';
 import { disagreements, readErrorTable, type ErrorRow } from './error-table.js';
 import { readSource } from './source-tree.js';
 
-const document = readSource('docs/use/errors.md').text;
+const document = readSource('docs/reference/errors.md').text;
 const code = Object.fromEntries(
   Object.entries(ERRORS).map(([name, facts]): [string, ErrorRow] => [
     name,
@@ -13,7 +13,7 @@ const code = Object.fromEntries(
   ]),
 );
 
-describe('docs/use/errors.md', () => {
+describe('docs/reference/errors.md', () => {
   it('has exactly one row for every error code, with the same facts as the source', () => {
     expect(readErrorTable(document).rows.size).toBe(Object.keys(ERRORS).length);
     expect(disagreements(document, code)).toEqual([]);

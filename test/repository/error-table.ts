@@ -1,4 +1,4 @@
-/** Compares the table of docs/use/errors.md with the error codes in the source, in both directions. */
+/** Compares the table of docs/reference/errors.md with the error codes in the source, in both directions. */
 
 export interface ErrorRow {
   readonly applied: string;

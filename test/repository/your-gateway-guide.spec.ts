@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { filesBelow, readSource } from './source-tree.js';
 
 const EXAMPLE = 'examples/because-you-liked/';
-const blocks = [...readSource('docs/start/your-gateway.md').text.matchAll(/```ts\n\/\/ (\S+)\n([^]*?)```/g)];
+const blocks = [...readSource('docs/extend/tutorial.md').text.matchAll(/```ts\n\/\/ (\S+)\n([^]*?)```/g)];
 const shown = new Map(blocks.map(([, file, code]) => [file!, code!]));
 
 it('the tutorial shows every file of the example application in full', () => {

@@ -1,4 +1,4 @@
-# Runs your own gateway beside the store node of each pod, in place of the built-in one; see docs/operate/own-gateway.md.
+# Runs your own gateway beside the store node of each pod, in place of the built-in one; see docs/extend/ship.md.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

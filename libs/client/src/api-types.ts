@@ -323,7 +323,7 @@ export interface UserExport {
   readonly external: Readonly<Record<string, unknown>>;
 }
 
-/** docs/use/errors.md describes each of them. */
+/** docs/reference/errors.md describes each of them. */
 export type ErrorCode =
   | 'REQUEST_INVALID'
   | 'LEVEL_UNKNOWN'

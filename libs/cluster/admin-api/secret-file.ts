@@ -15,7 +15,7 @@ const TOKEN = /^[A-Za-z0-9_-]{32,256}$/;
 
 /**
  * Reads the cluster's keys, one per line, each of 64 hexadecimal digits. The first key seals new tokens and any key can open one,
- * which allows rotation (docs/operate/rotate.md).
+ * which allows rotation (docs/operate/tls.md).
  * @throws Error with a one-line message if the file cannot be used
  */
 export function clusterSecrets(path: string): ClusterSecret[] {

@@ -11,7 +11,7 @@ export type ErrorScope = 'request' | 'quorum' | 'copy' | 'node';
 
 /**
  * Every error that crosses a process boundary, with one stable code per cause. A test keeps this table in sync with
- * docs/use/errors.md.
+ * docs/reference/errors.md.
  *
  * - `applied`: whether a write may have taken effect.
  * - `breaker`: whether a circuit breaker counts the error against the dependency. It ignores caller mistakes, rejections before
@@ -86,7 +86,7 @@ export type ErrorDetails = Readonly<Record<string, string | number | boolean | r
 export class TriptychError extends Error {
   override readonly name = 'TriptychError';
   /**
-   * Distinguishes the causes that share `code` (docs/use/errors.md). It is sent over the wire protocol and the admin API, but not
+   * Distinguishes the causes that share `code` (docs/reference/errors.md). It is sent over the wire protocol and the admin API, but not
    * to devices. It defaults to `details.reason` if that is a reason code, and otherwise to the reason code of a `cause` that has
    * the same `code`.
    */

@@ -1,6 +1,6 @@
 /**
  * A reason code distinguishes the causes that share an error code, so that no program has to match on a message. Released reason
- * codes never change. A test keeps this table in sync with docs/use/errors.md.
+ * codes never change. A test keeps this table in sync with docs/reference/errors.md.
  */
 export const REASON_CODES = {
   membership: [

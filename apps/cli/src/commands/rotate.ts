@@ -45,7 +45,7 @@ async function rotateCa(cluster: ClusterConnection, { output }: Context): Promis
   if (issuer === 'user')
     return (
       'the certificates in TRIPTYCH_TLS_DIR come from your own CA. To replace it without restarts, add the new CA to ca.crt ' +
-      'everywhere, then replace tls.crt and tls.key, and then remove the old CA (docs/operate/rotate.md)'
+      'everywhere, then replace tls.crt and tls.key, and then remove the old CA (docs/operate/tls.md)'
     );
   await replaceAuthority(cluster, output);
   return null;

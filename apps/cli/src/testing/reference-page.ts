@@ -26,7 +26,7 @@ a plain line every 5 seconds elsewhere.
 | 1 | The command failed, did less than it was asked, or has a negative verdict. This includes a request that the cluster rejected. |
 | 2 | The command did not run, because an argument or an environment variable is invalid. A drill also exits with 2 if it could not be carried out. |
 
-A [drill](../operate/drill.md) has two more exit codes: 3 if it measured too little for a verdict, and 130 if it was interrupted.
+A [drill](../drill/index.md) has two more exit codes: 3 if it measured too little for a verdict, and 130 if it was interrupted.
 `;
 
 export function referencePage(program: CommandUnknownOpts): string {

@@ -47,7 +47,7 @@ function checkFault(fault: Fault, { zones, processes, cluster }: ScriptTarget): 
 
 export const needsLocalCluster = (what: string): CommandError =>
   new CommandError(
-    `${what} needs a local cluster. To drill a production deployment, pass --script FILE with an "exec" or "external" step; see docs/operate/drill-deployment.md`,
+    `${what} needs a local cluster. To drill a production deployment, pass --script FILE with an "exec" or "external" step; see docs/drill/production.md`,
   );
 
 /** Accepts `b` for `zone-b`, and the reverse. */

@@ -1,5 +1,5 @@
 /**
- * Decides what to do after a response, based on its error code (docs/use/errors.md). A gateway is recognized by its `Served-By`
+ * Decides what to do after a response, based on its error code (docs/reference/errors.md). A gateway is recognized by its `Served-By`
  * header, because a captive portal can send any status and body, and a gateway's exception filter can replace the body. For a
  * response from anything else, the HTTP status decides, and another gateway is worth trying.
  */

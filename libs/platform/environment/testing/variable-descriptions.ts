@@ -78,7 +78,7 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
   'Secrets and TLS': {
     TRIPTYCH_SECRET_FILE:
       'The file with the keys that sign tokens, identical on all processes. With `TRIPTYCH_CLUSTER_DIR`, it defaults to ' +
-      '`cluster.secret` in that directory, and is not read once the cluster has its own [token secrets](../operate/rotate.md). ' +
+      '`cluster.secret` in that directory, and is not read once the cluster has its own [token secrets](../operate/tls.md). ' +
       'If neither variable is set, a backup omits the keys and prints a notice, and you must keep a copy elsewhere.',
     TRIPTYCH_ADMIN_TOKEN_FILE: 'The file with the token for the admin API. It is read again for every admin call.',
     TRIPTYCH_BACKUP_KEY: 'The key file of an encrypted backup. If unset, backups are not encrypted.',
@@ -135,7 +135,7 @@ export const VARIABLE_DESCRIPTIONS: Readonly<Record<string, Readonly<Record<stri
     TRIPTYCH_WARM_UP:
       'Whether to exercise the request code before serving. With `off`, the process starts faster, but its first requests are slow.',
     TRIPTYCH_SERVICE_FAULTS:
-      '`on` lets an administrator make a service slow or failing for a [drill](../operate/drill-services.md), and allows no other fault. `TRIPTYCH_FAULTS=on` includes it.',
+      '`on` lets an administrator make a service slow or failing for a [drill](../drill/scripts.md), and allows no other fault. `TRIPTYCH_FAULTS=on` includes it.',
     TRIPTYCH_FAULTS:
       '`on` allows fault injection through the admin API, for drills and the console. Never enable it in production.',
   },
