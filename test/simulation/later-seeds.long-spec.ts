@@ -29,7 +29,9 @@ it.each([
       process.stdout.write(text);
     });
     const [code] = (await once(run, 'close')) as [number | null];
-    expect(output.match(/^seed \d+: .*$/gm) ?? []).toEqual([]);
+    // The summary of a run shows only the first line of a failure, so that line names the violations.
+    const failures = output.match(/^seed \d+: .*\n.*$/gm) ?? [];
+    expect(failures, failures.join('; ').replaceAll(/\s+/g, ' ')).toEqual([]);
     expect(output).toContain(`${count} passed, 0 failed`);
     expect(code).toBe(0);
   },

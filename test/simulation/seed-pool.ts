@@ -32,7 +32,9 @@ export interface PoolOptions {
 
 /** Every 25th seed runs twice, and both runs must be identical. */
 const TWICE_EVERY = 25;
+/** In CPU time of the worker, because a run with a low priority can wait for the processor for minutes. */
 const HUNG_AFTER_MS = 180_000;
+const WATCH_EVERY_MS = 1_000;
 
 const brokenInvariant = (what: string): SeedReport['violations'][number] => ({ rule: 'broken-invariant', what, operations: [] });
 
@@ -76,25 +78,45 @@ export function serveSeeds(): void {
   });
 }
 
+/** Calls `onHung` once the worker has used `limitMs` more of CPU time. Returns a function that stops watching. */
+export function watchForHang(worker: Worker, limitMs: number, onHung: () => void): () => void {
+  let startMs: number | undefined;
+  let isWatching = true;
+  const stop = (): void => {
+    isWatching = false;
+    clearInterval(timer);
+  };
+  const check = ({ user, system }: NodeJS.CpuUsage): void => {
+    const usedMs = (user + system) / 1_000;
+    startMs ??= usedMs;
+    if (!isWatching || usedMs - startMs < limitMs) return;
+    stop();
+    onHung();
+  };
+  // The call fails only if the worker is not running, and the pool handles that case.
+  const timer = setInterval(() => void worker.cpuUsage().then(check, () => {}), Math.min(limitMs, WATCH_EVERY_MS));
+  return stop;
+}
+
 export function runSeeds({ runs, workerCount, script, onSeed }: PoolOptions): Promise<void> {
   let next = 0;
   const runWorker = (): Promise<void> =>
     new Promise((resolve, reject) => {
       const worker = new Worker(script);
       let run: SeedRun;
-      let watchdog: NodeJS.Timeout;
+      let stopWatching = (): void => {};
       const sendNext = (): void => {
-        clearTimeout(watchdog);
+        stopWatching();
         if (next === runs.length) return void worker.terminate().then(() => resolve());
         run = runs[next++]!;
-        watchdog = setTimeout(() => {
-          const violations = [brokenInvariant(`hangs: not finished after ${HUNG_AFTER_MS / 1_000} s`)];
+        stopWatching = watchForHang(worker, HUNG_AFTER_MS, () => {
+          const violations = [brokenInvariant(`hangs: not finished after ${HUNG_AFTER_MS / 1_000} s of CPU time`)];
           onSeed(
             { seed: run.seed, violations, operations: 0, faults: 0, virtualMs: 0, traceHash: '', coverage: {}, history: [] },
             run,
           );
           void worker.terminate().then(() => runWorker().then(resolve, reject));
-        }, HUNG_AFTER_MS);
+        });
         worker.postMessage(run);
       };
       worker.on('message', (report: SeedReport) => {
@@ -102,7 +124,7 @@ export function runSeeds({ runs, workerCount, script, onSeed }: PoolOptions): Pr
         sendNext();
       });
       worker.on('error', (error) => {
-        clearTimeout(watchdog);
+        stopWatching();
         reject(error);
       });
       sendNext();
