@@ -58,7 +58,7 @@ const OTHER_VARIABLES = `## Other variables
 | \`OTEL_*\` | [Traces](../operate/logs-and-traces.md#traces) |
 | \`AWS_*\`, \`TRIPTYCH_S3_ADDRESSING\` | [Backups in S3](../operate/backup.md#credentials-and-endpoint) |
 | \`TRIPTYCH_TOKEN\` | [Drills](../drill/index.md) |
-| \`TRIPTYCH_CACHE\`, \`XDG_CACHE_HOME\` | [Local cluster](../operate/local-cluster.md) |
+| \`TRIPTYCH_CACHE\`, \`XDG_CACHE_HOME\` | [Install](../start/install.md) |
 `;
 
 export function configurationPage(): string {
