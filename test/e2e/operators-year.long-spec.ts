@@ -45,11 +45,14 @@ let devices: RemoteDevices;
 const hosts = new Map<string, Host>();
 const servers = new Map<Host, RunningCommand>();
 
-const guide = new DeploymentGuide((host) => ({
-  '/var/lib/triptych': path.join(host.directory, 'data'),
-  '/backup/films': path.join(directory, 'backup'),
-  [KEYS]: path.join(directory, 'keys.json'),
-}));
+const guide = new DeploymentGuide(
+  (host) => ({
+    '/var/lib/triptych': path.join(host.directory, 'data'),
+    '/backup/films': path.join(directory, 'backup'),
+    [KEYS]: path.join(directory, 'keys.json'),
+  }),
+  ['hosts', 'membership', 'upgrade'],
+);
 
 const host = (letter: string): Host => hosts.get(letter)!;
 const urlOf = (name: string): string => `http://${name}:3000`;

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/operate/deploy.md on hosts, and no others, so that a test proves the guide. */
+/** Runs the commands of docs/operate/deploy.md and of the pages that it links to on hosts, and no others, to prove the guide. */
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import type { Host, Result, RunningCommand } from './hosts/host.js';
@@ -23,7 +23,7 @@ export const scriptsUnder = (heading: string): string[] =>
 
 /** The guide's table of steps. */
 export const STEPS = new Map(
-  [...GUIDE.matchAll(/^\| \[(.+?)\]\(#.+?\) \| (\d+) \| (.+) \|$/gm)].map(([, task, count, names]) => [
+  [...GUIDE.matchAll(/^\| \[(.+?)\]\(.+?\) \| (\d+) \| (.+) \|$/gm)].map(([, task, count, names]) => [
     task!,
     { count: Number(count), names: names!.replaceAll('`', '').split(', ') },
   ]),

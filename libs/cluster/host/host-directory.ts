@@ -1,4 +1,4 @@
-/** The files and ports of a host. docs/operate/hosts.md describes them. */
+/** The files and ports of a host. docs/reference/ports-and-files.md describes them. */
 import path from 'node:path';
 import { readIdentity } from '@app/cluster-agent';
 

@@ -71,7 +71,7 @@ describe('the plan of a cluster', () => {
     ]);
   });
 
-  it('uses the ports that docs/operate/local-cluster.md lists', () => {
+  it('uses the ports that docs/reference/ports-and-files.md lists', () => {
     const { processes, consolePort } = planCluster({ zones: 3, nodesPerZone: 2 }, 3000, DATA);
     const range = (ports: (number | null)[]) => (ports.length === 1 ? String(ports[0]) : `${ports[0]} to ${ports.at(-1)}`);
     const [robin, gateways, stores] = ['round-robin', 'gateway', 'store'].map((role) =>
@@ -81,7 +81,7 @@ describe('the plan of a cluster', () => {
     const adminGroups = [stores!, gateways!].map((group) => group.map(({ adminPort }) => adminPort));
     const metricsPorts = [robin!, gateways!, stores!].flatMap((group) => group.map(({ metricsPort }) => metricsPort!));
     const added = 3000 + portCountOf({ zones: 3, nodesPerZone: 2 });
-    const page = readFileSync(new URL('../../../../docs/operate/local-cluster.md', import.meta.url), 'utf8');
+    const page = readFileSync(new URL('../../../../docs/reference/ports-and-files.md', import.meta.url), 'utf8');
     const listed = [...page.matchAll(/^\| (3\d{3}[^|]*) \|/gm)].map(([, ports]) => ports);
     expect(listed).toEqual([...[...groups, ...adminGroups, [consolePort], metricsPorts].map(range), `${added} upwards`]);
   });
