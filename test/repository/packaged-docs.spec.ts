@@ -12,8 +12,8 @@ const manifest = JSON.parse(readSource('package.json').text);
 const included = [...manifest.files, 'README.md', 'LICENSE', 'package.json'];
 const packaged = filesBelow().filter((at) => included.some((entry) => at === entry || at.startsWith(`${entry}/`)));
 const pages = packaged.filter((at) => at.endsWith('.md')).map(readSource);
-/** The internals are for readers who have a clone. */
-const forUsers = pages.filter(({ path }) => !path.startsWith('docs/internals/'));
+/** The internals are for readers who have a clone. The two references name OpenAPI schemas, and types that exports refer to. */
+const forUsers = pages.filter(({ path }) => !/^docs\/(internals\/|reference\/(rest-api|typescript)\.md)/.test(path));
 
 const libraries = new Map(
   Object.entries(LIBRARY_SOURCES).map(([name, source]) => {
