@@ -6,7 +6,7 @@ import { untilUpToDate } from './cluster-state.js';
 import { fillCluster } from './filled-stores.js';
 import { failuresText, runLoad } from './load.js';
 import { type OpenLoopResult, p99, runOpenLoop } from './open-loop.js';
-import { type Finding, median } from './report.js';
+import { type Finding, median, prose } from './report.js';
 import { timedStart } from './start-time.js';
 import { add, SHORT_LIST, startTriptych } from './targets.js';
 import { timedCommand } from './timed-command.js';
@@ -60,6 +60,11 @@ export async function backupCost(bench: Bench): Promise<Finding> {
   const ratios = during.map((one, round) => p99(one) / p99(quiet[round]!));
   return {
     name: 'Backup and restore',
+    summary: prose`A cluster holds ${favorites} favorites and receives ${perSecond} adds per second. A full backup takes
+      ${median(fullSeconds)} s and ${bytes / 1e6} MB, an incremental backup ${laterSeconds} s, and a restore
+      ${restoreSeconds} s. The p99 of adds is ${median(during.map(p99))} ms during ${rounds} full backups, and
+      ${median(quiet.map(p99))} ms between them. Failed adds:
+      ${[...during, ...quiet].flatMap(({ failures }) => failures).length}.`,
     how: [
       `A cluster of ${zones} zones with ${nodesPerZone} store nodes each holds ${favorites.toLocaleString('en')} favorites, and receives ${perSecond} adds per second.`,
       `The benchmark alternates ${rounds} full backups with equally many periods without a backup.`,

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Bench } from './bench.js';
 import { failuresText, type LoadRequest, runLoad } from './load.js';
 import { pairedRounds, ratiosByRound } from './paired-rounds.js';
-import { type Finding, median } from './report.js';
+import { type Finding, median, prose } from './report.js';
 import { cpuByRole, eachOf } from './system-counters.js';
 import { startTriptych, type TriptychServer } from './targets.js';
 
@@ -43,6 +43,8 @@ export async function batchCost({ programs, directory, log, size }: Bench): Prom
   ];
   return {
     name: 'Batches',
+    summary: prose`A batch of ${FILMS} adds costs ${median(ratios)} times as much CPU as a single add, with ${batchesInFlight}
+      batches or ${inFlight} single adds in flight.`,
     how: [
       `A cluster of ${zones} zones with ${nodesPerZone} store nodes each fills new lists with ${FILMS} films at QUORUM, in ${rounds} alternating rounds.`,
       `It receives either single adds (${inFlight} in flight, which share their syncs and socket writes) or one batch per list (${batchesInFlight} in flight).`,

@@ -5,7 +5,7 @@ import { firstValueFrom } from 'rxjs';
 import { type Codec, connectCache } from '@app/cache';
 import { lacksMemcached, startMemcached } from '../test/support/memcached.js';
 import type { Bench } from './bench.js';
-import { type Finding, median } from './report.js';
+import { type Finding, median, prose } from './report.js';
 
 const KEYS = Array.from({ length: 1_000 }, (_, at) => `film-${at}`);
 const VALUE = 'x'.repeat(300);
@@ -46,6 +46,9 @@ export async function cacheClient({ size }: Bench): Promise<Finding | null> {
     }
     return {
       name: 'Cache client',
+      summary: prose`A get of ${VALUE.length} bytes from a local memcached costs the client ${rows[0]!.own} µs of CPU, against
+        ${Math.min(...rows[0]!.theirs)} µs for the faster of \`memcache\` and \`memjs\`. With ${rows[1]!.inFlight} gets
+        in flight, it costs ${rows[1]!.own} µs against ${Math.min(...rows[1]!.theirs)} µs.`,
       how: `Client CPU for a get of ${VALUE.length} bytes from one memcached on loopback. Medians of ${ROUNDS} alternating rounds.`,
       goals: rows
         .slice(0, 2)

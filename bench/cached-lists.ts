@@ -9,7 +9,7 @@ import { DATACENTER } from '../libs/local-cluster/src/cassandra/node-settings.js
 import { lacks } from '../test/support/capability.js';
 import { lacksMemcached, startMemcached } from '../test/support/memcached.js';
 import type { Bench } from './bench.js';
-import { type Finding, median } from './report.js';
+import { type Finding, median, prose } from './report.js';
 import { sumOfCpu } from './system-counters.js';
 
 const LISTS = 32;
@@ -72,6 +72,8 @@ export async function cachedLists({ size }: Bench): Promise<Finding | null> {
     const [read, hit, miss] = [0, 1, 2].map((at) => median(rounds.slice(WARM_UP_ROUNDS).map((round) => round[at]!)));
     return {
       name: 'Cached lists',
+      summary: prose`A session read of ${FILMS} films from one Cassandra node costs ${read!} µs of CPU, without HTTP. With three
+        memcached servers, a hit costs ${hit!} µs and a miss ${miss!} µs.`,
       how: `CPU of the client, one Cassandra node and three memcached for a session read of ${FILMS} films, without HTTP, with ${LISTS} in flight.`,
       goals: [{ what: 'CPU of a cached list against a read from Cassandra', value: hit! / read!, atMost: 0.5, unit: '' }],
       table: [

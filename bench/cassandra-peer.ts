@@ -2,7 +2,7 @@
 import { lacks } from '../test/support/capability.js';
 import type { Bench } from './bench.js';
 import { failuresText } from './load.js';
-import { type Finding, median, type Measurement } from './report.js';
+import { type Finding, median, type Measurement, prose } from './report.js';
 import { measureLoad } from './side-by-side.js';
 import {
   add,
@@ -60,6 +60,10 @@ export async function cassandraPeer({ programs, directory, log, size }: Bench): 
       median(all.map((one) => one[figure]));
     return {
       name: 'Comparison with Cassandra',
+      summary: prose`One gateway and ${copies} store nodes use ${ofAll(own, 'cpuUsPerRequest')} µs of CPU per mixed request. One
+        Fastify process and ${copies} Cassandra 5 nodes use ${ofAll(other, 'cpuUsPerRequest')} µs, at \`LOCAL_QUORUM\`
+        with \`commitlog_sync: group\`. They serve ${ofAll(own, 'requestsPerSecond')} and
+        ${ofAll(other, 'requestsPerSecond')} requests per second respectively.`,
       how: [
         `Each system has one API process and ${copies} replica processes. Fastify queries Cassandra 5 through its driver at LOCAL_QUORUM,`,
         'and Cassandra syncs its log before it acknowledges a write (`commitlog_sync: group`).',

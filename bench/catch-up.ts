@@ -5,7 +5,7 @@ import type { Bench } from './bench.js';
 import { askStores, type StoreState, untilNone } from './cluster-state.js';
 import { failuresText, runLoad } from './load.js';
 import { type OpenLoopResult, runOpenLoop } from './open-loop.js';
-import type { Finding } from './report.js';
+import { type Finding, prose } from './report.js';
 import { add } from './targets.js';
 
 const REPLICA = 'b1';
@@ -57,6 +57,10 @@ export async function catchUp(bench: Bench): Promise<Finding> {
   const bounded = perSecond < wanted ? ` (half the peak of ${peakPerSecond.toFixed(0)})` : '';
   return {
     name: 'Catching up',
+    summary: prose`A store node is killed for ${awaySeconds} s under ${perSecond} adds per second. It takes
+      ${(returnedMs! - beganMs) / 1_000} s to start, and another ${(caughtUpMs - returnedMs!) / 1_000} s to receive
+      its ${hints} hints. The p99 of adds is ${ms(away, 99)} ms while it is down, and ${ms(back, 99)} ms after it
+      returns. Failed adds: ${[healthy, away, starting, back].flatMap(({ failures }) => failures).length}.`,
     how: [
       `Node ${REPLICA}, one of ${stores} store nodes, is killed and then restarted after ${awaySeconds} s, under ${perSecond} adds per second${bounded}.`,
       `It takes ${((returnedMs! - beganMs) / 1_000).toFixed(1)} s to start, and ${hints.toLocaleString('en')} hints are waiting for it.`,

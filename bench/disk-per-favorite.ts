@@ -4,7 +4,7 @@ import path from 'node:path';
 import type { Bench } from './bench.js';
 import { VALUE } from '../test/costs/films.js';
 import { fillStore } from './filled-stores.js';
-import type { Finding } from './report.js';
+import { type Finding, prose } from './report.js';
 import { SHORT_LIST } from './targets.js';
 
 const BLOCK_BYTES = 512;
@@ -38,6 +38,8 @@ export async function diskPerFavorite({ directory: parent, programs, log, size }
   const all = Object.values(bytes).reduce((sum, one) => sum + one, 0);
   return {
     name: 'Disk space',
+    summary: prose`A replica with ${favorites} favorites, in lists of ${SHORT_LIST}, uses ${each(all)} bytes per favorite:
+      ${each(bytes.table)} for the table, and ${each(bytes.checkpoints)} for two compressed checkpoints.`,
     how: [
       `One replica holds ${favorites.toLocaleString('en')} favorites in lists of ${SHORT_LIST}, written directly through its row store and engine.`,
       `The films are chosen at random from 100,000 and added days apart. Each favorite records its zone and device (${VALUE.length} bytes).`,

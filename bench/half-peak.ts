@@ -8,7 +8,7 @@ import type { Bench } from './bench.js';
 import { ask } from './cluster-state.js';
 import { failuresText, runLoad } from './load.js';
 import { runOpenLoop } from './open-loop.js';
-import { type Finding, median } from './report.js';
+import { type Finding, median, prose } from './report.js';
 import { add, fillShort, halfAndHalf, list, startMessagesAlone, type Load, type TriptychServer } from './targets.js';
 
 const PEAK_ROUNDS = 3;
@@ -59,6 +59,10 @@ export async function halfPeak(bench: Bench): Promise<Finding> {
   }));
   return {
     name: 'Latency at half of peak',
+    summary: prose`The mixed workload peaks at ${peak} requests per second. At half that rate, latency is
+      ${medianOf(({ p50 }) => p50)} ms at p50, ${medianOf(({ p99 }) => p99)} ms at p99 and
+      ${medianOf(({ p999 }) => p999)} ms at p99.9 (medians of ${found.length} runs of ${seconds * LONGER} s). Messages
+      and syncs alone have a p99 of ${ofAlone(({ p99 }) => p99)} ms.`,
     how: [
       `With lists of 20, the mixed workload peaks at ${peak.toFixed(0)} requests per second (the median of ${peaks.length} closed loops of ${seconds} s with ${inFlight} requests in flight).`,
       `The table shows the medians of ${found.length} open loops of ${seconds * LONGER} s at half that rate.`,

@@ -11,7 +11,7 @@ import { ask } from './cluster-state.js';
 import { generatedFilms } from './generated-films.js';
 import { failuresText, type LoadRequest } from './load.js';
 import { pairedRounds, ratiosByRound } from './paired-rounds.js';
-import { type Finding, type GoalFigure, median } from './report.js';
+import { type Finding, type GoalFigure, median, prose } from './report.js';
 import { measureLoad } from './side-by-side.js';
 import { anonymousBytes } from './system-counters.js';
 import { startTriptych, throughOneGateway, type TriptychServer } from './targets.js';
@@ -56,6 +56,7 @@ export async function largeCatalog(bench: Bench): Promise<Finding> {
     const count = catalogFilms.toLocaleString('en');
     const table: (string | number)[][] = [['measurement', 'sample films', `${count} films`, 'ratio']];
     const goals: GoalFigure[] = [];
+    const results = new Map<string, { readonly large: number; readonly ratio: number }>();
     const report = (
       what: string,
       unit: string,
@@ -64,6 +65,7 @@ export async function largeCatalog(bench: Bench): Promise<Finding> {
     ): void => {
       const ratio = median(ratiosByRound(values));
       table.push([`${what}, ${unit}`, median(values[0]), median(values[1]), ratio]);
+      results.set(what, { large: median(values[1]), ratio });
       log(table.at(-1)!.join(' | '));
       if (atMost !== undefined)
         goals.push({ what: `${what} with ${count} films, relative to the samples`, value: ratio, atMost, unit: '' });
@@ -96,8 +98,16 @@ export async function largeCatalog(bench: Bench): Promise<Finding> {
       'MB',
       await pairedRounds(sides, 1, async (side) => anonymousBytes(gatewayOf(side).pid!) / 1e6),
     );
+    const large = (what: string): number => results.get(what)!.large;
+    const ratioOf = (what: string): number => results.get(what)!.ratio;
     return {
       name: 'A large catalog',
+      summary: prose`With ${count} generated films, a gateway is ready after ${large('time until a gateway is ready')} s, can search
+        after ${large('time until it can search')} s, and uses ${large('memory of the gateway')} MB. The import takes
+        ${large('import')} s. Compared with the sample films, a search costs ${ratioOf('CPU per search for a title')}
+        times as much CPU for a title, ${ratioOf('CPU per search with a typo')} times with a typo, and
+        ${ratioOf('CPU per search for three letters')} times for three letters. A home page costs
+        ${ratioOf('CPU per home page')} times as much.`,
       how: [
         `Two clusters with one store node per zone hold the sample films and ${count} generated films. One gateway of each is restarted`,
         `${starts} times, and then serves each kind of request in ${rounds} interleaved rounds of ${seconds / 2} s. CPU includes the store nodes.`,

@@ -12,7 +12,7 @@ import { ended, endWithBench } from './end-with-bench.js';
 import { failuresText, type LoadRequest } from './load.js';
 import type { NoisyPlan, NoisyResult } from './noisy-load.js';
 import { runOpenLoop } from './open-loop.js';
-import { type Finding, median } from './report.js';
+import { type Finding, median, prose } from './report.js';
 import { measureLoad } from './side-by-side.js';
 import { startHello, startTriptych, type Server } from './targets.js';
 import { halfAndHalfOf } from './users.js';
@@ -120,6 +120,9 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
     const relative = (percentile: number): number => msAt(percentile, here) / msAt(percentile, elsewhere);
     return {
       name: 'A noisy user',
+      summary: prose`One user sends ${TIMES_LIMIT} times the rate limit, while ${users} others send ${othersPerSecond} requests per
+        second in total. Their median latency is ${relative(50)} times as high as when that user targets another server.
+        A rejected request costs ${median(refusedUs)} µs of CPU, and an accepted request ${median(servedUs)} µs.`,
       how: [
         `A rejected request costs ${median(refusedUs).toFixed(0)} us of CPU, and an accepted request ${median(servedUs).toFixed(0)} us (medians of ${rounds} interleaved closed loops of ${turnSeconds} s).`,
         `To measure latency, ${users} users send the mixed workload at ${othersPerSecond} requests per second in total. One noisy user sends ${perSecond} per second,`,

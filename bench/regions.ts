@@ -19,7 +19,7 @@ import type { Bench } from './bench.js';
 import { failuresText, type LoadRequest, send } from './load.js';
 import { type OpenLoopResult, runOpenLoop } from './open-loop.js';
 import { pairedRounds } from './paired-rounds.js';
-import type { Finding } from './report.js';
+import { type Finding, prose } from './report.js';
 import { startTriptych } from './targets.js';
 
 const ROUND_TRIP_MS = 100;
@@ -82,6 +82,12 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
     ];
     return {
       name: 'Regions',
+      summary: prose`Two regions of ${zones} store nodes have a round-trip time of ${ROUND_TRIP_MS} ms. At ${high.perSecond} adds per
+        second, a quorum read in the other region sees an add after ${msAt(50, high.visible)} ms at p50 and
+        ${msAt(99, high.visible)} ms at p99. Each add sends ${high.bytesPerAdd} bytes between the regions, or
+        ${low.bytesPerAdd} at ${low.perSecond} adds per second. Compared with a single region, the p99 of local adds is
+        ${slow[1]! / slow[0]!} times as high when the other region is slow, and ${gone[1]! / gone[0]!} times when it is
+        down.`,
       how: [
         `Two regions of ${zones} store nodes each have a round-trip time of ${ROUND_TRIP_MS} ms. One region receives single adds at QUORUM in an open loop, for ${healthySeconds} s at each rate.`,
         `The byte counts are the TCP payload of all connections between the regions, in both directions, including repair and heartbeats. One copy is the`,

@@ -8,7 +8,7 @@ import { buildWholeRelease, whyNoRelease } from '../test/support/former-release.
 import type { Bench } from './bench.js';
 import { failuresText } from './load.js';
 import { interquartileRange, type Pair, pairedRounds, ratiosByRound } from './paired-rounds.js';
-import { type Finding, meaningless, type Measurement, median } from './report.js';
+import { type Finding, meaningless, type Measurement, median, prose } from './report.js';
 import { measureLoad } from './side-by-side.js';
 import { timedStart } from './start-time.js';
 import { add, fillShort, halfAndHalf, list, startTriptych, throughOneGateway, type TriptychServer } from './targets.js';
@@ -59,7 +59,10 @@ export async function release(bench: Bench): Promise<Finding | null> {
     cluster,
   ];
   return {
-    name: `Comparison with release ${RELEASE}`,
+    name: 'Comparison with the release before Nest routing',
+    summary: prose`With one gateway and ${size.ownZones} store nodes, a mixed request costs ${median(cpu.changes)} times as much
+      CPU as in the last release that routed requests without Nest (${cpu.changes.length} rounds). A gateway takes
+      ${median(gateway.changes)} s longer to start, and a cluster ${median(cluster.changes)} s longer.`,
     how: [
       `Release ${RELEASE} routed requests without Nest. Both builds use the same Node and the same packages.`,
       `The mixed workload runs through one gateway and ${size.ownZones} store nodes, with ${size.inFlight} requests in flight, ` +

@@ -1,4 +1,4 @@
-/** The results of a benchmark run, as JSON and as the sections of docs/reference/benchmarks.md. */
+/** The results of a benchmark run: in full for the terminal and as JSON, and summarized for docs/reference/benchmarks.md. */
 import { failuresText } from './load.js';
 
 export interface Measurement {
@@ -28,12 +28,19 @@ export interface GoalFigure {
   readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes' | 'adds';
 }
 
+/** The first row contains the headings. */
+type Table = readonly (readonly (string | number)[])[];
+
 export interface Finding {
   readonly name: string;
+  /** The main results and their method, for the docs. It mentions no goal, date or commit. */
+  readonly summary: string;
+  readonly summaryTable?: Table;
+  /** The method in full. */
   readonly how: string;
   readonly goals: readonly GoalFigure[];
-  /** The detailed results. The first row contains the headings. */
-  readonly table: readonly (readonly (string | number)[])[];
+  /** The detailed results. */
+  readonly table: Table;
 }
 
 export interface BenchReport {
@@ -137,11 +144,32 @@ export function goalTable(goals: readonly GoalFigure[]): string {
   return ['| measurement | goal | result |', '|---|---|---|', ...lines].join('\n');
 }
 
-export function findingText({ name, how, table }: Finding): string {
-  const [heads = [], ...lines] = table;
+export const findingText = ({ name, how, table }: Finding): string => `### ${name}\n${how}\n\n${markdownOf(table)}`;
+
+/** Formats the sections of the docs: one for the CPU table if it was measured, and one for each other part. */
+export function summariesOf({ rows, findings }: Pick<BenchReport, 'rows' | 'findings'>): string[] {
+  const cpu: Table = [
+    ['Workload', 'CPU per request, µs', 'Requests per second', 'p99, ms'],
+    ...rows.map((row) => [row.name, cpuOf(row), of(row, 'requestsPerSecond'), of(row, 'p99Ms')]),
+  ];
+  return [
+    ...(rows.length > 0 ? [`### CPU per request\n\n${markdownOf(cpu)}`] : []),
+    ...findings.map(({ name, summary, summaryTable }) =>
+      [`### ${name}`, summary, ...(summaryTable === undefined ? [] : [markdownOf(summaryTable)])].join('\n\n'),
+    ),
+  ];
+}
+
+/** A template tag that rounds numbers, and joins the lines into one paragraph. */
+export function prose(texts: TemplateStringsArray, ...values: readonly (string | number)[]): string {
+  const formatted = values.map((value) => (typeof value === 'number' ? Number(rounded(value)).toLocaleString('en') : value));
+  return String.raw({ raw: texts }, ...formatted).replace(/\n\s*/g, ' ');
+}
+
+function markdownOf([heads = [], ...lines]: Table): string {
   const line = (cells: readonly (string | number)[]): string =>
     `| ${cells.map((cell) => (typeof cell === 'number' ? rounded(cell) : cell)).join(' | ')} |`;
-  return [`### ${name}`, how, '', line(heads), `|${'---|'.repeat(heads.length)}`, ...lines.map(line)].join('\n');
+  return [line(heads), `|${'---|'.repeat(heads.length)}`, ...lines.map(line)].join('\n');
 }
 
 /** Rounds to three significant digits, or to an integer for values of 100 or more. */

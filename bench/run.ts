@@ -24,7 +24,7 @@ import { halfPeak } from './half-peak.js';
 import { largeCatalog } from './large-catalog.js';
 import { largeNode } from './large-node/large-node.js';
 import { noisyUser } from './noisy-user.js';
-import { withAllFigures, withSingleFigures } from './performance-page.js';
+import { withAllResults, withSomeResults } from './performance-page.js';
 import { regions } from './regions.js';
 import { release } from './release.js';
 import {
@@ -32,6 +32,7 @@ import {
   goalTable,
   meaningless,
   ratiosOf,
+  summariesOf,
   tableOf,
   type BenchReport,
   type Finding,
@@ -152,9 +153,8 @@ async function main(): Promise<void> {
       goals: [...(isWanted(LOAD) ? ratiosOf(loads.rows, RATIOS) : []), ...findings.flatMap(({ goals }) => goals)],
       findings,
     };
-    const text = textOf(report);
     const minutes = ((performance.now() - beganMs) / 60_000).toFixed(0);
-    log(`\n${text}\n\ntook ${minutes} minutes`);
+    log(`\n${textOf(report)}\n\ntook ${minutes} minutes`);
     if (json !== null) writeFileSync(json, jsonOf(report));
     failed.push(...meaningless(report.rows));
     if (failed.length > 0) {
@@ -162,8 +162,7 @@ async function main(): Promise<void> {
       process.exitCode = 1;
     }
     if (write && failed.length > 0) log('the results were not written, because a part failed');
-    else if (write && only !== null) writeParts(report);
-    else if (write) writeDocs(report, text, minutes);
+    else if (write) writeDocs(report, only === null);
   } finally {
     await bench.release();
   }
@@ -174,29 +173,11 @@ function textOf(report: BenchReport): string {
   return [`### Goals\n${goalTable(report.goals)}`, ...loads, ...report.findings.map(findingText)].join('\n\n');
 }
 
-function writeDocs(report: BenchReport, text: string, minutes: string): void {
-  const { inFlight, rows, secondsPerRound, skipped } = report;
-  const where = [
-    `${conditionsOf(report)}, in ${minutes} minutes: ${machineOf(report)}.`,
-    `Closed loops keep ${inFlight} requests in flight, in ${rows[0]!.rounds.length} rounds of ${secondsPerRound} s.`,
-    ...(skipped.length > 0 ? [`Skipped: ${skipped.join('; ')}.`] : []),
-  ].join('\n');
-  rewritePage((page) => withAllFigures(page, `${where}\n\n${text}`));
-}
-
-function writeParts(report: BenchReport): void {
-  const { goals, findings } = report;
-  const conditions = `${conditionsOf(report)}: ${machineOf(report)}.`;
-  rewritePage((page) => withSingleFigures(page, { goals: goalTable(goals), sections: findings.map(findingText), conditions }));
-}
-
-const conditionsOf = ({ command, date, commit }: BenchReport): string =>
-  `Measured with \`${command}\` on ${date} at commit ${commit}`;
-const machineOf = ({ cpus, node }: BenchReport): string => `${cpus} cores, Node ${node}`;
-
-function rewritePage(change: (page: string) => string): void {
+function writeDocs(report: BenchReport, isComplete: boolean): void {
   const file = path.join(root, 'docs', 'reference', 'benchmarks.md');
-  writeFileSync(file, change(readFileSync(file, 'utf8')));
+  const results = { machine: `Measured on ${report.cpus} cores with Node ${report.node}.`, sections: summariesOf(report) };
+  const page = readFileSync(file, 'utf8');
+  writeFileSync(file, isComplete ? withAllResults(page, results, report.skipped) : withSomeResults(page, results));
 }
 
 const jsonOf = (report: BenchReport): string => `${JSON.stringify(report, null, 2)}\n`;

@@ -7,7 +7,7 @@ import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
 import type { Bench } from './bench.js';
 import { endWithBench } from './end-with-bench.js';
-import { type Finding, median } from './report.js';
+import { type Finding, median, prose } from './report.js';
 
 const READY_WITHIN_MS = 120_000;
 
@@ -28,6 +28,7 @@ export async function startTime({ directory, root, log, size: { starts, ownZones
   }
   return {
     name: 'Startup',
+    summary: prose`With an existing build, \`npm start\` is ready after ${median(seconds)} s (median of ${seconds.length} runs).`,
     how: [
       'The table shows the time from `npm start` to "ready" with an existing build, including loading the catalog.',
       `The cluster has ${ownZones} zones, each with a gateway and ${nodesPerZone} store nodes, plus the round robin and the console.`,

@@ -2,7 +2,7 @@
 import type { Bench } from './bench.js';
 import { failuresText } from './load.js';
 import { interquartileRange, pairedRounds, ratiosByRound } from './paired-rounds.js';
-import { type Finding, type Measurement, median } from './report.js';
+import { type Finding, type Measurement, median, prose } from './report.js';
 import { measureLoad } from './side-by-side.js';
 import type { Server } from './targets.js';
 import { halfAndHalfOf } from './users.js';
@@ -50,6 +50,8 @@ export async function compareClusters(
     const ratios = ratiosByRound([usOf(first), usOf(second)]);
     return {
       name,
+      summary: prose`${goal.what}, is ${median(ratios)} (interquartile range ${interquartileRange(ratios)} over ${ratios.length}
+        rounds of the mixed workload).`,
       how: [
         `Two clusters differ only in ${difference}. The mixed workload runs for ${users} users with ${inFlight} requests in flight,`,
         `in ${ratios.length} interleaved rounds of ${turnSeconds} s. The table shows the median cost of each cluster. The goal uses the median of the`,

@@ -5,7 +5,7 @@ import type { Bench } from './bench.js';
 import { askStores, type StoreState, untilNone } from './cluster-state.js';
 import { fillCluster } from './filled-stores.js';
 import { failuresText, type LoadRequest } from './load.js';
-import { type Finding, median } from './report.js';
+import { type Finding, median, prose } from './report.js';
 import { measureLoad } from './side-by-side.js';
 import { anonymousBytes, eachOf } from './system-counters.js';
 import { startTriptych, type TriptychServer } from './targets.js';
@@ -52,6 +52,9 @@ export async function users(bench: Bench): Promise<Finding> {
     const [fewText, manyText] = counts.map((count) => count.toLocaleString('en'));
     return {
       name: 'Many users',
+      summary: prose`A mixed request costs ${few} µs of CPU with ${fewText!} users, and ${many} µs with ${manyText!}. Each user has
+        ${FILMS} film. After ${idleSeconds} idle seconds, the larger cluster's largest process has
+        ${Math.max(...Object.values(memory[1]!))} MB of private memory.`,
       how: [
         `Two clusters hold ${fewText} and ${manyText} users with ${FILMS} film each, written directly through the row stores.`,
         `The mixed workload picks users at random, with ${inFlight} requests in flight, in ${rounds} interleaved rounds of ${seconds} s.`,

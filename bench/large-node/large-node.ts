@@ -2,7 +2,7 @@
 import type { Bench } from '../bench.js';
 import { failuresText } from '../load.js';
 import { p99 } from '../open-loop.js';
-import type { Finding, GoalFigure } from '../report.js';
+import { type Finding, type GoalFigure, prose } from '../report.js';
 import { SHORT_LIST } from '../targets.js';
 import { type Disturbance, measureNodes, type NodeFigures } from './measure.js';
 
@@ -19,6 +19,25 @@ export async function largeNode(bench: Bench): Promise<Finding> {
   ];
   return {
     name: 'Large nodes',
+    summary: prose`Each of three store nodes holds all favorites, in lists of ${SHORT_LIST}. A node is ready once it counts toward
+      read quorums. Starts are medians of ${starts} runs, and the others are single runs. The load is
+      ${columns.at(-1)!.addsPerSecond} adds per second. Failed adds:
+      ${columns.flatMap(({ rebuild, backup }) => [...rebuild.during.failures, ...backup.during.failures]).length}.`,
+    summaryTable: [
+      row('Favorites on each node', ({ favorites }) => favorites.toLocaleString('en')),
+      row('Ready after a clean stop, s', ({ cleanStart }) => cleanStart.votes),
+      row('Ready after a kill, s', ({ afterKill }) => afterKill.votes),
+      row('Background repair works after a kill, s', ({ afterKill }) => afterKill.complete),
+      row('Rebuild of an empty disk, s', ({ emptyDisk }) => emptyDisk.votes),
+      row('Rebuild under load, s', ({ rebuild }) => rebuild.seconds),
+      row('p99 of adds before the rebuild, ms', ({ rebuild }) => p99(rebuild.before)),
+      row('p99 of adds during the rebuild, ms', ({ rebuild }) => p99(rebuild.during)),
+      row('Backup under load, s', ({ backup }) => backup.seconds),
+      row('p99 of adds during the backup, ms', ({ backup }) => p99(backup.during)),
+      row('Restore of the cluster, s', ({ restore }) => restore),
+      row('CSV import, favorites per second', ({ importedPerSecond }) => importedPerSecond),
+      row('Peak private memory, MB', ({ peakMemoryBytes }) => peakMemoryBytes / 1e6),
+    ],
     how: [
       `Each of three store nodes holds all favorites, in lists of ${SHORT_LIST} random films. The goals apply to the last column.`,
       `A node's times are measured from the start of its process. Times after a clean stop and after a kill are medians of ${starts} runs; the others are single runs.`,

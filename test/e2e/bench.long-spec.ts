@@ -79,6 +79,7 @@ describe.skipIf(missing !== null)('the bench', () => {
       'Backup and restore',
       'Comparison with Cassandra',
     ]);
+    for (const { summary } of findings) expect(summary).not.toMatch(/NaN|undefined/);
     expect(goals).toHaveLength(23);
     for (const { what, value } of goals) {
       // The few refusals of a small run may take less than the hundredth of a second in which CPU time is counted.

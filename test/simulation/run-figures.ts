@@ -7,7 +7,6 @@ import { addCoverage } from './simulation-result.js';
 
 export interface RunFigures {
   readonly commit: string;
-  readonly date: string;
   readonly from: number;
   readonly to: number;
   readonly operations: number;
@@ -56,7 +55,6 @@ export class RunTally {
   figures(from: number, to: number): RunFigures {
     return {
       commit: commit(),
-      date: new Date().toISOString().slice(0, 10),
       from,
       to,
       operations: this.operations,
@@ -93,17 +91,15 @@ export function recordRun(figures: RunFigures, page = 'docs/internals/testing.md
   writeFileSync(page, text.slice(0, begin + ROW_BEGINS.length) + tableOf(figures) + text.slice(end));
 }
 
-function tableOf({ commit: at, date, from, to, operations, faults, virtualSeconds, failedSeeds }: RunFigures): string {
+function tableOf({ from, to, operations, faults, virtualSeconds, failedSeeds }: RunFigures): string {
   const number = (value: number): string => value.toLocaleString('en-GB');
   const result = failedSeeds.length === 0 ? 'clean' : `failed: ${failedSeeds.join(', ')}`;
   const cells = [
-    at,
-    date,
     `${number(from)} to ${number(to)}`,
     number(operations),
     number(faults),
     `${number(Math.round(virtualSeconds / 3_600))} h`,
     result,
   ];
-  return `| commit | date | seeds | operations | faults | virtual time | result |\n|---|---|---|---|---|---|---|\n| ${cells.join(' | ')} |\n`;
+  return `| seeds | operations | faults | virtual time | result |\n|---|---|---|---|---|\n| ${cells.join(' | ')} |\n`;
 }
