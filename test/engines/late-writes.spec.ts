@@ -1,4 +1,4 @@
-/** A row of the table in docs/operate/cassandra.md: what a wrong clock does. Both engines in virtual time. */
+/** A row of the table in docs/reference/engines.md: what a wrong clock does. Both engines in virtual time. */
 import { CassandraListStore } from '@app/cassandra-store';
 import { LosingCells, MemoryCells } from '@app/cassandra-store/testing';
 import type { CallContext, Operation } from '@app/contracts';

@@ -1,5 +1,5 @@
 /**
- * What each engine keeps of its promises when machines fail: the rows of the table in docs/operate/cassandra.md. Both are three real nodes, in three zones,
+ * What each engine keeps of its promises when machines fail: the rows of the table in docs/reference/engines.md. Both are three real nodes, in three zones,
  * with the settings that new clusters have.
  */
 import { connectCassandraStore } from '@app/cassandra-store';

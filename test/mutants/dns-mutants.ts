@@ -1,4 +1,4 @@
-/** Bugs in the safeguards of docs/operate/dns.md. */
+/** Bugs in the safeguards of docs/reference/dns-file.md. */
 import type { Mutant } from './mutant.js';
 
 const mutant = (name: string, breaks: string, file: string, find: string, replace: string, spec = 'drain-region'): Mutant => ({

@@ -56,7 +56,7 @@ const OTHER_VARIABLES = `## Other variables
 | Variables | Described in |
 |---|---|
 | \`OTEL_*\` | [Traces](../operate/logs-and-traces.md#traces) |
-| \`AWS_*\`, \`TRIPTYCH_S3_ADDRESSING\` | [Backups in S3](../operate/backup.md#credentials-and-endpoint) |
+| \`AWS_*\`, \`TRIPTYCH_S3_ADDRESSING\` | [Backups in S3](backup-storage.md#credentials-and-endpoint) |
 | \`TRIPTYCH_TOKEN\` | [Drills](../drill/index.md) |
 | \`TRIPTYCH_CACHE\`, \`XDG_CACHE_HOME\` | [Install](../start/install.md) |
 `;

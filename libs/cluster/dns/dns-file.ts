@@ -1,4 +1,4 @@
-/** Reads the file that describes a name: its regions, and the providers that serve it. See docs/operate/dns.md. */
+/** Reads the file that describes a name: its regions, and the providers that serve it. See docs/reference/dns-file.md. */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import path from 'node:path';

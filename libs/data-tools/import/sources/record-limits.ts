@@ -1,4 +1,4 @@
-/** Limits on a single record, which bound the memory and time that any input can consume. docs/operate/import.md lists them. */
+/** Limits on a single record, which bound the memory and time that any input can consume. docs/reference/file-formats.md lists them. */
 import { SourceError } from './source-error.js';
 
 /** The maximum size of a CSV row, a JSON object or a Redis entry. */
