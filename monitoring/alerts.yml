@@ -83,7 +83,7 @@ groups:
         annotations:
           summary: '{{ $labels.region }} has had no watermark for {{ $labels.linked_region }} for five minutes'
           description: Read problem and pullProblem in /admin/regions on the store nodes of {{ $labels.region }}.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychInternalErrors
         expr: increase(triptych_http_internal_errors_total[10m]) > 0
@@ -92,7 +92,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} returned INTERNAL errors, which indicate a bug'
           description: Search the gateway's log for errors (level 50). Each entry includes the trace id of the request.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychCheckpointsFail
         expr: increase(triptych_checkpoint_failures_total[30m]) > 0
@@ -101,7 +101,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has no room for a checkpoint, so its log will grow until the disk is full'
           description: Free some disk space.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychDiskFillsUp
         expr: predict_linear(triptych_disk_free_bytes[6h], 86400) < 0
@@ -111,7 +111,7 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.instance }} will be full within a day'
           description: Free some disk space, or add store nodes.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychBackupBehind
         expr: triptych_backup_behind == 1
@@ -121,7 +121,7 @@ groups:
         annotations:
           summary: 'The backup in {{ $labels.to }} is failing or has fallen behind'
           description: Read the log of the backup process. For a local cluster, "triptych status" shows the reason.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychBackupOld
         # Raise the two-hour threshold if you back up less often than once an hour.
@@ -132,7 +132,7 @@ groups:
         annotations:
           summary: 'The last complete backup is {{ $value | humanizeDuration }} old'
           description: Run "triptych backup schedule" to see why, or check the process that takes your backups.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychNoBackup
         expr: max(triptych_last_backup_timestamp_seconds) == 0
@@ -142,7 +142,7 @@ groups:
         annotations:
           summary: This cluster has never been backed up
           description: Set up backups. If they are already set up, check their log for errors. A restored cluster needs a new backup location.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychDamagedRows
         expr: triptych_damaged_rows > 0
@@ -152,7 +152,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot rebuild {{ $value }} damaged rows'
           description: The rebuild needs replicas that are down. Restart those store nodes.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychHintsDropped
         expr: increase(triptych_hints_dropped_total[1h]) > 0
@@ -161,7 +161,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} dropped hints because another store node has been down for too long'
           description: Restart or replace the node that is down. Anti-entropy will repair its lists, but more slowly than hints would.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychCacheNodeDown
         expr: min by (cache_zone, address) (triptych_cache_node_up) == 0
@@ -171,7 +171,7 @@ groups:
         annotations:
           summary: 'A gateway cannot use the cache node {{ $labels.address }} in {{ $labels.cache_zone }}'
           description: Restart the node, or remove it from the setting cache-nodes. lastFailure under cache in a gateway's /admin/state gives the reason.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychStrangers
         expr: triptych_membership_strangers > 0
@@ -181,7 +181,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is ignoring {{ $value }} store nodes that have a different TRIPTYCH_MEMBERS'
           description: Restart the nodes listed under gossip.strangers in /admin/members with the correct list and an empty data directory.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychProblem
         expr: triptych_problems{kind=~"certificate|copy|handshake|purge|secret"} > 0
@@ -191,7 +191,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has a {{ $labels.kind }} problem'
           description: For details, see the log of the process, or "problems" in its /admin/state.
-          runbook: docs/operate/monitoring.md#problems
+          runbook: docs/reference/monitoring.md#problems
 
       - alert: TriptychClockOffset
         expr: |
@@ -203,7 +203,7 @@ groups:
         annotations:
           summary: 'The clock of {{ $labels.instance }} differs from the other hosts by {{ $value | humanizeDuration }}'
           description: Synchronize the clock with NTP. Until then, dates and the order of new items can be wrong.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets
 
       - alert: TriptychCertificate
         expr: triptych_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400 or triptych_tls_renewal_failed == 1
@@ -213,4 +213,4 @@ groups:
         annotations:
           summary: 'The certificate of {{ $labels.instance }} expires within 30 days, or its replacement failed to load'
           description: Run "triptych certificates" and copy the renewed folders. If new files failed to load, tls.failure in /admin/state gives the reason.
-          runbook: docs/operate/monitoring.md#tickets
+          runbook: docs/reference/monitoring.md#tickets

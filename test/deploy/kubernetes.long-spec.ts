@@ -258,9 +258,8 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
     const uids = async () => (await podsOf()).map(({ metadata }) => metadata.uid);
     const before = await uids();
     const [, annotate, get, from, to, replace] =
-      /kubectl (annotate .*)\nkubectl (.*) \| sed s\/(\w+)\/(\w+)\/ \| kubectl (.*)/.exec(
-        readFileSync('docs/operate/kubernetes.md', 'utf8'),
-      ) ?? [];
+      /kubectl (annotate .*)\nkubectl (.*) \| sed s\/(\w+)\/(\w+)\/ \| kubectl (.*)/.exec(readFileSync('CHANGELOG.md', 'utf8')) ??
+      [];
     const recreate = async (policy: string, into: string) => {
       await kubectl(...annotate!.split(' '));
       const sets = (await kubectl(...get!.split(' '))).replaceAll(policy, into);

@@ -5,11 +5,13 @@ import { readSource, typescriptFiles } from '../repository/source-tree.js';
 import { shippedQueries } from './shipped-queries.js';
 
 const ALERTS = 'monitoring/alerts.yml';
-const PAGE = 'docs/operate/monitoring.md';
+const PAGES = ['docs/operate/monitoring.md', 'docs/reference/monitoring.md'].map(readSource);
 
 describe('the alerts', () => {
   it('lead to what to do', () => {
-    const headings = [...readSource(PAGE).text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => `${PAGE}#${anchorOf(heading!)}`);
+    const headings = PAGES.flatMap(({ path, text }) =>
+      [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => `${path}#${anchorOf(heading!)}`),
+    );
     const runbooks = [...readSource(ALERTS).text.matchAll(/runbook: (.*)/g)].map(([, link]) => link!);
     expect(runbooks.length).toBeGreaterThan(5);
     expect(runbooks.filter((link) => !headings.includes(link))).toEqual([]);
@@ -22,7 +24,7 @@ it('metrics that alerts, dashboard and manual name are served', () => {
     .map(({ text }) => text)
     .join('\n');
   const served = new Set([...sources.matchAll(/'((?:triptych|process)_\w+)'/g)].map(([, name]) => name!));
-  const texts = [readSource(ALERTS).text, readSource(PAGE).text, ...shippedQueries().map(({ query }) => query)];
+  const texts = [readSource(ALERTS).text, ...PAGES.map(({ text }) => text), ...shippedQueries().map(({ query }) => query)];
   const named = new Set(
     texts.flatMap((text) =>
       [...text.matchAll(/\b(?:triptych|process)_\w+/g)].map(([name]) => name.replace(/_(bucket|sum|count)$/, '')),

@@ -158,7 +158,7 @@ tests:
             exp_annotations:
               summary: The last complete backup is 3h 0m 0s old
               description: Run "triptych backup schedule" to see why, or check the process that takes your backups.
-              runbook: docs/operate/monitoring.md#tickets
+              runbook: docs/reference/monitoring.md#tickets
 
   - name: no backup has ever completed
     interval: 1m

@@ -1,4 +1,4 @@
-/** The metrics of a gateway. docs/operate/monitoring.md explains the important ones. */
+/** The metrics of a gateway. docs/reference/monitoring.md explains the important ones. */
 import type { ZonedCache } from '@app/cache';
 import {
   MetricsText,
