@@ -1,6 +1,6 @@
 /** Everything that comes from outside: the file, the ownership record, and the responses of servers. */
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import net, { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -50,6 +50,16 @@ describe('the file', () => {
     );
     return readDnsFile(file);
   };
+
+  it('can be the example of docs/operate/dns.md', () => {
+    const guide = readFileSync(new URL('../../../docs/operate/dns.md', import.meta.url), 'utf8');
+    writeFileSync(path.join(directory, 'tsig.key'), `${KEY}\n`);
+    expect(read(JSON.parse(/```json\n([^]*?)```/.exec(guide)![1]!))).toMatchObject({
+      name: 'api.example.com',
+      targets: [target('us', '192.0.2.10'), target('eu', '198.51.100.10')],
+      providers: [{ label: 'rfc2136 ns0.example.com:53' }],
+    });
+  });
 
   it('has defaults, and one spelling of names and addresses', () => {
     expect(read({ regions: { us: { addresses: ['2001:DB8:0::1'] } } })).toMatchObject({
