@@ -28,6 +28,15 @@ export const ABANDONED_WRITE_MUTANTS: readonly Mutant[] = [
     test: 'if it is pipelined',
   },
   {
+    name: 'late-write-begins-before-its-fin',
+    breaks: 'HTTP: a write that may have been sent during a partition waits for its hang-up',
+    file: 'apps/gateway/src/http/late-arrivals.ts',
+    find: 'activity.lastMs < this.#partitionEndedMs',
+    replace: 'false',
+    foundBy: GATEWAY_SPEC,
+    test: 'long after the partition',
+  },
+  {
     name: 'handler-writes-after-hang-up',
     breaks: 'HTTP: a handler that outlives its client does not write',
     file: 'apps/gateway/src/request/request-scope.ts',

@@ -11,6 +11,6 @@ export {
 } from './definitions.js';
 export { type DescribedChange, type DescribedSetting, describeHistory, describeSettings } from './describe-settings.js';
 export { experimentsOf, isInExperiment, placeOf } from './experiment.js';
-export { followSettings, readLatestSettings, readSettings } from './follow-settings.js';
+export { followSettings, readLatestSettings, readSettings, SETTINGS_ROW } from './follow-settings.js';
 export { LiveSettings } from './live-settings.js';
 export { byteRate, purgeLimit, type Levels } from './value-kinds.js';

@@ -95,6 +95,9 @@ def run(device):
     time.sleep(random.uniform(0, 0.5))
     while has_spare_films() and write_next() is not None:
         pass
+    # After quick responses, the gateway's kernel delays its acknowledgements, and a late request then arrives long before its FIN.
+    for _ in range(3):
+        client.get_httpx_client().get("/health/live", timeout=30)
     connected.wait()
     while not os.path.exists(plan["faultFile"]):
         if device["waits"] or not has_spare_films():

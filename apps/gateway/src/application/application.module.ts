@@ -9,6 +9,7 @@ import { ownLists } from '../access/policy.js';
 import { AchievedLevels } from '../admin/achieved-levels.js';
 import { RequestCounters } from '../admin/request-counters.js';
 import { LOGGER, SECRETS } from '../configuration/gateway-options.js';
+import { LateArrivals } from '../http/late-arrivals.js';
 import { RequestContexts } from '../request/request-contexts.js';
 import { GIVEN_OPTIONS, type JoinedOptions, TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
 import { CLOCK, LOG, type Log } from '../tokens.js';
@@ -41,6 +42,7 @@ import { PLACEMENT, type Placement, placementOf } from './placement.js';
     { provide: RequestCounters, inject: [CLOCK], useFactory: (clock: Clock) => new RequestCounters(clock) },
     AchievedLevels,
     DeviceRequests,
+    LateArrivals,
     Membership,
     RequestContexts,
   ],

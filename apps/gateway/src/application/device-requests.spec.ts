@@ -19,6 +19,7 @@ import { map } from 'rxjs';
 import request from 'supertest';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '@app/time';
+import { LateArrivals } from '../http/late-arrivals.js';
 import { clientOf, Context, defineList, type JoinedOptions, ListsModule, RequestContext, TriptychModule } from '../nest.js';
 import { FakeServices, withMemoryStore } from '../testing/nest.js';
 
@@ -59,6 +60,10 @@ class OwnFilter {
     const status = error instanceof HttpException ? error.getStatus() : 500;
     host.switchToHttp().getResponse().status(status).send({ own: true });
   }
+}
+
+async function afterTurns(count: number): Promise<void> {
+  for (let turn = 0; turn < count; turn++) await new Promise(setImmediate);
 }
 
 const builderWith = (options: Parameters<typeof TriptychModule.forRoot>[0]) =>
@@ -140,6 +145,20 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
     }
     await http.put('/ann/emma').expect(200);
     expect(handled.mock.calls.flat()).toEqual(['kept', 'emma']);
+  });
+
+  it('a write that may have been sent during a partition waits for its hang-up', async () => {
+    const { app, http, server } = await application(new Adapter());
+    const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+    vi.spyOn(app.get(LateArrivals), 'holdMs').mockImplementationOnce(() => {
+      // This comes after the check of a write that is not held.
+      void afterTurns(8).then(() => socket.destroy());
+      return 60_000;
+    });
+    socket.write('PUT /ann/abandoned HTTP/1.1\r\nHost: shop\r\nContent-Length: 0\r\n\r\n');
+    await once(socket.resume(), 'close');
+    await http.put('/ann/emma').expect(200);
+    expect(handled.mock.calls.flat()).toEqual(['emma']);
   });
 
   it('with principalOf, callers can access only their own lists', async () => {

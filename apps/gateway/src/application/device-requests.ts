@@ -18,6 +18,7 @@ import { RequestCounters, type RouteCounter } from '../admin/request-counters.js
 import { SECRETS } from '../configuration/gateway-options.js';
 import { addGatewayTime, expiryOf, writeExpired } from '../http/abandoned-writes.js';
 import { DRAINED, servedBy } from '../http/consistency-header.js';
+import { LateArrivals } from '../http/late-arrivals.js';
 import { methodsWithContext } from '../request/context.decorator.js';
 import { termsOf } from '../request/operation.js';
 import type { RequestContext } from '../request/request-context.js';
@@ -58,6 +59,7 @@ export class DeviceRequests implements NestInterceptor {
     private readonly settings: LiveSettings,
     private readonly contexts: RequestContexts,
     private readonly counters: RequestCounters,
+    private readonly lateArrivals: LateArrivals,
     private readonly application: ApplicationConfig,
     private readonly adapterHost: HttpAdapterHost,
     private readonly modules: ModulesContainer,
@@ -73,10 +75,10 @@ export class DeviceRequests implements NestInterceptor {
   install(): void {
     if (this.secrets.length === 0) return this.#requireNoContexts();
     const { httpAdapter } = this.adapterHost;
+    const server = httpAdapter.getHttpServer() as Server | undefined;
+    if (server !== undefined) this.lateArrivals.follow(server);
     // The listener comes before all middleware. The platform's hook is for requests that bypass the server, as in `app.inject`.
-    (httpAdapter.getHttpServer() as Server | undefined)?.prependListener('request', (raw, response) =>
-      this.#follow(raw, response),
-    );
+    server?.prependListener('request', (raw, response) => this.#follow(raw, response));
     if (httpAdapter.getType() === 'fastify')
       httpAdapter
         .getInstance<FastifyInstance>()
@@ -100,8 +102,10 @@ export class DeviceRequests implements NestInterceptor {
     const read$ = new Observable<void>((subscriber) => {
       const proceed = (): void => (subscriber.next(), subscriber.complete());
       // The socket of an HTTP/2 request is shared, and must not be read from here.
-      if (raw.httpVersionMajor === 1) unlessHungUp(raw.socket, proceed, proceed);
-      else proceed();
+      if (raw.httpVersionMajor !== 1) return proceed();
+      const check = (): void => unlessHungUp(raw.socket, proceed, proceed);
+      const holdMs = raw.headers['write-expires'] ? 0 : this.lateArrivals.holdMs(raw);
+      return holdMs === 0 ? check() : this.clock.after(holdMs, check);
     });
     return read$.pipe(
       switchMap(() => {

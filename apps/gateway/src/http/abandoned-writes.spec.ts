@@ -5,8 +5,9 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type CanActivate, Controller, Param, Post, Put, UseGuards } from '@nestjs/common';
-import { firstValueFrom } from 'rxjs';
-import { afterEach, describe, expect, it } from 'vitest';
+import { firstValueFrom, throwError } from 'rxjs';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { TriptychError } from '@app/contracts';
 import type { Caller } from '../access/caller.js';
 import { Context } from '../request/context.decorator.js';
 import type { RequestContext } from '../request/request-context.js';
@@ -15,6 +16,7 @@ import { knownCallers } from '../testing/known-callers.js';
 import { testGateway, type TestGateway, type TestGatewayOptions } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
 import { defaultAdmission } from './admission.js';
+import { HOLD_MS } from './late-arrivals.js';
 
 const LIST = '/v1/users/ann/favorites';
 const REQUEST_TIMEOUT_MS = 2_000;
@@ -180,6 +182,88 @@ describe('a write whose client has hung up does not begin', () => {
     guarding!.resolve(true);
     await new Promise(setImmediate);
     await expectAbandoned();
+  });
+});
+
+describe('a write on a connection that was silent during a partition', () => {
+  const PUT = textOf('PUT', `${LIST}/heat-1995`);
+
+  function partitionFor(durationMs: number): void {
+    const unavailable = throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'partitioned'));
+    const list = vi.spyOn(gateway.store, 'list').mockReturnValue(unavailable);
+    gateway.clock.advance(durationMs);
+    list.mockRestore();
+  }
+
+  /** A write that is not held begins before a request on a new connection has been served. */
+  async function send(device: Socket, text: string): Promise<void> {
+    device.write(text);
+    await until(() => gateway.counters.counts().inFlight > 0 || begun.length > 0);
+    await usedConnection();
+    await usedConnection();
+  }
+
+  it.each([
+    ['before the gateway has noticed the end of the partition', 0],
+    ['long after the partition', 20_000],
+  ])('does not begin if its hang-up follows it %s', async (_, afterMs) => {
+    await start();
+    const device = await usedConnection();
+    partitionFor(1_200);
+    gateway.clock.advance(afterMs);
+    await send(device, PUT);
+    gateway.clock.advance(HOLD_MS - 1);
+    device.destroy();
+    await until(() => gateway.counters.counts().inFlight === 0);
+    gateway.clock.advance(1);
+    await usedConnection();
+    await expectAbandoned();
+  });
+
+  it('is held even if only its body was late', async () => {
+    await start();
+    const device = await usedConnection();
+    await send(device, textOf('POST', '/notes', '{}').slice(0, -1));
+    partitionFor(3_000);
+    await send(device, '}');
+    expect(begun).toEqual([]);
+  });
+
+  it('runs after the hold, and the next write on the connection is not held', async () => {
+    await start();
+    const device = await usedConnection();
+    partitionFor(3_000);
+    await send(device, PUT);
+    expect(begun).toEqual([]);
+    gateway.clock.advance(HOLD_MS);
+    await until(() => device.received.includes('HTTP/1.1 200'));
+    device.write(textOf('PUT', `${LIST}/alien-1979`));
+    await until(() => begun.length === 2);
+  });
+
+  it('is not held if it has an expiry', async () => {
+    await start();
+    const device = await usedConnection();
+    partitionFor(3_000);
+    device.write(textOf('PUT', `${LIST}/heat-1995`, '', `Write-Expires: ${gateway.clock.wallMs() + 1_000}\r\n`));
+    await until(() => begun.length === 1);
+    expect(begun).toEqual(['heat-1995']);
+  });
+});
+
+it('a gateway reads from a quorum at intervals only while it has connections, and a silence alone holds no write', async () => {
+  await start();
+  const list = vi.spyOn(gateway.store, 'list');
+  const device = await usedConnection();
+  gateway.clock.advance(20_000);
+  expect(list).toHaveBeenCalled();
+  device.write(textOf('PUT', `${LIST}/heat-1995`, '', 'Connection: close\r\n'));
+  await once(device, 'close');
+  expect(begun).toEqual(['heat-1995']);
+  await until(() => {
+    list.mockClear();
+    gateway.clock.advance(1_000);
+    return list.mock.calls.length === 0;
   });
 });
 

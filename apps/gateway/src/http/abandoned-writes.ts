@@ -13,6 +13,7 @@ import { hasHungUp, isSafeMethod, PROBLEM_JSON, unlessHungUp } from '@app/http';
 import type { Clock } from '@app/time';
 import type { ReplyHeaders } from '../request/request-contexts.js';
 import type { Admission } from './admission.js';
+import type { LateArrivals } from './late-arrivals.js';
 import { preparedProblem, sendRefusal } from './refusal.js';
 
 /** The state of a write request. Times are monotonic, in ms. */
@@ -59,11 +60,13 @@ export class AbandonedWrites {
   constructor(
     private readonly clock: Clock,
     private readonly admission: Admission,
+    private readonly lateArrivals: LateArrivals,
   ) {}
 
   /** Call it after the server's request listeners have been wrapped, because the wrappers delay requests. */
   install(server: FastifyInstance): void {
     server.decorateRequest('write');
+    this.lateArrivals.follow(server.server);
     server.server.prependListener('request', (request: IncomingMessage) => {
       if (!isSafeMethod(request.method!)) this.#parsedMs.set(request, this.clock.monotonicMs());
     });
@@ -105,13 +108,19 @@ export class AbandonedWrites {
     };
   }
 
-  /** Rejects an expired write before it queues for admission, because a client sends one to learn the time. */
+  /**
+   * Runs before admission. A client sends an expired write to learn the time, and a write that is being held must not occupy a
+   * permit.
+   */
   #atBody(request: FastifyRequest, reply: FastifyReply, done: Done): void {
     const { write, headers } = request;
     const expires = headers['write-expires'];
     if (write === undefined) return done();
     write.waitingSinceMs ??= this.clock.monotonicMs();
-    if (!expires) return done();
+    if (!expires) {
+      const holdMs = this.lateArrivals.holdMs(request.raw);
+      return holdMs === 0 ? done() : void this.clock.after(holdMs, () => unlessHungUp(request.raw.socket, done));
+    }
     try {
       write.expiresMs = expiryOf(expires, this.clock);
     } catch (error) {

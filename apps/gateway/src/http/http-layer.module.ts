@@ -21,6 +21,7 @@ import { CLOCK, RANDOM } from '../tokens.js';
 import { Admission } from './admission.js';
 import { Drain } from './drain.js';
 import { HttpLayer } from './http-layer.js';
+import { LateArrivals } from './late-arrivals.js';
 import { Listener } from './listener.js';
 import { ProblemFilter } from './problem.filter.js';
 
@@ -46,6 +47,7 @@ import { ProblemFilter } from './problem.filter.js';
     },
     AchievedLevels,
     HttpLayer,
+    LateArrivals,
     Listener,
     ListPages,
     Pages,

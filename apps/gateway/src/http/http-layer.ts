@@ -30,6 +30,7 @@ import { guardDestructive } from './destructive-routes.js';
 import { Drain } from './drain.js';
 import { refuseEarly } from './early-refusal.js';
 import { KnownRoutes } from './known-routes.js';
+import { LateArrivals } from './late-arrivals.js';
 import { Listener } from './listener.js';
 import { Preconditions } from './preconditions.js';
 import { ProblemFilter } from './problem.filter.js';
@@ -73,6 +74,7 @@ export class HttpLayer implements OnModuleInit {
     private readonly drain: Drain,
     private readonly readiness: Readiness,
     private readonly settings: LiveSettings,
+    private readonly lateArrivals: LateArrivals,
     readonly listener: Listener,
     @Optional() @Inject(GATEWAY_OPTIONS) private readonly options?: GatewayModuleOptions,
   ) {
@@ -93,7 +95,7 @@ export class HttpLayer implements OnModuleInit {
   install(server: FastifyInstance): void {
     const { access, admission, fairUse, counters, traceIdOf, drain } = this;
     const { authenticator } = access;
-    const abandonedWrites = new AbandonedWrites(this.clock, admission);
+    const abandonedWrites = new AbandonedWrites(this.clock, admission, this.lateArrivals);
     const preconditions = new Preconditions();
     this.#isInstalled = true;
     server.server.keepAliveTimeout = this.configuration.keepAliveMs;
