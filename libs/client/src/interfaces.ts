@@ -28,7 +28,7 @@ import type { ClientStatus, StatusListener } from './status.js';
 export interface ClientOptions {
   /**
    * URLs of the gateways, or of a load balancer. Each client picks one, and fails over to the others. With several regions, give
-   * the URLs by region, as in `{ us: [...], eu: [...] }`.
+   * the URLs by region, as in `{ us: [...], eu: [...] }`. In a browser, `'/'` means the page's origin.
    */
   readonly gateways: readonly string[] | Readonly<Record<string, readonly string[]>>;
   /** The key of `gateways` to use while that region is healthy. Default: the first. The others are tried in their order. */
@@ -37,9 +37,12 @@ export interface ClientOptions {
   readonly user: string;
   /** Name of this device, such as `Living room TV`. It is stored with each film that the device adds. */
   readonly device?: string;
-  /** Returns the bearer token, or a promise of it. Called again when a gateway rejects the token. */
+  /** Returns the bearer token, or a promise of it. Called again when a gateway rejects the token, or after 5 s without one. */
   readonly token?: TokenSource;
-  /** Timeout of a whole call, including retries, in ms. Default: 10,000. */
+  /**
+   * Timeout of a whole call, including retries, in ms. Default: 10,000. It includes the wait for earlier writes to the same list,
+   * and, in a browser, for one of the four calls that may be in flight.
+   */
   readonly deadlineMs?: number;
   /** Persists the session across restarts; null disables this. Default: `localStorage` in browsers, and null elsewhere. */
   readonly storage?: ClientStorage | null;
@@ -91,7 +94,11 @@ export interface Favorites {
   /** Removes a film. Succeeds even if the film is not in the list. */
   remove(film: string, options?: CallOptions): Promise<void>;
   move(film: string, position: NonNullable<AddFavorite['position']>, options?: CallOptions): Promise<Favorite>;
-  /** Adds and removes films in one request. Returns a result for each film, adds first. */
+  /**
+   * Adds and removes films in one request. Returns a result for each film, adds first. An attempt times out after 2.5 s. If the batch
+   * fails with a retry token, the client retries it before the next write to the list. Once those retries have failed for three
+   * calls, it abandons the batch, which may still take effect.
+   */
   batch(changes: BatchChanges, options?: CallOptions): Promise<readonly FavoriteResult[]>;
   /** Removes every film, and returns their number. */
   clear(options?: CallOptions): Promise<number>;
@@ -106,7 +113,8 @@ export interface Favorites {
   /** Returns the whole list. A list of more than 500 films is read up to four times, until two consecutive reads agree. */
   all(options?: AllOptions): Promise<readonly Favorite[]>;
   /**
-   * Calls `listener` with the whole list, initially and after every change from any device.
+   * Calls `listener` with the whole list, initially and after every change from any device. The client reconnects if the stream is
+   * silent for 25 s, or if one of its own writes does not appear within 3 s.
    * @returns a function that unsubscribes
    */
   follow(listener: ListListener, options?: FollowOptions): () => void;
@@ -161,6 +169,7 @@ export interface Client {
   eraseUser(options?: CallOptions): Promise<Erasure>;
   /**
    * Calls any route of the gateways, with failover, the session, retry tokens and the bearer token. Redirects are not followed.
+   * The client waits 2.5 s for a gateway before it tries another.
    * @param path starts with `/`, is URL-encoded, and has no empty, `.` or `..` segment
    * @returns the parsed JSON or the text of the response, or undefined if it has no body
    */

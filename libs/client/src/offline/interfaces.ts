@@ -36,7 +36,8 @@ export interface Conflict<Other extends ListChange = never> {
   readonly change: QueuedChange | Other;
   /**
    * - `changed`: another device has changed the film since this device last saw it.
-   * - `unknown`: the client cannot rule that out.
+   * - `unknown`: the client cannot rule that out. The change is always held if it would replace an entry that the device had never
+   *   read, or if the list has been emptied, erased, or written to without a visible difference. Otherwise, `whenUnsure` decides.
    * - `rejected`: the gateway rejected the change; see `code`.
    */
   readonly reason: 'changed' | 'unknown' | 'rejected';
@@ -93,7 +94,14 @@ export interface OfflineQueue<Other extends ListChange = never> {
   discard(): Promise<void>;
 }
 
-/** Writes of single items resolve once they are stored on the device, and reads include them. */
+/**
+ * Writes of single items resolve once they are stored on the device, and reads include them. They are sent at the cluster's default
+ * consistency level. A new bookmark, rating or map value replaces an unsent one, and `follow` always reports `changes: null`.
+ *
+ * The client obtains a whole list from the event stream, from `all`, or when you read every page in the default order. Until then, it
+ * stores up to 2,000 single entries for `has`, `get` and `getMany`. Offline, `list` of bookmarks or ratings returns the stored values
+ * as one page, with `degraded: true`.
+ */
 export interface OfflineClient extends Client {
   readonly queue: OfflineQueue;
 }
