@@ -17,9 +17,17 @@ const WITHOUT_NEST = ['client', 'client/offline', 'store', 'circuit', 'cache', '
   (name) => `${NAME}/${name}`,
 );
 
-/** The first example of a library in docs/extend/libraries.md. */
-const exampleOf = (library: string): string =>
-  new RegExp(`^## ${library}\\n[^]*?\`\`\`ts\\n([^]*?)\`\`\``, 'm').exec(readFileSync('docs/extend/libraries.md', 'utf8'))![1]!;
+const EXAMPLES = {
+  Store: ['docs/extend/libraries.md', 'Store'],
+  Services: ['docs/extend/libraries.md', 'Services'],
+  Circuit: ['docs/extend/circuits.md', 'Protecting a call'],
+} as const;
+
+/** Returns the complete program that the manual shows for a library. */
+function exampleOf(library: keyof typeof EXAMPLES): string {
+  const [page, heading] = EXAMPLES[library];
+  return new RegExp(`^## ${heading}\\n[^]*?\`\`\`ts\\n([^]*?)\`\`\``, 'm').exec(readFileSync(page, 'utf8'))![1]!;
+}
 
 let installed: InstalledPackage;
 beforeAll(async () => void (installed = await installPackage()));
@@ -64,7 +72,7 @@ it('fetches the Node of its programs with the first command, and only then', asy
 it.each([
   ['Store', 'milk: two litres\n'],
   ['Circuit', 'films: closed > open\n'],
-])('has the library %s: its example in docs/extend/libraries.md compiles and runs', async (library, printed) => {
+] as const)('has the library %s: its example in the manual compiles and runs', async (library, printed) => {
   installed.write(`${library}.ts`, exampleOf(library));
   await installed.compile(`${library}.ts`);
   expect(await installed.run(process.execPath, `${library}.js`)).toBe(printed);

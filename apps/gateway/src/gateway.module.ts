@@ -13,7 +13,10 @@ import { RatingsModule } from './ratings/ratings.module.js';
 import { triptychOfGateway } from './store/triptych.module.js';
 
 export interface GatewayFeatures {
-  /** The built-in feature modules to serve. Default: all six. Health checks are always served. */
+  /**
+   * The built-in feature modules to serve. Health checks are always served. Default: `FavoritesModule`, `FilmsModule`,
+   * `BookmarksModule`, `RatingsModule`, `HomeModule` and `PrivacyModule`, which serves the export and erasure of declared lists too.
+   */
   readonly features?: readonly (Type | DynamicModule)[];
 }
 

@@ -15,11 +15,17 @@ import { pointOf } from './ketama.js';
 
 /** The part of the configuration that can change at run time. */
 export interface CacheConfiguration {
-  /** An array or a string like `zone-a=10.0.0.1:11211,10.0.0.2:11211 zone-b=10.0.1.1:11211`. Without nodes, every read misses. */
+  /**
+   * An array or a string like `zone-a=10.0.0.1:11211,10.0.0.2:11211 zone-b=10.0.1.1:11211`. Without nodes, every read misses. A node's
+   * keys depend on its `HOST:PORT`, or on its label in `LABEL@HOST:PORT`. For a host name, spymemcached uses the label `NAME/IP:PORT`.
+   */
   readonly nodes: string | readonly CacheNodeAddress[];
   /** The zones that receive writes but serve no reads, such as while they warm up. Default: none. */
   readonly writeOnly?: readonly string[];
-  /** How long a command waits for a node, in ms. Default: 25. */
+  /**
+   * How long a command waits for a node, in ms. If all commands time out for four times as long, the node's circuit opens. Probes then
+   * back off for up to 2 seconds. Default: 25.
+   */
   readonly timeoutMs?: number;
   /** A prefix for all keys, of up to 64 characters from A-Z a-z 0-9 . _ ~ -. A new one invalidates all entries. Default: none. */
   readonly namespace?: string;

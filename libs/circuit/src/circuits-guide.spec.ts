@@ -1,4 +1,4 @@
-/** Checks that the code in docs/extend/circuits.md is quoted from this file, and that the guide's tables match the presets. */
+/** Checks that the code in docs/extend/circuits.md is quoted from this file, and that docs/reference/services.md has the presets. */
 import { readFileSync } from 'node:fs';
 import {
   briefRetry,
@@ -34,6 +34,7 @@ import { Diary } from './testing/fake-call.js';
 const ROOT = new URL('../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
 const guide = textOf('docs/extend/circuits.md');
+const reference = textOf('docs/reference/services.md');
 const DOWN = new TriptychError('WIRE_UNREACHABLE', 'the service is down');
 
 interface Film {
@@ -123,27 +124,18 @@ describe('docs/extend/circuits.md', () => {
     expect(clock.pending).toBe(0);
   });
 
-  const blocks = [...guide.matchAll(/^```(\w*)\n\/\/ (\S+)\n(.*?)^```$/gms)].map(([, language, path, code]) => ({
-    language,
-    path: path!,
-    code: code!,
-  }));
-
   it('quotes code that is tested', () => {
-    expect(blocks).toHaveLength([...guide.matchAll(/^```\w+$/gm)].length);
-    for (const { path, code } of blocks) {
-      const indented = (by: number): string => code.replace(/^(?=.)/gm, ' '.repeat(by));
-      expect(
-        [0, 4].some((by) => textOf(path).includes(indented(by))),
-        code,
-      ).toBe(true);
-    }
+    // install.long-spec.ts runs the first block, which is a complete program.
+    const [, ...excerpts] = [...guide.matchAll(/^```ts\n(.*?)^```$/gms)].map(([, code]) => code!);
+    expect(excerpts).toHaveLength(2);
+    for (const code of excerpts)
+      expect(textOf('libs/circuit/src/circuits-guide.spec.ts')).toContain(code.replace(/^(?=.)/gm, '    '));
   });
 
   it('lists the values of the policies', () => {
     const valueAt = (policy: CircuitPolicy, field: string): string =>
       String(field.split('.').reduce<any>((value, name) => value?.[name], policy) ?? '-');
-    const rows = [...guide.matchAll(/^\| `([\w.]+)` \| (\S+) \| (\S+) \|/gm)];
+    const rows = [...reference.matchAll(/^\| `([\w.]+)` \| (\S+) \| (\S+) \|$/gm)];
     expect(rows).toHaveLength(11);
     for (const [, field, store, service] of rows) {
       expect([store, store, service], field).toEqual(
@@ -161,7 +153,7 @@ describe('docs/extend/circuits.md', () => {
       pageLookups,
       RequestCache: perRequest,
     };
-    const rows = [...guide.matchAll(/^\| `(\w+)` \| `(\w+: [^`]+)` \|$/gm)];
+    const rows = [...reference.matchAll(/^\| `(\w+)` \| `(\w+: [^`]+)` \|$/gm)];
     expect(rows.map(([, name]) => name)).toEqual(Object.keys(presets));
     for (const [, name, settings] of rows)
       expect(

@@ -1,4 +1,7 @@
-/** docs/extend/services.md: its code is quoted from this file and from examples/rows-service.ts, which an end-to-end test runs. */
+/**
+ * The code of docs/internals/unpublished-modules.md is quoted from tested files, and docs/extend/services.md lists the built-in
+ * services. nest-conventions.long-spec.ts runs the files that docs/extend/services.md shows.
+ */
 import { readFileSync } from 'node:fs';
 import {
   defineService,
@@ -23,7 +26,7 @@ import { identityOf, SimWire } from '../../wire/src/testing/sim-wire.js';
 
 const ROOT = new URL('../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
-const guide = textOf('docs/extend/services.md') + textOf('docs/internals/unpublished-modules.md');
+const guide = textOf('docs/internals/unpublished-modules.md');
 
 const contextOf = (clock: SimClock): CallContext => {
   return {
@@ -49,7 +52,7 @@ const trailers: TrailersService = {
     }),
 };
 
-describe('docs/extend/services.md', () => {
+describe('the guides to services', () => {
   it('creates the stored services', () => {
     const clock = new SimClock();
     const store = new MemoryListStore(clock);
@@ -129,10 +132,9 @@ describe('docs/extend/services.md', () => {
   });
 
   it('lists every service with its methods', () => {
-    const rows = [...guide.matchAll(/^\| `(\w+)` \| (`\w+`(?:, `\w+`)*) \|/gm)].map(([, name, methods]) => [
-      name,
-      methods!.replaceAll('`', '').split(', ').toSorted(),
-    ]);
+    const rows = [...textOf('docs/extend/services.md').matchAll(/^\| `(\w+)` \| (`\w+`(?:, `\w+`)*) \|/gm)].map(
+      ([, name, methods]) => [name, methods!.replaceAll('`', '').split(', ').toSorted()],
+    );
     const declared = Object.values(serviceDeclarations).map(({ name, methods }) => [name, Object.keys(methods).toSorted()]);
     expect(rows).toHaveLength(declared.length);
     expect(Object.fromEntries(rows)).toEqual(Object.fromEntries(declared));

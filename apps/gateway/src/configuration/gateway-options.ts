@@ -1,6 +1,9 @@
 /** The options of `GatewayModule`, and the injection tokens of the values that it derives from them. */
 export interface GatewayModuleOptions {
-  /** The TRIPTYCH_* and OTEL_* variables (docs/reference/configuration.md). Default: `process.env`. */
+  /**
+   * The TRIPTYCH_* and OTEL_* variables (docs/reference/configuration.md). TRIPTYCH_ENDPOINTS is always read from `process.env`.
+   * Default: `process.env`.
+   */
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** The API description at /docs, or false to serve none. */
   readonly docs?: DocsOptions | false;

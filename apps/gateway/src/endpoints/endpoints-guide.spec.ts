@@ -11,23 +11,15 @@ const blocks = [...guide.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, language,
   text: text!,
 }));
 
-/** Every code block of the guide names a source file and is a literal part of it. */
 describe('docs/extend/endpoints.md', () => {
-  const code = blocks.filter(({ language }) => language === 'ts');
-
-  it('has only code blocks that are checked here', () => {
-    expect(code.length).toBeGreaterThanOrEqual(4);
-    expect([...new Set(blocks.map(({ language }) => language))].sort()).toEqual(['json', 'ts']);
+  it('has only code that is tested', () => {
+    const [first, services, experiment, ...others] = blocks.filter(({ language }) => language === 'ts').map(({ text }) => text);
+    // install.long-spec.ts runs the first block, and nest-conventions.long-spec.ts runs the blocks that name a file.
+    expect(first).toContain('export const nextFilm');
+    expect(services).toMatch(/^\/\/ trailers\.ts\n/);
+    expect(textOf('apps/gateway/src/endpoints/experiment.spec.ts')).toContain(experiment!.replace(/^(?=.)/gm, '  '));
+    expect(others).toEqual([]);
   });
-
-  it.each(code.map(({ text }) => [text.slice(0, text.indexOf('\n')), text.slice(text.indexOf('\n') + 1)]))(
-    'quotes %s literally',
-    (first, quoted) => {
-      const [, path] = /^\/\/ (\S+\.ts)$/.exec(first) ?? [];
-      expect(path, 'a block of code begins with the name of its file').toBeDefined();
-      expect(textOf(path!)).toContain(quoted);
-    },
-  );
 
   it('shows a valid answer', () => {
     const answers = blocks.filter(({ language }) => language === 'json').map(({ text }) => HomePage.safeParse(JSON.parse(text)));

@@ -1,4 +1,3 @@
-/** Also the source of the code in docs/extend/services.md. */
 import { Global, Injectable, Module, type ModuleMetadata } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { zoneId } from '@app/contracts';

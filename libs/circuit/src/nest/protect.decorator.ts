@@ -27,7 +27,8 @@ const SIGNAL_INDEX = Symbol('index of the AttemptSignal parameter');
  * the errors CIRCUIT_OPEN, CIRCUIT_SATURATED and CIRCUIT_TIMEOUT.
  *
  * The method must be `async`, or declare that it returns a Promise or an Observable. An Observable is cold: the method runs once
- * per subscription and attempt.
+ * per subscription and attempt. Nest must create the instance: a call fails if `new` or `useFactory` created it, or if its
+ * constructor makes the call.
  * @throws InvariantViolation when the class is defined, if the method does not meet these conditions
  */
 export function Protect(circuit: string, { fallback, ...policy }: ProtectOptions = {}): MethodDecorator {

@@ -68,7 +68,7 @@ it.each(TABLE)('%s gets the protection of its row', (name, _when, guard, mayHedg
   }
 });
 
-it('docs/extend/services.md shows this table', () => {
+it('docs/reference/services.md shows this table', () => {
   const guards = {
     direct: 'None | No',
     none: 'None | No',
@@ -83,7 +83,7 @@ it('docs/extend/services.md shows this table', () => {
     ([name, , guard, mayHedge, deadline]) =>
       `| ${name} | ${guards[guard]} | ${mayHedge ? 'Yes' : 'No'} | ${deadlines[deadline]} |`,
   );
-  expect(readFileSync(new URL('../../../../docs/extend/services.md', import.meta.url), 'utf8')).toContain(
+  expect(readFileSync(new URL('../../../../docs/reference/services.md', import.meta.url), 'utf8')).toContain(
     `---|\n${lines.join('\n')}\n\n`,
   );
 });

@@ -1,4 +1,4 @@
-/** Decides what protects a service call. docs/extend/services.md lists the results in a table, which a test verifies. */
+/** Decides what protects a service call. docs/reference/services.md lists the results in a table, which a test verifies. */
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
 
 export interface CallFacts {

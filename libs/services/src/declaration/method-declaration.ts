@@ -47,8 +47,9 @@ export interface ReadOptions<Request, Reply, RequestInput = Request, ReplyInput 
   ReplyInput
 > {
   /**
-   * Merges concurrent calls into one. `keys` names the request's array of keys, and `values` names the reply's array, which has
-   * one value per key in the same order. Only calls whose other request fields are equal are merged. `keysMax` defaults to 50.
+   * Merges the calls that are made within 2 ms into one. `keys` names the request's array of keys, and `values` names the reply's
+   * array, which has one value per key in the same order. Only calls whose other request fields are equal are merged. `keysMax`
+   * defaults to 50.
    */
   readonly batch?: {
     readonly keys: NoInfer<keyof Request & string>;
@@ -57,7 +58,8 @@ export interface ReadOptions<Request, Reply, RequestInput = Request, ReplyInput 
   };
   /**
    * The reply to use if the service is unavailable. Pass a function of the request, or `'last'` for the last successful reply to
-   * the same request within the past hour.
+   * the same request and principal within the past hour. Each method keeps up to 5,000 replies. Without an earlier reply, the call
+   * fails, which `orMissing` can turn into a value.
    */
   readonly fallback?: 'last' | ((request: Request) => NoInfer<Reply>);
   /**
@@ -65,7 +67,12 @@ export interface ReadOptions<Request, Reply, RequestInput = Request, ReplyInput 
    * principals, and calls do not use the request's session or consistency level. Default: false.
    */
   readonly public?: boolean;
-  /** Caches replies in memcached, if the cluster has cache nodes. Each principal has its own entries unless the read is `public`. */
+  /**
+   * Caches replies in memcached, if the cluster has cache nodes. The key includes the request, the experiment settings and, unless
+   * the read is `public`, the principal. A hit bypasses the circuit. The call that fills an entry has its own deadline and no
+   * session, and for a `public` read, the gateway's principal. Dates, maps, sets and byte arrays are preserved, and class instances
+   * become plain objects.
+   */
   readonly cache?: ReplyCaching<NoInfer<Reply>>;
 }
 

@@ -27,6 +27,10 @@ export interface ServiceTransportOptions {
 
 const logger = new Logger('ServiceTransport');
 
+/**
+ * Serves `@MessagePattern('SERVICE.METHOD')` handlers to callers that use `overWire`. A handler's deadline is up to 20 ms earlier than
+ * its caller's, which leaves time to send the response.
+ */
 export class ServiceTransport extends WireTransport {
   /** @throws Error if an option is missing, or the certificates cannot be read */
   constructor({ clusterId, name, host = '127.0.0.1', port, tls, drainGraceMs = 5_000 }: ServiceTransportOptions) {

@@ -29,7 +29,9 @@ const ACCEPT: HttpHeaders = { accept: 'application/json', 'accept-encoding': 'id
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
- * Returns a transport that calls a service over HTTP. It does not support streams.
+ * Returns a transport that calls a service over HTTP. It has no streams, compression or redirects. A
+ * method without `http` uses `POST /METHOD`. A path parameter that is missing, empty, `.` or `..` fails with REQUEST_INVALID, and an
+ * empty response body is parsed as undefined. To trust a private certificate authority, set NODE_EXTRA_CA_CERTS.
  * @param addresses http or https URLs, each of which may have a base path
  * @throws Error if an address or an option is invalid. `connect` throws if a method is a stream or has an invalid `http` mapping.
  */
