@@ -26,6 +26,7 @@ export async function runStoreNode(environment: Environment): Promise<never> {
   let configuration: StoreConfiguration | null = null;
   try {
     saveMemoryWhenIdle();
+    systemClock.activity.start();
     configuration = storeConfiguration(environment);
     await run(configuration, environment);
     process.exit(0);

@@ -16,6 +16,7 @@ import { finishStoreNode, logListening, prepareStoreNode, startFailure } from '@
 import { startGateway } from '@app/gateway';
 import { saveMemoryWhenIdle, unlessAborted } from '@app/runtime';
 import { StoreTransport } from '@app/store/module';
+import { systemClock } from '@app/time';
 import { createServerApplication } from './server.module.js';
 
 /** Resolves once both roles are listening. A failed start exits with code 2 for an invalid configuration, and 1 otherwise. */
@@ -23,6 +24,7 @@ export async function runServer(store: Environment, gateway: Environment): Promi
   let configuration: StoreConfiguration | null = null;
   try {
     saveMemoryWhenIdle();
+    systemClock.activity.start();
     configuration = storeConfiguration(store);
     // Report the gateway's invalid variables before the store node opens its directory.
     gatewayConfiguration(gateway);

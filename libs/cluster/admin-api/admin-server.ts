@@ -39,6 +39,8 @@ export interface AdminPorts {
   readonly pages?: readonly AdminPage[];
   /** Identifies the sender of a request that arrived over TLS, or throws a TriptychError. */
   readonly callerOf?: (request: IncomingMessage) => Caller;
+  /** Called for each request that is allowed, before it is handled. */
+  readonly onCall?: (caller: Caller) => void;
   /** Called before the response is sent. It must not throw. */
   readonly audit?: (call: AuditedCall) => void;
 }
@@ -80,6 +82,7 @@ export function adminServer(routes: readonly AdminHandler[], ports: AdminPorts):
     const caller = isTls ? ports.callerOf!(request.raw) : TOKEN_CALLER;
     requireAccess(caller, access);
     callers.set(request, caller);
+    ports.onCall?.(caller);
   });
   server.setErrorHandler((error, request, reply) => refuse(error, request, reply, log, { hasReasonCode: true }));
   server.setNotFoundHandler(() => {

@@ -7,7 +7,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import { Agent, request as httpsRequest, type RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import type { TLSSocket } from 'node:tls';
+import { createSecureContext, type TLSSocket } from 'node:tls';
 import { type CertifiedKey, fingerprintOf } from '@app/certificates';
 import { ERRORS, type ErrorCode, knownReasonCode, TriptychError } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
@@ -35,6 +35,7 @@ export class NoResponse extends Error {
   constructor(
     message: string,
     readonly kind: 'unsent' | 'untrusted' | 'lost',
+    readonly hasTimedOut = false,
   ) {
     super(message);
   }
@@ -42,7 +43,7 @@ export class NoResponse extends Error {
 
 const CONNECT_TIMEOUT_MS = 3_000;
 /** Less than the server's timeout of 72 s, so that the client closes an idle connection first. */
-const IDLE_MS = 30_000;
+const IDLE_MS = 60_000;
 
 const peerKeys = new WeakMap<TLSSocket, string>();
 
@@ -64,7 +65,9 @@ export class AdminClient {
   constructor({ certificate, key }: CertifiedKey) {
     this.key = fingerprintOf(certificate);
     this.#agent = new Agent({
-      ...{ cert: certificate, key, minVersion: 'TLSv1.3', keepAlive: true, timeout: IDLE_MS },
+      // Given a key, Node would parse it again for every connection.
+      secureContext: createSecureContext({ cert: certificate, key, minVersion: 'TLSv1.3' }),
+      ...{ keepAlive: true, timeout: IDLE_MS },
       // `#send` checks the server's key instead of its certificate chain. Session resumption is disabled, because the server does
       // not present its key in a resumed session.
       ...{ rejectUnauthorized: false, maxCachedSessions: 0 },
@@ -142,7 +145,11 @@ export class AdminClient {
     if (this.#isClosed) throw new NoResponse(`the connection to ${address} is closed`, 'unsent');
     const request = httpsRequest({ ...options, host: target.host, port: target.port, agent: this.#agent });
     request.on('error', () => {});
-    const timeOut = (): void => void request.destroy(new Error('timed out'));
+    let hasTimedOut = false;
+    const timeOut = (): void => {
+      hasTimedOut = true;
+      request.destroy(new Error('timed out'));
+    };
     const [connecting, responding] = [setTimeout(timeOut, CONNECT_TIMEOUT_MS), setTimeout(timeOut, timeoutMs)];
     let kind: NoResponse['kind'] = 'unsent';
     try {
@@ -155,7 +162,11 @@ export class AdminClient {
       request.destroy();
       const { code, message } = error as NodeJS.ErrnoException;
       const reason = code === 'EPROTO' ? 'it does not accept TLS' : (code ?? message);
-      throw new NoResponse(`${address} ${kind === 'untrusted' ? 'is not trusted' : 'does not respond'}: ${reason}`, kind);
+      throw new NoResponse(
+        `${address} ${kind === 'untrusted' ? 'is not trusted' : 'does not respond'}: ${reason}`,
+        kind,
+        hasTimedOut,
+      );
     } finally {
       clearTimeout(responding);
     }

@@ -8,7 +8,7 @@ import { delayWhen, filter, map, merge, NEVER, Observable, startWith, Subscripti
 import { type CertifiedKey, newAuthority, newCredential } from '@app/certificates';
 import { type CertifiedName, nodeId, type RingMember, TriptychError } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
-import { type Clock, repeat, systemClock } from '@app/time';
+import { type Clock, pollTimers, repeat, systemClock } from '@app/time';
 import { type AdminCall, AdminClient, NoResponse } from './admin-client.js';
 import { type AgentIdentity, createAgentDirectory, openState, readIdentity } from './agent-directory.js';
 import type { AgentLog, AgentOptions } from './agent-options.js';
@@ -23,6 +23,8 @@ import { StateSync } from './state-sync.js';
 export const CLUSTER_AGENT = { store: Symbol.for('triptych.store-agent'), gateway: Symbol.for('triptych.gateway-agent') };
 
 const SYNC_INTERVAL_MS = 1_000;
+/** Store nodes are sent every write, whereas gateways have to pull. */
+const IDLE_SYNC_INTERVAL_MS = { store: 30_000, gateway: 10_000 };
 const GATEWAY_PUSH_INTERVAL_MS = 5_000;
 /** A copy exits at once, so the original keeps reporting it for long enough that an operator notices. */
 const COPY_REPORTED_MS = 3_600_000;
@@ -62,7 +64,7 @@ export class ClusterAgent {
       await agent.stop();
       throw new ConfigurationError(conflict);
     }
-    const firstPull = agent.#sync.pullFromAll();
+    const firstPull = agent.#sync.pullFromAny();
     if (stored === null) await firstPull;
     await agent.#start();
     return agent;
@@ -79,7 +81,7 @@ export class ClusterAgent {
     // A process with seeds can enroll again, so it may start with an empty state if state.json is missing or damaged.
     this.state = openState(directory, clock, { mayStartEmpty: options.seeds.length > 0 });
     this.#client = new AdminClient(credential);
-    this.#sync = new StateSync(options, this.state, this.#client, log);
+    this.#sync = new StateSync(options, this.state, this.#client, log, clock);
     this.#certificates = managesCertificates
       ? new ManagedCertificates(path.join(directory, 'tls'), { clusterId, role, name }, this.state, clock)
       : null;
@@ -231,11 +233,12 @@ export class ClusterAgent {
       }
       if (this.#certificates?.isDue || this.#lastFailure !== '') await this.#updateCertificates();
     };
+    this.#running.add(state.changes$.subscribe(() => clock.activity?.note()));
     this.#running.add(state.changes$.subscribe(() => void this.#updateCertificates()));
     if (role === 'store') this.#running.add(state.changes$.subscribe(() => this.regions.applyState()));
     this.#running.add(
       repeat(
-        clock,
+        pollTimers(clock, IDLE_SYNC_INTERVAL_MS[role]),
         () => SYNC_INTERVAL_MS,
         () => void tick(),
       ),
@@ -243,9 +246,9 @@ export class ClusterAgent {
     if (role === 'store')
       this.#running.add(
         repeat(
-          clock,
+          pollTimers(clock, IDLE_SYNC_INTERVAL_MS[role]),
           () => GATEWAY_PUSH_INTERVAL_MS,
-          () => this.#sync.pushToNextGateway(),
+          () => void this.#sync.pushToNextGateway(),
         ),
       );
     this.#running.add(

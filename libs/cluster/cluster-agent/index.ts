@@ -14,6 +14,7 @@ export {
 export { CLUSTER_AGENT, ClusterAgent } from './cluster-agent.js';
 export { ClusterState } from './cluster-state.js';
 export { exitWhenExpelled } from './exit-when-expelled.js';
+export { neighborsOf } from './neighbors.js';
 export { type JoinToken, readJoinToken } from './join-token.js';
 export { type IssuedCertificate, writeTlsDirectory } from './managed-certificates.js';
 export { processesIn, type StartedProcess, storesIn } from './principals.js';

@@ -12,6 +12,7 @@ import {
   openApiRoute,
 } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
+import { systemClock } from '@app/time';
 import { peerKeyOf } from './admin-client.js';
 import type { AgentLog } from './agent-options.js';
 import { auditEntryOf } from './audit-entry.js';
@@ -32,6 +33,9 @@ export interface AdminOptions extends Pick<AdminPorts, 'token' | 'random'> {
   readonly agent: ClusterAgent | null;
   readonly log: AdminPorts['log'] & AgentLog;
 }
+
+/** The calls of other processes do not keep a process from becoming idle. Those of operators do. */
+const POLLING_ROLES: readonly Caller['role'][] = ['store', 'gateway', 'region'];
 
 /** Returns the routes that the agent of a store node adds. */
 export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
@@ -60,9 +64,12 @@ export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }
     // otherwise push older entries out of the audit log.
     if (!call.caller.isForwarded && call.caller.role !== 'read-only') agent?.record(entry);
   };
-  if (agent === null) return listenAdmin(adminServer(routes, { ...ports, audit }), port, null);
+  const onCall = ({ role }: Caller): void => {
+    if (!POLLING_ROLES.includes(role)) (agent?.clock ?? systemClock).activity?.note();
+  };
+  if (agent === null) return listenAdmin(adminServer(routes, { ...ports, audit, onCall }), port, null);
 
-  const server = adminServer(routes, { ...ports, audit, callerOf: (request) => callerOf(agent, request) });
+  const server = adminServer(routes, { ...ports, audit, onCall, callerOf: (request) => callerOf(agent, request) });
   if (isStore) server.server.on('connect', (request, socket, head) => openTunnel(agent, request.url ?? '', socket, head));
   const isKnown = (socket: TLSSocket): boolean => callerWith(agent.state, peerKeyOf(socket)).role !== 'anonymous';
   return listenAdmin(server, port, { ...agent.credential, host: agent.options.listenHost, isKnown });

@@ -1,15 +1,20 @@
 /**
- * Replicates the cluster state. Every second, each process pulls from the next store node in turn, and reports its own address in
- * the same call. A store node also pushes its writes at once.
+ * Replicates the cluster state. Every second, each process pulls from the next of its neighbors (neighbors.ts), and reports its own
+ * address in the same call. A store node also pushes its writes at once.
+ *
+ * A new connection costs several times as much as a pull. A failure therefore never causes more calls: on a busy machine, their handshakes
+ * would cause further failures.
  */
 import { ReplaySubject } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
 import { unlessAborted, waitUntil } from '@app/runtime';
+import { backoffMs, type Clock } from '@app/time';
 import { type AdminCall, type AdminClient, NoResponse } from './admin-client.js';
 import type { AgentLog, AgentOptions } from './agent-options.js';
 import type { ClusterState, StateEntries } from './cluster-state.js';
 import { enroll } from './enrollment.js';
+import { neighborsOf } from './neighbors.js';
 import { processesIn, type StartedProcess, storesIn } from './principals.js';
 import { change, type AuditEntry, type ProcessAddress, type StateChanges } from './state-keys.js';
 
@@ -44,16 +49,40 @@ const CLAIM_TIMEOUT_MS = 2_000;
 const LEAVE_TIMEOUT_MS = 500;
 const PUSH_AGAIN_MS = 200;
 const AUDIT_BATCH_MAX = 50;
+/** How many further nodes a process tries at once while it has reached none. */
+const SPARES_AT_ONCE = 3;
+/** The first and the longest pause after a pull has timed out. */
+const SLOW_PAUSE_MS = [2_000, 8_000] as const;
+/** A gateway that is restored from an old directory needs the state again. */
+const PUSH_TO_GATEWAY_AGAIN_MS = 300_000;
+
+interface Failure {
+  /** Consecutive timeouts. A refused connection costs little, and is tried again without a pause. */
+  readonly timeouts: number;
+  readonly retryAtMs: number;
+}
+
+interface Sources {
+  readonly neighbors: readonly Address[];
+  /** The seeds that are not the address of a known store node. */
+  readonly strangers: readonly Address[];
+  readonly others: readonly Address[];
+}
 
 export class StateSync {
   /** Whether a store node has responded since this process started. */
   hasSynced = false;
-  /** Whether the last attempt to reach a majority of the store nodes failed. */
+  /** Whether this node seems to reach no majority of the store nodes. Between refreshes, its neighbors stand for all of them. */
   isCutOff = false;
   /** Emits the reason if this process turns out to be a copy of another one that is running. */
   readonly conflict$ = new ReplaySubject<string>(1);
   #turn = 0;
+  #spareTurn = 0;
   #gatewayTurn = 0;
+  /** When this node last pushed the state to each gateway. */
+  readonly #pushedAtMs = new Map<string, number>();
+  /** By address, for the sources whose last pull failed. */
+  readonly #failures = new Map<string, Failure>();
   #lastReached: Address | null = null;
   readonly #busy = new Set<string>();
   readonly #warned = new Set<string>();
@@ -64,39 +93,51 @@ export class StateSync {
     private readonly state: ClusterState,
     private readonly client: AdminClient,
     private readonly log: AgentLog,
+    private readonly clock: Clock,
   ) {}
 
   /** Asks whether this process may start. Resolves to the reason if it is a copy, and to null if it is not or no store node responds. */
   claimBeforeStart(): Promise<string | null> {
-    return Promise.any(this.#sources().map((source) => this.#claim(source, true))).catch(() => null);
+    const { neighbors, strangers } = this.#sources();
+    const asked = [...neighbors, ...strangers.slice(0, SPARES_AT_ONCE)];
+    return Promise.any(asked.map((source) => this.#claim(source, true))).catch(() => null);
   }
 
-  /** Pulls from all store nodes, and resolves as soon as one has responded or all have failed. */
-  async pullFromAll(): Promise<void> {
-    await Promise.any(this.#sources().map((source) => this.#pull(source))).catch(() => {});
+  /** Pulls from several store nodes, and resolves as soon as one has responded or all have failed. */
+  async pullFromAny(): Promise<void> {
+    const { neighbors, strangers, others } = this.#sources();
+    const spares = [...strangers, ...(this.#failures.size > 0 ? others : [])];
+    const next = spares.slice(0, SPARES_AT_ONCE).map(() => spares[this.#spareTurn++ % spares.length]!);
+    await Promise.any([...neighbors, ...next].map((source) => this.#pull(source))).catch(() => {});
   }
 
   async pullFromNext(): Promise<void> {
-    if (!this.hasSynced) await this.pullFromAll();
-    const sources = this.#sources();
-    const hasFailed =
-      sources.length > 0 &&
-      (await this.#pull(sources[this.#turn++ % sources.length]!).then(
-        () => false,
-        () => true,
-      ));
-    if (this.options.role === 'store' && (hasFailed || this.isCutOff)) await this.refresh().catch(() => {});
+    if (!this.hasSynced) return this.pullFromAny();
+    const source = this.#nextSource();
+    if (source === undefined) return;
+    await this.#pull(source).catch(() => {});
+    if (this.options.role !== 'store') return;
+    const { neighbors } = this.#sources();
+    this.isCutOff = 2 * neighbors.filter(this.#hasFailed).length > neighbors.length;
   }
 
   /**
-   * Pushes the state to the next gateway in turn. Gateways normally pull the state, but a gateway cannot pull if every store node
-   * changed its address while the gateway was down.
+   * Pushes the state to the next gateway that has this node as a neighbor. Gateways normally pull the state, but a gateway cannot
+   * pull if every store node changed its address while the gateway was down. One push tells it this node's address.
    */
-  pushToNextGateway(): void {
+  async pushToNextGateway(): Promise<void> {
+    const stores = storesIn(this.state);
+    const nowMs = this.clock.monotonicMs();
     const gateways = processesIn(this.state).filter(
-      (one): one is StartedProcess => one.role === 'gateway' && one.address !== null,
+      (one): one is StartedProcess =>
+        one.role === 'gateway' &&
+        one.address !== null &&
+        nowMs - (this.#pushedAtMs.get(one.key) ?? -Infinity) >= PUSH_TO_GATEWAY_AGAIN_MS &&
+        neighborsOf(one.name, stores).some(({ name }) => name === this.options.name),
     );
-    if (gateways.length > 0) void this.#push(gateways[this.#gatewayTurn++ % gateways.length]!, this.state.entriesFor('gateway'));
+    if (gateways.length === 0) return;
+    const gateway = gateways[this.#gatewayTurn++ % gateways.length]!;
+    if (await this.#push(gateway, this.state.entriesFor('gateway'))) this.#pushedAtMs.set(gateway.key, nowMs);
   }
 
   /** Queues a gateway's audit entry for the next pull. */
@@ -182,29 +223,49 @@ export class StateSync {
   }
 
   /** Returns the admin ports of the other store nodes, and the seeds. */
-  #sources(): Address[] {
+  #sources(): Sources {
     const { name, address, seeds } = this.options;
-    const known = storesIn(this.state).filter((store) => store.name !== name);
-    const all = [...known.map((store) => ({ host: store.address.host, port: store.address.adminPort })), ...seeds];
-    const others = all.filter(({ host, port }) => host !== address.host || port !== address.adminPort);
-    return [...new Map(others.map((source) => [textOfAddresses([source]), source])).values()];
+    const stores = storesIn(this.state);
+    const addressesOf = (processes: readonly StartedProcess[]): Address[] =>
+      processes.map((store) => ({ host: store.address.host, port: store.address.adminPort }));
+    const listed = new Set([placeOf({ host: address.host, port: address.adminPort })]);
+    const unlisted = (sources: readonly Address[]): Address[] =>
+      sources.filter((source) => !listed.has(placeOf(source)) && listed.add(placeOf(source)));
+    const neighbors = unlisted(addressesOf(neighborsOf(name, stores)));
+    const others = unlisted(addressesOf(stores.filter((store) => store.name !== name)));
+    return { neighbors, others, strangers: unlisted(seeds) };
   }
+
+  /** The neighbors take turns. One more turn goes to the unknown seeds, and to the other nodes if a neighbor has failed. */
+  #nextSource(): Address | undefined {
+    const { neighbors, strangers, others } = this.#sources();
+    // An idle process pulls too rarely to keep several connections open. The first neighbors of all nodes form a ring.
+    const first = this.clock.activity?.isIdle ? neighbors.find((source) => !this.#hasFailed(source)) : undefined;
+    if (first !== undefined) return first;
+    const spares = [...strangers, ...(neighbors.some(this.#hasFailed) ? others : [])];
+    const turn = this.#turn++ % (neighbors.length + Math.min(1, spares.length));
+    return neighbors[turn] ?? spares[this.#spareTurn++ % spares.length];
+  }
+
+  readonly #hasFailed = (source: Address): boolean => this.#failures.has(placeOf(source));
 
   readonly #isStoreKey = (key: string): boolean =>
     processesIn(this.state).some((process) => process.role === 'store' && process.key === key);
 
   async #pull(source: Address): Promise<void> {
-    const place = textOfAddresses([source]);
-    if (this.#busy.has(place)) throw new NoResponse(`${place} has not responded yet`, 'unsent');
+    const place = placeOf(source);
+    const isPaused = this.clock.monotonicMs() < (this.#failures.get(place)?.retryAtMs ?? -Infinity);
+    if (isPaused || this.#busy.has(place)) throw new NoResponse(`${place} has not responded yet`, 'unsent');
     this.#busy.add(place);
     try {
       await this.#exchange(source, this.options.address, TIMEOUT_MS).catch(async (error: unknown) => {
-        if (!isStranger(error) || !this.options.seeds.includes(source)) throw error;
+        if (!isStranger(error) || !this.options.seeds.some((seed) => placeOf(seed) === place)) throw error;
         await this.#enroll(source);
         await this.#exchange(source, this.options.address, TIMEOUT_MS);
       });
       [this.hasSynced, this.#lastReached] = [true, source];
       this.#warned.delete(place);
+      this.#failures.delete(place);
     } catch (error) {
       this.#failed(place, error as Error);
       throw error;
@@ -245,13 +306,20 @@ export class StateSync {
     this.state.merge((await enroll(this.client, seed, adminToken(), { for: 'process', clusterId, name, role, zone })).entries);
   }
 
-  /** Logs a failure once. An unreachable store node is not logged, because the wire reports it already. */
+  /** Records a failure, and logs it once. An unreachable store node is not logged, because the wire reports it already. */
   #failed(place: string, error: Error): void {
+    const before = this.#failures.get(place);
+    if (before === undefined) this.clock.activity?.note();
+    const timeouts = error instanceof NoResponse && error.hasTimedOut ? (before?.timeouts ?? 0) + 1 : 0;
+    const pauseMs = timeouts === 0 ? 0 : backoffMs(timeouts, ...SLOW_PAUSE_MS, Math.random());
+    this.#failures.set(place, { timeouts, retryAtMs: this.clock.monotonicMs() + pauseMs });
     if ((error instanceof NoResponse && error.kind !== 'untrusted') || this.#warned.has(place)) return;
     this.#warned.add(place);
     this.log.warn({ address: place, reason: error.message }, 'cannot read the cluster state from a store node');
   }
 }
+
+const placeOf = (source: Address): string => textOfAddresses([source]);
 
 /** Whether either end does not know the other's key. */
 const isStranger = (error: unknown): boolean =>

@@ -4,7 +4,7 @@
  *
  * To report something new, add it to a source: a **problem** if an operator has to act, otherwise an **observation**.
  */
-import type { Cancel, Clock } from '@app/time';
+import { type Cancel, type Clock, pollTimers } from '@app/time';
 import { type ConnectionLog, type HandshakeFailure, type LineLog, type LogLine, SummarizedLog } from '@app/logging';
 
 /**
@@ -47,6 +47,7 @@ export interface ProcessStatus {
 
 /** Shorter than the time that a circuit stays open, so that no open circuit is missed. */
 const LOOK_EVERY_MS = 500;
+const IDLE_LOOK_EVERY_MS = 15_000;
 
 export class ProcessMonitor {
   readonly #summaries: SummarizedLog;
@@ -59,7 +60,7 @@ export class ProcessMonitor {
   constructor(
     private readonly sources: MonitorSources,
     private readonly log: LineLog,
-    private readonly clock: Pick<Clock, 'after'>,
+    private readonly clock: Pick<Clock, 'after' | 'activity'>,
   ) {
     this.#summaries = new SummarizedLog(log, clock);
     this.#cancel = this.#lookIn(0);
@@ -88,7 +89,7 @@ export class ProcessMonitor {
   }
 
   #lookIn(delayMs: number): Cancel {
-    return this.clock.after(delayMs, () => {
+    return pollTimers(this.clock, IDLE_LOOK_EVERY_MS).after(delayMs, () => {
       this.#cancel = this.#lookIn(LOOK_EVERY_MS);
       this.#look();
     });

@@ -17,6 +17,19 @@ export interface Clock {
    * @throws RangeError if the delay is NaN
    */
   after(delayMs: number, task: () => void): Cancel;
+  /** Whether the process has work. Without it, polls always keep their intervals. */
+  readonly activity?: ProcessActivity | undefined;
+}
+
+/** See activity.ts. */
+export interface ProcessActivity {
+  readonly isIdle: boolean;
+  /** Records work: a request, a write, or a change in the cluster. */
+  note(): void;
+  /** Calls `task` each time that the process becomes idle. */
+  onIdle(task: () => void): Cancel;
+  /** Like `afterNoticing`, but while the process is idle, the task waits for the round that is nearest to `idleDelayMs`. */
+  poll(delayMs: number, idleDelayMs: number, task: (stoodStillMs: number) => void): Cancel;
 }
 
 export type Cancel = () => void;

@@ -1,3 +1,4 @@
+export { Activity, pollTimers } from './activity.js';
 export { backoffMs } from './backoff.js';
 export type { Cancel, Clock } from './clock.js';
 export { type InFlightEntry, InFlightList, InFlightMap } from './in-flight.js';

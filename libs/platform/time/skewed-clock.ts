@@ -5,7 +5,11 @@ export class SkewedClock implements Clock {
   /** Offset added to the wall time, in whole milliseconds. */
   wallSkewMs = 0;
 
-  constructor(private readonly clock: Clock) {}
+  readonly activity?: Clock['activity'];
+
+  constructor(private readonly clock: Clock) {
+    this.activity = clock.activity;
+  }
 
   wallMs(): number {
     return this.clock.wallMs() + this.wallSkewMs;

@@ -10,7 +10,11 @@ export const STOOD_STILL_MS = 20;
 const READING_MS = 10;
 
 /** Like `clock.after`, but passes `task` the length of the preceding stall in ms, or 0 if the timer was on time. */
-export function afterNoticing(clock: Clock, delayMs: number, task: (stoodStillMs: number) => void): Cancel {
+export function afterNoticing(
+  clock: Pick<Clock, 'after' | 'monotonicMs'>,
+  delayMs: number,
+  task: (stoodStillMs: number) => void,
+): Cancel {
   const dueMs = clock.monotonicMs() + delayMs;
   return clock.after(delayMs, () => task(stoodStillSince(dueMs, clock.monotonicMs())));
 }

@@ -1,3 +1,4 @@
+import { Activity } from './activity.js';
 import type { Cancel, Clock } from './clock.js';
 import { TaskHeap } from './task-heap.js';
 
@@ -58,8 +59,15 @@ class SystemTimer {
 
 let timer = new SystemTimer();
 
+/** Only the entry points of servers start it. */
+const activity: Activity = new Activity({
+  monotonicMs: () => performance.now(),
+  after: (delayMs, task) => systemClock.after(delayMs, task),
+});
+
 /** The system clock and timers. Outside the adapters, no other file uses them directly. */
-export const systemClock: Clock = {
+export const systemClock: Clock & { readonly activity: Activity } = {
+  activity,
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   after(delayMs: number, task: () => void): Cancel {

@@ -23,7 +23,7 @@ import {
 import { pause } from '@app/circuit';
 import { type CallContext, type RowKey, serviceContext } from '@app/contracts';
 import { readList } from '@app/list-store';
-import type { Clock } from '@app/time';
+import { type Clock, pollTimers } from '@app/time';
 import { sweepEngine, sweepErasure } from './dated-sweep.js';
 import { closeErasure, openErasures, recordErasure, recordSweep } from './erasure-records.js';
 import type { OpenErasure } from './erasure-rows.js';
@@ -33,6 +33,7 @@ import { enginesOf, type UserStores } from './user-stores.js';
 
 /** Exceeds both the request timeout and the time that a backup waits for its nodes' marks. */
 export const SWEEP_EVERY_MS = 15_000;
+const IDLE_SWEEP_EVERY_MS = 60_000;
 const CALL_TIMEOUT_MS = 5_000;
 const CALLS_AT_ONCE = 8;
 
@@ -146,7 +147,9 @@ export function sweepContinuously(ports: SweepPorts): Observable<never> {
       catchError(() => of(known)),
     );
   return defer(() => of<ReadonlySet<string>>(new Set())).pipe(
-    expand((known) => pause(clock, SWEEP_EVERY_MS).pipe(concatMap(() => round(known)))),
+    expand((known) =>
+      pause(known.size > 0 ? clock : pollTimers(clock, IDLE_SWEEP_EVERY_MS), SWEEP_EVERY_MS).pipe(concatMap(() => round(known))),
+    ),
     ignoreElements(),
   );
 }

@@ -1,15 +1,29 @@
 /**
- * Keeps a process's settings in sync with the store, which pushes each change within milliseconds.
+ * Keeps a process's settings in sync with the store, which pushes each change within milliseconds. A watch costs several
+ * heartbeats per second, so an idle process reads the row every few seconds instead.
  *
  * The changes are stored in a row of the shared `catalog` table. A dedicated table would be a new feature (features.ts in
  * libs/store), and a feature is activated as soon as every member supports it. The cluster could then no longer roll back to the
  * release that predates run-time settings. Gateways of that release simply ignore this row and use their local settings.
  */
-import { catchError, concat, concatMap, defer, EMPTY, expand, ignoreElements, type Observable, of, repeat, tap } from 'rxjs';
+import {
+  catchError,
+  concat,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  ignoreElements,
+  Observable,
+  of,
+  repeat,
+  takeUntil,
+  tap,
+} from 'rxjs';
 import { pause } from '@app/circuit';
 import { type CallContext, type Item, type RowKey, serviceContext } from '@app/contracts';
 import type { ListReply, ListStore } from '@app/list-store';
-import type { Clock } from '@app/time';
+import { type Clock, pollTimers } from '@app/time';
 import type { LiveSettings } from './live-settings.js';
 
 export const SETTINGS_ROW: RowKey = { table: 'catalog', row: 'settings' };
@@ -33,10 +47,11 @@ export function followSettings(settings: LiveSettings, { store, clock }: FollowS
   ).pipe(
     concatMap(({ seen }) => store.watch({ ...SETTINGS_ROW, atLeast: seen }, context(Infinity))),
     tap((event) => settings.take(event)),
+    takeUntil(new Observable<void>((idle) => clock.activity?.onIdle(() => idle.next()))),
   );
-  return follow$.pipe(
+  return defer(() => (clock.activity?.isIdle ? readSettings(settings, { store, clock }) : follow$)).pipe(
     catchError(() => of(null)),
-    repeat({ delay: () => pause(clock, RETRY_MS) }),
+    repeat({ delay: () => pause(pollTimers(clock), RETRY_MS) }),
     ignoreElements(),
   );
 }

@@ -2,7 +2,7 @@
  * Gateways follow the settings of a simulated cluster while nodes crash or are cut off. Administrators change the settings
  * through every zone, and their clocks are wrong.
  */
-import { SkewedClock, SeededRandom } from '@app/time';
+import { Activity, SeededRandom, SkewedClock } from '@app/time';
 import { clientOf } from '@app/store-client/testing';
 import { TestCluster } from '@app/store/testing';
 import type { Subscription } from 'rxjs';
@@ -109,4 +109,23 @@ it('all gateways end up with what was acknowledged last, and follow a healthy cl
   expect(counts.made).toBeGreaterThan(10 * SEEDS);
   expect(counts.failed).toBeGreaterThan(SEEDS);
   expect(counts.faults).toBeGreaterThan(5 * SEEDS);
+});
+
+it('an idle gateway holds no watch, sees a change within a round, and watches again once it has work', () => {
+  const cluster = new TestCluster({ seed: 1 });
+  const { store } = clientOf(cluster);
+  const activity = new Activity(cluster.clock);
+  activity.start();
+  const settings = new LiveSettings();
+  followSettings(settings, { store, clock: Object.assign(new SkewedClock(cluster.clock), { activity }) }).subscribe();
+  const watchesAfter = (durationMs: number): number => {
+    cluster.advance(durationMs);
+    return cluster.nodes.reduce((sum, name) => sum + cluster.node(name).stats().watches.watches, 0);
+  };
+  expect([watchesAfter(10_000), watchesAfter(30_000)]).toEqual([1, 0]);
+  const ports = { store, clock: cluster.clock, random: new SeededRandom(1), copies: 3 };
+  changeSettings({ set: { 'user-limit': '7' }, by: 'admin' }, ports).subscribe();
+  expect([watchesAfter(5_500), settings.current.userLimit]).toEqual([0, 7]);
+  activity.note();
+  expect(watchesAfter(500)).toBe(1);
 });

@@ -15,7 +15,7 @@
  * addresses therefore cannot disrupt a working connection.
  */
 import { type CallContext, PATTERNS, type RingReply, serviceContext } from '@app/contracts';
-import { backoffMs, type Cancel, type Clock, type Random } from '@app/time';
+import { backoffMs, type Cancel, type Clock, pollTimers, type Random } from '@app/time';
 import { Subscription } from 'rxjs';
 import { PlacedRing } from './placed-ring.js';
 import { addressText, type NodeAddress, type StoreTransport } from './store-transport.js';
@@ -44,6 +44,8 @@ export interface RingViewOptions {
   /** Called with the current ring after each response, even if the ring did not change. */
   readonly onRing?: (ring: PlacedRing) => void;
 }
+
+const IDLE_REFRESH_MS = 30_000;
 
 export class RingView {
   #ring: PlacedRing | null = null;
@@ -95,9 +97,9 @@ export class RingView {
     this.#ask(this.#sources(), 0);
   }
 
-  #roundIn(delayMs: number): void {
+  #roundIn(delayMs: number, timers: Pick<Clock, 'after'> = this.options.clock): void {
     this.#cancelTimer();
-    this.#cancelTimer = this.options.clock.after(delayMs, () => this.#round());
+    this.#cancelTimer = timers.after(delayMs, () => this.#round());
   }
 
   #ask(sources: readonly NodeAddress[], at: number): void {
@@ -138,7 +140,7 @@ export class RingView {
     }
     this.#lastFailure = null;
     this.#failedRounds = 0;
-    this.#roundIn(this.options.policy.refreshMs);
+    this.#roundIn(this.options.policy.refreshMs, pollTimers(this.options.clock, IDLE_REFRESH_MS));
   }
 
   /** @throws Error if the ring is unusable or belongs to another cluster. The current ring is then kept. */

@@ -5,10 +5,10 @@
  * A peer that is silent for `silenceLimitMs` is considered dead. Two kinds of time do not count as silence:
  * - Stalls of the local event loop, because the peer's bytes may be waiting unread (Lifeguard: Dadgar et al., 2018).
  * - Time with no call in flight. An idle link pings only every `keepaliveMs`. With two heartbeats per second on every connection,
- *   each node in a 72-node cluster would handle 580 per second.
+ *   each node in a 72-node cluster would handle 580 per second. In an idle process, it pings once a minute.
  */
 import { TriptychError, type CallContext, type Tracing } from '@app/contracts';
-import { afterNoticing, type Cancel, type Clock } from '@app/time';
+import { afterNoticing, type Cancel, type Clock, pollTimers } from '@app/time';
 import type { ByteChannel, ChannelEvents, PeerCertificate } from './byte-channel.js';
 import type { DeadlineQueue } from './deadline-queue.js';
 import { FRAME_HEADER_BYTES, FrameDecoder, FrameKind, HANDSHAKE_MAX_FRAME_BYTES, writeUint32 } from './frame.js';
@@ -52,6 +52,10 @@ export interface LinkPorts {
  * out.
  */
 const DIVERTED = -1;
+/** Shorter than the time after which firewalls forget a connection. Clocks drift by only a few ms in this time (transit-delay.ts). */
+const IDLE_KEEPALIVE_MS = 60_000;
+/** A client that has sent no stamp for this long pings at its next keepalive, even if the server's pings show that it is alive. */
+const STAMP_AGE_MAX_MS = 30_000;
 
 export class FrameLink implements ChannelEvents {
   /** Set by a client whose server expects stamps. */
@@ -71,6 +75,7 @@ export class FrameLink implements ChannelEvents {
   /** The outbox offset at the last heartbeat, and the number of bytes received since. */
   #offsetAtHeartbeat = 0;
   #receivedBytes = 0;
+  #stampedAtMs = 0;
   #cancelHeartbeat: Cancel | null = null;
   /** When the link became idle, or null while a call is in flight. */
   #idleSinceMs: number | null = null;
@@ -122,7 +127,7 @@ export class FrameLink implements ChannelEvents {
     const theirs = peerMaxFrameBytes >= HANDSHAKE_MAX_FRAME_BYTES ? peerMaxFrameBytes : HANDSHAKE_MAX_FRAME_BYTES;
     this.#maxFrameBytes = Math.min(this.#limits.maxFrameBytes, theirs);
     this.#decoder.maxFrameBytes = this.#limits.maxFrameBytes;
-    this.#lastReceivedMs = this.#clock.monotonicMs();
+    this.#lastReceivedMs = this.#stampedAtMs = this.#clock.monotonicMs();
     this.#scheduleHeartbeat();
   }
 
@@ -188,6 +193,7 @@ export class FrameLink implements ChannelEvents {
     this.#assertFits(bodyBytes, payload);
     const at = out.begin(bodyBytes);
     if (this.stampsRequests) writeUint32(out.block, at, stampOf(nowMs));
+    this.#stampedAtMs = nowMs;
     let payloadAt: number;
     try {
       payloadAt = writeRequestHead(out.block, at + stampBytes, pattern, context, context.deadlineMs - nowMs, credit);
@@ -276,6 +282,7 @@ export class FrameLink implements ChannelEvents {
   #close(reason: TriptychError, how: 'end' | 'destroy' | 'reset'): void {
     if (this.#closed) return;
     this.#closed = true;
+    if (this.#cancelHeartbeat !== null) this.#clock.activity?.note();
     this.#cancelHeartbeat?.();
     this.#decoder.stop();
     this.#line?.close();
@@ -300,14 +307,18 @@ export class FrameLink implements ChannelEvents {
       return this.#close(new TriptychError('WIRE_CONNECTION_LOST', 'The peer stopped responding.', details), 'reset');
     }
     const isIdle = this.#decoder.missingBytes === 0 && this.owner.callsInFlight === 0;
-    const mayGoIdle = keepaliveMs > heartbeatIntervalMs && this.#receivedBytes > 0 && isIdle;
+    const hasKeepalive = keepaliveMs > heartbeatIntervalMs || this.#clock.activity?.isIdle === true;
+    const needsStamp = this.stampsRequests && this.#clock.monotonicMs() - this.#stampedAtMs >= STAMP_AGE_MAX_MS;
+    const mayGoIdle = hasKeepalive && this.#receivedBytes > 0 && isIdle && !needsStamp;
     // Ping even while receiving, because the peer's PING may be queued behind its data. The exception is when the current frame's
     // length appears to be corrupt, which makes all input look like one endless frame. In that case, stay silent so that the peer
     // closes the connection.
     const sentNothing = this.#outbox.offset === this.#offsetAtHeartbeat;
     const isProgressing = this.#decoder.missingBytes <= (this.#receivedBytes * frameLimitMs) / heartbeatIntervalMs;
-    if (isProgressing && !mayGoIdle && (sentNothing || silentMs >= heartbeatIntervalMs / 2))
-      this.sendSignal(FrameKind.ping, stampOf(this.#clock.monotonicMs()));
+    if (isProgressing && !mayGoIdle && (sentNothing || needsStamp || silentMs >= heartbeatIntervalMs / 2)) {
+      this.#stampedAtMs = this.#clock.monotonicMs();
+      this.sendSignal(FrameKind.ping, stampOf(this.#stampedAtMs));
+    }
     this.#offsetAtHeartbeat = this.#outbox.offset;
     this.#receivedBytes = 0;
     if (mayGoIdle) this.#goIdle();
@@ -316,7 +327,7 @@ export class FrameLink implements ChannelEvents {
 
   #goIdle(): void {
     this.#idleSinceMs = this.#clock.monotonicMs();
-    this.#cancelHeartbeat = this.#clock.after(this.#limits.keepaliveMs, () => {
+    this.#cancelHeartbeat = pollTimers(this.#clock, IDLE_KEEPALIVE_MS).after(this.#limits.keepaliveMs, () => {
       this.#endIdling();
       this.#heartbeat();
     });

@@ -216,6 +216,8 @@ export class ServerSession implements LinkOwner, CallSession {
     const headStart = this.#transit === null ? start : start + STAMP_BYTES;
     const delayMs = headStart > end ? 0 : (this.#transit?.observe(readUint32(bytes, start), nowMs) ?? 0);
     const { pattern, context, credit, payloadStart } = readRequestHead(bytes, headStart, end, nowMs - delayMs);
+    // The polls of other processes must not keep this one from becoming idle.
+    if (context.principal.kind !== 'service') clock.activity?.note();
     const payload = this.link.decodePayload(bytes, payloadStart, end);
     const span = context.span === undefined ? null : (tracing?.begin(context) ?? null);
     const call = new ServerCall(this, id, pattern, span === null ? context : { ...context, span: span.id }, credit, nowMs, span);

@@ -162,6 +162,7 @@ export class WireClient implements ClientSessionOwner {
 
   up(session: ClientSession): void {
     if (session === this.#successor) return this.#replaceWith(session);
+    if (this.#failures > 0) this.options.clock.activity?.note();
     this.#failures = 0;
     this.options.onConnection?.({ kind: 'up', ...this.#target });
     this.#enter({ kind: 'up' });

@@ -56,3 +56,20 @@ export const DEFAULT_WIRE_LIMITS: WireLimits = {
   creditWindow: 32,
   maxQueuedBytes: 1024 * 1024,
 };
+
+const PEERS_AT_FULL_RATE = 8;
+const SLOWDOWN_MAX = 8;
+
+/**
+ * Makes a process with many peers retry each one less often, and wait longer for it. Otherwise, the attempts of all processes after
+ * a common restart can use so much CPU that every handshake times out, and the cluster never connects.
+ */
+export function connectionLimits(peerCount: number): Pick<WireLimits, 'connectTimeoutMs' | 'reconnectMinMs' | 'reconnectMaxMs'> {
+  const factor = Math.min(SLOWDOWN_MAX, Math.max(1, peerCount / PEERS_AT_FULL_RATE));
+  const { connectTimeoutMs, reconnectMinMs, reconnectMaxMs } = DEFAULT_WIRE_LIMITS;
+  return {
+    connectTimeoutMs: factor * connectTimeoutMs,
+    reconnectMinMs: factor * reconnectMinMs,
+    reconnectMaxMs: factor * reconnectMaxMs,
+  };
+}

@@ -16,7 +16,7 @@ import { asPayload } from './server-call.js';
 import { ServerSession, type ServerSessionOwner } from './server-session.js';
 import type { HandlerEntry, WireHandler, WireReport } from './wire-handler.js';
 import { zeroCounts, oldestOf, PatternCalls, type CallAccount } from './wire-calls.js';
-import { DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
+import { connectionLimits, DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
 
 export interface WireServerOptions {
   readonly identity: WireIdentity;
@@ -35,7 +35,7 @@ export interface WireServerOptions {
 
 export class WireServer implements ServerSessionOwner {
   readonly identity: WireIdentity;
-  readonly #ports: LinkPorts;
+  #ports: LinkPorts;
   readonly #handlers = new Map<string, HandlerEntry>();
   readonly #sessions = new Set<ServerSession>();
   readonly #directClients: DirectClient[] = [];
@@ -72,6 +72,11 @@ export class WireServer implements ServerSessionOwner {
     assert(!this.#handlers.has(pattern), `two handlers for ${pattern}`);
     this.#handlers.set(pattern, { handler, encode: encode as HandlerEntry['encode'], calls: new PatternCalls() });
     return this;
+  }
+
+  /** Waits for the HELLO of new connections as long as clients with this many peers wait for the response. */
+  expectPeers(count: number): void {
+    this.#ports = { ...this.#ports, limits: { ...DEFAULT_WIRE_LIMITS, ...connectionLimits(count), ...this.options.limits } };
   }
 
   /** Sets the lookup for patterns that were not registered with `handle`. */

@@ -12,6 +12,7 @@ function polling(gateways: readonly string[]) {
   const responses: Record<string, object> = {};
   const agent = {
     clock,
+    options: { name: 'a1' },
     processes: () => gateways.map((name) => ({ name, role: 'gateway', address: {} })),
     call: async (name: string) => responses[name] ?? Promise.reject(new Error('unreachable')),
   } as unknown as ClusterAgent;
@@ -62,4 +63,11 @@ it('a store node follows purge-within', async () => {
   responses['current'] = { version: 2, settings: [{ name: 'purge-within', value: '2d', from: 'changed' }] };
   await askAll();
   expect(limits).toEqual([172_800_000]);
+});
+
+it('a store node finds the one gateway of twelve that responds', async () => {
+  const { responses, rates, askAll } = polling(Array.from({ length: 12 }, (_, index) => `gateway-${index}`));
+  responses['gateway-7'] = { version: 1, settings: [{ name: 'rebuild-rate', value: '1MB', from: 'changed' }] };
+  for (let round = 0; round < 4; round++) await askAll();
+  expect(rates).not.toEqual([]);
 });

@@ -5,15 +5,18 @@
  * the current settings are stored in the other engine. Gateways already have a store client, and read the settings from the
  * correct engine.
  */
-import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import { CLUSTER_AGENT, type ClusterAgent, neighborsOf } from '@app/cluster-agent';
 import { byteRate, type DescribedSetting, purgeLimit } from '@app/settings';
 import { RUNNING_NODE } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
-import { type Cancel, repeat } from '@app/time';
+import { type Cancel, pollTimers, repeat } from '@app/time';
 import { Inject, Injectable, type OnModuleDestroy, type OnModuleInit } from '@nestjs/common';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 
 const ASK_EVERY_MS = 5_000;
+const IDLE_ASK_EVERY_MS = 15_000;
+/** Few enough that an idle node keeps its connections to them open. */
+const GATEWAYS_ASKED = 3;
 const SETTINGS = { method: 'GET', path: 'settings', timeoutMs: 2_000 } as const;
 
 interface GatewaySettings {
@@ -26,6 +29,7 @@ interface GatewaySettings {
 export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
   #cancel: Cancel = () => {};
   #turn = 0;
+  #failures = 0;
   #version = 0;
 
   constructor(
@@ -38,19 +42,27 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
     const { agent } = this;
     if (agent === null) return;
     const ask = (): void => void this.#ask(agent);
-    this.#cancel = repeat(agent.clock, () => ASK_EVERY_MS, ask);
+    this.#cancel = repeat(pollTimers(agent.clock, IDLE_ASK_EVERY_MS), () => ASK_EVERY_MS, ask);
   }
 
   onModuleDestroy(): void {
     this.#cancel();
   }
 
-  /** Asks the gateways in turn, so that a gateway that is down or behind delays a change by only one round. */
+  /**
+   * Asks a few gateways in turn, so that a gateway that is down or behind delays a change by only one round. If there are more, each
+   * failure selects others.
+   */
   async #ask(agent: ClusterAgent): Promise<void> {
     const gateways = agent.processes().filter(({ role, address }) => role === 'gateway' && address !== null);
     if (gateways.length === 0) return;
-    const { name } = gateways[this.#turn++ % gateways.length]!;
+    const asked =
+      gateways.length <= GATEWAYS_ASKED
+        ? gateways
+        : neighborsOf(`${agent.options.name}/${this.#failures}`, gateways, GATEWAYS_ASKED);
+    const { name } = asked[this.#turn++ % asked.length]!;
     const response = await agent.call<GatewaySettings>(name, SETTINGS).catch(() => null);
+    if (response === null) this.#failures++;
     if (response?.version == null || response.version < this.#version) return;
     this.#version = response.version;
     this.#applyLogLevel(response.settings);

@@ -3,11 +3,13 @@ import { type BackupSchedule, CLUSTER_AGENT, type ClusterAgent, isRestorePending
 import type { ProcessProblem } from '@app/metrics';
 import { StoreNode } from '@app/store';
 import { StoreTransport } from '@app/store/module';
-import { repeat } from '@app/time';
+import { pollTimers, repeat } from '@app/time';
 import { BackupProcess } from './backup-process.js';
 import { isDue, lastRunIn, runnerOf, scheduleProblem } from './backup-turn.js';
 
 const CHECK_EVERY_MS = 1_000;
+/** Longer than the interval between the checks of an idle process. */
+const WAKE_EARLY_MS = 10_000;
 /** A stuck run must not block later runs. The next run resumes the copy. */
 const RUN_TIMEOUT_MS = 3 * 60 * 60 * 1_000;
 
@@ -25,7 +27,7 @@ export class BackupScheduler {
     if (agent === null) return;
     transport.onListening(() => {
       const cancel = repeat(
-        agent.clock,
+        pollTimers(agent.clock),
         () => CHECK_EVERY_MS,
         () => this.#check(agent),
       );
@@ -50,6 +52,9 @@ export class BackupScheduler {
       return;
     }
     const schedule = this.#ownSchedule(agent);
+    // A late backup would put more writes at risk than the schedule allows, so an idle node wakes before its turn.
+    if (schedule !== null && isDue(schedule, lastRunIn(agent.state), agent.clock.wallMs() + WAKE_EARLY_MS))
+      agent.clock.activity?.note();
     if (schedule === null || !isDue(schedule, lastRunIn(agent.state), agent.clock.wallMs())) return;
     const stop = new AbortController();
     this.#running = { sinceMs: schedule.sinceMs, stop };

@@ -12,6 +12,7 @@
  */
 import type { StorageEngine } from '@app/store';
 import { freeBytesIn, takesBytes } from '@app/store/adapters';
+import { pollTimers, repeat, systemClock } from '@app/time';
 import type { Logger } from 'pino';
 
 export interface StorageWatchPorts {
@@ -55,17 +56,21 @@ export function watchStorage(ports: StorageWatchPorts): () => void {
     if (!(await takes(RESTART_FREE_BYTES))) return checkSpaceIn(NEXT_TRIAL_MS);
     if (!hasEnded) die('the disk has free space again: a restart will recover the storage');
   };
-  const watch = setInterval(() => {
-    if (engine.state !== 'failed') return;
-    clearInterval(watch);
-    const { code, cause } = engine.failure as Error & { readonly code?: unknown; readonly cause?: { readonly code?: unknown } };
-    log.fatal({ err: engine.failure }, 'storage has failed: this node rejects writes and serves reads from durable data');
-    if (code === 'STORE_RECORD_CORRUPT') die('the table cannot be read: a restart will rebuild it');
-    else if (FULL.has(cause?.code)) checkSpaceIn(CHECK_SPACE_MS);
-  }, CHECK_MS);
+  const stopWatching = repeat(
+    pollTimers(systemClock),
+    () => CHECK_MS,
+    () => {
+      if (engine.state !== 'failed') return;
+      stopWatching();
+      const { code, cause } = engine.failure as Error & { readonly code?: unknown; readonly cause?: { readonly code?: unknown } };
+      log.fatal({ err: engine.failure }, 'storage has failed: this node rejects writes and serves reads from durable data');
+      if (code === 'STORE_RECORD_CORRUPT') die('the table cannot be read: a restart will rebuild it');
+      else if (FULL.has(cause?.code)) checkSpaceIn(CHECK_SPACE_MS);
+    },
+  );
   return () => {
     hasEnded = true;
-    clearInterval(watch);
+    stopWatching();
     clearTimeout(spaceTimer);
   };
 }

@@ -10,7 +10,7 @@
 import { change, type ClusterAgent, type JoinRequest, type ProcessEntry } from '@app/cluster-agent';
 import type { RingMember } from '@app/contracts';
 import { type HistoryEntry, isInHistory, latestFirst } from '@app/store';
-import { type Cancel, repeat } from '@app/time';
+import { type Cancel, pollTimers, repeat } from '@app/time';
 
 /** Part of the response to `GET /admin/members`. */
 interface MemberView {
@@ -40,7 +40,7 @@ export class SelfJoin {
   start(): Cancel {
     void this.#check();
     return repeat(
-      this.agent.clock,
+      pollTimers(this.agent.clock),
       () => RETRY_MS,
       () => void this.#check(),
     );
@@ -50,6 +50,7 @@ export class SelfJoin {
     const join = this.#entry()?.join;
     if (this.#isBusy || join === undefined) return;
     this.#isBusy = true;
+    this.agent.clock.activity?.note();
     try {
       if (!this.initial.some(({ node }) => node === this.agent.options.name)) await this.#askOnce(join);
       this.obstacle = null;

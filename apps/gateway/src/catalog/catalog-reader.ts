@@ -1,6 +1,7 @@
 /**
  * Keeps the gateway's copy of the catalog and its search index current, whether the films service is built in or hosted. It
- * checks for changes every second. Titles are indexed in short slices, so that requests are not delayed.
+ * checks for changes every second, or every five in an idle process. Titles are indexed in short slices, so that
+ * requests are not delayed.
  */
 import {
   catchError,
@@ -21,7 +22,7 @@ import {
 import { pause, withDeadline } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
 import { type FilmCollection, type FollowedCatalog, genreKey, genreSlug, type KnownGenre } from '@app/films';
-import type { Clock } from '@app/time';
+import { type Clock, pollTimers } from '@app/time';
 import { FilmIndex } from './film-index.js';
 import { genreMeant } from './genre-names.js';
 
@@ -48,7 +49,7 @@ export class CatalogReader {
 
   /** Follows the catalog until unsubscribed, and never completes or fails. Subscribe once, when the process starts. */
   readonly following$: Observable<never> = defer(() => this.#check()).pipe(
-    expand(() => pause(this.clock, CHECK_INTERVAL_MS).pipe(concatMap(() => this.#check()))),
+    expand(() => pause(pollTimers(this.clock), CHECK_INTERVAL_MS).pipe(concatMap(() => this.#check()))),
     exhaustMap((films) => (films === null || films.version === this.#indexedVersion ? EMPTY : this.#index(films))),
     ignoreElements(),
   );
@@ -117,6 +118,7 @@ export class CatalogReader {
 
   #index(films: FilmCollection): Observable<void> {
     const { version } = films;
+    this.clock.activity?.note();
     const costs = this.#updateIndex(films);
     const slice = (): boolean => {
       for (let spent = 0; spent < SLICE.cost;) {

@@ -152,6 +152,7 @@ export class Admission {
 
   /** Checks a limited request using only its headers. Returns null if it may proceed. */
   refusalAtHead(request: IncomingMessage): Refusal | null {
+    this.ports.clock.activity?.note();
     const priority = priorityOf(request, this.#bulkWrites);
     const why = this.#refusalReason(priority, isEventStream(request));
     return why === null ? null : this.#refusal(priority, why, request);

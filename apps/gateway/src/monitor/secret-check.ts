@@ -16,7 +16,7 @@ import { pause } from '@app/circuit';
 import { type CallContext, type Item, type Operation, parseJson, serviceContext } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { KEY_IDS_ROW } from '@app/migration';
-import type { Clock, Random } from '@app/time';
+import { type Clock, pollTimers, type Random } from '@app/time';
 import { catchError, concat, concatMap, defer, EMPTY, ignoreElements, type Observable, repeat } from 'rxjs';
 import { z } from 'zod';
 
@@ -34,6 +34,7 @@ const KeyRecord = z.object({ keyIds: z.array(z.string().regex(/^[\w-]{1,64}$/)).
 type KeyRecord = z.output<typeof KeyRecord>;
 
 const CHECK_EVERY_MS = 5_000;
+const IDLE_CHECK_EVERY_MS = 30_000;
 /** The check interval while a record is incompatible or the store is unreachable. */
 const RECHECK_EVERY_MS = 1_000;
 const CALL_TIMEOUT_MS = 1_000;
@@ -66,7 +67,12 @@ export class SecretCheck {
     }).pipe(
       concatMap(({ items }) => this.#compare(items)),
       catchError(() => EMPTY),
-      repeat({ delay: () => pause(this.ports.clock, this.#isSettled ? CHECK_EVERY_MS : RECHECK_EVERY_MS) }),
+      repeat({
+        delay: () =>
+          this.#isSettled
+            ? pause(pollTimers(this.ports.clock, IDLE_CHECK_EVERY_MS), CHECK_EVERY_MS)
+            : pause(this.ports.clock, RECHECK_EVERY_MS),
+      }),
       ignoreElements(),
     );
   }

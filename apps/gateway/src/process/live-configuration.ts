@@ -6,7 +6,7 @@ import { acceptedSecrets, CLUSTER_AGENT, type ClusterAgent, currentSecrets, keyS
 import type { GatewayConfiguration } from '@app/environment';
 import type { SealSecret } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
-import { type Clock, repeat } from '@app/time';
+import { type Clock, pollTimers, repeat } from '@app/time';
 import { CONFIGURATION, LOGGER, SECRETS } from '../configuration/gateway-options.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
 import { StoreConnection } from '../store/store-connection.js';
@@ -37,7 +37,7 @@ export class LiveConfiguration implements OnModuleInit, OnModuleDestroy {
     // Child loggers inherit the level from this logger.
     const applyLevel = (): void => void (this.log.level = this.settings.current.logLevel);
     this.#running.add(this.agent?.state.changes$.subscribe(reload));
-    this.#running.add(repeat(this.clock, () => RELOAD_EVERY_MS, reload));
+    this.#running.add(repeat(pollTimers(this.clock), () => RELOAD_EVERY_MS, reload));
     this.#running.add(this.settings.versions$.subscribe(applyLevel));
     reload();
     applyLevel();

@@ -6,6 +6,7 @@ import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
 import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
 import { disablePretenuring, requireRecentNode, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
+import { systemClock } from '@app/time';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
 import { Drain } from '../http/drain.js';
 import { Listener } from '../http/listener.js';
@@ -32,6 +33,8 @@ export async function runGateway(
     exitWhenExpelled(app.get(CLUSTER_AGENT.gateway), app.get<Logger>(LOGGER));
     await configure(app);
     await startGateway(app);
+    // An application that closes itself must be able to exit.
+    app.getHttpServer().once('close', systemClock.activity.start());
     return app;
   } catch (error) {
     process.stderr.write(`${describeFailure(error)}\n`);

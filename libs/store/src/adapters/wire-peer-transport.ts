@@ -3,14 +3,13 @@ import { Observable } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
 import {
-  DEFAULT_WIRE_LIMITS,
+  connectionLimits,
   sumOfAccounts,
   WireClient,
   type CallAccount,
   type ConnectionEvent,
   type LinkFaults,
   type WireIdentity,
-  type WireLimits,
   type WireNetwork,
 } from '@app/wire';
 import { decodePeerReply, encodePeerRequest } from './peer-messages.js';
@@ -27,9 +26,6 @@ export interface WirePeerTransportOptions {
   readonly faults?: LinkFaults;
   readonly onConnection?: (event: ConnectionEvent) => void;
 }
-
-const PEERS_AT_FULL_RATE = 8;
-const SLOWDOWN_MAX = 8;
 
 export class WirePeerTransport implements PeerTransport {
   readonly #clients = new Map<NodeId, { readonly client: WireClient; readonly address: string }>();
@@ -96,20 +92,6 @@ export class WirePeerTransport implements PeerTransport {
     this.#isClosed = true;
     for (const { client } of this.#clients.values()) client.close();
   }
-}
-
-/**
- * Makes a node with many peers retry each one less often, and wait longer for it. Otherwise, the attempts of all nodes after a
- * common restart can use so much CPU that every handshake times out, and the cluster never connects.
- */
-function connectionLimits(peerCount: number): Partial<WireLimits> {
-  const factor = Math.min(SLOWDOWN_MAX, Math.max(1, peerCount / PEERS_AT_FULL_RATE));
-  const { connectTimeoutMs, reconnectMinMs, reconnectMaxMs } = DEFAULT_WIRE_LIMITS;
-  return {
-    connectTimeoutMs: factor * connectTimeoutMs,
-    reconnectMinMs: factor * reconnectMinMs,
-    reconnectMaxMs: factor * reconnectMaxMs,
-  };
 }
 
 const addressOf = ({ host, port }: RingMember): string => `${host}:${port}`;

@@ -160,6 +160,7 @@ export class NodeParts {
         minter.rowDurable(key, after.context);
         this.summary.changed(key, before, after, gains);
         this.watches.rowChanged(key);
+        clock.activity?.note();
       },
       (table) => tables.get(table)?.durability ?? 'commit',
       options.inlineRowBytes,

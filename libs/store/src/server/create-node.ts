@@ -183,6 +183,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   const host = options.host ?? own?.host ?? self.host;
   const port = options.port ?? own?.port ?? self.port;
   const server = new WireServer({ ...shared, report, ...(options.tracing && { tracing: options.tracing }) });
+  server.expectPeers(members.length - 1);
   // An automatically chosen port is not known until the server listens, so `setPort` updates both addresses.
   const address = { host, port };
   const onlyMember = { node: self.node, ...address };
@@ -197,6 +198,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   const reachPeers = (): void => {
     const peers = view.membership === null ? members : [...allMembers(view.membership), ...seeds];
     transport.reach(peers.map((peer) => view.located(peer)));
+    server.expectPeers(new Set(peers.map(({ node }) => node)).size - 1);
   };
   const nodeOptions: StoreNodeOptions = {
     view,

@@ -2,13 +2,21 @@
  * The clock of one simulated process. The process can be paused, as by SIGSTOP or a long garbage collection: time keeps passing,
  * and overdue timers fire as soon as the process resumes. The timers of a killed process never fire.
  */
-import type { Cancel, Clock } from '@app/time';
+import { Activity, type Cancel, type Clock } from '@app/time';
 
 export class ProcessClock implements Clock {
   #backlog: (() => void)[] | null = null;
   #isDead = false;
 
-  constructor(private readonly inner: Clock) {}
+  readonly activity: Activity | undefined;
+
+  constructor(
+    private readonly inner: Clock,
+    mayIdle = false,
+  ) {
+    this.activity = mayIdle ? new Activity(this) : undefined;
+    this.activity?.start();
+  }
 
   wallMs(): number {
     return this.inner.wallMs();

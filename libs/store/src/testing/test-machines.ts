@@ -39,6 +39,8 @@ export interface TestClusterOptions {
   readonly tablesOf?: (node: string) => readonly TableSchema[] | undefined;
   /** Returns false for a node that syncs row by row, like earlier releases. Called on every start. */
   readonly canStream?: (node: string) => boolean;
+  /** Whether nodes become idle, as servers do. Default: false. */
+  readonly mayIdle?: boolean;
   /** Makes the cluster one of several regions (test-regions.ts). `seed` is then ignored. */
   readonly site?: Site;
 }
@@ -107,6 +109,7 @@ export class TestMachines {
   readonly #tablesOf: NonNullable<TestClusterOptions['tablesOf']>;
   readonly #canStream: (node: string) => boolean;
   readonly #engineSettings: Partial<EngineSettings>;
+  readonly #mayIdle: boolean;
   readonly #witnesses: number | undefined;
   readonly #site: Site | undefined;
   readonly #wan: SimNetwork;
@@ -121,11 +124,13 @@ export class TestMachines {
     tablesOf = () => undefined,
     canStream = () => true,
     engine = {},
+    mayIdle = false,
     site,
   }: TestClusterOptions = {}) {
     this.#settings = settings;
     this.#tablesOf = tablesOf;
     this.#canStream = canStream;
+    this.#mayIdle = mayIdle;
     this.#witnesses = witnesses;
     this.#engineSettings = engine;
     this.#site = site;
@@ -183,7 +188,10 @@ export class TestMachines {
     machine.isEnding = false;
     const { clusterId } = this;
     const engine = openMemoryEngine({ disk: machine.disk, clusterId, nodeId: name, settings: this.#engineSettings });
-    const clock = new ProcessClock(this.clock.at(() => machine.wallSkewMs));
+    const clock = new ProcessClock(
+      this.clock.at(() => machine.wallSkewMs),
+      this.#mayIdle,
+    );
     const tables = this.#tablesOf(name);
     const node = new StoreNode({
       view: new ClusterView(machine.member, clusterId, this.founding.replicationFactor, [], this.#witnesses),

@@ -71,6 +71,21 @@ describe('the wire as a store transport', () => {
     expect([bench.network.connections, bench.transport.stateOf(a1)]).toEqual([1, 'up']);
   });
 
+  it('sends no more heartbeats to 48 unused nodes than to 9', () => {
+    const [small, large] = [9, 48].map((length) => {
+      const bench = new Bench();
+      const nodes = Array.from({ length }, (_, index) => bench.node(`a${index}`));
+      bench.transport.retain(nodes);
+      for (const node of nodes) bench.call(node);
+      let sends = 0;
+      bench.network.tap = () => void sends++;
+      bench.clock.advance(60_000);
+      expect(bench.network.connections).toBe(length);
+      return sends;
+    });
+    expect(large).toBeLessThanOrEqual(small!);
+  });
+
   it('stops the node’s handler when the caller unsubscribes', () => {
     const bench = new Bench();
     const seen = bench.call(bench.node('a1'), 'hang');

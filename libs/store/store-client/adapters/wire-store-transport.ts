@@ -6,6 +6,8 @@ import {
   type CallAccount,
   type CallSink,
   type ConnectionEvent,
+  connectionLimits,
+  DEFAULT_WIRE_LIMITS,
   type LinkFaults,
   sumOfAccounts,
   WireClient,
@@ -33,6 +35,7 @@ interface Connection {
 
 export class WireStoreTransport implements StoreTransport {
   readonly #connections = new Map<string, Connection>();
+  #nodeCount = 0;
   #closed = false;
 
   constructor(private readonly options: WireStoreTransportOptions) {}
@@ -66,6 +69,7 @@ export class WireStoreTransport implements StoreTransport {
    * Keeps only the connections to `nodes`. This closes the connections to former members and to seeds that are not in the ring.
    */
   retain(nodes: readonly NodeAddress[]): void {
+    this.#nodeCount = nodes.length;
     const kept = new Set(nodes.map(keyOf));
     for (const [key, { client }] of [...this.#connections]) {
       if (kept.has(key)) continue;
@@ -87,7 +91,7 @@ export class WireStoreTransport implements StoreTransport {
     const client = new WireClient({
       ...this.options,
       address,
-      limits: NO_REST,
+      limits: { ...connectionLimits(this.#nodeCount - 1), keepaliveMs: keepaliveMsFor(this.#nodeCount) },
       ...(node.node !== undefined && { peer: node.node }),
     });
     const connection: Connection = { client, state: 'idle' };
@@ -100,8 +104,14 @@ export class WireStoreTransport implements StoreTransport {
   }
 }
 
-/** Keeps heartbeats running on idle connections, so that a broken connection is detected before a request needs it. */
-const NO_REST = { keepaliveMs: 0 };
+const NODES_AT_FULL_RATE = 9;
+
+/**
+ * Keeps heartbeats running on unused connections, so that a broken connection is detected before a request needs it. In a large
+ * cluster, the connections share the heartbeats of NODES_AT_FULL_RATE.
+ */
+const keepaliveMsFor = (nodeCount: number): number =>
+  nodeCount <= NODES_AT_FULL_RATE ? 0 : (DEFAULT_WIRE_LIMITS.heartbeatIntervalMs * nodeCount) / NODES_AT_FULL_RATE;
 
 /** Passes the decoded responses and the errors of a call to its caller. */
 export class Decoding implements CallSink {

@@ -100,6 +100,7 @@ export class ClusterMembers {
       },
       onAdopted: (from, to) => {
         view.adopt(to);
+        ports.clock.activity?.note();
         ports.onEpoch(from, to);
       },
     });

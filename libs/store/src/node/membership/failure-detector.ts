@@ -16,6 +16,8 @@
  *   response. A request from the peer is not enough, because the peer may still be unable to hear this node.
  * - **Self-doubt**: a late beat means that this process stalled. All waits then restart, and lost connections are ignored until
  *   the next beat. Self-doubt is rate-limited, because a process that keeps stalling would otherwise never detect a failure.
+ * - An idle process (activity.ts in @app/time) beats every five seconds. A peer that leaves a heartbeat unanswered loses its
+ *   connection two seconds later, which ends the idleness.
  *
  * With 72 nodes, an idle peer that dies without closing its connections can go undetected for 12 s. When a partitioned zone
  * returns, its peers are used immediately for reads, and within 4 s for writes. Until then, writes for those peers are stored as
@@ -227,7 +229,9 @@ export class FailureDetector {
   }
 
   #beatIn(delayMs: number): Cancel {
-    return afterNoticing(this.ports.clock, delayMs, (stoodStillMs) => this.#beat(stoodStillMs));
+    const { clock } = this.ports;
+    const beat = (stoodStillMs: number): void => this.#beat(stoodStillMs);
+    return clock.activity?.poll(delayMs, 0, beat) ?? afterNoticing(clock, delayMs, beat);
   }
 
   #beat(stoodStillMs: number): void {

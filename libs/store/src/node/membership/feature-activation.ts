@@ -10,7 +10,7 @@
  * received the request know of the demand, so they propose the epoch themselves.
  */
 import type { NodeId } from '@app/contracts';
-import { repeat, type Cancel } from '@app/time';
+import { type Cancel, pollTimers, repeat } from '@app/time';
 import { REGIONS_FEATURE } from '../../core/membership/features.js';
 import { allMembers, beginFeatures } from '../../core/membership/membership.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
@@ -112,7 +112,7 @@ export class FeatureActivation {
 
   #startChecks(): void {
     this.#cancelChecks ??= repeat(
-      this.ports.clock,
+      pollTimers(this.ports.clock),
       () => CHECK_EVERY_MS,
       () => this.#check(),
     );

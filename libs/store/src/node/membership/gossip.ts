@@ -9,7 +9,7 @@
  * Sources: DeCandia et al., Dynamo (SOSP 2007), 4.8.1 and 4.8.2; Demers et al., Epidemic algorithms (1987), push and pull.
  */
 import type { NodeId } from '@app/contracts';
-import { repeat, type Cancel } from '@app/time';
+import { type Cancel, pollTimers, repeat } from '@app/time';
 import { adoptedBits, adoptedNodes, type EpochDigest } from '../../core/membership/epoch-digest.js';
 import { allMembers } from '../../core/membership/membership.js';
 import type { MemberReply, MemberRequestBody } from '../../ports/transport.js';
@@ -58,7 +58,7 @@ export class Gossip {
   constructor(private readonly ports: GossipPorts) {
     this.#startedAtMs = ports.clock.monotonicMs();
     this.#cancelRounds = repeat(
-      ports.clock,
+      pollTimers(ports.clock),
       () => GOSSIP_EVERY_MS * (0.9 + 0.2 * ports.random.fraction()),
       () => this.#round(),
     );

@@ -9,7 +9,7 @@
  * had lost several nodes could not replace any of them.
  */
 import type { NodeId, RingMember } from '@app/contracts';
-import { repeat, type Cancel } from '@app/time';
+import { type Cancel, pollTimers, repeat } from '@app/time';
 import { ChangeProgress, type ChangeStatus } from '../../core/membership/change-progress.js';
 import {
   allMembers,
@@ -64,7 +64,7 @@ export class MemberChanges {
 
   constructor(private readonly ports: MemberChangesPorts) {
     this.#cancelChecks = repeat(
-      ports.clock,
+      pollTimers(ports.clock),
       () => CHECK_EVERY_MS,
       () => this.#checkChange(),
     );
@@ -154,6 +154,7 @@ export class MemberChanges {
     const { keeper, random, self, isDown } = this.ports;
     const { known } = keeper;
     if (known === null || this.#isFinishing || !allMembers(known.membership).some(({ node }) => node === self)) return;
+    if (keeper.vote.accepted !== null || known.membership.next !== null) this.ports.clock.activity?.note();
     if (this.#isVoteStale()) return this.#finish(known, null);
     if (this.#progress() === null) return;
     const firstUp = allMembers(known.membership).find(({ node }) => node === self || !isDown(node));

@@ -10,7 +10,7 @@
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.7.
  */
 import type { NodeId } from '@app/contracts';
-import { repeat, type Cancel, type Random } from '@app/time';
+import { type Cancel, pollTimers, type Random, repeat } from '@app/time';
 import { decodeLeaves, encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { answerDiff } from '../../core/merkle/merkle-diff.js';
 import { slotOfLeaf } from '../../core/merkle/merkle-tree.js';
@@ -69,6 +69,7 @@ interface Peer {
 const ROWS_PER_PAGE = 256;
 const LEAVES_PER_ANSWER = 64;
 const RETRY_MS = 5_000;
+const IDLE_ROUND_EVERY_MS = 10_000;
 
 export class AntiEntropy {
   readonly #peers = new Map<NodeId, Peer>();
@@ -88,7 +89,7 @@ export class AntiEntropy {
     this.#rowsPerPage = settings.rowsPerPage ?? ROWS_PER_PAGE;
     this.#nextRoundMs = ports.clock.monotonicMs() + settings.roundEveryMs * ports.random.fraction();
     this.#cancelChecks = repeat(
-      ports.clock,
+      pollTimers(ports.clock, IDLE_ROUND_EVERY_MS),
       () => settings.lookEveryMs,
       () => this.#check(),
     );

@@ -1,0 +1,92 @@
+/** Counts the calls of one agent in virtual time, against store nodes that respond, refuse connections, or time out. */
+import { describe, expect, it } from 'vitest';
+import { SimClock } from '@app/time';
+import { type AdminCall, type AdminClient, type AdminTarget, NoResponse } from './admin-client.js';
+import type { AgentOptions } from './agent-options.js';
+import { ClusterState } from './cluster-state.js';
+import { neighborsOf } from './neighbors.js';
+import { change } from './state-keys.js';
+import { StateSync } from './state-sync.js';
+
+const nameOf = (index: number): string => `n${String(index).padStart(2, '0')}`;
+const addressOf = (adminPort: number) => ({ host: 'sim', port: 1, adminPort });
+const GATEWAY_PORT = 1_000;
+
+function scene(nodes: number, gateways = 0) {
+  const clock = new SimClock();
+  const state = new ClusterState({}, clock);
+  const register = (name: string, role: 'store' | 'gateway', port: number): void =>
+    void state.set(change(`process/${name}`, { role, zone: 'a', key: name, address: addressOf(port) }));
+  for (let index = 0; index < nodes; index++) register(nameOf(index), 'store', index);
+  for (let index = 0; index < gateways; index++) register(`gateway-${index}`, 'gateway', GATEWAY_PORT + index);
+  const called: number[] = [];
+  const peers = { conduct: (_port: number): 'responds' | 'refuses' | 'hangs' => 'responds' };
+  const call = ({ port }: AdminTarget, { timeoutMs }: AdminCall): Promise<object> => {
+    called.push(port);
+    const conduct = peers.conduct(port);
+    if (conduct === 'responds') return Promise.resolve({});
+    if (conduct === 'refuses') return Promise.reject(new NoResponse('refused', 'unsent'));
+    return new Promise((_, reject) => clock.after(timeoutMs, () => reject(new NoResponse('timed out', 'unsent', true))));
+  };
+  const seeds = Array.from({ length: nodes }, (_, port) => ({ host: 'sim', port }));
+  const options = { name: nameOf(0), role: 'store', address: addressOf(0), seeds } as unknown as AgentOptions;
+  const sync = new StateSync(options, state, { call } as unknown as AdminClient, { info() {}, warn() {} }, clock);
+  /** Returns the ports that were called. */
+  const run = async (seconds: number, step = (): Promise<void> => sync.pullFromNext()): Promise<number[]> => {
+    for (let second = 0; second < seconds; second++) {
+      void step();
+      await new Promise((resolve) => setImmediate(resolve));
+      clock.advance(1_000);
+    }
+    return called.splice(0);
+  };
+  return { sync, peers, run };
+}
+
+describe.each([7, 48])('an agent among %i store nodes', (nodes) => {
+  it('needs connections to only six of them', async () => {
+    expect(new Set(await scene(nodes).run(120)).size).toBe(6);
+  });
+
+  it('makes no more calls when they fail, and fewer when they are slow', async () => {
+    const { peers, run } = scene(nodes);
+    await run(1);
+    peers.conduct = (port) => (port % 3 === 1 ? 'refuses' : 'responds');
+    expect((await run(60)).length).toBeLessThanOrEqual(60);
+    peers.conduct = () => 'hangs';
+    expect((await run(120)).length).toBeLessThan(100);
+  });
+
+  it('is cut off when it loses most of them, but not when it loses a third', async () => {
+    const { sync, peers, run } = scene(nodes);
+    const isCutOffWith = async (reachable: number): Promise<boolean> => {
+      peers.conduct = (port) => (port < reachable * nodes ? 'responds' : 'refuses');
+      await run(8);
+      return sync.isCutOff;
+    };
+    await run(1);
+    expect([await isCutOffWith(2 / 3), await isCutOffWith(1 / 3), await isCutOffWith(1)]).toEqual([false, true, false]);
+  });
+
+  it('finds the only one that responds', async () => {
+    const { sync, peers, run } = scene(nodes);
+    peers.conduct = (port) => (port === nodes - 1 ? 'responds' : 'refuses');
+    await run(20);
+    expect(sync.hasSynced).toBe(true);
+  });
+
+  it('pushes an unchanged state to a gateway only once', async () => {
+    const { sync, run } = scene(nodes, nodes);
+    const pushed = await run(120, () => sync.pushToNextGateway());
+    expect(pushed.length).toBeGreaterThan(0);
+    expect(pushed.length).toBeLessThanOrEqual(12);
+    expect(pushed).toEqual([...new Set(pushed)]);
+  });
+});
+
+it('the first neighbors of all nodes form one ring', () => {
+  for (const length of [2, 3, 7, 8, 48]) {
+    const nodes = Array.from({ length }, (_, index) => ({ name: nameOf(index) }));
+    expect(nodes.map(({ name }) => neighborsOf(name, nodes)[0])).toEqual([...nodes.slice(1), nodes[0]]);
+  }
+});

@@ -1,0 +1,95 @@
+/**
+ * Lets a process without work sleep. Waking up and sending a message cost far more than most of the checks that a process repeats,
+ * so an idle process runs all its polls together, in one round every few seconds. The first sign of work restores their usual
+ * intervals.
+ *
+ * Only polls may wait for a round: timers whose lateness delays news, but breaks no guarantee. Deadlines, leases and witness reports
+ * use the clock directly.
+ */
+import type { Cancel, Clock, ProcessActivity } from './clock.js';
+import { afterNoticing } from './stalls.js';
+
+const IDLE_ROUND_MS = 5_000;
+/** A process is idle after this many rounds without work: 30 s. */
+const QUIET_ROUNDS = 6;
+
+interface Poll {
+  readonly dueMs: number;
+  readonly idleDueMs: number;
+  readonly task: (stoodStillMs: number) => void;
+  cancelTimer: Cancel | null;
+}
+
+/** Whether a process has work. A process that has not called `start` is never idle. */
+export class Activity implements ProcessActivity {
+  isIdle = false;
+  #quietRounds = 0;
+  readonly #postponed = new Set<Poll>();
+  readonly #onIdle = new Set<() => void>();
+
+  constructor(private readonly clock: Pick<Clock, 'after' | 'monotonicMs'>) {}
+
+  start(): Cancel {
+    let cancel: Cancel;
+    const wait = (): void => {
+      cancel = afterNoticing(this.clock, IDLE_ROUND_MS, (stoodStillMs) => {
+        wait();
+        this.#round(stoodStillMs);
+      });
+    };
+    wait();
+    return () => {
+      cancel();
+      this.note();
+    };
+  }
+
+  note(): void {
+    this.#quietRounds = 0;
+    if (!this.isIdle) return;
+    this.isIdle = false;
+    for (const poll of this.#postponed) this.#setTimer(poll, Math.max(0, poll.dueMs - this.clock.monotonicMs()));
+    this.#postponed.clear();
+  }
+
+  onIdle(task: () => void): Cancel {
+    this.#onIdle.add(task);
+    return () => void this.#onIdle.delete(task);
+  }
+
+  poll(delayMs: number, idleDelayMs: number, task: (stoodStillMs: number) => void): Cancel {
+    const nowMs = this.clock.monotonicMs();
+    const poll: Poll = { dueMs: nowMs + delayMs, idleDueMs: nowMs + idleDelayMs - IDLE_ROUND_MS / 2, task, cancelTimer: null };
+    if (this.isIdle) this.#postponed.add(poll);
+    else this.#setTimer(poll, delayMs);
+    return () => {
+      poll.cancelTimer?.();
+      this.#postponed.delete(poll);
+    };
+  }
+
+  #setTimer(poll: Poll, delayMs: number): void {
+    poll.cancelTimer = afterNoticing(this.clock, delayMs, poll.task);
+  }
+
+  #round(stoodStillMs: number): void {
+    if (!this.isIdle) {
+      this.isIdle = ++this.#quietRounds > QUIET_ROUNDS;
+      if (this.isIdle) for (const task of [...this.#onIdle]) task();
+      return;
+    }
+    const nowMs = this.clock.monotonicMs();
+    // A task can cancel another, or end the idleness. The other polls are then no longer postponed.
+    for (const poll of [...this.#postponed])
+      if (poll.dueMs <= nowMs && poll.idleDueMs <= nowMs && this.#postponed.delete(poll)) poll.task(stoodStillMs);
+  }
+}
+
+/**
+ * Returns the timers for a poll. They are those of `clock`, except that they wait for a round while the process is idle.
+ * @param idleDelayMs the interval of an idle process. Default: every round.
+ */
+export function pollTimers(clock: Pick<Clock, 'after' | 'activity'>, idleDelayMs = 0): Pick<Clock, 'after'> {
+  const { activity } = clock;
+  return activity === undefined ? clock : { after: (delayMs, task) => activity.poll(delayMs, idleDelayMs, () => task()) };
+}
