@@ -43,7 +43,7 @@ export function catalogRoutes(ports: CatalogRoutePorts): AdminRoute[] {
       method: 'PUT',
       path: PATH,
       description:
-        'Adds a [film](../operate/catalog.md#films) to the catalog, or replaces the entire film. The body is the film, such as ' +
+        'Adds a [film](catalog-format.md#fields) to the catalog, or replaces the entire film. The body is the film, such as ' +
         '`{"title": "Heat", "year": 1995}`, in which only `title` is required. Returns `{"result": "added", "film": {...}}`, ' +
         'where the result can also be `changed` or `unchanged`.',
       body: z.record(z.string(), z.unknown()),

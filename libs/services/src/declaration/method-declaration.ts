@@ -32,7 +32,7 @@ export interface MethodOptions<Request, Reply, RequestInput = Request, ReplyInpu
 export interface ReplyCaching<Reply> {
   /** How long a reply is fresh, from one second to 30 days. */
   readonly ttlMs: number;
-  /** How long a stale reply is served while one call refreshes it. Default: 0. */
+  /** How long a stale reply is served while one call refreshes it. `ttlMs + staleMs` is at most 30 days. Default: 0. */
   readonly staleMs?: number;
   /** Whether to cache a reply. Default: all replies. Errors and fallbacks are never cached. */
   readonly when?: (reply: Reply) => boolean;
