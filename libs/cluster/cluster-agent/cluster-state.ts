@@ -35,6 +35,7 @@ type Prefix = 'process' | 'operator' | 'removed' | 'invitation' | 'audit' | 'reg
 export class ClusterState {
   #entries: Map<string, StateEntry>;
   readonly #digests = new Map<ProcessRole, string>();
+  readonly #lists = new Map<Prefix, [string, never][]>();
   readonly #changes$ = new Subject<void>();
   /** Emits synchronously after each change. */
   readonly changes$: Observable<void> = this.#changes$.asObservable();
@@ -60,10 +61,14 @@ export class ClusterState {
 
   /** Returns the entries under `PREFIX/`, sorted by the rest of their keys. */
   list<P extends Prefix>(prefix: P): [name: string, value: StateValues[`${P}/${string}`]][] {
-    return [...this.#entries]
-      .filter(([key, { value }]) => value !== null && key.startsWith(`${prefix}/`))
-      .map(([key, { value }]): [string, never] => [key.slice(prefix.length + 1), value as never])
-      .sort(byKey);
+    const list =
+      this.#lists.get(prefix) ??
+      [...this.#entries]
+        .filter(([key, { value }]) => value !== null && key.startsWith(`${prefix}/`))
+        .map(([key, { value }]): [string, never] => [key.slice(prefix.length + 1), value as never])
+        .sort(byKey);
+    this.#lists.set(prefix, list);
+    return [...list];
   }
 
   /** Applies changes to this copy, and returns their entries. */
@@ -87,6 +92,7 @@ export class ClusterState {
     if (merged.size === this.#entries.size && [...merged].every(([key, entry]) => this.#entries.get(key) === entry)) return;
     this.#entries = merged;
     this.#digests.clear();
+    this.#lists.clear();
     this.save();
     this.#changes$.next();
   }

@@ -33,6 +33,8 @@ export interface MonitorSources {
   readonly problems: () => readonly ProcessProblem[];
   readonly observations: () => readonly Observation[];
   readonly connections: Pick<ConnectionLog, 'handshakeFailures' | 'flush'>;
+  /** Returns how many times less often to poll. A source whose size grows with the cluster thus keeps its cost. Default: 1. */
+  readonly slowdown?: () => number;
   /** Called by `stop`. */
   readonly onStop?: () => void;
 }
@@ -90,7 +92,7 @@ export class ProcessMonitor {
 
   #lookIn(delayMs: number): Cancel {
     return pollTimers(this.clock, IDLE_LOOK_EVERY_MS).after(delayMs, () => {
-      this.#cancel = this.#lookIn(LOOK_EVERY_MS);
+      this.#cancel = this.#lookIn(LOOK_EVERY_MS * (this.sources.slowdown?.() ?? 1));
       this.#look();
     });
   }

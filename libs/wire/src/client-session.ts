@@ -6,7 +6,7 @@
  * WIRE_UNREACHABLE. A request that was handed to the network fails with WIRE_CONNECTION_LOST.
  */
 import { TriptychError, type CallContext } from '@app/contracts';
-import { afterReading, type Cancel, InFlightMap } from '@app/time';
+import { type Cancel, InFlightMap } from '@app/time';
 import type { CreditWindow } from './credit.js';
 import type { Expiring } from './deadline-queue.js';
 import { FrameKind, GOAWAY_REPLACE } from './frame.js';
@@ -87,10 +87,10 @@ export class ClientSession implements LinkOwner {
     private readonly owner: ClientSessionOwner,
   ) {
     this.link = new FrameLink(ports, this, peer ?? '?');
-    const { clock, limits } = ports;
+    const { limits } = ports;
     const { connectTimeoutMs } = limits;
     this.#greeting = greetingOf(identity, limits.maxFrameBytes, limits.maxVersion);
-    this.#cancelConnectTimeout = afterReading(clock, clock.monotonicMs(), connectTimeoutMs, () =>
+    this.#cancelConnectTimeout = this.link.afterConnectTimeout(() =>
       this.link.close(
         new TriptychError('WIRE_UNREACHABLE', 'The peer did not respond in time.', { peer: this.link.peer, connectTimeoutMs }),
       ),

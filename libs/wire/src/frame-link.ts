@@ -8,7 +8,7 @@
  *   each node in a 72-node cluster would handle 580 per second. In an idle process, it pings once a minute.
  */
 import { TriptychError, type CallContext, type Tracing } from '@app/contracts';
-import { afterNoticing, type Cancel, type Clock, pollTimers } from '@app/time';
+import { afterNoticing, afterReading, type Cancel, type Clock, pollTimers } from '@app/time';
 import type { ByteChannel, ChannelEvents, PeerCertificate } from './byte-channel.js';
 import type { DeadlineQueue } from './deadline-queue.js';
 import { FRAME_HEADER_BYTES, FrameDecoder, FrameKind, HANDSHAKE_MAX_FRAME_BYTES, writeUint32 } from './frame.js';
@@ -42,6 +42,8 @@ export interface LinkPorts {
   readonly faults?: LinkFaults | undefined;
   /** See WireClientOptions. */
   readonly faultTarget?: string | undefined;
+  /** See WireClientOptions. A server has none. */
+  readonly isRoutine?: ((context: CallContext) => boolean) | undefined;
   readonly counts: CallCounts;
   readonly tracing?: Tracing | undefined;
   readonly deadlines: DeadlineQueue;
@@ -76,6 +78,8 @@ export class FrameLink implements ChannelEvents {
   #offsetAtHeartbeat = 0;
   #receivedBytes = 0;
   #stampedAtMs = 0;
+  /** Whether a request other than a routine one has been sent since the link was last idle. */
+  #isUrgent = false;
   #cancelHeartbeat: Cancel | null = null;
   /** When the link became idle, or null while a call is in flight. */
   #idleSinceMs: number | null = null;
@@ -119,6 +123,18 @@ export class FrameLink implements ChannelEvents {
 
   get hasBegunTls(): boolean {
     return this.#channel?.hasBegunTls === true;
+  }
+
+  /** Calls `task` when the time for the handshake is over. */
+  afterConnectTimeout(task: () => void): Cancel {
+    const { connectTimeoutMs, tlsExtensionMs = 0 } = this.#limits;
+    const wait = (delayMs: number, then: () => void): Cancel =>
+      afterReading(this.#clock, this.#clock.monotonicMs(), delayMs, then);
+    let cancel = wait(connectTimeoutMs, () => {
+      if (tlsExtensionMs > 0 && this.hasBegunTls) cancel = wait(tlsExtensionMs, task);
+      else task();
+    });
+    return () => cancel();
   }
 
   /** Called after the handshake to allow larger frames and start heartbeats. */
@@ -194,6 +210,7 @@ export class FrameLink implements ChannelEvents {
     const at = out.begin(bodyBytes);
     if (this.stampsRequests) writeUint32(out.block, at, stampOf(nowMs));
     this.#stampedAtMs = nowMs;
+    this.#isUrgent ||= this.ports.isRoutine?.(context) !== true;
     let payloadAt: number;
     try {
       payloadAt = writeRequestHead(out.block, at + stampBytes, pattern, context, context.deadlineMs - nowMs, credit);
@@ -300,9 +317,16 @@ export class FrameLink implements ChannelEvents {
   }
 
   #heartbeat(): void {
-    const { heartbeatIntervalMs, keepaliveMs, silenceLimitMs, frameLimitMs } = this.#limits;
+    const {
+      heartbeatIntervalMs,
+      keepaliveMs,
+      silenceLimitMs,
+      routineSilenceLimitMs = silenceLimitMs,
+      frameLimitMs,
+    } = this.#limits;
     const silentMs = this.#clock.monotonicMs() - this.#lastReceivedMs;
-    if (silentMs >= silenceLimitMs) {
+    const isUrgent = this.#isUrgent || (this.ports.isRoutine === undefined && this.owner.callsInFlight > 0);
+    if (silentMs >= (isUrgent ? silenceLimitMs : routineSilenceLimitMs)) {
       const details = { peer: this.peer, silentMs: Math.round(silentMs) };
       return this.#close(new TriptychError('WIRE_CONNECTION_LOST', 'The peer stopped responding.', details), 'reset');
     }
@@ -326,6 +350,7 @@ export class FrameLink implements ChannelEvents {
   }
 
   #goIdle(): void {
+    this.#isUrgent = false;
     this.#idleSinceMs = this.#clock.monotonicMs();
     this.#cancelHeartbeat = pollTimers(this.#clock, IDLE_KEEPALIVE_MS).after(this.#limits.keepaliveMs, () => {
       this.#endIdling();

@@ -12,6 +12,7 @@ export { certificateProblem } from './adapters/certificate-problem.js';
 export { plainSockets, tcpNetwork, type SocketFactory } from './adapters/tcp-channel.js';
 export { sumOfAccounts, type CallAccount, type CallCounts, type CallInFlight, type PatternCalls } from './wire-calls.js';
 export { type ConnectionEvent, WireClient, type WireClientOptions, type WireState } from './wire-client.js';
-export { connectionLimits, DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
+export { ConnectQueue } from './connect-queue.js';
+export { connectionLimits, DEFAULT_WIRE_LIMITS, slowdownFor, type WireLimits } from './wire-limits.js';
 export { WireServer, type WireServerOptions } from './wire-server.js';
 export * from '../../published/compat/renamed/wire.js';

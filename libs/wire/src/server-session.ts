@@ -5,7 +5,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { TriptychError } from '@app/contracts';
-import { afterReading, type Cancel, InFlightMap } from '@app/time';
+import { type Cancel, InFlightMap } from '@app/time';
 import { FrameKind, GOAWAY_REPLACE, OLDEST_WIRE_VERSION, readUint32 } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
 import {
@@ -60,8 +60,7 @@ export class ServerSession implements LinkOwner, CallSession {
   ) {
     this.peer = { name: '?', role: '?', remote };
     this.link = new FrameLink(ports, this, '?');
-    const { clock, limits } = ports;
-    this.#cancelHelloTimeout = afterReading(clock, clock.monotonicMs(), limits.connectTimeoutMs, () =>
+    this.#cancelHelloTimeout = this.link.afterConnectTimeout(() =>
       this.link.close(
         new TriptychError('WIRE_PROTOCOL', 'The peer did not send HELLO in time.', { remote }, { reasonCode: 'hello-timeout' }),
       ),

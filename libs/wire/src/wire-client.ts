@@ -8,6 +8,7 @@ import type { Cancel, Clock, Random } from '@app/time';
 import { BehaviorSubject, Observable, type Unsubscribable } from 'rxjs';
 import type { WireAddress, WireNetwork } from './byte-channel.js';
 import { ClientSession, type CallSink, type ClientSessionOwner } from './client-session.js';
+import type { ConnectAttempt, ConnectQueue } from './connect-queue.js';
 import type { CreditWindow } from './credit.js';
 import { DeadlineQueue, type Expiring } from './deadline-queue.js';
 import type { LinkPorts } from './frame-link.js';
@@ -25,6 +26,10 @@ export interface WireClientOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly limits?: Partial<WireLimits>;
+  /** Returns whether a call only polls, so that it is harmless if it arrives late. See `routineSilenceLimitMs`. */
+  readonly isRoutine?: (context: CallContext) => boolean;
+  /** Shared by the clients of a process with many peers. */
+  readonly queue?: ConnectQueue | undefined;
   readonly faults?: LinkFaults;
   /** The name by which fault rules refer to the peer. Defaults to the peer's name. */
   readonly faultTarget?: string;
@@ -65,6 +70,10 @@ export class WireClient implements ClientSessionOwner {
   #failures = 0;
   #cancelReconnect: Cancel | null = null;
   #closed = false;
+  readonly #attempt: ConnectAttempt = {
+    begin: () => this.#beginAttempt(),
+    hasBegunTls: () => this.#session?.link.hasBegunTls === true,
+  };
 
   constructor(private readonly options: WireClientOptions) {
     const limits = { ...DEFAULT_WIRE_LIMITS, ...options.limits };
@@ -74,6 +83,7 @@ export class WireClient implements ClientSessionOwner {
       limits,
       faults: options.faults,
       faultTarget: options.faultTarget,
+      isRoutine: options.isRoutine,
       counts: zeroCounts(),
       deadlines: new DeadlineQueue(options.clock),
     };
@@ -162,6 +172,7 @@ export class WireClient implements ClientSessionOwner {
 
   up(session: ClientSession): void {
     if (session === this.#successor) return this.#replaceWith(session);
+    this.options.queue?.remove(this.#attempt);
     if (this.#failures > 0) this.options.clock.activity?.note();
     this.#failures = 0;
     this.options.onConnection?.({ kind: 'up', ...this.#target });
@@ -237,6 +248,13 @@ export class WireClient implements ClientSessionOwner {
   }
 
   #connect(): void {
+    const { queue } = this.options;
+    if (queue === undefined) return this.#beginAttempt();
+    this.#cancelReconnect = () => queue.remove(this.#attempt);
+    queue.add(this.#attempt);
+  }
+
+  #beginAttempt(): void {
     this.#cancelReconnect = null;
     if (this.options.faults?.refuses(this.options.faultTarget ?? this.#name) === true)
       return this.#lost(this.unreachable('Refused by an injected fault.'));
@@ -263,6 +281,7 @@ export class WireClient implements ClientSessionOwner {
   /** Schedules the reconnect before notifying subscribers, which may synchronously make another call. */
   #lost(reason: TriptychError, isHandshakeFailure = false): void {
     this.#session = null;
+    this.options.queue?.remove(this.#attempt);
     this.#successor?.link.close(reason);
     if (this.#closed) return;
     const { reconnectMinMs, reconnectMaxMs } = this.#ports.limits;

@@ -16,12 +16,19 @@ export interface WireLimits {
   /** How long a peer may be silent before it is considered dead, in ms. Checked at each heartbeat. */
   readonly silenceLimitMs: number;
   /**
+   * Replaces `silenceLimitMs` for a client that has made only routine calls since the connection was last idle, and for a server
+   * with no call in flight. No write can then be on its way. See `WireClientOptions.isRoutine`.
+   */
+  readonly routineSilenceLimitMs?: number;
+  /**
    * A frame's length field is assumed to be corrupt if, at the current rate, the rest of the frame would take longer than this to
    * arrive.
    */
   readonly frameLimitMs: number;
   /** Timeout for connecting and completing the handshake, in ms. It also limits a server's wait for HELLO. */
   readonly connectTimeoutMs: number;
+  /** How much longer than `connectTimeoutMs` a connection may take once its TLS handshake has begun, in ms. Default: 0. */
+  readonly tlsExtensionMs?: number;
   /** The reconnect delay is random in [0, reconnectMinMs * 2^failures], capped at `reconnectMaxMs`. */
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
@@ -60,15 +67,22 @@ export const DEFAULT_WIRE_LIMITS: WireLimits = {
 const PEERS_AT_FULL_RATE = 8;
 const SLOWDOWN_MAX = 8;
 
+/** Returns how many times less often a process does what it has to do for each of its peers: from 1 to 8. */
+export const slowdownFor = (peerCount: number): number => Math.min(SLOWDOWN_MAX, Math.max(1, peerCount / PEERS_AT_FULL_RATE));
+
 /**
- * Makes a process with many peers retry each one less often, and wait longer for it. Otherwise, the attempts of all processes after
- * a common restart can use so much CPU that every handshake times out, and the cluster never connects.
+ * Makes a process with many peers ping and retry each one less often, and wait longer for it. Otherwise, the attempts of all processes after
+ * a common restart can use so much CPU that every handshake times out, and the cluster never connects. The number of handshakes
+ * grows with the square of the cluster's size, and so does their timeout.
  */
-export function connectionLimits(peerCount: number): Pick<WireLimits, 'connectTimeoutMs' | 'reconnectMinMs' | 'reconnectMaxMs'> {
-  const factor = Math.min(SLOWDOWN_MAX, Math.max(1, peerCount / PEERS_AT_FULL_RATE));
-  const { connectTimeoutMs, reconnectMinMs, reconnectMaxMs } = DEFAULT_WIRE_LIMITS;
+export function connectionLimits(peerCount: number): Partial<WireLimits> {
+  const factor = slowdownFor(peerCount);
+  const { connectTimeoutMs, keepaliveMs, silenceLimitMs, reconnectMinMs, reconnectMaxMs } = DEFAULT_WIRE_LIMITS;
   return {
     connectTimeoutMs: factor * connectTimeoutMs,
+    tlsExtensionMs: (factor - 1) * factor * connectTimeoutMs,
+    keepaliveMs: factor * keepaliveMs,
+    ...(factor > 1 && { routineSilenceLimitMs: factor * silenceLimitMs }),
     reconnectMinMs: factor * reconnectMinMs,
     reconnectMaxMs: factor * reconnectMaxMs,
   };

@@ -74,7 +74,7 @@ export class WireServer implements ServerSessionOwner {
     return this;
   }
 
-  /** Waits for the HELLO of new connections as long as clients with this many peers wait for the response. */
+  /** Gives new connections the same limits as clients with this many peers have. */
   expectPeers(count: number): void {
     this.#ports = { ...this.#ports, limits: { ...DEFAULT_WIRE_LIMITS, ...connectionLimits(count), ...this.options.limits } };
   }

@@ -5,7 +5,7 @@ import type { NodeId } from '@app/contracts';
 import type { StoreNodeStats } from '@app/store';
 import type { RunningNode } from '@app/store/server';
 import type { Clock } from '@app/time';
-import { certificateProblem, type Peer, type TlsNetwork } from '@app/wire';
+import { certificateProblem, type Peer, slowdownFor, type TlsNetwork } from '@app/wire';
 import { storeObservations } from './store-observations.js';
 import { purgeProblems, storeProblems } from './store-problems.js';
 import { notReadyReason } from './store-readiness.js';
@@ -67,7 +67,8 @@ export function storeMonitor({
     ...otherProblems(),
   ];
   const observations = () => storeObservations(snapshot());
-  return new ProcessMonitor({ notReadyReason: readiness, problems, observations, connections }, log, clock);
+  const slowdown = (): number => slowdownFor((node.members.membership?.members.length ?? 1) - 1);
+  return new ProcessMonitor({ notReadyReason: readiness, problems, observations, connections, slowdown }, log, clock);
 }
 
 /**

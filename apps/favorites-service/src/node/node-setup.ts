@@ -8,7 +8,7 @@ import { type ConfigurableModuleOptionsFactory, Inject, Injectable } from '@nest
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 import { NodeFaults } from './node-faults.js';
 import { NodeNetwork } from './node-network.js';
-import { warmUp } from './warm-up.js';
+import { isStarvedOfCpu, warmUp } from './warm-up.js';
 
 /** Checks the layout, opens the storage and warms up. `StoreModule` then creates the node from the resulting options. */
 @Injectable()
@@ -29,7 +29,8 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
     if (tls?.state().mode !== 'required')
       log.warn('there is no access control: anyone who can reach this node can read and change every row');
     if (configuration.faults) log.warn('faults can be injected through the admin port: do not use this in production');
-    if (configuration.warmsUp) await warmUp(directory, log, signal);
+    if (configuration.warmsUp && isStarvedOfCpu()) log.info('skipped the warm-up, because the machine is overloaded');
+    else if (configuration.warmsUp) await warmUp(directory, log, signal);
     return {
       ...configuration,
       node,

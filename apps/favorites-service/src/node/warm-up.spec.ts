@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { warmUp } from './warm-up.js';
+import { isStarvedOfCpu, warmUp } from './warm-up.js';
 
 const log = { info: vi.fn<() => void>(), warn: vi.fn<() => void>() };
 const NEVER_ABORTED = new AbortController().signal;
@@ -35,4 +35,12 @@ it('without a temporary directory it says so and starts cold', async () => {
   expect(log.warn.mock.calls).toMatchObject([
     [{ reason: expect.stringContaining('ENOENT') }, expect.stringContaining('could not warm up')],
   ]);
+});
+
+it('a process is starved only if the kernel says that it has hardly run', () => {
+  const unreadable = (): string => {
+    throw new Error('ENOENT');
+  };
+  const readers = [() => '700 20000 5\n', () => '700 3000 5\n', () => '0 0 0\n', () => '', unreadable];
+  expect(readers.map((read) => isStarvedOfCpu(read))).toEqual([true, false, false, false, false]);
 });

@@ -7,7 +7,7 @@
  * grow with every start.
  */
 import { createHash, randomUUID } from 'node:crypto';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Logger } from 'pino';
@@ -46,6 +46,19 @@ const RETRY_MS = 20;
 const HOST = '127.0.0.1';
 /** The ports are placeholders: see `onFreePorts`. */
 const MEMBERS = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: index + 1 }));
+
+/** With this much waiting for a core, per unit of running, a warm-up would time out before its first round. */
+const STARVED_RATIO = 15;
+
+/** Whether this thread has spent nearly all its time waiting for a core. False on systems other than Linux. */
+export function isStarvedOfCpu(read = (): string => readFileSync('/proc/self/schedstat', 'utf8')): boolean {
+  try {
+    const [ranNs, waitedNs] = read().split(' ').map(Number);
+    return waitedNs! > STARVED_RATIO * ranNs!;
+  } catch {
+    return false;
+  }
+}
 
 /**
  * Never rejects: a node that cannot warm up logs a warning and starts cold.

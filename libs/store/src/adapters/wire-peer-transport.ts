@@ -4,6 +4,8 @@ import { PATTERNS, TriptychError, type CallContext, type NodeId, type RingMember
 import type { Cancel, Clock, Random } from '@app/time';
 import {
   connectionLimits,
+  ConnectQueue,
+  slowdownFor,
   sumOfAccounts,
   WireClient,
   type CallAccount,
@@ -31,9 +33,11 @@ export class WirePeerTransport implements PeerTransport {
   readonly #clients = new Map<NodeId, { readonly client: WireClient; readonly address: string }>();
   #members: readonly RingMember[] = [];
   readonly #newcomers = new Set<RingMember>();
+  readonly #queue: ConnectQueue;
   #isClosed = false;
 
   constructor(private readonly options: WirePeerTransportOptions) {
+    this.#queue = new ConnectQueue(options.clock);
     this.reach(options.members);
   }
 
@@ -52,9 +56,18 @@ export class WirePeerTransport implements PeerTransport {
       this.#clients.delete(node);
     }
     const limits = connectionLimits(wanted.size);
-    for (const [node, member] of wanted) {
+    const queue = slowdownFor(wanted.size) > 1 ? this.#queue : undefined;
+    // Each node begins with the names after its own, or all would connect to the same peer at once.
+    for (const [node, member] of [...wanted].toSorted(([a], [b]) => Number(a < self) - Number(b < self))) {
       if (this.#clients.has(node)) continue;
-      const client = new WireClient({ ...shared, limits, address: { host: member.host, port: member.port }, peer: node });
+      const client = new WireClient({
+        ...shared,
+        limits,
+        queue,
+        isRoutine,
+        address: { host: member.host, port: member.port },
+        peer: node,
+      });
       client.connect();
       this.#clients.set(node, { client, address: addressOf(member) });
     }
@@ -93,5 +106,10 @@ export class WirePeerTransport implements PeerTransport {
     for (const { client } of this.#clients.values()) client.close();
   }
 }
+
+/** The components whose calls carry no client's write. */
+const ROUTINE_CALLERS: ReadonlySet<string> = new Set(['failure-detector', 'membership', 'witness']);
+
+const isRoutine = ({ principal }: CallContext): boolean => principal.kind === 'service' && ROUTINE_CALLERS.has(principal.name);
 
 const addressOf = ({ host, port }: RingMember): string => `${host}:${port}`;

@@ -91,6 +91,7 @@ export class WireStoreTransport implements StoreTransport {
     const client = new WireClient({
       ...this.options,
       address,
+      isRoutine,
       limits: { ...connectionLimits(this.#nodeCount - 1), keepaliveMs: keepaliveMsFor(this.#nodeCount) },
       ...(node.node !== undefined && { peer: node.node }),
     });
@@ -103,6 +104,9 @@ export class WireStoreTransport implements StoreTransport {
     return connection;
   }
 }
+
+/** The gateway's own polls. No request from a client has this priority. */
+const isRoutine = ({ priority, principal }: CallContext): boolean => priority === 'background' && principal.kind === 'service';
 
 const NODES_AT_FULL_RATE = 9;
 

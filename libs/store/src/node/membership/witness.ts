@@ -80,6 +80,8 @@ export interface WitnessStats {
 
 const TELL_EVERY_MS = 1_000;
 const ASK_EVERY_MS = 200;
+/** A node with more peers asks each one less often. */
+const PEERS_AT_FULL_RATE = 12;
 const ANSWER_TIMEOUT_MS = 1_000;
 /** How long requests are held after startup while waiting for peers. Afterwards, requests that need a vote are rejected. */
 const HOLD_MS = 3_000;
@@ -189,7 +191,8 @@ export class Witness {
     if (this.#isStopped) return;
     const isAsking = !this.isKnown;
     for (const peer of this.#peers()) if (isAsking ? !this.#answers.has(peer) : !this.#isUpToDate(peer)) this.#exchange(peer);
-    this.#cancelTimer = this.ports.clock.after(isAsking ? ASK_EVERY_MS : TELL_EVERY_MS, () => this.#round());
+    const askEveryMs = ASK_EVERY_MS * Math.max(1, this.#peers().length / PEERS_AT_FULL_RATE);
+    this.#cancelTimer = this.ports.clock.after(isAsking ? askEveryMs : TELL_EVERY_MS, () => this.#round());
     if (isAsking) this.#decide();
   }
 
