@@ -54,6 +54,7 @@ export function restApiPage({ paths, components }: OpenApi): string {
       ['Route', 'Description'],
       groups.flatMap(([, group]) => group.map(({ name, summary }) => row(`[\`${name}\`](#${anchorOf(name)})`, `${summary}.`))),
     ),
+    table(['Path parameter', 'Type', 'Description'], pathRows(routes)),
     ...groups.flatMap(([tag, group]) => [`## ${tag[0]!.toUpperCase()}${tag.slice(1)} routes\n`, ...group.map(routeText)]),
     '## Request headers\n',
     table(['Header', 'Description'], headerRows(routes.flatMap(requestHeadersOf))),
@@ -76,10 +77,15 @@ const isError = (status: string): boolean => Number(status) >= 400;
 const isHeader = (parameter: Parameter): boolean => parameter.in === 'header';
 const quoted = (names: readonly string[]): string => names.map((name) => `\`${name}\``).join(', ');
 
+function pathRows(routes: readonly Route[]): string[] {
+  const inPath = routes.flatMap(({ parameters }) => parameters.filter((parameter) => parameter.in === 'path'));
+  return [...new Set(inPath.map(({ name, schema, description }) => row(`\`${name}\``, typeOf(schema), description)))];
+}
+
 function routeText({ name, summary, description, parameters, requestBody, responses }: Route): string {
-  const inUrl = parameters
-    .filter((parameter) => !isHeader(parameter))
-    .map((one) => row(`\`${one.name}\``, one.in + (one.required ? ', required' : ''), typeOf(one.schema), one.description));
+  const query = parameters
+    .filter((parameter) => parameter.in === 'query')
+    .map((one) => row(`\`${one.name}\`${one.required ? ' (required)' : ''}`, typeOf(one.schema), one.description));
   const successes = Object.entries(responses).filter(([status]) => !isError(status));
   const facts = [
     `[Headers](#request-headers): ${quoted(parameters.filter(isHeader).map((header) => header.name))}`,
@@ -90,7 +96,7 @@ function routeText({ name, summary, description, parameters, requestBody, respon
   return [
     `### \`${name}\`\n`,
     `${[`${summary}.`, description].filter(Boolean).join(' ')}\n`,
-    ...(inUrl.length > 0 ? [table(['Parameter', 'In', 'Type', 'Description'], inUrl)] : []),
+    ...(query.length > 0 ? [table(['Query parameter', 'Type', 'Description'], query)] : []),
     facts.map((fact) => `- ${fact}\n`).join(''),
   ].join('\n');
 }
