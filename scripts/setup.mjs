@@ -34,13 +34,14 @@ export function isInstalled(lock, installed) {
   });
 }
 
-async function install() {
+/** Installs the packages of the lock file in `folder`. @throws SetupError */
+export async function install(folder) {
   console.error('Installing packages (first run only) ...');
   const startedMs = Date.now();
   const report = () => console.error(`still installing packages (${Math.round((Date.now() - startedMs) / 1000)} s) ...`);
   const timer = setInterval(report, PROGRESS_INTERVAL_MS);
   const args = ['ci', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'];
-  const { code, stderr } = await runNpm(args, { cwd: root }).finally(() => clearInterval(timer));
+  const { code, stderr } = await runNpm(args, { cwd: folder }).finally(() => clearInterval(timer));
   if (code === 0) return;
   if (code === -1) throw new SetupError('npm was not found. It is needed to install the packages.');
   const failure = networkFailureIn(stderr);
@@ -69,20 +70,23 @@ export async function linkPinnedNode() {
 }
 
 function readJson(...parts) {
-  const file = path.join(root, ...parts);
+  const file = path.join(...parts);
   return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : null;
 }
+
+/** Whether the packages of the lock file in `folder` are installed. */
+export const hasPackages = (folder) =>
+  isInstalled(readJson(folder, 'package-lock.json'), readJson(folder, 'node_modules', '.package-lock.json'));
 
 /** Installs whatever is missing. Prints nothing if there is nothing to do. @throws SetupError */
 export async function setUp() {
   requireSupportedNode();
-  const isReady = () => isInstalled(readJson('package-lock.json'), readJson('node_modules', '.package-lock.json'));
-  if (!isReady()) {
+  if (!hasPackages(root)) {
     await withLock(setUpLock, async () => {
-      if (isReady()) return;
+      if (hasPackages(root)) return;
       // The two downloads run concurrently. A failure to fetch Node is ignored here, because `linkPinnedNode` retries and reports
       // it.
-      const [installation] = await Promise.allSettled([install(), fetchNode()]);
+      const [installation] = await Promise.allSettled([install(root), fetchNode()]);
       if (installation.status === 'rejected') throw installation.reason;
     });
   }

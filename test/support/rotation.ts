@@ -1,6 +1,6 @@
 /**
- * The slow tests of packaging, deployment files and benchmarks run in rotation in `npm run test:long`. All other tests run every
- * time. Never list a test here whose subject is that no add is lost, or that no removed film reappears.
+ * The slow tests of packaging, deployment files, benchmarks and the site run in rotation in `npm run test:long`. All other tests
+ * run every time. Never list a test here whose subject is that no add is lost, or that no removed film reappears.
  */
 
 /** The files of each turn. All turns take about the same time. */
@@ -18,7 +18,12 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'test/e2e/book-shop.long-spec.ts',
     'test/e2e/nest-applications.long-spec.ts',
   ],
-  ['test/e2e/because-you-liked.long-spec.ts', 'test/e2e/bench-large-node.long-spec.ts', 'test/e2e/install.long-spec.ts'],
+  [
+    'test/e2e/because-you-liked.long-spec.ts',
+    'test/e2e/bench-large-node.long-spec.ts',
+    'test/e2e/install.long-spec.ts',
+    'test/e2e/site.long-spec.ts',
+  ],
 ];
 
 /**
