@@ -15,7 +15,8 @@ const NOT_SOURCE = /^(node_modules|dist|\.triptych.*)$/;
 const LANGUAGES = { '.ts': 'ts', '.js': 'js', '.mjs': 'js', '.json': 'json', '.yml': 'yaml', '.yaml': 'yaml', '.service': 'ini' };
 
 /** Returns the paths of the pages below docs/. */
-export const manualPages = () => readdirSync(path.join(root, 'docs'), { recursive: true }).filter((file) => file.endsWith('.md'));
+export const manualPages = () =>
+  readdirSync(path.join(root, 'docs'), { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.md'));
 
 /** Writes all pages and their images to `folder`. */
 export async function writePages(folder, typescript) {
