@@ -3,7 +3,7 @@ import { clientOver } from './client.js';
 import type { Client, ClientOptions } from './interfaces.js';
 import { platformPorts } from './platform-ports.js';
 
-/** @throws ClientError if an option is invalid */
+/** Creates a device client. @throws ClientError if an option is invalid */
 export function createClient(options: ClientOptions): Client {
   return clientOver(options, (urls) => platformPorts(urls, options)).client;
 }

@@ -15,5 +15,6 @@ const BookmarksController = marksController({
   viewOf,
 });
 
+/** Serves the routes of a user's bookmarks. */
 @Module({ imports: [FilmDetailsModule], controllers: [BookmarksController] })
 export class BookmarksModule {}

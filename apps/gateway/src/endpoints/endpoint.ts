@@ -45,7 +45,10 @@ export interface Endpoint<I extends EndpointInputs = EndpointInputs, O = unknown
   respond(services: RequestServices, inputs: InputsOf<I>): Observable<O>;
 }
 
-/** @throws InvariantViolation if the definition is inconsistent, which stops the process at startup */
+/**
+ * Declares a route of a gateway, and infers its types from its schemas.
+ * @throws InvariantViolation if the definition is inconsistent, which stops the process at startup
+ */
 export function defineEndpoint<const I extends EndpointInputs, O>(endpoint: Endpoint<I, O>): Endpoint<I, O> {
   const { method, path, inputs, deadlineMs } = endpoint;
   const named = path

@@ -4,5 +4,6 @@ import { FavoriteBatchesController } from './favorite-batches.controller.js';
 import { FavoriteEventsController } from './favorite-events.controller.js';
 import { FavoritesController } from './favorites.controller.js';
 
+/** Serves the routes of a user's favorites, including batches and events. */
 @Module({ imports: [FilmDetailsModule], controllers: [FavoritesController, FavoriteBatchesController, FavoriteEventsController] })
 export class FavoritesModule {}

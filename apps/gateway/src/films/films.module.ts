@@ -3,5 +3,6 @@ import { CatalogService } from './catalog.service.js';
 import { FilmsController } from './films.controller.js';
 import { GenresController } from './genres.controller.js';
 
+/** Serves the routes of the film catalog and its genres. */
 @Module({ controllers: [FilmsController, GenresController], providers: [CatalogService] })
 export class FilmsModule {}

@@ -15,5 +15,6 @@ const RatingsController = marksController({
   viewOf,
 });
 
+/** Serves the routes of a user's ratings. */
 @Module({ imports: [FilmDetailsModule], controllers: [RatingsController] })
 export class RatingsModule {}

@@ -117,6 +117,7 @@ export class Bulkhead {
   }
 }
 
+/** The operator form of `Bulkhead.protect`. */
 export function throughBulkhead<T>(bulkhead: Bulkhead): MonoTypeOperatorFunction<T> {
   return (call$) => bulkhead.protect(call$);
 }
