@@ -30,6 +30,11 @@ const SIZES = {
   /** The number of favorites per store node in the two `large-node` clusters. If the numbers are equal, only one is measured. */
   smallNodeFavorites: [1_000_000, 2_000],
   largeNodeFavorites: [10_000_000, 2_000],
+  soakMinutes: [120, 1],
+  soakPerSecond: [40, 20],
+  /** The favorites on each host of the soak, and the memory that the host may use. The table must be the larger. */
+  soakFavorites: [2_500_000, 2_000],
+  soakMemoryMb: [512, 512],
   /** The number of users in the two clusters that are compared. Each user has one favorite. */
   fewUsers: [1_000, 20],
   manyUsers: [1_000_000, 200],

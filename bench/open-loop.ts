@@ -13,12 +13,20 @@ export interface OpenLoopOptions extends Omit<LoadOptions, 'inFlight'> {
   readonly perSecond: number;
   /** Called before each request; false ends the run early. */
   readonly goesOn?: () => boolean;
+  /** Called after each request, with the reason for its failure or null. */
+  readonly onResponse?: (index: number, failure: string | null) => void;
 }
 
 /** Latencies are measured from each request's scheduled time. */
 export type OpenLoopResult = Omit<LoadResult, 'seconds'>;
 
-export async function runOpenLoop({ perSecond, seconds, next, goesOn = () => true }: OpenLoopOptions): Promise<OpenLoopResult> {
+export async function runOpenLoop({
+  perSecond,
+  seconds,
+  next,
+  goesOn = () => true,
+  onResponse,
+}: OpenLoopOptions): Promise<OpenLoopResult> {
   const latencies = build({ lowestDiscernibleValue: 1, highestTrackableValue: 60_000_000 });
   const agent = new Agent({ keepAlive: true });
   const beganMs = performance.now();
@@ -35,6 +43,7 @@ export async function runOpenLoop({ perSecond, seconds, next, goesOn = () => tru
       send(agent, next(index)).then(({ failure }) => {
         latencies.recordValue(Math.max(1, Math.round((performance.now() - dueMs) * 1_000)));
         if (failure !== null) failures.push(failure);
+        onResponse?.(index, failure);
       }),
     );
   }

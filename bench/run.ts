@@ -40,6 +40,7 @@ import {
 } from './report.js';
 import { serve } from './serve.js';
 import { RATIOS, sideBySide } from './side-by-side.js';
+import { soak } from './soak/soak.js';
 import { startTime } from './start-time.js';
 import { whyNoCounters } from './system-counters.js';
 import { tls } from './tls.js';
@@ -68,6 +69,8 @@ const ALONE: typeof SHARED = {
   'cached-lists': cachedLists,
   cassandra: cassandraPeer,
 };
+/** These parts run only if `--only` names them. */
+const ON_REQUEST: typeof SHARED = { soak };
 
 // This file is dist/apps/bench/run.js.
 const programs = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
@@ -84,7 +87,7 @@ const whyNoSyncs = (): string | null =>
 
 /** Parses the command line. Prints the usage and exits with code 2 if it is invalid. */
 function optionsOrExit(): BenchOptions {
-  const parts = [LOAD, ...Object.keys(SHARED), ...Object.keys(ALONE)];
+  const parts = [LOAD, ...Object.keys(SHARED), ...Object.keys(ALONE), ...Object.keys(ON_REQUEST)];
   const usage = `Usage: npm run bench -- [--only ${parts.join(',')}] [--write] [--json FILE] [--small]\n  ${SIZE_OPTIONS.join(' N  ')} N`;
   answerHelp(usage);
   try {
@@ -140,6 +143,7 @@ async function main(): Promise<void> {
     await run(SHARED);
     await bench.release();
     await run(ALONE);
+    if (only !== null) await run(ON_REQUEST);
     const report: BenchReport = {
       date: new Date().toISOString().slice(0, 10),
       commit: commit(),

@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { growthOf, type Levels, stillGrowing, trendsOf } from './leveling.js';
+
+const LEVEL: Levels = { memoryMb: 150, descriptors: 100, diskPerFavorite: 300, p99Ms: 10 };
+const growingIn = (change: (minute: number) => Partial<Levels>): string[] =>
+  stillGrowing(trendsOf(Array.from({ length: 120 }, (_, minute) => ({ ...LEVEL, ...change(minute) }))));
+
+it.each<[string, (minute: number) => Partial<Levels>]>([
+  ['memory', (minute) => ({ memoryMb: 150 + minute / 3 })],
+  ['file descriptors', (minute) => ({ descriptors: 100 + (minute >> 2) })],
+  ['disk per favorite', (minute) => ({ diskPerFavorite: 300 + minute })],
+  ['p99', (minute) => ({ p99Ms: minute < 100 ? 10 : 20 })],
+])('growth of %s is reported', (what, change) => {
+  expect(growingIn(change)).toEqual([what]);
+});
+
+it.each<[string, (minute: number) => Partial<Levels>]>([
+  ['a warm-up', (minute) => ({ memoryMb: 50 + 4 * Math.min(minute, 25) })],
+  ['garbage collection', (minute) => ({ memoryMb: 150 + 10 * (minute % 7) })],
+  ['faults in the second half', (minute) => ({ p99Ms: minute > 60 && minute % 4 === 3 ? 2_000 : 10 })],
+])('%s is not growth', (_, change) => {
+  expect(growingIn(change)).toEqual([]);
+});
+
+it('a measurement that could not be taken does not count as level', () => {
+  expect(growingIn(() => ({ memoryMb: 0 }))).toEqual(['memory']);
+});
+
+it('a short series is not judged', () => {
+  expect(growthOf([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11])).toBeNull();
+  expect(growthOf([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])).toBe(11 / 5);
+});

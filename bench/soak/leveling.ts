@@ -1,0 +1,47 @@
+/** Decides whether a series of measurements levels off. */
+import { median } from '../report.js';
+
+/** With fewer than three values in a quarter, a single fault would decide its median. */
+const FEWEST_VALUES = 12;
+
+/**
+ * Returns the median of the last quarter relative to the median of the second quarter, or null if the series is too short.
+ * The first quarter is skipped, because caches and heaps fill during it. Medians ignore the windows that a fault disturbed.
+ */
+export function growthOf(values: readonly number[]): number | null {
+  if (values.length < FEWEST_VALUES) return null;
+  const quarter = Math.floor(values.length / 4);
+  return median(values.slice(-quarter)) / median(values.slice(quarter, 2 * quarter));
+}
+
+/** The measurements of one window. Those of a process are from the host that is never restarted. */
+export interface Levels {
+  readonly memoryMb: number;
+  readonly descriptors: number;
+  readonly diskPerFavorite: number;
+  readonly p99Ms: number;
+}
+
+export interface Trend {
+  readonly what: string;
+  readonly growth: number | null;
+  readonly atMost: number;
+}
+
+export function trendsOf(windows: readonly Levels[]): Trend[] {
+  const trend = (what: string, level: keyof Levels, atMost: number): Trend => ({
+    what,
+    growth: growthOf(windows.map((window) => window[level])),
+    atMost,
+  });
+  return [
+    trend('memory', 'memoryMb', 1.1),
+    trend('file descriptors', 'descriptors', 1.1),
+    trend('disk per favorite', 'diskPerFavorite', 1.1),
+    trend('p99', 'p99Ms', 1.5),
+  ];
+}
+
+/** Returns the names of the measurements that do not level off. */
+export const stillGrowing = (trends: readonly Trend[]): string[] =>
+  trends.filter(({ growth, atMost }) => growth !== null && !(growth <= atMost)).map(({ what }) => what);

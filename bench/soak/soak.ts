@@ -1,0 +1,309 @@
+/**
+ * Runs three production hosts for hours, to find what grows with time. Their table is larger than their memory, and they serve a
+ * steady load with event streams and scheduled backups, while a fault occurs every few minutes.
+ */
+import { appendFileSync, lstatSync, readdirSync, rmSync } from 'node:fs';
+import { loadavg, tmpdir } from 'node:os';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { SeededRandom } from '@app/time';
+import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
+import type { Bench } from '../bench.js';
+import { fillStore } from '../filled-stores.js';
+import { failuresText, inParallel, send } from '../load.js';
+import { p99, runOpenLoop } from '../open-loop.js';
+import { type Finding, median, prose } from '../report.js';
+import { anonymousBytes, cpuMicroseconds } from '../system-counters.js';
+import { CheckedLoad, type CheckedRequest } from './checked-load.js';
+import { EventStreams } from './event-streams.js';
+import { type Levels, stillGrowing, trendsOf } from './leveling.js';
+import { ADDRESS, LimitedHost, PORTS_PER_HOST } from './limited-host.js';
+import { dropFromCache } from './memory-limit.js';
+
+const ZONES = ['a', 'b', 'c'];
+/** Lists of this length take the most space per favorite, so the table outgrows the memory after the shortest fill. */
+const FILMS = 50;
+const STREAMS = 30;
+const LONGEST_WINDOW_SECONDS = 60;
+const FEWEST_WINDOWS = 20;
+const WINDOWS_PER_FAULT = 4;
+const WINDOWS_PER_BACKUP = 3;
+const WINDOWS_OF_RETENTION = 20;
+const WINDOWS_UNTIL_LOOKUP = 8;
+const SHORTEST_BACKUP_INTERVAL_SECONDS = 5;
+const FINAL_LOOKUP_ROUNDS = 5;
+
+interface Window extends Levels {
+  readonly minute: number;
+  /** The fault that was in progress at the start of the window. */
+  readonly fault: string | null;
+  /** The machine's load average over a minute, which shows whether other work disturbed the window. */
+  readonly loadAverage: number;
+  readonly p50Ms: number;
+  readonly failures: string;
+  readonly hosts: readonly { readonly memoryMb: number; readonly cpuSeconds: number; readonly diskMb: number }[];
+  readonly backupMb: number;
+  readonly backupAgeSeconds: number | null;
+  /** The following are totals since the start. */
+  readonly events: number;
+  readonly acknowledgedAdds: number;
+  readonly lostAdds: number;
+  readonly crashes: number;
+}
+
+export async function soak(bench: Bench): Promise<Finding> {
+  const { programs, directory, size } = bench;
+  const firstPort = await freePortBlock(ADDRESS, ZONES.length * PORTS_PER_HOST);
+  const hosts = ZONES.map(
+    (zone, index) =>
+      new LimitedHost(
+        programs,
+        path.join(directory, 'soak', zone),
+        zone,
+        firstPort + index * PORTS_PER_HOST,
+        size.soakMemoryMb * 1e6,
+      ),
+  );
+  try {
+    const users = Math.ceil(size.soakFavorites / FILMS);
+    const tableMb = await deploy(bench, hosts, users);
+    return findingOf(bench, tableMb, await run(bench, hosts, users));
+  } finally {
+    await Promise.all(hosts.map((host) => host.stop('SIGKILL')));
+  }
+}
+
+/** Forms the cluster and fills it. Returns the size of a host's table, in MB. */
+async function deploy(bench: Bench, hosts: readonly LimitedHost[], users: number): Promise<number> {
+  for (const [index, host] of hosts.entries()) {
+    await host.enroll(index === 0 ? null : hosts[0]!);
+    host.start();
+  }
+  await Promise.all(hosts.map((host) => host.untilRecovered()));
+  const states = await Promise.all(hosts.map((host) => host.state()));
+  await Promise.all(
+    hosts.map(async (host, index) => {
+      const { clusterId, node: nodeId } = states[index]!;
+      await host.stop('SIGTERM');
+      await fillStore(bench, {
+        directory: host.storeDirectory,
+        clusterId,
+        nodeId,
+        users,
+        films: FILMS,
+        lists: 'any',
+        ring: null,
+      });
+      dropFromCache(host.storeDirectory);
+    }),
+  );
+  for (const host of hosts) host.start();
+  await Promise.all(hosts.map((host) => host.untilRecovered()));
+  return Math.max(...fileSizes(hosts[0]!.storeDirectory)) / 1e6;
+}
+
+interface Outcome {
+  readonly windows: readonly Window[];
+  readonly faults: number;
+  readonly failures: readonly string[];
+  readonly load: CheckedLoad;
+}
+
+async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[], users: number): Promise<Outcome> {
+  const count = Math.max(FEWEST_WINDOWS, Math.ceil((size.soakMinutes * 60) / LONGEST_WINDOW_SECONDS));
+  const seconds = (size.soakMinutes * 60) / count;
+  const perSecond = size.soakPerSecond;
+  const backup = path.join(directory, 'soak', 'backup');
+  const duration = (windows: number): string => `${Math.max(SHORTEST_BACKUP_INTERVAL_SECONDS, Math.ceil(windows * seconds))}s`;
+  const schedule = [`--to=${backup}`, `--every=${duration(WINDOWS_PER_BACKUP)}`, `--keep=${duration(WINDOWS_OF_RETENTION)}`];
+  await hosts[0]!.triptych('backup', 'schedule', ...schedule);
+  // This file is outside the benchmark's directory, so that it outlasts an interrupted run.
+  const samples = path.join(tmpdir(), `triptych-soak-${process.pid}.jsonl`);
+  log(`soak: ${count} windows of ${seconds} s, recorded in ${samples}`);
+
+  const random = new SeededRandom(1);
+  const anyUrl = (): string => random.pick(hosts.filter(({ isServing }) => isServing)).url;
+  const lagAdds = (WINDOWS_UNTIL_LOOKUP * seconds * perSecond) / 4;
+  const load = new CheckedLoad({ users, watchedUsers: STREAMS, lagAdds }, random);
+  const streams = new EventStreams(STREAMS, anyUrl);
+  const faults = new Faults(hosts, (seconds * 1_000) / 3);
+  const windows: Window[] = [];
+  const failures: string[] = [];
+  const beganMs = performance.now();
+  try {
+    while (windows.length < count) {
+      if (windows.length % WINDOWS_PER_FAULT === WINDOWS_PER_FAULT - 1) faults.startNext();
+      const fault = faults.current;
+      const requests: CheckedRequest[] = [];
+      const result = await runOpenLoop({
+        perSecond,
+        seconds,
+        next: (index) => {
+          const request = (requests[index] = load.next());
+          return { method: request.method, url: anyUrl() + request.path };
+        },
+        onResponse: (index, failure) => requests[index]!.settle?.(failure),
+      });
+      failures.push(...result.failures);
+      const usage = hosts.map(({ pid, storeDirectory }) => ({
+        memoryMb: pid === null ? 0 : anonymousBytes(pid) / 1e6,
+        cpuSeconds: pid === null ? 0 : cpuMicroseconds(pid) / 1e6,
+        diskMb: megabytesIn(storeDirectory),
+      }));
+      windows.push({
+        minute: (performance.now() - beganMs) / 60_000,
+        fault,
+        loadAverage: loadavg()[0]!,
+        memoryMb: usage[0]!.memoryMb,
+        descriptors: readdirSync(`/proc/${hosts[0]!.pid}/fd`).length,
+        diskPerFavorite: (usage[0]!.diskMb * 1e6) / (users * FILMS + load.acknowledged - load.removed),
+        p50Ms: result.latencies.getValueAtPercentile(50) / 1_000,
+        p99Ms: p99(result),
+        failures: failuresText(result.failures),
+        hosts: usage,
+        backupMb: megabytesIn(backup),
+        backupAgeSeconds: await backupAgeSeconds(hosts[0]!),
+        events: streams.events,
+        acknowledgedAdds: load.acknowledged,
+        lostAdds: load.lost.length,
+        crashes: hosts.reduce((sum, { crashes }) => sum + crashes, 0),
+      });
+      appendFileSync(samples, `${JSON.stringify(windows.at(-1))}\n`);
+      log(progressText(windows));
+    }
+    await faults.untilOver();
+  } finally {
+    streams.stop();
+  }
+  await lookUpRemaining(load, anyUrl);
+  return { windows, faults: faults.started, failures, load };
+}
+
+/** Injects one fault at a time. The first host is never killed, so that a leak in it has the whole run to show. */
+class Faults {
+  started = 0;
+  current: string | null = null;
+  #recovery: Promise<void> = Promise.resolve();
+
+  constructor(
+    private readonly hosts: readonly LimitedHost[],
+    private readonly downMs: number,
+  ) {}
+
+  /** Does nothing if the cluster has not recovered from the previous fault. */
+  startNext(): void {
+    if (this.current !== null) return;
+    const number = this.started++;
+    const round = number >> 1;
+    const kind = number === 2 ? 'lost disk' : number % 2 === 0 ? 'kill' : 'freeze';
+    const host = this.hosts[kind === 'freeze' ? round % this.hosts.length : 1 + (round % (this.hosts.length - 1))]!;
+    this.current = `${kind} ${host.zone}`;
+    this.#recovery = this.#inject(kind, host);
+    // `untilOver` reports the failure.
+    this.#recovery.catch(() => {});
+  }
+
+  /** @throws Error if a host did not recover */
+  untilOver(): Promise<void> {
+    return this.#recovery;
+  }
+
+  async #inject(kind: 'kill' | 'freeze' | 'lost disk', host: LimitedHost): Promise<void> {
+    if (kind === 'freeze') host.signal('SIGSTOP');
+    else await host.stop('SIGKILL');
+    if (kind === 'lost disk') rmSync(host.storeDirectory, { recursive: true });
+    await delay(this.downMs);
+    if (kind === 'freeze') host.signal('SIGCONT');
+    else host.start();
+    await host.untilRecovered();
+    this.current = null;
+  }
+}
+
+async function lookUpRemaining(load: CheckedLoad, anyUrl: () => string): Promise<void> {
+  for (let round = 0, lookups = load.finalLookups(); lookups.length > 0; round++, lookups = load.finalLookups()) {
+    if (round === FINAL_LOOKUP_ROUNDS) throw new Error(`${lookups.length} acknowledged adds could not be looked up`);
+    await inParallel(
+      2,
+      (index) => index < lookups.length,
+      async (index, agent) => {
+        const { method, path: item, settle } = lookups[index]!;
+        settle?.((await send(agent, { method, url: anyUrl() + item })).failure);
+      },
+    );
+  }
+}
+
+async function backupAgeSeconds(host: LimitedHost): Promise<number | null> {
+  const lastMs = (await host.state().catch(() => null))?.lastBackupMs ?? null;
+  return lastMs === null ? null : (Date.now() - lastMs) / 1_000;
+}
+
+/** Returns the allocated bytes of each file below a directory. Files may be deleted meanwhile. */
+function fileSizes(directory: string): number[] {
+  try {
+    return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+      const file = path.join(directory, entry.name);
+      return entry.isDirectory() ? fileSizes(file) : (lstatSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
+    });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
+}
+
+const megabytesIn = (directory: string): number => fileSizes(directory).reduce((sum, bytes) => sum + bytes, 0) / 1e6;
+
+function progressText(windows: readonly Window[]): string {
+  const { minute, fault, loadAverage, memoryMb, descriptors, diskPerFavorite, p99Ms, failures, lostAdds } = windows.at(-1)!;
+  const trends = trendsOf(windows);
+  return prose`soak, minute ${minute} (${fault ?? 'no fault'}, load average ${loadAverage}): ${memoryMb} MB, ${descriptors}
+    descriptors, ${diskPerFavorite} bytes per favorite, p99 ${p99Ms} ms, ${failures} failed, ${lostAdds} lost; growth
+    ${trends.map(({ growth }) => growth?.toFixed(2) ?? '-').join(' ')}; still growing: ${stillGrowing(trends).join(', ') || 'nothing'}`;
+}
+
+function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures, load }: Outcome): Finding {
+  const trends = trendsOf(windows);
+  const growing = stillGrowing(trends);
+  const last = windows.at(-1)!;
+  const quarters = [0, 1, 2, 3].map((index) => windows.slice((index * windows.length) >> 2, ((index + 1) * windows.length) >> 2));
+  const row = (what: string, of: (window: Window) => number): (string | number)[] => [
+    what,
+    ...quarters.map((quarter) => median(quarter.map(of))),
+  ];
+  const summary = prose`Three hosts with ${size.soakMemoryMb} MB of memory and a ${tableMb} MB table served ${size.soakPerSecond}
+    requests per second for ${size.soakMinutes} minutes, through ${faults} faults.
+    ${growing.length === 0 ? 'Memory, file descriptors, disk use and p99 leveled off' : `These kept growing: ${growing.join(', ')}`}.
+    Lost adds: ${load.lost.length}.`;
+  return {
+    name: 'Soak',
+    summary,
+    how: [
+      summary,
+      `${load.acknowledged} adds were acknowledged, and ${STREAMS} streams reported ${last.events} events. Failed requests: ${failuresText(failures)}.`,
+      'Each value is the median of the windows in a quarter of the run. Memory, descriptors and disk are those of the host that is never killed.',
+      ...load.lost.slice(0, 10).map((item) => `Lost: ${item}`),
+    ].join('\n'),
+    goals: [
+      ...trends.map(({ what, growth, atMost }) => ({
+        what: `soak: ${what} in the last quarter, relative to the second`,
+        value: growth,
+        atMost,
+        unit: '' as const,
+      })),
+      { what: 'soak: memory limit, relative to the table', value: size.soakMemoryMb / tableMb, atMost: 1, unit: '' },
+      { what: 'soak: crashes', value: last.crashes, atMost: 0, unit: '' },
+      { what: 'soak: lost', value: load.lost.length, atMost: 0, unit: 'adds' },
+    ],
+    table: [
+      ['quarter', 1, 2, 3, 4],
+      row('private memory, MB', ({ memoryMb }) => memoryMb),
+      row('file descriptors', ({ descriptors }) => descriptors),
+      row('disk per favorite, bytes', ({ diskPerFavorite }) => diskPerFavorite),
+      row('p99, ms', ({ p99Ms }) => p99Ms),
+      row('backup, MB', ({ backupMb }) => backupMb),
+      row('age of the latest restore point, s', ({ backupAgeSeconds: age }) => age ?? NaN),
+      row('load average of the machine', ({ loadAverage }) => loadAverage),
+    ],
+  };
+}
