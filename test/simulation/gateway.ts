@@ -56,7 +56,8 @@ export function gatewayIn(
     ),
     clock,
     random,
-    policy: defaultListStorePolicy,
+    // Requests must keep reaching a node that is rebuilding, because that is where they could see lost data.
+    policy: { ...defaultListStorePolicy, rebuildingForMs: 0 },
   });
   store.start();
   return {

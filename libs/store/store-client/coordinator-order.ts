@@ -8,7 +8,10 @@
  */
 import type { RingMember, ZoneId } from '@app/contracts';
 
-/** `late`: the node recently lost to a hedged request. `avoided`: the node is known to be unreachable, or its circuit is open. */
+/**
+ * `late`: the node recently lost to a hedged request, or is rebuilding. `avoided`: the node is known to be unreachable, or its
+ * circuit is open.
+ */
 export type Standing = 'good' | 'late' | 'avoided';
 
 const RANK: Record<Standing, number> = { good: 0, late: 1, avoided: 2 };

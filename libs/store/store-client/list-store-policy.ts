@@ -11,6 +11,8 @@ export interface ListStorePolicy {
   readonly hedgeBudget: TokenBucketPolicy;
   /** How long a node is ranked after the others once a hedged request has overtaken it, in ms. */
   readonly lateForMs: number;
+  /** How long a node is ranked after the others once it has rejected a write because it is rebuilding its rows, in ms. */
+  readonly rebuildingForMs: number;
   readonly ring: RingPolicy;
   readonly watch: WatchPolicy;
 }
@@ -27,6 +29,7 @@ export const defaultListStorePolicy: ListStorePolicy = {
   fallbackAfterMs: 150,
   hedgeBudget: { perRequest: 0.1, burst: 100 },
   lateForMs: 2_000,
+  rebuildingForMs: 5_000,
   ring: { refreshMs: 5_000, refreshAtMostEveryMs: 200, requestTimeoutMs: 1_000, retryMs: [100, 5_000] },
   watch: { silenceMs: 1_500, retryMs: [100, 1_000], vainMs: 2_000, homeAfterMs: 10_000 },
 };

@@ -6,6 +6,9 @@
  * cancelled calls. Every request would then pay the hedge delay. To avoid this, an overtaken node is ranked after the others for
  * a while, and then tried again.
  *
+ * A node that is rebuilding is ranked lower in the same way. It serves the slots that it has synced, so its circuit closes halfway
+ * through the rebuild, but each write that it coordinates waits behind the rows that it is still storing.
+ *
  * A node that does not even respond to probes is silent (see Silence in @app/store) and is ranked last until it responds. Silence
  * is also how the client detects that it is cut off by a partition.
  */
@@ -26,6 +29,7 @@ export interface NodeStandingsOptions {
   readonly clock: Clock;
   readonly memberOf: (node: NodeId) => RingMember | undefined;
   readonly lateForMs: number;
+  readonly rebuildingForMs: number;
 }
 
 export const SIGN_OF_LIFE = 'sign-of-life';
@@ -35,7 +39,7 @@ interface KnownNode {
   /** Cached to avoid a registry lookup on every call. */
   readonly circuits: { [Dependency in StoreDependency]?: Circuit };
   readonly silence: Silence;
-  /** An overtaken node is ranked after the others until this time. */
+  /** An overtaken or rebuilding node is ranked after the others until this time. */
   lateUntilMs: number;
 }
 
@@ -69,8 +73,9 @@ export class NodeStandings implements Reach {
     this.#known(node).silence.heard(this.options.clock.monotonicMs());
   }
 
-  failed(node: NodeId, { code }: TriptychError): void {
+  failed(node: NodeId, { code, details }: TriptychError): void {
     if (!/^(WIRE|CIRCUIT)_/.test(code)) this.heard(node);
+    if (code === 'STORE_NOT_SYNCED' && 'waitingSlots' in details) this.#rankLower(node, this.options.rebuildingForMs);
   }
 
   outOfReachFromMs(node: NodeId): number {
@@ -100,8 +105,7 @@ export class NodeStandings implements Reach {
   }
 
   overtaken(node: NodeId): void {
-    const { clock, lateForMs } = this.options;
-    this.#known(node).lateUntilMs = clock.monotonicMs() + lateForMs;
+    this.#rankLower(node, this.options.lateForMs);
   }
 
   retain(nodes: readonly NodeId[]): void {
@@ -112,7 +116,7 @@ export class NodeStandings implements Reach {
     }
   }
 
-  /** Returns the nodes that are currently ranked lower because they were overtaken. */
+  /** Returns the nodes that are currently ranked lower because they were overtaken or are rebuilding. */
   late(): readonly NodeId[] {
     const nowMs = this.options.clock.monotonicMs();
     return [...this.#nodes].filter(([, { lateUntilMs }]) => nowMs < lateUntilMs).map(([node]) => node);
@@ -127,6 +131,11 @@ export class NodeStandings implements Reach {
     this.doubted(node);
     // In virtual time, the probe may already have completed.
     return silence.isProbed;
+  }
+
+  #rankLower(node: NodeId, forMs: number): void {
+    const known = this.#known(node);
+    known.lateUntilMs = Math.max(known.lateUntilMs, this.options.clock.monotonicMs() + forMs);
   }
 
   #known(node: NodeId): KnownNode {

@@ -131,6 +131,7 @@ export class ReplicaCalls {
       clock,
       memberOf: (node) => this.ring.ring?.find(node),
       lateForMs: policy.lateForMs,
+      rebuildingForMs: policy.rebuildingForMs,
     });
     this.ring = new RingView({
       ...options,

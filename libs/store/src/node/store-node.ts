@@ -88,11 +88,11 @@ export class StoreNode {
   get = (request: GetRequest, context: CallContext): Observable<GetReply> =>
     this.#coordinate(request, (call) => this.#parts.coordinator.get(request, context, call), 'read');
   prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.prepare(request, context, call));
+    this.#prepare(request, (call) => this.#parts.coordinator.prepare(request, context, call));
   prepareBatch = (request: PrepareBatchRequest, context: CallContext): Observable<PrepareBatchReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.prepareBatch(request, context, call));
+    this.#prepare(request, (call) => this.#parts.coordinator.prepareBatch(request, context, call));
   prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.prepareAll(request, context, call));
+    this.#prepare(request, (call) => this.#parts.coordinator.prepareAll(request, context, call));
   commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> =>
     this.#coordinate(request, (call) => this.#parts.coordinator.commits.commitAll(request, context, call), 'commit');
   commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> =>
@@ -235,11 +235,24 @@ export class StoreNode {
     return error && throwError(() => error);
   }
 
-  #coordinate<T>(
-    key: RowKey,
-    begin: (call: ClientCall<T>) => void,
-    step: 'read' | 'prepare' | 'commit' = 'prepare',
-  ): Observable<T> {
+  /**
+   * Adds `waitingSlots` to a rejection if the node is rebuilding. Clients then prefer other coordinators (node-standing.ts), which
+   * they should not do for a node that has merely just started.
+   */
+  #prepare<T>(key: RowKey, begin: (call: ClientCall<T>) => void): Observable<T> {
+    const beginOrExplain = (call: ClientCall<T>): void => {
+      try {
+        begin(call);
+      } catch (error) {
+        if (!(error instanceof TriptychError) || error.code !== 'STORE_NOT_SYNCED') throw error;
+        const { waitingSlots } = this;
+        throw waitingSlots === 0 ? error : new TriptychError(error.code, error.message, { ...error.details, waitingSlots });
+      }
+    };
+    return this.#coordinate(key, beginOrExplain, 'prepare');
+  }
+
+  #coordinate<T>(key: RowKey, begin: (call: ClientCall<T>) => void, step: 'read' | 'prepare' | 'commit'): Observable<T> {
     const rejection$ = this.#rejection(key, step === 'read');
     if (rejection$ !== null) return rejection$;
     this.#parts.requestCount++;

@@ -66,7 +66,7 @@ export interface NodeState {
   readonly address: string;
   /** 'idle' until first used, and 'down' from a failure until the connection is re-established. */
   readonly connection: WireState['kind'];
-  /** Whether this node recently lost to a hedged request on another node. A late node is ranked after the others. */
+  /** Whether this node recently lost to a hedged request, or is rebuilding. A late node is ranked after the others. */
   readonly late: boolean;
 }
 
