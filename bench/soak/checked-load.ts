@@ -2,7 +2,7 @@
  * The requests of the soak. In turn, they add a film, read a list, look up an earlier add, and remove an add that was found. The
  * table therefore keeps its size, and every acknowledged add is checked after it has been through several faults.
  */
-import type { Random } from '@app/time';
+import type { SeededRandom } from '@app/time';
 import type { LoadRequest } from '../load.js';
 
 /** One add in this many is never removed, and another goes to a list that has an event stream. */
@@ -36,7 +36,7 @@ export class CheckedLoad {
 
   constructor(
     private readonly shape: LoadShape,
-    private readonly random: Random,
+    private readonly random: SeededRandom,
   ) {}
 
   next(): CheckedRequest {

@@ -9,6 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { SeededRandom } from '@app/time';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import type { Bench } from '../bench.js';
+import { untilNone } from '../cluster-state.js';
 import { fillStore } from '../filled-stores.js';
 import { failuresText, inParallel, send } from '../load.js';
 import { p99, runOpenLoop } from '../open-loop.js';
@@ -31,6 +32,7 @@ const WINDOWS_PER_BACKUP = 3;
 const WINDOWS_OF_RETENTION = 20;
 const WINDOWS_UNTIL_LOOKUP = 8;
 const SHORTEST_BACKUP_INTERVAL_SECONDS = 5;
+const SCHEDULE_WITHIN_MS = 15 * 60_000;
 const FINAL_LOOKUP_ROUNDS = 5;
 
 interface Window extends Levels {
@@ -67,6 +69,7 @@ export async function soak(bench: Bench): Promise<Finding> {
   try {
     const users = Math.ceil(size.soakFavorites / FILMS);
     const tableMb = await deploy(bench, hosts, users);
+    bench.log(prose`soak: each host has a table of ${tableMb} MB`);
     return findingOf(bench, tableMb, await run(bench, hosts, users));
   } finally {
     await Promise.all(hosts.map((host) => host.stop('SIGKILL')));
@@ -116,7 +119,13 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
   const backup = path.join(directory, 'soak', 'backup');
   const duration = (windows: number): string => `${Math.max(SHORTEST_BACKUP_INTERVAL_SECONDS, Math.ceil(windows * seconds))}s`;
   const schedule = [`--to=${backup}`, `--every=${duration(WINDOWS_PER_BACKUP)}`, `--keep=${duration(WINDOWS_OF_RETENTION)}`];
-  await hosts[0]!.triptych('backup', 'schedule', ...schedule);
+  // The command checks the location at the lowest priority, so it can time out on a busy machine.
+  await untilNone('backup schedule is not set', SCHEDULE_WITHIN_MS, () =>
+    hosts[0]!.triptych('backup', 'schedule', ...schedule).then(
+      () => 0,
+      (error: Error) => (log(error.message), 1),
+    ),
+  );
   // This file is outside the benchmark's directory, so that it outlasts an interrupted run.
   const samples = path.join(tmpdir(), `triptych-soak-${process.pid}.jsonl`);
   log(`soak: ${count} windows of ${seconds} s, recorded in ${samples}`);
