@@ -332,6 +332,8 @@ export interface RingMember {
   readonly weight: number;
   /** The node that this node replaced, if any. A replacement takes over that node's ring position and exactly its rows. */
   readonly place?: NodeId;
+  /** The first node of this node's host, if this node is one of the host's further workers. */
+  readonly workerOf?: NodeId;
 }
 
 /** Message names on the wire, used as Nest message patterns. */

@@ -40,6 +40,7 @@ export {
   type MessageCodec,
 } from './core/codec/client-messages.js';
 export { sipHash128 } from './core/codec/sip-hash.js';
+export { hostOf, hostsIn, workersIn } from './core/membership/hosts.js';
 export { latestFirst } from './core/membership/latest-first.js';
 export {
   initialMembership,

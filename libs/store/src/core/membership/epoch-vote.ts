@@ -73,15 +73,17 @@ export class Proposal {
   /**
    * A proposal needs a majority of each electorate. If `value` is null, it proposes nothing new, and only completes a decision
    * that is already in progress.
+   * @param proposer a worker that proposes. It stores its own value like a voter (epoch-keeper.ts), but its vote does not count.
    */
   constructor(
     readonly ballot: Ballot,
     private readonly electorates: readonly (readonly NodeId[])[],
     private readonly value: Uint8Array | null,
+    private readonly proposer?: NodeId,
   ) {}
 
   get voters(): NodeId[] {
-    return [...new Set(this.electorates.flat())];
+    return [...new Set([this.proposer ?? [], ...this.electorates].flat())];
   }
 
   /** Records a promise. Promises that arrive after a majority are ignored, so that the proposed value does not change. */

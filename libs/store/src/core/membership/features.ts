@@ -10,8 +10,11 @@
 /** Activated only by the first link to another region (region-changes.ts), because a single cluster does not need it. */
 export const REGIONS_FEATURE = 'regions';
 
+/** Activated only by the first change that gives a host several workers (hosts.ts). */
+export const WORKERS_FEATURE = 'workers';
+
 /** Features of the store itself. Once a name has been released, its meaning must never change. */
-const OWN_FEATURES: readonly string[] = [REGIONS_FEATURE];
+export const OWN_FEATURES: readonly string[] = [REGIONS_FEATURE, WORKERS_FEATURE];
 
 interface TableNames {
   readonly name: string;

@@ -11,17 +11,24 @@
  */
 import type { NodeId, ReasonCode, RingMember } from '@app/contracts';
 import { checkLayout, type Survival } from '../ring/check-layout.js';
+import { WORKERS_FEATURE } from './features.js';
+import { hostOf, hostsIn, withWorkers, type Worker, workersIn } from './hosts.js';
 
-/** A change that an administrator can request. A weight of 0 drains a node: it gives up its rows but remains a member. */
+/**
+ * A change that an administrator can request. It names a host by its first node, and applies to all of the host's workers. A
+ * weight of 0 drains a node: it gives up its rows but remains a member.
+ */
 export type MemberChange = {
   /** Other members that the administrator declares permanently lost. The change does not wait for them. */
   readonly gone?: readonly NodeId[];
 } & (
-  | { readonly kind: 'join'; readonly member: RingMember }
+  | { readonly kind: 'join'; readonly member: RingMember; readonly workers?: readonly Worker[] }
   | { readonly kind: 'leave'; readonly node: NodeId }
   /** `member` takes the place of `node` on the ring. The rows of `node` move to `member`, and no other rows move. */
-  | { readonly kind: 'replace'; readonly node: NodeId; readonly member: RingMember }
+  | { readonly kind: 'replace'; readonly node: NodeId; readonly member: RingMember; readonly workers?: readonly Worker[] }
   | { readonly kind: 'weigh'; readonly node: NodeId; readonly weight: number }
+  /** Sets the further workers of a host. The host's weight stays the same. */
+  | { readonly kind: 'workers'; readonly node: NodeId; readonly workers: readonly Worker[] }
 );
 
 export type ChangeOutcome = 'under-way' | 'done' | 'cancelled';
@@ -122,6 +129,14 @@ export function beginChange(
   if (!Array.isArray(after)) return after;
   const layout = checkLayout(rowHolders(after), now.replicationFactor, now.survive);
   if (!layout.ok) return rejected('invalid-layout', `the remaining members cannot hold the data: ${layout.reason}`);
+  const hasWorkers = after.some(({ workerOf }) => workerOf !== undefined);
+  // Only the rule of one replica per zone keeps two replicas of a row off the same host.
+  if (hasWorkers && new Set(rowHolders(after).map(({ zone }) => zone)).size < now.replicationFactor)
+    return rejected(
+      'invalid-layout',
+      `hosts can have several workers only in a cluster of ${now.replicationFactor} or more zones`,
+    );
+  const features = hasWorkers && { features: [...new Set([...(now.features ?? []), WORKERS_FEATURE])].sort() };
   const epoch = now.epoch + 1;
   const entry: HistoryEntry = {
     epoch,
@@ -131,7 +146,8 @@ export function beginChange(
     outcome: 'under-way',
     endedAtMs: null,
   };
-  return { ok: true, membership: { ...now, epoch, next: sorted(after), history: [...now.history, entry].slice(-HISTORY_MAX) } };
+  const history = [...now.history, entry].slice(-HISTORY_MAX);
+  return { ok: true, membership: { ...now, epoch, next: sorted(after), history, ...features } };
 }
 
 export function endChange(joint: Membership, outcome: 'done' | 'cancelled', atMs: number): Membership {
@@ -170,7 +186,7 @@ export function allMembers({ members, next }: Membership): readonly RingMember[]
 }
 
 export const electorates = ({ members, next }: Membership): readonly (readonly NodeId[])[] =>
-  (next === null ? [members] : [members, next]).map((set) => set.map(({ node }) => node));
+  (next === null ? [members] : [members, next]).map((set) => hostsIn(set).map(({ node }) => node));
 
 export const isMajorityOfEach = (sets: readonly (readonly NodeId[])[], voters: ReadonlySet<NodeId>): boolean =>
   sets.every((set) => 2 * set.filter((node) => voters.has(node)).length > set.length);
@@ -180,9 +196,47 @@ function membersAfter(
   change: MemberChange,
   advertised: (member: RingMember) => RingMember,
 ): RingMember[] | ChangeRejection {
+  const named = change.kind === 'join' ? undefined : members.find(({ node }) => node === change.node);
+  if (named?.workerOf !== undefined)
+    return rejected('not-a-member', `${named.node} is a worker of ${named.workerOf}: change that host, or its number of workers`);
+  const hosts = hostsAfter(hostsIn(members), change, advertised);
+  if (!Array.isArray(hosts)) return hosts;
+  const changed = 'member' in change ? change.member.node : change.node;
+  const former = named === undefined ? [] : workersIn(members, named.node);
+  const workers = change.kind === 'weigh' || change.kind === 'leave' ? former : (change.workers ?? []);
+  const after = hosts.flatMap((host) =>
+    host.node === changed ? withWorkers(host, workers, former) : members.filter((member) => hostOf(member) === host.node),
+  );
+  for (const newcomer of after.filter(
+    (member) => hostOf(member) === changed && !former.some(({ node }) => node === member.node),
+  )) {
+    if (newcomer.node === named?.node) continue;
+    const rest = after.filter((other) => other !== newcomer);
+    const problem = clashOf(newcomer, members, rest.map(advertised));
+    if (problem !== null) return problem;
+  }
+  return after;
+}
+
+/** @param rest the other members after the change */
+function clashOf(member: RingMember, before: readonly RingMember[], rest: readonly RingMember[]): ChangeRejection | null {
+  if ([...before, ...rest].some(({ node }) => node === member.node))
+    return rejected('already-a-member', `${member.node} is already a member`);
+  const sameAddress = rest.find(({ host, port }) => host === member.host && port === member.port);
+  if (sameAddress === undefined) return null;
+  return rejected('address-in-use', `${member.host}:${member.port} is already the address of ${sameAddress.node}`);
+}
+
+/** @param members one for each host */
+function hostsAfter(
+  members: readonly RingMember[],
+  change: MemberChange,
+  advertised: (member: RingMember) => RingMember,
+): RingMember[] | ChangeRejection {
   const rest = change.kind === 'join' ? [...members] : members.filter(({ node }) => node !== change.node);
   if (change.kind !== 'join' && rest.length === members.length) return rejected('not-a-member', `${change.node} is not a member`);
   if (change.kind === 'leave') return rest;
+  if (change.kind === 'workers') return [...members];
   if (change.kind === 'weigh') {
     const held = members.find(({ node }) => node === change.node)!;
     if (!(change.weight >= 0 && Number.isFinite(change.weight)))
@@ -191,10 +245,8 @@ function membersAfter(
     return [...rest, { ...held, weight: change.weight }];
   }
   const { member } = change;
-  if (members.some(({ node }) => node === member.node)) return rejected('already-a-member', `${member.node} is already a member`);
-  const sameAddress = rest.map(advertised).find(({ host, port }) => host === member.host && port === member.port);
-  if (sameAddress !== undefined)
-    return rejected('address-in-use', `${member.host}:${member.port} is already the address of ${sameAddress.node}`);
+  const clash = clashOf(member, members, rest.map(advertised));
+  if (clash !== null) return clash;
   if (!(member.weight > 0 && Number.isFinite(member.weight)))
     return rejected('invalid-weight', `weight ${member.weight} of node ${member.node} must be positive`);
   if (change.kind === 'join') return [...rest, { ...member, ...freePlace(rest, member.node) }];
@@ -222,15 +274,19 @@ function freePlace(members: readonly RingMember[], node: NodeId): { place?: Node
 }
 
 function describeChange(change: MemberChange): string {
+  const count = 1 + (('workers' in change && change.workers?.length) || 0);
+  const workers = count === 1 ? '' : `, with ${count} workers`;
   switch (change.kind) {
     case 'join':
-      return `${change.member.node} joins ${change.member.zone} with weight ${change.member.weight}`;
+      return `${change.member.node} joins ${change.member.zone} with weight ${change.member.weight}${workers}`;
     case 'leave':
       return `${change.node} leaves`;
     case 'replace':
-      return `${change.member.node} replaces ${change.node}`;
+      return `${change.member.node} replaces ${change.node}${workers}`;
     case 'weigh':
       return change.weight === 0 ? `${change.node} is drained` : `${change.node} gets weight ${change.weight}`;
+    case 'workers':
+      return `${change.node} gets ${count === 1 ? '1 worker' : `${count} workers`}`;
   }
 }
 

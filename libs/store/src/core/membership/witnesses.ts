@@ -14,7 +14,7 @@ export const WITNESSES = 6;
 
 /**
  * Returns the witnesses of `self`.
- * @param members distinct members; may include `self`
+ * @param members one member for each host, so that a change adds or removes at most one; may include `self`
  * @param count at least 3. Only half of the witnesses have to respond, and a new witness may know nothing yet, so the responses
  *   must include at least one other witness.
  */

@@ -128,6 +128,7 @@ export class ClusterMembers {
       advertised: (member) => view.advertised(member),
       connectTo,
       syncProgress,
+      findLacking: (feature, settle) => this.findLacking(feature, settle),
     });
     this.#activation = new FeatureActivation({ ...shared, features, onDemand, agreement: this.#agreement, gossip, isDown });
   }

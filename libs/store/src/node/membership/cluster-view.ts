@@ -11,6 +11,7 @@ import {
   type RowKey,
   type ZoneId,
 } from '@app/contracts';
+import { hostOf, hostsIn } from '../../core/membership/hosts.js';
 import { allMembers, rowHolders, type Membership } from '../../core/membership/membership.js';
 import { WITNESSES, witnessesOf } from '../../core/membership/witnesses.js';
 import { nearestFirst } from '../../core/snitch/snitch.js';
@@ -35,6 +36,8 @@ export class ClusterView {
   #rings: readonly TokenRing[] = [];
   #everyone: readonly NodeId[] = [];
   #peers: readonly NodeId[] = [];
+  #otherHosts: readonly NodeId[] = [];
+  #isWorker = false;
   #witnesses: readonly NodeId[] = [];
   #currentAddresses: readonly MemberAddress[] = [];
   /** The zone of each node. Includes nodes that have left, because their responses may still arrive. */
@@ -69,7 +72,11 @@ export class ClusterView {
     this.#rings = ringsOf(membership);
     this.#everyone = allMembers(membership).map(({ node }) => node);
     this.#peers = this.#everyone.filter((node) => node !== this.self);
-    this.#witnesses = witnessesOf(this.self, allMembers(membership), this.witnessCount);
+    const own = allMembers(membership).find(({ node }) => node === this.self);
+    const otherHosts = hostsIn(allMembers(membership)).filter(({ node }) => node !== (own && hostOf(own)));
+    this.#isWorker = own?.workerOf !== undefined;
+    this.#otherHosts = otherHosts.map(({ node }) => node);
+    this.#witnesses = witnessesOf(this.self, otherHosts, this.witnessCount);
     for (const { node, zone } of allMembers(membership)) this.#zones.set(node, zone);
     this.#sharedSlots = this.#gaining = this.#ownSlots = null;
     this.#placements.clear();
@@ -92,6 +99,16 @@ export class ClusterView {
   /** All other members. During a membership change, includes both the old and the new members. */
   get peers(): readonly NodeId[] {
     return this.#peers;
+  }
+
+  /** The first node of each other host. Only these can vouch for this node's disk, which the workers of a host share. */
+  get otherHosts(): readonly NodeId[] {
+    return this.#otherHosts;
+  }
+
+  /** The peers that record this node's directory, or whose directory this node records. */
+  get witnessPeers(): readonly NodeId[] {
+    return this.#isWorker ? this.#otherHosts : this.#peers;
   }
 
   get witnesses(): readonly NodeId[] {

@@ -116,7 +116,9 @@ class Attempt {
       attempt: Buffer.from(random.bytes(8)).toString('hex'),
     };
     this.#round = ballot.round;
-    const proposal = new Proposal(ballot, electorates(this.follows.membership), this.value);
+    const { membership } = this.follows;
+    const worker = allMembers(membership).find(({ node, workerOf }) => node === this.ports.self && workerOf !== undefined);
+    const proposal = new Proposal(ballot, electorates(membership), this.value, worker?.node);
     this.#proposal = proposal;
     this.#schedule(ATTEMPT_MS, () => this.#retry());
     for (const node of proposal.voters) this.#ask(proposal, node);

@@ -22,12 +22,13 @@ import {
   type Vote,
   type VoteAnswer,
 } from '../../core/membership/epoch-vote.js';
+import { WORKERS_FEATURE } from '../../core/membership/features.js';
 import { allMembers, type Membership } from '../../core/membership/membership.js';
 import { decodeMembership, encodeMembership, membershipHash } from '../../core/membership/membership-record.js';
 import { nodeKey } from '../../core/row/row-keys.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { isPreferredFounding } from './preferred-founding.js';
-import { FORMAT_WITH_FEATURES, FORMAT_WITH_REGIONS } from '../storage/data-directory.js';
+import { FORMAT_WITH_FEATURES, FORMAT_WITH_REGIONS, FORMAT_WITH_WORKERS } from '../storage/data-directory.js';
 
 export interface KnownEpoch {
   readonly membership: Membership;
@@ -203,8 +204,7 @@ export class EpochKeeper {
     try {
       // Raise the data directory's format before any feature is used, so that an older release cannot mistake the new records for
       // corruption.
-      if (to.features !== undefined)
-        this.ports.engine.raiseFormat(to.regions === undefined ? FORMAT_WITH_FEATURES : FORMAT_WITH_REGIONS);
+      if (to.features !== undefined) this.ports.engine.raiseFormat(formatFor(to));
     } catch (error) {
       return fail(error as Error);
     }
@@ -222,6 +222,11 @@ export class EpochKeeper {
       for (const { settle } of settled) settle();
     });
   }
+}
+
+function formatFor({ features, regions }: Membership): number {
+  if (features?.includes(WORKERS_FEATURE) === true) return FORMAT_WITH_WORKERS;
+  return regions === undefined ? FORMAT_WITH_FEATURES : FORMAT_WITH_REGIONS;
 }
 
 const lacks = (features: readonly string[], what: string): TriptychError =>

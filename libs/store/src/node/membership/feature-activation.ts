@@ -11,7 +11,7 @@
  */
 import type { NodeId } from '@app/contracts';
 import { type Cancel, pollTimers, repeat } from '@app/time';
-import { REGIONS_FEATURE } from '../../core/membership/features.js';
+import { OWN_FEATURES } from '../../core/membership/features.js';
 import { allMembers, beginFeatures } from '../../core/membership/membership.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
 import type { EpochAgreement, EpochAgreementPorts } from './epoch-agreement.js';
@@ -107,7 +107,7 @@ export class FeatureActivation {
 
   get #wanted(): readonly string[] {
     const { features, onDemand } = this.ports;
-    return features.filter((feature) => feature !== REGIONS_FEATURE && (this.#isDemanded || !onDemand.includes(feature)));
+    return features.filter((feature) => !OWN_FEATURES.includes(feature) && (this.#isDemanded || !onDemand.includes(feature)));
   }
 
   #startChecks(): void {

@@ -11,6 +11,8 @@
 import type { NodeId, RingMember } from '@app/contracts';
 import { type Cancel, pollTimers, repeat } from '@app/time';
 import { ChangeProgress, type ChangeStatus } from '../../core/membership/change-progress.js';
+import { WORKERS_FEATURE } from '../../core/membership/features.js';
+import { hostOf } from '../../core/membership/hosts.js';
 import {
   allMembers,
   beginChange,
@@ -40,6 +42,8 @@ export interface MemberChangesPorts extends Omit<EpochAgreementPorts, 'onAdopted
   /** See PeerTransport. */
   readonly connectTo: (member: RingMember) => Cancel;
   readonly syncProgress: () => SyncProgress;
+  /** See FeatureActivation. */
+  readonly findLacking: (feature: string, settle: (lacking: readonly NodeId[]) => void) => void;
 }
 
 export type ChangeAnswer = ChangeVerdict;
@@ -76,11 +80,16 @@ export class MemberChanges {
     if (known === null) return settle(rejected('not-bootstrapped', 'this node has not heard of its cluster yet'));
     const verdict = beginChange(known.membership, change, by, this.ports.clock.wallMs(), this.ports.advertised);
     if (!verdict.ok) return settle(verdict);
-    const misplaced = 'member' in change ? this.#misplacement(change.member) : null;
-    if (misplaced !== null) return settle(rejected('address-mismatch', misplaced));
+    const { members } = known.membership;
+    const next = verdict.membership.next!;
+    const newcomers = next.filter((member) => !includes(members, member));
+    const misplaced = newcomers.map((member) => this.#misplacement(member)).find((problem) => problem !== null);
+    if (misplaced !== undefined) return settle(rejected('address-mismatch', misplaced));
     const { epoch } = known.membership;
     const { gone = [] } = change;
-    const excused = new Set(change.kind === 'leave' || change.kind === 'replace' ? [change.node, ...gone] : gone);
+    const isExcused = (member: RingMember): boolean =>
+      !includes(next, member) || gone.includes(member.node) || gone.includes(hostOf(member));
+    const excused = new Set(members.filter(isExcused).map(({ node }) => node));
     this.#updateStragglers(known, excused, () => {
       const living = gone.find((node) => gossip.adopted.has(node) && !this.ports.isDown(node));
       if (living !== undefined) return settle(rejected('node-is-up', `${living} is up, so it cannot be declared gone`));
@@ -90,7 +99,7 @@ export class MemberChanges {
         const whatToDo = 'start the nodes that are down, or declare them gone if they will not return';
         return settle(rejected('members-behind', `${names} not known to have left the epoch before ${epoch}: ${whatToDo}`));
       }
-      this.#checkNewcomer(known, change, (problem) => {
+      this.#checkNodes(known, verdict.membership, newcomers, excused, (problem) => {
         if (problem !== null) return settle(problem);
         this.#propose(known, verdict.membership, timeoutMs, (answer) => {
           if (!answer.ok && this.#isOvertakenByAmendment(known)) this.change(change, by, timeoutMs, settle);
@@ -231,14 +240,36 @@ export class MemberChanges {
     return `the other nodes are configured to reach ${member.node} at ${host}:${port}, not at ${member.host}:${member.port}: use the configured address, or another name`;
   }
 
-  /** @param settle receives the reason why the new node cannot join, or null if it can */
-  #checkNewcomer(known: KnownEpoch, change: MemberChange, settle: (problem: ChangeRejection | null) => void): void {
-    if (!('member' in change)) return settle(null);
-    const disconnect = this.ports.connectTo(change.member);
-    const stop = checkNewcomer(this.ports, known, change.member, (problem) => {
+  /** @param settle receives the reason why a node could not enter the joint epoch, or null if all can */
+  #checkNodes(
+    known: KnownEpoch,
+    joint: Membership,
+    newcomers: readonly RingMember[],
+    excused: ReadonlySet<NodeId>,
+    settle: (problem: ChangeRejection | null) => void,
+  ): void {
+    const hasWorkers = ({ features }: Membership): boolean => features?.includes(WORKERS_FEATURE) === true;
+    if (hasWorkers(joint) === hasWorkers(known.membership)) return this.#checkNewcomers(known, newcomers, settle);
+    this.ports.findLacking(WORKERS_FEATURE, (unconfirmed) => {
+      const lacking = unconfirmed.filter((node) => !(excused.has(node) && this.ports.isDown(node)));
+      if (lacking.length === 0) return this.#checkNewcomers(known, newcomers, settle);
+      const reason = `every node must be up and run a release with workers; waiting for ${lacking.join(', ')}`;
+      settle(rejected('feature-unavailable', reason));
+    });
+  }
+
+  #checkNewcomers(
+    known: KnownEpoch,
+    [member, ...rest]: readonly RingMember[],
+    settle: (problem: ChangeRejection | null) => void,
+  ): void {
+    if (member === undefined) return settle(null);
+    const disconnect = this.ports.connectTo(member);
+    const stop = checkNewcomer(this.ports, known, member, (problem) => {
       this.#newcomerChecks.delete(stop);
       disconnect();
-      settle(problem);
+      if (problem === null) this.#checkNewcomers(known, rest, settle);
+      else settle(problem);
     });
     this.#newcomerChecks.add(stop);
   }
@@ -256,6 +287,9 @@ export class MemberChanges {
     }
   }
 }
+
+const includes = (members: readonly RingMember[], { node }: RingMember): boolean =>
+  members.some((member) => member.node === node);
 
 function answerOf(decision: Decision, wanted: Membership): ChangeAnswer {
   if (decision.kind === 'nothing') return rejected('superseded', 'nothing was proposed');

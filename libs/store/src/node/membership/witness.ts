@@ -15,7 +15,7 @@
  * the directory and knows of no other. Any two majorities overlap, so a lost disk is always detected. A node with an *existing*
  * directory needs responses from half as many peers as the cluster has nodes, rounded down: one peer in a cluster of three. As a
  * result, an old disk goes undetected if the only peer that saw the node's latest writes is down. The node loses its vote when
- * that peer returns.
+ * that peer returns. If hosts have several workers, only the first node of each other host counts (hosts.ts).
  *
  * **Witnesses.** Every peer is told about each directory and each start. The log position is reported to only six **witnesses**,
  * because each report costs the receiver a write. For an existing directory, half of the witnesses must respond as well.
@@ -56,6 +56,8 @@ export interface WitnessPorts {
   readonly random: Random;
   readonly sameDirectory: boolean;
   readonly peers: () => readonly NodeId[];
+  /** Whether a peer's response counts toward the required responses. */
+  readonly counts: (peer: NodeId) => boolean;
   readonly witnesses: () => readonly NodeId[];
   readonly ask: SendToPeer<WitnessRequestBody>;
   /**
@@ -236,7 +238,7 @@ export class Witness {
 
   #decide(): void {
     if (this.isKnown || this.#isDeciding) return;
-    const peers = this.#peers();
+    const peers = this.#peers().filter(this.ports.counts);
     const counted = (of: readonly NodeId[]): number => of.filter((peer) => this.#answers.get(peer)?.isAmnesic === false).length;
     const isNew = this.#record.state === 'unborn';
     const needed = isNew ? Math.floor(peers.length / 2) + 1 : halfOf(peers);

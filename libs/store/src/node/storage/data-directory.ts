@@ -20,6 +20,8 @@ export const DIRECTORY_FORMAT = 3;
 export const FORMAT_WITH_FEATURES = 4;
 /** The format written once the cluster has a link to another region, or a store id other than its cluster id. */
 export const FORMAT_WITH_REGIONS = 5;
+/** The format written once a host of the cluster has had several workers. */
+export const FORMAT_WITH_WORKERS = 6;
 const OLDEST_FORMAT = 1;
 /** A subdirectory that exists until a restore into the data directory is complete. */
 export const RESTORING = 'restoring';
@@ -124,10 +126,10 @@ function readIdentity(disk: Disk): Identity | null {
 }
 
 function checkOwner(found: Identity, owner: DirectoryOwner): void {
-  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_REGIONS)) {
+  if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_WORKERS)) {
     throw refused(
       'other-format',
-      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_REGIONS}`,
+      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_WORKERS}`,
     );
   }
   if (found.clusterId !== owner.clusterId) {
