@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 export const whyNoCounters = (): string | null =>
   process.platform === 'linux' ? null : 'it reads CPU time, memory and traffic from /proc, which only Linux has';
@@ -7,8 +7,18 @@ export const whyNoCounters = (): string | null =>
 const TICKS_PER_SECOND = 100;
 
 /** Returns the total CPU time of a process (user and system, all threads), or 0 if it has exited. */
-export function cpuMicroseconds(pid: number): number {
-  const stat = readIfThere(`/proc/${pid}/stat`);
+export const cpuMicroseconds = (pid: number): number => cpuIn(readIfThere(`/proc/${pid}/stat`));
+
+/** Returns the id and the CPU time of each thread of a running process. */
+export const threadCpuMicroseconds = (pid: number): [number, number][] =>
+  readdirSync(`/proc/${pid}/task`).map((thread) => [Number(thread), cpuIn(readIfThere(`/proc/${pid}/task/${thread}/stat`))]);
+
+export const childrenOf = (pid: number): number[] =>
+  readdirSync('/proc').flatMap((name) =>
+    /^\d+$/.test(name) && readIfThere(`/proc/${name}/status`).includes(`\nPPid:\t${pid}\n`) ? Number(name) : [],
+  );
+
+function cpuIn(stat: string): number {
   // The second field is the program name in parentheses, and may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return stat === '' ? 0 : ((Number(fields[11]) + Number(fields[12])) * 1_000_000) / TICKS_PER_SECOND;

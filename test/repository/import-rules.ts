@@ -149,7 +149,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'time',
   ],
   logging: ['contracts', 'environment', 'time', 'wire'],
-  metrics: ['logging', 'time', 'wire'],
+  metrics: ['logging', 'runtime', 'time', 'wire'],
   migration: ['circuit', 'contracts', 'list-store', 'settings', 'time'],
   'migration-control': [
     'cluster-admin',

@@ -169,5 +169,7 @@ function userEnvironment(directory: string): NodeJS.ProcessEnv {
       .filter((folder) => !isOurs(folder))
       .join(path.delimiter),
     TRIPTYCH_CACHE: path.join(directory, 'cache'),
+    // The hosts of a test share this machine's cores.
+    TRIPTYCH_WORKERS: '1',
   };
 }

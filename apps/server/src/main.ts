@@ -1,21 +1,28 @@
-/** Entry point of `triptych serve`: a gateway and a store node in one process, or one of them. */
+/** Entry point of `triptych serve`: a gateway and a store node in one process, or one of them, or a supervisor of such processes. */
 import 'reflect-metadata';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import Module from 'node:module';
 import path from 'node:path';
 import { runStoreNode } from '@app/favorites-service';
 import { AppModule, runGateway } from '@app/gateway';
-import { openHost, readServeFlags, type RoleVariables, rolesOfVariables, type ServeFlags } from '@app/host';
-import { releaseIn } from '@app/runtime';
+import { workerCount } from '@app/environment';
+import { openHost, readServeFlags, rolesOfVariables } from '@app/host';
+import { releaseIn, respondTo, type WorkerChannel, workerChannel } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { runServer } from './run-server.js';
+import { needsSupervisor, superviseWorkers } from './workers/supervisor.js';
+import type { WorkerStart } from './workers/worker-process.js';
 
 /** In a build, this file is apps/server/main.js. */
 const BUILD = path.join(import.meta.dirname, '../..');
 const STOP_EVENTS = ['SIGTERM', 'SIGINT', 'disconnect'];
 
-/** Exits with code 2 if the flags or settings are invalid, and with 1 if the host cannot start for another reason. */
-async function prepare(): Promise<ServeFlags & RoleVariables> {
+/**
+ * Returns what this process must run, or null if it has started workers instead. Exits with code 2 if the flags or settings are
+ * invalid, and with 1 if the host cannot start for another reason.
+ */
+async function prepare(): Promise<WorkerStart | null> {
   const stopped = new AbortController();
   const stop = (): void => stopped.abort();
   for (const event of STOP_EVENTS) process.once(event, stop);
@@ -24,15 +31,16 @@ async function prepare(): Promise<ServeFlags & RoleVariables> {
     const { directory, application, role } = flags;
     if (application !== undefined && !existsSync(application))
       throw new UsageError(`--gateway ${application} does not exist: build your application first`);
-    if (directory === undefined) return { ...flags, ...rolesOfVariables(process.env, role) };
-    const host = await openHost(directory, flags, {
-      environment: process.env,
-      release: releaseIn(BUILD),
-      signal: stopped.signal,
-    });
-    process.once('exit', host.unlock);
+    const ports = { environment: process.env, release: releaseIn(BUILD), signal: stopped.signal };
+    const host = directory === undefined ? null : await openHost(directory, flags, ports);
+    if (host !== null) process.once('exit', host.unlock);
     stopped.signal.throwIfAborted();
-    return { ...flags, ...host };
+    const { store, gateway } = host ?? rolesOfVariables(process.env, role);
+    const start = { ...(store && { store }), ...(gateway && { gateway }), application };
+    const count = workerCount(flags, (store ?? gateway)!);
+    if (!needsSupervisor(start, count)) return start;
+    await superviseWorkers(start, count, import.meta.filename);
+    return null;
   } catch (error) {
     if (stopped.signal.aborted) process.exit(0);
     if (!(error instanceof CommandError || (error instanceof Error && 'syscall' in error))) throw error;
@@ -43,19 +51,28 @@ async function prepare(): Promise<ServeFlags & RoleVariables> {
   }
 }
 
-const { store, gateway, application } = await prepare();
-// A gateway application and libraries such as the S3 client read `process.env`.
-for (const [name, value] of Object.entries((store ?? gateway)!)) {
-  if (value === undefined) delete process.env[name];
-  else process.env[name] = value;
+async function startOfWorker(channel: WorkerChannel): Promise<WorkerStart> {
+  const [start] = (await once(process, 'message')) as [WorkerStart];
+  respondTo(channel, 'ping', () => null);
+  return start;
 }
 
-if (store !== undefined) await (gateway === undefined ? runStoreNode(store) : runServer(store, gateway));
-else if (application === undefined) await runGateway(AppModule);
-else {
+function run({ store, gateway, application }: WorkerStart): unknown {
+  // A gateway application and libraries such as the S3 client read `process.env`.
+  for (const [name, value] of Object.entries((store ?? gateway)!)) {
+    if (value === undefined) delete process.env[name];
+    else process.env[name] = value;
+  }
+
+  if (store !== undefined) return gateway === undefined ? runStoreNode(store) : runServer(store, gateway);
+  if (application === undefined) return runGateway(AppModule);
   // Run the user's application in this process, because this process holds the lock on the data directory.
   process.argv.splice(1, Infinity, application);
   // Stack traces then name the application's TypeScript files. The maps of its packages would only use memory.
   Module.setSourceMapsSupport(true, { nodeModules: false });
-  Module.runMain(application);
+  return Module.runMain(application);
 }
+
+const channel = workerChannel();
+const start = await (channel === null ? prepare() : startOfWorker(channel));
+if (start !== null) await run(start);

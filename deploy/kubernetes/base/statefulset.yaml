@@ -117,7 +117,7 @@ spec:
                   if (!(await isReady('127.0.0.1:4004'))) process.exit(1);
                   if (await isReady('127.0.0.1:4003')) process.exit(0);
                   const metrics = await (await get('127.0.0.1:4003', '/metrics')).text();
-                  if (!/^triptych_storage_open 0$/m.test(metrics)) process.exit(1);
+                  if (!/^triptych_storage_open\S* 0$/m.test(metrics)) process.exit(1);
                   const zones = await Promise.all(process.env.TRIPTYCH_SEEDS.replaceAll(':4000', ':4003').split(',').map(isReady));
                   process.exit(2 * zones.filter(Boolean).length > zones.length ? 1 : 0);
             timeoutSeconds: 5

@@ -32,6 +32,8 @@ export interface StoreNodeState extends CommonState {
   readonly region: string;
   readonly clusterId: string;
   readonly replicationFactor: number;
+  /** The number of workers that the node's host is configured to run. */
+  readonly workers?: number;
   readonly faults: 'on' | 'off';
   /** What recovery found at startup, including how the previous run ended. */
   readonly recovery: object;

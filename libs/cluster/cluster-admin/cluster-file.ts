@@ -43,6 +43,8 @@ export interface ProcessRecord extends PlannedProcess {
   readonly exit: { readonly code: number | null; readonly signal: string | null } | null;
   /** The release that the process runs, or will run at its next start. Absent if the cluster keeps no copies of builds. */
   readonly release?: string;
+  /** Set for a further worker of a host: the name of the host's first process in the same role. */
+  readonly workerOf?: string;
 }
 
 /** The store nodes that have joined since the cluster was created, in order, and the names of the nodes that have left. */

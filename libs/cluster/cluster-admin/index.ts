@@ -34,7 +34,7 @@ export {
 export { changeMembers } from './membership/change-members.js';
 export { localNodes, type StoreProcesses } from './membership/local-nodes.js';
 export { listMembers, memberListLines } from './membership/member-list.js';
-export { readMembers } from './membership/read-members.js';
+export { type MembersState, readMembers } from './membership/read-members.js';
 export { pollProcesses, runningProcesses } from './poll-processes.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { reasonCodeOf } from './reason-code.js';
@@ -57,6 +57,8 @@ export { healthOf, lastBackupLine, lastBackupOf } from './status/process-table.j
 export { type PurgeStatus, purgeStatusOf } from './status/purge-status.js';
 export { surveyCluster } from './status/survey.js';
 export { stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';
+export { waitForWorkers } from './status/wait-for-workers.js';
+export { workerChangesOf } from './status/findings.js';
 export { waitForVerdict } from './status/wait-for-verdict.js';
 export {
   type Action,

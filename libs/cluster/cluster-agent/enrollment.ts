@@ -39,6 +39,8 @@ export interface Enrolled {
   readonly names: readonly string[];
   /** The part of the cluster state that the applicant may have. */
   readonly entries: StateEntries;
+  /** Absent in earlier releases. */
+  readonly supportsWorkers?: true;
 }
 
 export interface Keys {

@@ -1,6 +1,6 @@
 /** The cluster state, the agent that replicates it, and remote access to the admin API. */
 export { type AdminCall, AdminClient, type AdminTarget, NoResponse } from './admin-client.js';
-export { type AgentIdentity, openState, readIdentity } from './agent-directory.js';
+export { type AgentIdentity, createAgentDirectory, openState, readIdentity } from './agent-directory.js';
 export { type AgentLog, type AgentOptions, agentOptionsOf } from './agent-options.js';
 export {
   type BackupRun,
@@ -24,6 +24,7 @@ export type { UnreachedRegion } from './regions/region-trust.js';
 export type { ClusterDescription } from './routes/cluster-routes.js';
 export type { CreatedInvitation, InvitationState } from './routes/invitation-routes.js';
 export type { CommandCertificate } from './routes/operator-routes.js';
+export type { RegisteredWorkers } from './routes/worker-route.js';
 export { serveAdmin, storeAgentRoutes } from './serve-admin.js';
 export type {
   AuditEntry,

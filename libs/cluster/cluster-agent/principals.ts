@@ -18,6 +18,12 @@ export const processesIn = (state: ClusterState): NamedProcess[] =>
 export const storesIn = (state: ClusterState): StartedProcess[] =>
   processesIn(state).filter((process): process is StartedProcess => process.role === 'store' && process.address !== null);
 
+/** Returns the changes that revoke a process's key and delete its entry. */
+export const removalOf = ({ name, role, key }: NamedProcess): StateChanges => ({
+  ...change(`removed/${key}`, { name, role }),
+  ...change(`process/${name}`, null),
+});
+
 const isRevoked = (state: ClusterState, { key, id }: OperatorEntry): boolean => isRemoved(state, key) || isRemoved(state, id);
 
 export const operatorsIn = (state: ClusterState): (OperatorEntry & { readonly name: string })[] =>

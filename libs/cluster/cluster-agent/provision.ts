@@ -24,6 +24,8 @@ export interface ProvisionedHost {
   /** The name of the store node, or null if the token was only for a gateway. */
   readonly store: string | null;
   readonly gateway: string;
+  /** Whether the store node that admitted the host runs a release with workers. */
+  readonly supportsWorkers: boolean;
 }
 
 /**
@@ -44,7 +46,7 @@ export function createCluster(clusterId: string, { zone, directories }: HostRequ
     state.set(change(`process/${name}`, { role, zone, key: fingerprintOf(credential.certificate), address: null }));
   for (const process of processes)
     createAgentDirectory(directories[process.role], { clusterId, ...process }, state.entriesFor(process.role));
-  return { clusterId, ...names };
+  return { clusterId, ...names, supportsWorkers: true };
 }
 
 /**
@@ -55,10 +57,15 @@ export async function redeemInvitation(token: JoinToken, { zone, directories }: 
   if (token.for === 'operator') throw new UsageError('this token is for an operator: use it with triptych context add');
   const [store, gateway] = [newCredential(systemClock.wallMs()), newCredential(systemClock.wallMs())];
   const invited = { invitation: token.id, zone };
-  const { clusterId, names, entries } = await (token.for === 'host'
+  const {
+    clusterId,
+    names,
+    entries,
+    supportsWorkers = false,
+  } = await (token.for === 'host'
     ? redeem(token, store, { for: 'host', ...invited, gatewayKey: fingerprintOf(gateway.certificate) })
     : redeem(token, gateway, { for: 'gateway', ...invited }));
-  const host = { clusterId, store: token.for === 'host' ? names[0]! : null, gateway: names.at(-1)! };
+  const host = { clusterId, store: token.for === 'host' ? names[0]! : null, gateway: names.at(-1)!, supportsWorkers };
   const shared = new ClusterState(entries, systemClock).entriesFor('gateway');
   createAgentDirectory(directories.gateway, { clusterId, name: host.gateway, role: 'gateway', credential: gateway }, shared);
   if (host.store !== null)

@@ -26,6 +26,7 @@ import { operatorRoutes } from './routes/operator-routes.js';
 import { regionTrustRoutes } from './routes/region-routes.js';
 import { rotationRoutes } from './routes/rotation-routes.js';
 import { entriesRoute, syncRoutes } from './routes/sync-routes.js';
+import { workerRoute } from './routes/worker-route.js';
 import { openTunnel } from './tunnel.js';
 
 export interface AdminOptions extends Pick<AdminPorts, 'token' | 'random'> {
@@ -48,6 +49,7 @@ export function storeAgentRoutes(agent: ClusterAgent): AdminRoute[] {
     auditRoute(agent),
     auditNoteRoute(),
     enrollRoute(agent),
+    workerRoute(agent),
     ...syncRoutes(agent),
   ];
 }

@@ -176,6 +176,7 @@ export class StateSync {
     // Earlier entries are sent too, so that no node receives a new key without the revocation that caused it.
     const earlier = Object.entries(this.state.entriesFor('store')).filter(([key]) => !key.startsWith('audit/'));
     const entries = { ...Object.fromEntries(earlier), ...changed };
+    for (const store of storesIn(this.state)) if (store.workerOf !== undefined) void this.#push(store, entries);
     const failed = await this.#withMajority(async (store) => {
       if (!(await this.#push(store, entries))) throw new Error('not stored');
     });
@@ -186,7 +187,8 @@ export class StateSync {
 
   /** Resolves to null once `attempt` has succeeded for a majority of the store nodes, and otherwise to the names of those that failed. */
   #withMajority(attempt: (store: StartedProcess) => Promise<void>): Promise<string | null> {
-    const stores = storesIn(this.state);
+    // The workers of a host fail together, so each host counts once.
+    const stores = storesIn(this.state).filter(({ workerOf }) => workerOf === undefined);
     const failed: string[] = [];
     let succeeded = 0;
     return new Promise((resolve) => {

@@ -1,6 +1,7 @@
 /** Creates the data directory of a host, for `triptych init` and `triptych join`. */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { availableParallelism, totalmem } from 'node:os';
 import path from 'node:path';
 import { newCredential } from '@app/certificates';
 import {
@@ -24,18 +25,37 @@ import {
 import { replaceFile } from '@app/files';
 import { CommandError, UsageError } from '@app/terminal';
 import { filesOf, portsOf, ROLES } from './host-directory.js';
-import { createSettings } from './settings-file.js';
+import { createSettings, saveWorkers } from './settings-file.js';
 
 const KEYS_MAX_BYTES = 512 * 1024;
 /** Enough for the two copies of the cluster state, with room to spare. */
 const TRIAL_BYTES = 4 * 1024 * 1024;
 const PROBE = { method: 'GET', path: 'state', timeoutMs: 2_000 } as const;
 
+/** The largest number that has been tested on three hosts. */
+const DEFAULT_WORKERS_MAX = 16;
+const WORKER_BYTES = 512 * 1024 * 1024;
+
+export interface CreatedHost extends ProvisionedHost {
+  readonly workers: number;
+}
+
+/** Returns one worker for each core that this process may use, as far as its memory allows. Both respect a container's limits. */
+export function defaultWorkers(
+  { host }: HostAddress,
+  cores: number = availableParallelism(),
+  memoryBytes: number = Math.min(totalmem(), process.constrainedMemory() || Infinity),
+): number {
+  // Hosts with a loopback address share the cores and the ports of one machine.
+  if (isLoopback(host) || process.platform !== 'linux') return 1;
+  return Math.max(1, Math.min(cores, Math.floor(memoryBytes / WORKER_BYTES), DEFAULT_WORKERS_MAX));
+}
+
 /**
  * Creates a cluster whose only host is this one.
  * @throws CommandError with the reason, after which nothing has changed
  */
-export async function initHost(cluster: NewCluster, awaitsRestore: boolean): Promise<ProvisionedHost> {
+export async function initHost(cluster: NewCluster, awaitsRestore: boolean): Promise<CreatedHost> {
   const { clusterId = `triptych-${randomBytes(4).toString('hex')}`, authKeys } = cluster;
   const variables = { ...cluster.variables, ...(authKeys !== null && { TRIPTYCH_AUTH_KEYS: sharedKeys(authKeys) }) };
   const initial = { variables, ...(awaitsRestore && { restore: { state: 'awaited' as const } }) };
@@ -46,7 +66,7 @@ export async function initHost(cluster: NewCluster, awaitsRestore: boolean): Pro
  * Redeems the token. Local checks run first, so that a failed check does not use up the token.
  * @throws CommandError with the reason, after which nothing has changed on this host
  */
-export async function joinHost(token: JoinToken, host: NewHost): Promise<ProvisionedHost> {
+export async function joinHost(token: JoinToken, host: NewHost): Promise<CreatedHost> {
   if (isLoopback(host.address.host) && !isLoopback(token.address.host)) {
     throw new UsageError(
       `--advertise ${host.address.host} is a loopback address, but the cluster is at ${token.address.host}: give an address that the other hosts can reach`,
@@ -74,9 +94,9 @@ async function requireVacant({ host, port }: HostAddress): Promise<void> {
 }
 
 async function createHost(
-  { directory, zone, address }: NewHost,
+  { directory, zone, address, workers: chosen }: NewHost,
   provision: (request: HostRequest) => Promise<ProvisionedHost>,
-): Promise<ProvisionedHost> {
+): Promise<CreatedHost> {
   const files = filesOf(directory);
   const own = [files.settings, files.adminToken, files.rows, files.agents];
   const existing = own.find((file) => existsSync(file));
@@ -99,7 +119,10 @@ async function createHost(
     const host = await provision({ zone, directories: { store: files.agent('store'), gateway: files.agent('gateway') } });
     replaceFile(files.adminToken, `${randomBytes(32).toString('hex')}\n`);
     createSettings(files.settings, address);
-    return host;
+    // A host that joins a cluster of an earlier release could not become a member with several workers.
+    const workers = chosen ?? (host.supportsWorkers ? defaultWorkers(address) : 1);
+    saveWorkers(files.settings, workers);
+    return { ...host, workers };
   } catch (error) {
     const isSystemError = error instanceof Error && 'syscall' in error;
     // Clean up only after a system error. If the token was rejected, this command has written nothing, so any files belong to a

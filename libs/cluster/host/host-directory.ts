@@ -1,4 +1,5 @@
 /** The files and ports of a host. docs/reference/ports-and-files.md describes them. */
+import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { readIdentity } from '@app/cluster-agent';
 
@@ -30,14 +31,24 @@ export const filesOf = (directory: string): HostFiles => ({
 });
 
 /**
- * Returns the store node of the host in this directory. Returns null if it is not a host's directory, or the host has no store node.
+ * Returns the store nodes of the host in this directory. Returns none if it is not a host's directory, or the host has no store node.
  * @throws CommandError if the node's identity cannot be read
  */
-export function storeNodeOfHost(directory: string): { clusterId: string; name: string; dataDirectory: string } | null {
+export function storeNodesOfHost(directory: string): { clusterId: string; name: string; dataDirectory: string }[] {
   const files = filesOf(directory);
   const identity = readIdentity(files.agent('store'));
-  return identity && { clusterId: identity.clusterId, name: identity.name, dataDirectory: files.rows };
+  if (identity === null) return [];
+  const { clusterId } = identity;
+  const workers = path.join(files.rows, 'workers');
+  const names = existsSync(workers) ? readdirSync(workers).filter((name) => /-w\d+$/.test(name)) : [];
+  return [
+    { clusterId, name: identity.name, dataDirectory: files.rows },
+    ...names.map((name) => ({ clusterId, name, dataDirectory: path.join(workers, name) })),
+  ];
 }
+
+/** Each further worker uses the next block of this many ports. */
+export const PORTS_PER_WORKER = 6;
 
 export interface RolePorts {
   /** The HTTP port of a gateway, or the wire port of a store node. */

@@ -1,6 +1,6 @@
 /** The hosts of a production deployment: what `triptych init`, `join` and `serve` do. */
 export { initHost, joinHost } from './create-host.js';
-export { storeNodeOfHost } from './host-directory.js';
+export { PORTS_PER_WORKER, type Role, storeNodesOfHost } from './host-directory.js';
 export { applicationVariables, openHost } from './open-host.js';
 export { type RoleVariables, rolesOfVariables } from './role-variables.js';
 export { readServeFlags, SERVE_FLAGS, type ServeFlags } from './serve-flags.js';

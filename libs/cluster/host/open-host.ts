@@ -1,7 +1,7 @@
 /** Prepares a host's data directory for `triptych serve`. */
 import { ADMIN_HOST } from '@app/admin-api';
 import { type AgentIdentity, type ClusterState, openState, readIdentity } from '@app/cluster-agent';
-import { type Environment, gatewayConfiguration, hostAddress, storeConfiguration } from '@app/environment';
+import { type Environment, gatewayConfiguration, hostAddress, storeConfiguration, workerCount } from '@app/environment';
 import { tryLock } from '@app/files';
 import { createLogger } from '@app/logging';
 import { CommandError, UsageError } from '@app/terminal';
@@ -10,7 +10,7 @@ import { filesOf, type HostFiles, type Role, ROLES } from './host-directory.js';
 import { type Host, hostVariables } from './host-variables.js';
 import type { RoleVariables } from './role-variables.js';
 import type { ServeFlags } from './serve-flags.js';
-import { readSettings, saveSetting } from './settings-file.js';
+import { readSettings, saveSetting, saveWorkers } from './settings-file.js';
 import { exclusionOf, waitReason } from './start-conditions.js';
 import { waitForCluster, type WaitingPorts, type WaitingRole } from './waiting-host.js';
 
@@ -31,18 +31,20 @@ export interface OpenHost extends RoleVariables {
  */
 export async function openHost(
   directory: string,
-  flags: Pick<ServeFlags, 'role' | 'advertise'>,
+  flags: Pick<ServeFlags, 'role' | 'advertise' | 'workers'>,
   ports: HostPorts,
 ): Promise<OpenHost> {
   const files = filesOf(directory);
   const identities = identitiesIn(directory, flags.role);
   const host = hostOf(files, flags, ports.environment);
   const { address } = host;
+  const workers = workerCount(flags, host.settings);
   const locks: { release(): void }[] = [];
   const unlock = (): void => locks.forEach((held) => held.release());
   try {
     for (const { role } of identities) locks.push(lock(files, role, directory));
     if (flags.advertise !== undefined) saveSetting(files.settings, 'TRIPTYCH_ADVERTISE', address.host);
+    if (flags.workers !== undefined) saveWorkers(files.settings, workers);
     return { ...(await untilStartable(host, identities, directory, ports)), unlock };
   } catch (error) {
     unlock();

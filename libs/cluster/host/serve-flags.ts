@@ -7,6 +7,7 @@ import { type Role, ROLES } from './host-directory.js';
 export const SERVE_FLAGS = {
   data: { type: 'string', value: 'dir', help: 'data directory that `init` or `join` created (default: TRIPTYCH_DATA)' },
   role: { type: 'string', value: 'gateway|store', help: 'run only this role (default: both)' },
+  workers: { type: 'string', value: 'n', help: 'change the number of workers, one for each core to use, and save it (1 to 64)' },
   advertise: { type: 'string', value: 'host', help: 'change the address at which other hosts reach this host, and save it' },
   gateway: { type: 'string', value: 'file', help: 'run only your own gateway application, such as dist/main.js' },
 } as const;
@@ -17,13 +18,14 @@ export interface ServeFlags {
   /** Undefined to run all roles that the host has. */
   readonly role: Role | undefined;
   readonly advertise: string | undefined;
+  readonly workers?: string | undefined;
   /** The program to run in place of the built-in gateway. */
   readonly application: string | undefined;
 }
 
 /** @throws UsageError */
 export function readServeFlags(args: readonly string[], environment: Environment): ServeFlags {
-  const { data = environment.TRIPTYCH_DATA || undefined, role: named, advertise, gateway } = parse(args);
+  const { data = environment.TRIPTYCH_DATA || undefined, role: named, advertise, workers, gateway } = parse(args);
   const role = ROLES.find((known) => known === named);
   if (named !== undefined && role === undefined)
     throw new UsageError(`--role is ${JSON.stringify(named)}: expected gateway or store`);
@@ -37,6 +39,7 @@ export function readServeFlags(args: readonly string[], environment: Environment
     directory: data === undefined ? undefined : localPath(data, '--data'),
     role: gateway === undefined ? role : 'gateway',
     advertise,
+    workers,
     application: gateway === undefined ? undefined : localPath(gateway, '--gateway'),
   };
 }

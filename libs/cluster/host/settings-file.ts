@@ -27,7 +27,7 @@ const DERIVED = [
 ] as const;
 export type DerivedVariable = (typeof DERIVED)[number];
 
-const KNOWN = ['TRIPTYCH_PORT', ...PROCESS_VARIABLES.store, ...PROCESS_VARIABLES.gateway];
+const KNOWN = ['TRIPTYCH_PORT', 'TRIPTYCH_WORKERS', ...PROCESS_VARIABLES.store, ...PROCESS_VARIABLES.gateway];
 /** The name at the start of a line, and its `=`, if it has one. */
 const NAME = /^\s*(?:export\s+)?([^\s=#]+)\s*(=)?/;
 
@@ -66,6 +66,13 @@ export function saveSetting(file: string, name: string, value: string): void {
   const setting = `${name}=${value}`;
   const lines = linesOf(file).map((line) => (NAME.exec(line)?.[1] === name ? setting : line));
   replaceFile(file, `${(lines.includes(setting) ? lines : [...lines, setting]).join('\n')}\n`);
+}
+
+/** Releases without workers reject the setting, so it is left out where they could run the host. */
+export function saveWorkers(file: string, count: number): void {
+  if (count > 1) return saveSetting(file, 'TRIPTYCH_WORKERS', String(count));
+  const others = linesOf(file).filter((line) => NAME.exec(line)?.[1] !== 'TRIPTYCH_WORKERS');
+  replaceFile(file, `${others.join('\n')}\n`);
 }
 
 /** Accepts UTF-8 with or without a byte order mark, UTF-16 as Windows saves it, and any line endings. */

@@ -7,6 +7,7 @@
  *     GET /health/ready    200 if the process is ready, otherwise 503 with the reason; also at /health
  */
 import { createServer, type IncomingMessage, type Server } from 'node:http';
+import { respondTo, workerChannel } from '@app/runtime';
 import { METRICS_TYPE } from './metrics-text.js';
 
 export interface MetricsLog {
@@ -14,9 +15,9 @@ export interface MetricsLog {
 }
 
 export interface MetricsPorts {
-  readonly metrics: () => string;
+  readonly metrics: () => string | Promise<string>;
   /** Returns why the process is not ready, or null if it is. */
-  readonly obstacle: () => string | null;
+  readonly obstacle: () => string | null | Promise<string | null>;
   readonly log: MetricsLog;
 }
 
@@ -37,9 +38,9 @@ interface Answer {
 
 /** Creates the server without starting it. */
 export function metricsServer(ports: MetricsPorts): Server {
-  const server = createServer(LIMITS, (request, response) => {
+  const server = createServer(LIMITS, async (request, response) => {
     request.resume();
-    const { status, type, body } = answerTo(request, ports);
+    const { status, type, body } = await answerTo(request, ports);
     const headers = {
       'content-type': type,
       'content-length': Buffer.byteLength(body),
@@ -66,17 +67,37 @@ export function serveMetrics({ host, port }: MetricsAddress, ports: MetricsPorts
   };
 }
 
-function answerTo({ method, url = '' }: IncomingMessage, { metrics, obstacle, log }: MetricsPorts): Answer {
+/** Like `serveMetrics`, but a worker responds to its supervisor instead, which serves the metrics of the whole host. */
+export function serveRoleMetrics(
+  role: 'store' | 'gateway',
+  address: MetricsAddress,
+  ports: { readonly metrics: () => string; readonly obstacle: () => string | null; readonly log: MetricsLog },
+): () => void {
+  const channel = workerChannel();
+  if (channel === null) return serveMetrics(address, ports);
+  const metrics = (): string | null => {
+    try {
+      return ports.metrics();
+    } catch (error) {
+      ports.log.error({ err: error }, 'the metrics could not be read');
+      return null;
+    }
+  };
+  const cancels = [respondTo(channel, `${role} metrics`, metrics), respondTo(channel, `${role} obstacle`, ports.obstacle)];
+  return () => cancels.forEach((cancel) => cancel());
+}
+
+async function answerTo({ method, url = '' }: IncomingMessage, { metrics, obstacle, log }: MetricsPorts): Promise<Answer> {
   if (method !== 'GET' && method !== 'HEAD') return plain(405, 'This port is read-only.');
   try {
     switch (url.split('?', 1)[0]) {
       case '/metrics':
-        return { status: 200, type: METRICS_TYPE, body: metrics() };
+        return { status: 200, type: METRICS_TYPE, body: await metrics() };
       case '/health/live':
         return health(200, { status: 'live' });
       case '/health':
       case '/health/ready': {
-        const detail = obstacle();
+        const detail = await obstacle();
         return detail === null ? health(200, { status: 'ready' }) : health(503, { status: 'not ready', detail });
       }
       default:

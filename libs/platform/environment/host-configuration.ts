@@ -21,7 +21,9 @@ const zone = variable('1 to 100 characters of A-Z a-z 0-9 . _ ~ -', (text) =>
 );
 
 const addressVariables = { TRIPTYCH_ADVERTISE: advertise, TRIPTYCH_PORT: wholeNumber(1, 65_530).default(3000) };
-const newHostVariables = { ...addressVariables, TRIPTYCH_DATA: file, TRIPTYCH_ZONE: zone };
+export const WORKERS_MAX = 64;
+const workerVariables = { TRIPTYCH_WORKERS: wholeNumber(1, WORKERS_MAX).optional() };
+const newHostVariables = { ...addressVariables, ...workerVariables, TRIPTYCH_DATA: file, TRIPTYCH_ZONE: zone };
 
 export interface HostAddress {
   readonly host: string;
@@ -33,6 +35,8 @@ export interface NewHost {
   readonly directory: string;
   readonly zone: string;
   readonly address: HostAddress;
+  /** Undefined to choose the number from the machine's cores. */
+  readonly workers?: number | undefined;
 }
 
 export interface NewCluster extends NewHost {
@@ -48,6 +52,7 @@ const FLAGS = {
   zone: 'TRIPTYCH_ZONE',
   advertise: 'TRIPTYCH_ADVERTISE',
   port: 'TRIPTYCH_PORT',
+  workers: 'TRIPTYCH_WORKERS',
   cluster: 'TRIPTYCH_CLUSTER_ID',
   region: 'TRIPTYCH_REGION',
   storeId: 'TRIPTYCH_STORE_ID',
@@ -65,11 +70,16 @@ const newHostOf = (read: z.infer<z.ZodObject<typeof newHostVariables>>): NewHost
   directory: read.TRIPTYCH_DATA,
   zone: read.TRIPTYCH_ZONE,
   address: addressOf(read),
+  ...(read.TRIPTYCH_WORKERS !== undefined && { workers: read.TRIPTYCH_WORKERS }),
 });
 
 /** @throws ConfigurationError */
 export const hostAddress = (flags: HostFlags, environment: Environment): HostAddress =>
   readEnvironment(z.object(addressVariables).transform(addressOf), ...withFlags(flags, environment));
+
+/** @throws ConfigurationError */
+export const workerCount = ({ workers }: HostFlags, environment: Environment): number =>
+  readEnvironment(z.object(workerVariables), ...withFlags({ workers }, environment)).TRIPTYCH_WORKERS ?? 1;
 
 /** @throws ConfigurationError */
 export const joinConfiguration = (flags: HostFlags, environment: Environment): NewHost =>

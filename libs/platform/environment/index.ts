@@ -9,6 +9,8 @@ export {
   joinConfiguration,
   type NewCluster,
   type NewHost,
+  workerCount,
+  WORKERS_MAX,
 } from './host-configuration.js';
 export { isLoopback } from './hosts.js';
 export { noKeysIn, publicKeysIn } from './key-set.js';

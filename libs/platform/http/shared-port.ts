@@ -20,17 +20,18 @@ export type SharedPortOptions = ListenOptions & { readonly host: string; readonl
 
 /**
  * @param port 0 for any free port
+ * @param isShared whether other processes are meant to listen on the port too
  * @param listen starts `http`, for frameworks that must do this themselves
  * @returns the additional sockets, which must be closed together with `http`
  * @throws EADDRINUSE and other bind errors
  */
 export async function listenOnSharedPort(
   http: HttpServer,
-  { host, port }: { readonly host: string; readonly port: number },
+  { host, port, isShared = false }: { readonly host: string; readonly port: number; readonly isShared?: boolean },
   listen = (options: SharedPortOptions): Promise<unknown> => once(http.listen(options), 'listening'),
 ): Promise<readonly Server[]> {
   const options = { host, backlog: BACKLOG, reusePort: SOCKETS > 1 };
-  if (options.reusePort && port !== 0) await requireFreePort({ host, port });
+  if (options.reusePort && port !== 0 && !isShared) await requireFreePort({ host, port });
   await listen({ ...options, port });
   const shared = { ...options, port: (http.address() as AddressInfo).port };
   return Promise.all(Array.from({ length: SOCKETS - 1 }, () => extraSocket(http, shared)));
@@ -42,7 +43,8 @@ async function extraSocket(http: HttpServer, options: ListenOptions): Promise<Se
   return server;
 }
 
-async function requireFreePort(options: ListenOptions): Promise<void> {
+/** @throws EADDRINUSE and other bind errors */
+export async function requireFreePort(options: ListenOptions): Promise<void> {
   const probe = createServer();
   await once(probe.listen(options), 'listening');
   await new Promise((resolve) => probe.close(resolve));

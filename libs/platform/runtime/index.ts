@@ -6,3 +6,12 @@ export { onStopSignals, STOP_SIGNALS } from './stop-signals.js';
 export { lastUnlessAborted, unlessAborted } from './unless-aborted.js';
 export { disablePretenuring, tuneV8 } from './v8-tuning.js';
 export { retried, sleep, waitUntil } from './waiting.js';
+export {
+  respondTo,
+  WORKER_VARIABLE,
+  type WorkerChannel,
+  workerChannel,
+  type WorkerMessage,
+  type WorkerMessages,
+  type WorkerTerms,
+} from './worker-channel.js';

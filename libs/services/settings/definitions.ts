@@ -145,14 +145,14 @@ export const DEFINITIONS = {
   },
   'user-limit': {
     kind: requestsPerSecond(100_000),
-    about: 'The maximum number of requests per second that each gateway accepts from one user.',
+    about: 'The maximum number of requests per second that each host accepts from one user.',
     variable: 'TRIPTYCH_USER_LIMIT',
     field: 'userLimit',
     byDefault: (own) => own.userLimit,
   },
   'address-limit': {
     kind: requestsPerSecond(1_000_000),
-    about: 'The maximum number of requests per second that each gateway accepts from one IP address.',
+    about: 'The maximum number of requests per second that each host accepts from one IP address.',
     variable: 'TRIPTYCH_ADDRESS_LIMIT',
     field: 'addressLimit',
     byDefault: (own) => own.addressLimit,

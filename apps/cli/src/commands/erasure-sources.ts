@@ -6,7 +6,7 @@ import { type BackupSource, type ErasureSource, erasuresOfStoppedCluster } from 
 import { type ClusterChoice, Contexts, dataDirectoryOf, readClusterFile } from '@app/cluster-admin';
 import { serviceContext } from '@app/contracts';
 import { type Environment, localPath } from '@app/environment';
-import { storeNodeOfHost } from '@app/host';
+import { storeNodesOfHost } from '@app/host';
 import { withConnection } from '@app/migration-control';
 import { listErasures, parseErasures } from '@app/privacy';
 import { CommandError } from '@app/terminal';
@@ -69,9 +69,9 @@ export function erasuresOfOrigin(context: Context, chosen: ClusterChoice = {}): 
 
 /** Returns null if the directory does not belong to a host with a store node. */
 async function readStoppedHost(data: string, { environment, output }: Context): Promise<ErasureSource | null> {
-  const node = storeNodeOfHost(dataDirectoryOf(data, environment));
-  if (node === null) return null;
-  const erasures = await erasuresOfStoppedCluster({ clusterId: node.clusterId, processes: [{ ...node, role: 'store' }] });
+  const processes = storeNodesOfHost(dataDirectoryOf(data, environment)).map((node) => ({ ...node, role: 'store' as const }));
+  if (processes.length === 0) return null;
+  const erasures = await erasuresOfStoppedCluster({ clusterId: processes[0]!.clusterId, processes });
   output.warn(
     `The cluster does not respond, so the erasure records are read from the host in ${data}. One host may hold only some of ` +
       'them, so erased users may be included. To use all records, start the cluster or pass --erasures FILE.',

@@ -2,8 +2,8 @@
 import { text as readText } from 'node:stream/consumers';
 import { Command, type OptionValues } from '@commander-js/extra-typings';
 import { readJoinToken } from '@app/cluster-agent';
-import { initConfiguration, joinConfiguration } from '@app/environment';
-import { initHost, joinHost } from '@app/host';
+import { type HostAddress, initConfiguration, joinConfiguration } from '@app/environment';
+import { initHost, joinHost, PORTS_PER_WORKER } from '@app/host';
 import type { Context } from '../context.js';
 
 const withHostOptions = <Args extends unknown[], Options extends OptionValues>(command: Command<Args, Options>) =>
@@ -11,7 +11,11 @@ const withHostOptions = <Args extends unknown[], Options extends OptionValues>(c
     .option('--zone <name>', 'the availability zone of this host (required)')
     .option('--advertise <host>', 'the host name or IP address at which other hosts reach this host (required)')
     .option('--data <dir>', 'the data directory to create (required, unless TRIPTYCH_DATA is set)')
-    .option('--port <n>', 'the HTTP port; the host also uses the next five ports (default: 3000)');
+    .option('--port <n>', 'the HTTP port; the host also uses the next five ports (default: 3000)')
+    .option(
+      '--workers <n>',
+      'the number of workers, 1 to 64; each further one uses six more ports (default: one for each core, up to 16)',
+    );
 
 export const init = ({ environment, output }: Context) =>
   withHostOptions(new Command('init'))
@@ -33,9 +37,10 @@ export const init = ({ environment, output }: Context) =>
     .option('--await-restore', 'serve no lists until `triptych restore` has restored a backup')
     .action(async ({ awaitRestore = false, ...flags }) => {
       const cluster = initConfiguration(flags, environment);
-      const { clusterId, store } = await initHost(cluster, awaitRestore);
+      const { clusterId, store, workers } = await initHost(cluster, awaitRestore);
       const data = dataFlag(cluster.directory);
       output.print(`Created the cluster ${clusterId}. This host is ${store}, in the zone ${cluster.zone}.`);
+      printWorkers(output, workers, cluster.address);
       if (cluster.authKeys === null) output.print('Access control is off: every caller can read and change every list.');
       output.print(`Next, start this host:                  triptych serve ${data}`);
       output.print(`Then invite hosts in two more zones:    triptych invite ${data}`);
@@ -50,13 +55,20 @@ export const join = ({ environment, output }: Context) =>
     .description("Redeems a join token, and stores this host's name, keys and settings in its data directory.")
     .action(async (token, flags) => {
       const host = joinConfiguration(flags, environment);
-      const { clusterId, store, gateway } = await joinHost(
+      const { clusterId, store, gateway, workers } = await joinHost(
         readJoinToken(token === '-' ? await readText(process.stdin) : token),
         host,
       );
       output.print(`Joined the cluster ${clusterId}. This host is ${store ?? gateway}, in the zone ${host.zone}.`);
+      printWorkers(output, workers, host.address);
       output.print(`Next, start this host: triptych serve ${dataFlag(host.directory)}`);
     });
+
+function printWorkers(output: Context['output'], workers: number, { port }: HostAddress): void {
+  if (workers === 1) return;
+  const lastPort = port + PORTS_PER_WORKER * workers - 3;
+  output.print(`It will run ${workers} workers. The other hosts must be able to reach its ports ${port + 1} to ${lastPort}.`);
+}
 
 /** Quotes the directory for a shell, if necessary. */
 const dataFlag = (directory: string): string =>

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { Command, Option } from '@commander-js/extra-typings';
 import { cancelRestore, restoreLists, restoreRunningCluster, restoreStore, type RestoreScope } from '@app/backup';
-import { type ClusterChoice, openCluster } from '@app/cluster-admin';
+import { type ClusterChoice, openCluster, waitForWorkers } from '@app/cluster-admin';
 import { startConfiguration, storeConfiguration } from '@app/environment';
 import { restoreCluster } from '@app/local-cluster';
 import { IDENTITY_FILE } from '@app/store';
@@ -60,6 +60,7 @@ export const restore = (context: Context) =>
       if (target === 'running') {
         const connection = await clusterOf(options, context, { wire: true });
         if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun }, output);
+        await waitForWorkers(connection, output);
         return restoreRunningCluster(connection, source, output);
       }
 

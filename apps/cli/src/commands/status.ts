@@ -22,6 +22,7 @@ import {
   type Verdict,
   verdictLines,
   waitForVerdict,
+  workerChangesOf,
 } from '@app/cluster-admin';
 import { readDuration } from '@app/terminal';
 import type { Context } from '../context.js';
@@ -112,5 +113,6 @@ async function readStatus(cluster: ClusterConnection) {
     ...problemLines(problems).filter((line) => !verdict.findings.some(({ detail }) => detail === line)),
     ...verdictLines(verdict, 'verdict: '),
   ];
-  return { verdict, result, lines };
+  // Until the workers of a new cluster have joined, it would reject other membership changes.
+  return { verdict, result, lines, pending: workerChangesOf(survey)[0]?.detail };
 }

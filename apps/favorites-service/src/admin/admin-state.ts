@@ -1,6 +1,7 @@
 import type { AdminRoute, Current, StoreNodeState } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { StoreConfiguration } from '@app/environment';
+import { workerChannel } from '@app/runtime';
 import { lastBackupMs } from '@app/store';
 import { diskSpaceOf, setAsideDirectories } from '@app/store/adapters';
 import type { RunningNode } from '@app/store/server';
@@ -37,6 +38,7 @@ export function adminState(
         region,
         clusterId,
         replicationFactor,
+        workers: workerChannel()?.count ?? 1,
         faults: faults ? 'on' : 'off',
         tls: network?.state() ?? null,
         draining: server.draining,

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { type AdminRoute, authorOf } from '@app/admin-api';
 import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';
+import { WORKERS_MAX } from '@app/environment';
 import { imbalancesOf, type ChangeAnswer, type MemberChange, type StoreNode } from '@app/store';
 
 /** How long to wait for a majority of the members to accept a change. */
@@ -18,12 +19,14 @@ export const Member = z.strictObject({
   weight: z.number().positive(),
 });
 const gone = z.array(Node).max(100).default([]);
+const workers = z.array(Member.pick({ node: true, host: true, port: true })).max(WORKERS_MAX - 1);
 const Request = z.strictObject({
   change: z.discriminatedUnion('kind', [
-    z.strictObject({ kind: z.literal('join'), member: Member, gone }),
+    z.strictObject({ kind: z.literal('join'), member: Member, workers: workers.default([]), gone }),
     z.strictObject({ kind: z.literal('leave'), node: Node, gone }),
-    z.strictObject({ kind: z.literal('replace'), node: Node, member: Member, gone }),
+    z.strictObject({ kind: z.literal('replace'), node: Node, member: Member, workers: workers.default([]), gone }),
     z.strictObject({ kind: z.literal('weigh'), node: Node, weight: z.number().min(0), gone }),
+    z.strictObject({ kind: z.literal('workers'), node: Node, workers, gone }),
   ]),
   by: z.string().min(1).max(128),
   ifEpoch: z.int().optional(),
@@ -36,7 +39,7 @@ export function memberRoutes(node: StoreNode, region: string): AdminRoute[] {
     description:
       'Starts a membership change. The body is `{"change": {"kind": "leave", "node": "b2"}, "by": "ann"}`. The kinds ' +
       'are `join` (with `member`), `leave` (with `node`), `replace` (with both) and `weigh` (with `node` and `weight`; ' +
-      '0 drains the node). A `member` has the form of an entry in `TRIPTYCH_MEMBERS`. Add `"gone": ["c2"]` to the ' +
+      '0 drains the node). A change applies to all workers of a host, and only `triptych serve` uses the kind `workers`. A `member` has the form of an entry in `TRIPTYCH_MEMBERS`. Add `"gone": ["c2"]` to the ' +
       'change so that it does not wait for permanently lost members. With `"ifEpoch": 2` in the body, the request is ' +
       'rejected in any other epoch. If an operator calls over TLS, the history records that operator instead of `by`. ' +
       'Returns `{"epoch": 3}` once a majority has ' +

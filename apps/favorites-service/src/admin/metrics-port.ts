@@ -1,4 +1,4 @@
-import { serveMetrics } from '@app/metrics';
+import { serveRoleMetrics } from '@app/metrics';
 import { freeBytesIn } from '@app/store/adapters';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
@@ -24,7 +24,11 @@ export class MetricsPort implements OnApplicationShutdown {
     const { metrics: address } = configuration;
     if (address === undefined) return;
     transport.onListening(() => {
-      this.#close = serveMetrics(address, { metrics: () => this.#metrics(), obstacle: () => health.notReadyReason(), log });
+      this.#close = serveRoleMetrics('store', address, {
+        metrics: () => this.#metrics(),
+        obstacle: () => health.notReadyReason(),
+        log,
+      });
     });
   }
 

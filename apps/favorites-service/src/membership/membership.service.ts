@@ -1,4 +1,5 @@
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
+import { workerChannel } from '@app/runtime';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { Inject, Injectable } from '@nestjs/common';
@@ -23,7 +24,7 @@ export class MembershipService {
     const updateAddresses = (): void => running.setAddresses(agent.storeAddresses());
     updateAddresses();
     const subscription = agent.state.changes$.subscribe(updateAddresses);
-    const join = (this.#join = new SelfJoin(agent, configuration.region, configuration.members));
+    const join = (this.#join = new SelfJoin(agent, configuration.region, configuration.members, workerChannel()?.count));
     transport.onListening(() => subscription.add(join.start()));
     transport.onDraining(() => subscription.unsubscribe());
   }

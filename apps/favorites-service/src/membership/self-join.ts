@@ -34,6 +34,7 @@ export class SelfJoin {
     private readonly agent: ClusterAgent,
     private readonly region: string,
     private readonly initial: readonly Pick<RingMember, 'node'>[],
+    private readonly workerCount: number = 1,
   ) {}
 
   /** Call this once the node listens. The checks continue after the join, because a concurrent write can bring `join` back. */
@@ -67,6 +68,13 @@ export class SelfJoin {
     const { agent, region } = this;
     const { name: node, zone, address } = agent.options;
     if (!agent.hasSynced) throw new Error('no store node has responded yet');
+    const workers = agent
+      .processes()
+      .flatMap(({ name, workerOf, address: at }) =>
+        workerOf === node && at !== null ? { node: name, host: at.host, port: at.port } : [],
+      );
+    // The host's workers join in the same change, so that each row is copied only once.
+    if (1 + workers.length < this.workerCount) throw new Error('the other workers of this host are starting');
     const views = await this.#readViews();
     if (views.some(({ history }) => isInHistory(history, node))) return;
     const view = views.find(({ from, members }) => from !== replaces && members.some((member) => member.node === from));
@@ -74,6 +82,8 @@ export class SelfJoin {
     const wanted = {
       ...(replaces === undefined ? { kind: 'join' } : { kind: 'replace', node: replaces }),
       member: { node, zone, region, host: address.host, port: address.port, weight: 1 },
+      // Earlier releases reject the field.
+      ...(workers.length > 0 && { workers }),
       // Omit lost nodes that are no longer members: they may have been replaced since the invitation was created.
       gone: gone.filter((lost) => view.members.some((member) => member.node === lost)),
     };
@@ -84,7 +94,9 @@ export class SelfJoin {
   /** Returns the views of the other store nodes that respond, highest epoch first. */
   async #readViews(): Promise<(MemberView & { readonly from: string })[]> {
     const { agent } = this;
-    const others = agent.processes().filter(({ name, role }) => role === 'store' && name !== agent.options.name);
+    const others = agent
+      .processes()
+      .filter(({ name, role, workerOf }) => role === 'store' && workerOf === undefined && name !== agent.options.name);
     const reads = await Promise.allSettled(
       others.map(async ({ name }) => ({ ...(await agent.call<MemberView>(name, READ)), from: name })),
     );

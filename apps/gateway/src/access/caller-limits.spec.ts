@@ -1,6 +1,8 @@
+import { EventEmitter } from 'node:events';
 import { SeededRandom, SimClock } from '@app/time';
 import { expect, it } from 'vitest';
 import { CallerLimits } from './caller-limits.js';
+import { SharedUsage } from './shared-usage.js';
 
 const LIMIT = { requestsPerSecond: 10, streams: 2 };
 
@@ -32,6 +34,52 @@ it('says how long to wait: a moment later the next request goes through', () => 
   expect(limits.admit('ann')).toBeGreaterThan(0);
   clock.advance(1);
   expect(limits.admit('ann')).toBe(0);
+});
+
+/** Returns the same limit in several workers, and the supervisor that relays their messages. */
+function limitsOfWorkers(clock: SimClock) {
+  const supervisor = new EventEmitter();
+  let running = [1, 2, 3, 4];
+  const start = (pid: number): CallerLimits => {
+    const channel = {
+      send: (message) => running.includes(pid) && supervisor.emit('usage', { ...message, pid }),
+      on: (type, listener) => (supervisor.on(type, (message) => message.pid === pid || listener(message)), () => {}),
+    } satisfies ConstructorParameters<typeof SharedUsage>[0];
+    return new CallerLimits(clock, LIMIT, (charge) => new SharedUsage(channel, clock, 'user', charge));
+  };
+  return { start, announce: (...pids: number[]) => supervisor.emit('siblings', { pids: (running = pids) }) };
+}
+
+it.each([1, 4])("gives a caller the host's rate if its requests reach %i of four workers", (reached) => {
+  const clock = new SimClock();
+  const workers = [1, 2, 3, 4].map(limitsOfWorkers(clock).start);
+  let admitted = 0;
+  for (let request = 0; request < 6_000; request++) {
+    if (workers[request % reached]!.admit('ann') === 0) admitted++;
+    clock.advance(10);
+  }
+  // One minute at the limit, and the burst.
+  expect(Math.abs(admitted - 650)).toBeLessThan(10);
+});
+
+it('counts the streams of all running workers, also in a worker that starts later', () => {
+  const clock = new SimClock();
+  const { start, announce } = limitsOfWorkers(clock);
+  const ends: (() => void)[] = [];
+  const listen = (worker: CallerLimits): boolean => {
+    clock.advance(1_000);
+    return worker.admit('ann', (end) => ends.push(end)) === 0;
+  };
+  const [first, second] = [start(1), start(2)];
+  expect([listen(first), listen(second), listen(first)]).toEqual([true, true, false]);
+  const third = start(3);
+  announce(1, 2, 3);
+  expect(listen(third)).toBe(false);
+  ends[0]!();
+  expect([listen(third), listen(first)]).toEqual([true, false]);
+  // The third worker crashes, so it never reports the end of its stream.
+  announce(1, 2);
+  expect(listen(first)).toBe(true);
 });
 
 it('counts streams until they end, and each caller by itself', () => {

@@ -3,6 +3,7 @@
  * ITU-T I.371), which stores one number per caller. Event streams are limited by count. Idle callers are evicted.
  */
 import type { Clock } from '@app/time';
+import type { SharedUsage } from './shared-usage.js';
 
 export interface CallerLimit {
   /** May change at any time. */
@@ -28,11 +29,19 @@ const waitMsOf = ({ busyUntilMs }: Use, nowMs: number): number => Math.max(0, bu
 
 export class CallerLimits {
   readonly #callers = new Map<string, Use>();
+  readonly #shared: SharedUsage | undefined;
 
+  /** @param share connects this limit to the same limit of the host's other workers */
   constructor(
     private readonly clock: Pick<Clock, 'monotonicMs'>,
     private readonly limit: CallerLimit,
-  ) {}
+    share?: (charge: (caller: string, requests: number) => void) => SharedUsage,
+  ) {
+    this.#shared = share?.((caller, requests) => {
+      this.#forgetQuiet(clock.monotonicMs());
+      this.#count(caller, requests);
+    });
+  }
 
   /** Number of tracked callers, for tests. */
   get size(): number {
@@ -52,11 +61,16 @@ export class CallerLimits {
     if (waitMs > 0) return waitMs;
     if (streamEnds !== undefined) {
       // There is no exact time to wait, because the caller must close a stream first. Suggest a few seconds.
-      if (use.streams >= streams) return 1_000 * BURST_SECONDS;
-      use.streams++;
-      streamEnds(() => use.streams--);
+      if (use.streams + (this.#shared?.otherStreamsOf(caller) ?? 0) >= streams) return 1_000 * BURST_SECONDS;
+      const addStreams = (count: number): void => {
+        use.streams += count;
+        this.#shared?.setStreams(caller, use.streams);
+      };
+      addStreams(1);
+      streamEnds(() => addStreams(-1));
     }
     use.busyUntilMs = Math.max(use.busyUntilMs, nowMs) + 1_000 / requestsPerSecond;
+    this.#shared?.addRequests(caller, 1);
     return 0;
   }
 
@@ -76,6 +90,11 @@ export class CallerLimits {
 
   /** Counts work that has already been done as `requests` further requests, even if that overdraws the allowance. */
   charge(caller: string, requests: number): void {
+    this.#count(caller, requests);
+    this.#shared?.addRequests(caller, requests);
+  }
+
+  #count(caller: string, requests: number): void {
     const nowMs = this.clock.monotonicMs();
     const use = this.#useOf(caller, nowMs);
     use.busyUntilMs = Math.max(use.busyUntilMs, nowMs) + (requests * 1_000) / this.limit.requestsPerSecond;

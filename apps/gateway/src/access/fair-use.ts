@@ -1,17 +1,19 @@
 /**
  * Applies the rate limits as early as possible, so that rejections are cheap. The address limit is checked as soon as the headers
- * arrive. So is the user limit if the token is cached; otherwise, it is checked after token verification. Each gateway counts
+ * arrive. So is the user limit if the token is cached; otherwise, it is checked after token verification. Each host counts
  * independently.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isIPv6 } from 'node:net';
 import type { FastifyRequest, preValidationHookHandler, RouteOptions } from 'fastify';
 import { type Principal, TriptychError } from '@app/contracts';
+import type { WorkerChannel } from '@app/runtime';
 import type { Settings } from '@app/settings';
 import type { Clock } from '@app/time';
 import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, refusalOf, sendRefusal } from '../http/refusal.js';
 import { ANONYMOUS, NOBODY } from './caller.js';
 import { CallerLimits } from './caller-limits.js';
+import { SharedUsage } from './shared-usage.js';
 
 export interface FairUsePorts {
   readonly clock: Clock;
@@ -23,6 +25,8 @@ export interface FairUsePorts {
   readonly trustedProxies?: number | undefined;
   /** Without access control, callers have no user id, so only the address limit applies. */
   readonly settings: { readonly current: Pick<Settings, 'userLimit' | 'addressLimit'> };
+  /** Reaches the other workers of this host, if it has any. */
+  readonly channel?: Pick<WorkerChannel, 'send' | 'on'> | null;
 }
 
 /** Maximum number of open event streams. */
@@ -34,19 +38,29 @@ export class FairUse {
   readonly #problems = { user: problemFor('this user'), address: problemFor('this address') };
 
   constructor(private readonly ports: FairUsePorts) {
-    const { clock, settings } = ports;
-    this.#users = new CallerLimits(clock, {
-      streams: STREAMS.user,
-      get requestsPerSecond() {
-        return settings.current.userLimit;
+    const { clock, settings, channel } = ports;
+    const shared = (limit: string): ConstructorParameters<typeof CallerLimits>[2] =>
+      channel ? (charge) => new SharedUsage(channel, clock, limit, charge) : undefined;
+    this.#users = new CallerLimits(
+      clock,
+      {
+        streams: STREAMS.user,
+        get requestsPerSecond() {
+          return settings.current.userLimit;
+        },
       },
-    });
-    this.#addresses = new CallerLimits(clock, {
-      streams: STREAMS.address,
-      get requestsPerSecond() {
-        return settings.current.addressLimit;
+      shared('user'),
+    );
+    this.#addresses = new CallerLimits(
+      clock,
+      {
+        streams: STREAMS.address,
+        get requestsPerSecond() {
+          return settings.current.addressLimit;
+        },
       },
-    });
+      shared('address'),
+    );
   }
 
   /** Returns null if the request is allowed. */

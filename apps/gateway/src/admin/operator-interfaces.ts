@@ -4,7 +4,7 @@ import { type AdminRoute, faultRoutes, keysRoute, loopDelayRoute, reloadedAdminT
 import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
 import type { GatewayConfiguration } from '@app/environment';
 import type { SealSecret } from '@app/list-store';
-import { type ProcessMonitor, serveMetrics } from '@app/metrics';
+import { type ProcessMonitor, serveRoleMetrics } from '@app/metrics';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from '../configuration/gateway-options.js';
@@ -78,7 +78,8 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       log,
     });
     const metrics = (): string => this.#metrics(monitor);
-    const stopMetrics = configuration.metrics && serveMetrics(configuration.metrics, { metrics, obstacle: notReadyReason, log });
+    const stopMetrics =
+      configuration.metrics && serveRoleMetrics('gateway', configuration.metrics, { metrics, obstacle: notReadyReason, log });
     this.#stop = async () => {
       monitor.stop();
       stopMetrics?.();

@@ -3,6 +3,7 @@ import { APP_PIPE, ApplicationConfig } from '@nestjs/core';
 import { catchError, throwError } from 'rxjs';
 import { asHttpException, OWN_ERROR_RESPONSES } from '@app/circuit/nest';
 import type { GatewayConfiguration } from '@app/environment';
+import { workerChannel } from '@app/runtime';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { AccessControl, startAccessControl } from '../access/access-control.js';
@@ -43,7 +44,13 @@ import { ProblemFilter } from './problem.filter.js';
       provide: FairUse,
       inject: [CLOCK, LiveSettings, CONFIGURATION],
       useFactory: (clock: Clock, settings: LiveSettings, { limits }: GatewayConfiguration) =>
-        new FairUse({ clock, settings, addressHeader: limits.addressHeader, trustedProxies: limits.trustedProxies }),
+        new FairUse({
+          clock,
+          settings,
+          addressHeader: limits.addressHeader,
+          trustedProxies: limits.trustedProxies,
+          channel: workerChannel(),
+        }),
     },
     AchievedLevels,
     HttpLayer,

@@ -17,7 +17,7 @@ export class Listener {
    * @returns the port
    * @throws EADDRINUSE and other bind errors
    */
-  async listen(app: NestFastifyApplication, address: { readonly host: string; readonly port: number }): Promise<number> {
+  async listen(app: NestFastifyApplication, address: Parameters<typeof listenOnSharedPort>[1]): Promise<number> {
     const server = app.getHttpServer() as HttpServer;
     this.#extraSockets = await listenOnSharedPort(server, address, (options) => app.listen(options));
     return (server.address() as AddressInfo).port;

@@ -4,10 +4,11 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { Logger } from 'pino';
 import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
 import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
-import { disablePretenuring, requireRecentNode, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
+import { disablePretenuring, requireRecentNode, saveMemoryWhenIdle, tuneV8, waitUntil, workerChannel } from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
+import { Readiness } from '../health/readiness.js';
 import { Drain } from '../http/drain.js';
 import { Listener } from '../http/listener.js';
 import { ProcessName } from '../tokens.js';
@@ -49,13 +50,27 @@ export async function runGateway(
 export async function startGateway(app: NestFastifyApplication, finish?: () => Promise<void>): Promise<void> {
   await app.init();
   const { host, httpPort, adminPort, drainNoticeMs } = app.get<GatewayConfiguration>(CONFIGURATION);
-  const ports = { http: await app.get(Listener).listen(app, { host, port: httpPort }), admin: adminPort };
+  const channel = workerChannel();
+  if (channel?.listensWhenReady) await untilReady(app.get(Readiness));
+  const ports = {
+    http: await app.get(Listener).listen(app, { host, port: httpPort, isShared: channel !== null }),
+    admin: adminPort,
+  };
   const log = app.get<Logger>(LOGGER);
   stopOnSignals(app, app.get(Drain), drainNoticeMs, log, finish);
   tuneV8();
   disablePretenuring();
   log.info({ host, ...ports, release: app.get(ProcessName).release }, 'listening');
   process.send?.({ type: 'listening', ports });
+}
+
+/** The kernel gives each listening worker its share of the connections, whether or not it can serve them. */
+function untilReady(readiness: Readiness): Promise<true> {
+  const check = (): boolean => {
+    if (!process.connected) throw new Error('the supervisor has exited');
+    return readiness.notReadyReason() === null;
+  };
+  return waitUntil(check, { intervalMs: 200 });
 }
 
 /**

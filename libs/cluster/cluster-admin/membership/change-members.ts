@@ -5,7 +5,7 @@
  * The members complete a change on their own. Running an interrupted command again resumes a change that is still in progress.
  */
 import { nodeId, type RingMember } from '@app/contracts';
-import type { MemberChange } from '@app/store';
+import { hostsIn, type MemberChange } from '@app/store';
 import { CommandError } from '@app/terminal';
 import type { MemberCommand } from '../supervisor-protocol.js';
 import { begin, callAnyMember, type NewNode, type StepPorts, waitForHints, waitUntilApplied } from './change-steps.js';
@@ -33,7 +33,7 @@ export async function changeMembers(ports: MembershipPorts, command: MemberComma
   switch (command.kind) {
     case 'add': {
       const target = command.zone;
-      const isJoin = newcomer !== undefined && before.latest!.next!.length > before.latest!.members.length;
+      const isJoin = newcomer !== undefined && hostsIn(before.latest!.next!).length > hostsIn(before.latest!.members).length;
       const isResumed = isJoin && (target === undefined || target === newcomer.zone || target === newcomer.node);
       if (isResumed) print(`${newcomer.node} is already joining`);
       const added = isResumed ? newcomer.node : await nodes.admit({ target, gone });
@@ -61,7 +61,7 @@ export async function changeMembers(ports: MembershipPorts, command: MemberComma
       const weight = command.kind === 'weight' ? command.weight : 0;
       const change: MemberChange = { kind: 'weigh', node: nodeId(name), weight, gone };
       const hasWeight = (members: readonly RingMember[] | null = null): boolean =>
-        members?.find(({ node }) => node === name)?.weight === weight;
+        hostsIn(members ?? []).find(({ node }) => node === name)?.weight === weight;
       if (!hasWeight(before.latest?.next) || hasWeight(before.latest?.members)) await begin(ports, change);
       await waitUntilApplied(ports, hasWeight);
       return print(weight === 0 ? `${name} no longer holds any rows` : `${name} now has weight ${weight}`);
@@ -84,18 +84,21 @@ export async function changeMembers(ports: MembershipPorts, command: MemberComma
 async function retireAfterChange(ports: MembershipPorts, before: MembersPoll, name: string): Promise<void> {
   const isOut = hasLeft(before, name) && !includes(before.latest?.members, name);
   const after = isOut ? before : await waitUntilApplied(ports, (members) => !includes(members, name));
-  const running = [...before.responding, ...after.responding].find((store) => store.name === name);
-  if (running !== undefined) await waitForHints(ports, running);
+  const running = new Map([...before.responding, ...after.responding].map((store) => [store.name, store]));
+  for (const store of running.values()) if ((store.workerOf ?? store.name) === name) await waitForHints(ports, store);
   await ports.nodes.retire(name);
 }
 
 /** @throws CommandError if there is no such store node */
 async function zoneOf({ cluster }: MembershipPorts, { latest }: MembersPoll, name: string): Promise<string> {
   const processes = (await cluster.status()).processes.filter(({ role }) => role === 'store');
+  const host = processes.find((store) => store.name === name)?.workerOf;
+  if (host !== undefined)
+    throw new CommandError(`${name} is a worker of ${host}: change that host, or restart it with triptych serve --workers`);
   // A member that has no agent is not among the processes.
   const zones = new Map<string, string>([
-    ...(latest?.members ?? []).map(({ node, zone }) => [node, zone] as const),
-    ...processes.map((store) => [store.name, store.zone ?? ''] as const),
+    ...hostsIn(latest?.members ?? []).map(({ node, zone }) => [node, zone] as const),
+    ...processes.flatMap((store) => (store.workerOf === undefined ? [[store.name, store.zone ?? ''] as const] : [])),
   ]);
   const zone = zones.get(name);
   if (zone !== undefined) return zone;

@@ -81,7 +81,7 @@ export function beginJoin(
   );
 }
 
-/** Tries each member that responds, except `skipped`, until one accepts or rejects the call. */
+/** Tries each member that responds, except the host `skipped`, until one accepts or rejects the call. */
 export async function callAnyMember(
   cluster: AdminConnection,
   skipped: string | null,
@@ -89,7 +89,9 @@ export async function callAnyMember(
 ): Promise<void> {
   const { latest, responding } = await pollMembers(cluster);
   let failure = 'no store node responds';
-  for (const store of responding.filter(({ name }) => name !== skipped && includes(latest?.members, name))) {
+  for (const store of responding.filter(
+    ({ name, workerOf }) => (workerOf ?? name) !== skipped && includes(latest?.members, name),
+  )) {
     try {
       return await cluster.admin(store, { ...call, timeoutMs: RESPONSE_TIMEOUT_MS });
     } catch (error) {

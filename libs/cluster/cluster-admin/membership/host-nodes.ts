@@ -67,7 +67,7 @@ class HostNodes implements NodeLifecycle {
     const { target, replaces } = request;
     const { members } = await readMembers(this.cluster);
     if (target !== undefined && includes(members, target)) throw new CommandError(`${target} is already a member`);
-    const stores = (await describe(this.cluster)).processes.filter(({ role }) => role === 'store');
+    const stores = (await describe(this.cluster)).processes.filter(({ role, workerOf }) => role === 'store' && !workerOf);
     if (target !== undefined && ![...members, ...stores].some(({ zone }) => zone === target))
       return this.#admitNamed(target, request);
 
@@ -85,8 +85,10 @@ class HostNodes implements NodeLifecycle {
     const { processes } = await describe(cluster);
     const [store, gateway] = [name, `gateway-${name}`].map((wanted) => processes.find((one) => one.name === wanted));
     // In a deployment that is configured by variables, a gateway with this name may run on another machine.
-    const isSameHost = gateway !== undefined && (gateway.address === null || gateway.address.host === store?.address?.host);
-    const names = [...(isSameHost ? [gateway.name] : []), name];
+    const isSameHost = ({ address }: NamedProcess): boolean => address === null || address.host === store?.address?.host;
+    // Revoking a process also revokes its workers, but a gateway that enrolled with the admin token deletes its own entry.
+    const gateways = gateway === undefined ? processes.filter(({ workerOf }) => workerOf === `gateway-${name}`) : [gateway];
+    const names = [...gateways.filter(isSameHost).map((one) => one.name), name];
     await this.#revoke(names);
     output.print(`${name} has left: delete its data directory once it has stopped`);
   }
@@ -162,7 +164,9 @@ class HostNodes implements NodeLifecycle {
     const findJoined = async (): Promise<NamedProcess | string> => {
       const processes = await this.#processes();
       if (processes === null) return NO_RESPONSE;
-      return processes.find((process) => process.role === 'store' && isWanted(process)) ?? 'no host has joined';
+      return (
+        processes.find((process) => process.role === 'store' && !process.workerOf && isWanted(process)) ?? 'no host has joined'
+      );
     };
     return waitUntil(findJoined, {
       intervalMs: POLL_MS,

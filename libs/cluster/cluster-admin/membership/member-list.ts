@@ -1,5 +1,6 @@
 /** Collects and formats what `triptych members list` shows. */
 import { textOfAddresses } from '@app/environment';
+import { hostsIn } from '@app/store';
 import { CommandError, tableOf } from '@app/terminal';
 import type { ClusterConnection } from '../cluster-connection.js';
 import { includes, pollMembers } from './read-members.js';
@@ -16,13 +17,13 @@ export interface ListedNode {
 }
 
 /**
- * Returns the members, followed by the other store nodes that the cluster knows.
+ * Returns one member for each host, followed by the other store nodes that the cluster knows.
  * @throws CommandError if no store node responds
  */
 export async function listMembers(cluster: ClusterConnection): Promise<ListedNode[]> {
   const { latest, responding } = await pollMembers(cluster);
   if (latest === undefined) throw new CommandError('no store node responds');
-  const { members, next } = latest;
+  const [members, next] = [hostsIn(latest.members), latest.next && hostsIn(latest.next)];
   const responds = (node: string): boolean => responding.some(({ name }) => name === node);
   const all = [...new Map([...members, ...(next ?? [])].map((member) => [member.node, member])).values()];
   const listed = all.map(({ node, zone, host, port, weight }): ListedNode => {
@@ -30,7 +31,7 @@ export async function listMembers(cluster: ClusterConnection): Promise<ListedNod
     return { node, zone, address: textOfAddresses([{ host, port }]), weight, state, responds: responds(node) };
   });
   const others = (await cluster.enrolledProcesses())
-    .filter(({ name, role }) => role === 'store' && !includes(all, name))
+    .filter(({ name, role, workerOf }) => role === 'store' && workerOf === undefined && !includes(all, name))
     .map(({ name: node, zone, address, join }): ListedNode => {
       const state = join === undefined ? 'not a member' : 'invited';
       return { node, zone, address: address && textOfAddresses([address]), weight: null, state, responds: responds(node) };

@@ -1,6 +1,6 @@
 /** Reads the membership from the admin ports of the store nodes. */
 import type { RingMember } from '@app/contracts';
-import { type ChangeStatus, type HistoryEntry, latestFirst } from '@app/store';
+import { type ChangeStatus, type HistoryEntry, hostsIn, latestFirst } from '@app/store';
 import { CommandError } from '@app/terminal';
 import type { AdminConnection } from '../admin-call.js';
 import type { ProcessRecord } from '../cluster-file.js';
@@ -31,7 +31,7 @@ export interface MembersPoll {
   readonly latest: MembersState | undefined;
   /** The nodes that responded, those with the highest epoch first. */
   readonly responding: readonly ProcessRecord[];
-  /** Whether most members responded. Otherwise `latest` may be outdated. */
+  /** Whether most hosts responded. Otherwise `latest` may be outdated. */
   readonly hasMajority: boolean;
 }
 
@@ -49,9 +49,9 @@ export async function readMembers(cluster: AdminConnection): Promise<MembersStat
 export const hasLeft = ({ latest, hasMajority }: MembersPoll, name: string): boolean =>
   hasMajority && !includes(latest?.next ?? latest?.members, name);
 
-/** Returns the node that the current change adds. */
+/** Returns the first node of the host that the current change adds. */
 export const newcomerIn = (state: MembersState | undefined): RingMember | undefined =>
-  state?.next?.find(({ node }) => !includes(state.members, node));
+  hostsIn(state?.next ?? []).find(({ node }) => !includes(state!.members, node));
 
 export async function pollMembers(cluster: AdminConnection): Promise<MembersPoll> {
   const stores = await runningProcesses(cluster, 'store');
@@ -60,7 +60,7 @@ export async function pollMembers(cluster: AdminConnection): Promise<MembersPoll
     states.flatMap((state, at) => (state === null ? [] : { epoch: state.epoch, state, store: stores[at]! })),
   );
   const [latest, responding] = [responses[0]?.state, responses.map(({ store }) => store)];
-  const members = latest?.members ?? [];
+  const members = hostsIn(latest?.members ?? []);
   return {
     latest,
     responding,

@@ -2,6 +2,7 @@
 import type { ClusterDescription } from '@app/cluster-agent';
 import { retried } from '@app/runtime';
 import { CommandError, commandTo, type Output } from '@app/terminal';
+import { waitForWorkers } from '../status/wait-for-workers.js';
 import { type RegionsView, requireRegions } from './read-regions.js';
 import {
   announceKeys,
@@ -23,6 +24,7 @@ interface Region {
  * @throws CommandError with the reason. If the regions are incompatible, nothing has been changed.
  */
 export async function linkRegions(clusters: readonly RegionConnection[], output: Output, signal?: AbortSignal): Promise<void> {
+  for (const cluster of clusters) await waitForWorkers(cluster, output);
   const regions = await Promise.all(clusters.map(describe));
   const problem = linkProblem(regions);
   if (problem !== null) throw new CommandError(problem);

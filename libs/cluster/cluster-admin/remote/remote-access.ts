@@ -44,15 +44,21 @@ export function fail(error: unknown): never {
 
 /** No supervisor watches these processes, so each one counts as running until a call to it fails. */
 function recordOf({ clusterId, replicationFactor, tls, processes }: ClusterDescription): ClusterRecord {
-  const started = processes.flatMap(({ name, role, zone, address }): ProcessRecord[] => {
+  const started = processes.flatMap(({ name, role, zone, address, workerOf }): ProcessRecord[] => {
     const unknown = { region: '', dataDirectory: null, pid: null, since: '', exit: null };
-    return address === null ? [] : [{ name, role, zone: zoneId(zone), ...address, state: 'running', ...unknown }];
+    return address === null
+      ? []
+      : [{ name, role, zone: zoneId(zone), ...address, state: 'running', ...unknown, ...(workerOf && { workerOf }) }];
   });
-  const neverStarted = processes.flatMap(({ name, role, zone, address }) => (address === null ? { name, role, zone } : []));
+  // A host starts its workers itself.
+  const neverStarted = processes.flatMap(({ name, role, zone, address, workerOf }) =>
+    address === null && !workerOf ? { name, role, zone } : [],
+  );
   const stores = started.filter(({ role }) => role === 'store');
+  const hostCount = stores.filter(({ workerOf }) => workerOf === undefined).length;
   const zones = new Set(stores.map(({ zone }) => zone)).size;
   return {
-    ...{ format: CLUSTER_FORMAT, clusterId, zones, nodesPerZone: Math.ceil(stores.length / zones), replicationFactor },
+    ...{ format: CLUSTER_FORMAT, clusterId, zones, nodesPerZone: Math.ceil(hostCount / zones), replicationFactor },
     ...(tls !== 'off' && { tls }),
     ...(neverStarted.length > 0 && { neverStarted }),
     supervisor: null,

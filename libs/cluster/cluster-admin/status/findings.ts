@@ -1,5 +1,6 @@
 /** Lists what is missing in a cluster, and what an operator can do about it. */
-import { commandTo } from '@app/terminal';
+import { hostsIn, workersIn } from '@app/store';
+import { commandTo, counted } from '@app/terminal';
 import type { ProcessRecord } from '../cluster-file.js';
 import { isCutOff, unreachedBy } from './availability.js';
 import { type Fault, gatewayFault, storeFault } from './process-faults.js';
@@ -20,8 +21,12 @@ export function findingsOf(survey: Survey): Finding[] {
   const everyone = new Set<string>([...members, ...(next ?? [])].map(({ node }) => node));
   const unlisted = [...everyone].filter((node) => !processes.some(({ name }) => name === node));
   const voters = [...everyone].filter((node) => storeFault(node, survey.stores.get(node)) === null);
+  const responds = (name: string): boolean => survey.stores.has(name) || survey.gateways.has(name);
+  // The finding about a host's first process covers the workers that are down with it.
+  const isListed = ({ name, workerOf }: ProcessRecord): boolean => workerOf === undefined || responds(name) || responds(workerOf);
   return [
-    ...processes.flatMap((process) => processFinding(survey, process, everyone.has(process.name), voters) ?? []),
+    ...workerChangesOf(survey),
+    ...processes.filter(isListed).flatMap((process) => processFinding(survey, process, everyone.has(process.name), voters) ?? []),
     // One finding covers both processes of a host.
     ...neverStarted
       .filter(({ name }) => !neverStarted.some((store) => name === `gateway-${store.name}`))
@@ -36,6 +41,19 @@ export function findingsOf(survey: Survey): Finding[] {
       remedy: `start it with TRIPTYCH_CLUSTER_DIR and TRIPTYCH_ADMIN_SEEDS. ${replacement(node)}`,
     })),
   ];
+}
+
+/** Lists the hosts that do not have their configured number of workers yet. */
+export function workerChangesOf(survey: Survey): Finding[] {
+  const { members = [] } = membershipOf(survey) ?? {};
+  return hostsIn(members).flatMap(({ node }) => {
+    const count = 1 + workersIn(members, node).length;
+    const { workers = count } = survey.stores.get(node) ?? {};
+    const detail = `${node} is changing from ${count} to ${counted(workers, 'worker')}`;
+    return workers === count
+      ? []
+      : { process: node, detail, remedy: `if this takes long, the log of ${node} says what it is waiting for` };
+  });
 }
 
 /** A broken link to a node that is not among the `voters` is not listed, because that node has its own finding. */
@@ -56,10 +74,15 @@ function processFinding(survey: Survey, process: ProcessRecord, isMember: boolea
   return unreached.length === 0 ? null : finding(`${name} cannot reach ${unreached.join(', ')}`, NETWORK_REMEDY);
 }
 
-function remedyFor({ kind }: Fault, { name, host }: ProcessRecord, isMember: boolean): string | null {
+function remedyFor({ kind }: Fault, { name: own, host, workerOf }: ProcessRecord, isMember: boolean): string | null {
+  const name = workerOf ?? own;
   const start = `check that it is running on ${host}, and that its admin port is reachable`;
   const remedies: Readonly<Record<Fault['kind'], string | null>> = {
-    unresponsive: isMember ? `${start}. ${replacement(name)}` : start,
+    unresponsive: workerOf
+      ? `read the log of ${workerOf}, and check that all ports of its workers are reachable`
+      : isMember
+        ? `${start}. ${replacement(name)}`
+        : start,
     storage: `free some space on its disk. If the disk has failed, run ${commandTo('members', 'replace', name)}`,
     syncing: `wait for it with ${commandTo('status', '--wait', '1h')}`,
     damage: 'the node repairs these rows from the other replicas. If the count does not fall, see docs/operate/recovery.md',

@@ -44,14 +44,23 @@ export function productionLines(survey: Survey): string[] {
   const processes = survey.record.processes.toSorted((a, b) => placeOf(a).localeCompare(placeOf(b), 'en', { numeric: true }));
   const hasApplications = Object.values(health).some(({ application }) => application);
   const applicationCells = (text = '-'): string[] => (hasApplications ? [text] : []);
-  const rows = processes.map(({ name, role, zone, host, port }) => {
+  const hasWorkers = processes.some(({ workerOf }) => workerOf);
+  const laterCells = (application?: string, workers = '-'): string[] => [
+    ...applicationCells(application),
+    ...(hasWorkers ? [workers] : []),
+  ];
+  const summaryOf = (name = ''): string => `${health[name]?.state} ${health[name]?.release} ${health[name]?.application}`;
+  // A further worker has its own row only if it differs from the first.
+  const listed = processes.filter(({ name, workerOf }) => summaryOf(name) !== summaryOf(workerOf));
+  const rows = listed.map(({ name, role, zone, host, port, workerOf }) => {
     const { release, state, disk, application } = health[name]!;
     const address = textOfAddresses([{ host, port }]);
-    return [name, role, zone ?? '-', address, release ?? '-', state, ...diskCells(disk), ...applicationCells(application)];
+    const workers = workerOf ? '-' : String(1 + processes.filter((other) => other.workerOf === name).length);
+    return [name, role, zone ?? '-', address, release ?? '-', state, ...diskCells(disk), ...laterCells(application, workers)];
   });
   for (const { name, role, zone } of survey.record.neverStarted ?? [])
-    rows.push([name, role, zone, '-', '-', 'never-started', ...diskCells(undefined), ...applicationCells()]);
-  const header = ['name', 'role', 'zone', 'address', 'release', 'state', ...DISK_HEADER, ...applicationCells('application')];
+    rows.push([name, role, zone, '-', '-', 'never-started', ...diskCells(undefined), ...laterCells()]);
+  const header = ['name', 'role', 'zone', 'address', 'release', 'state', ...DISK_HEADER, ...laterCells('application', 'workers')];
   return [`cluster ${survey.record.clusterId}`, ...tableOf([header, ...rows])];
 }
 

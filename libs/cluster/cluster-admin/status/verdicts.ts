@@ -19,6 +19,13 @@ export interface SurvivalVerdict extends Verdict {
   readonly survive: Survival;
 }
 
+interface Place {
+  readonly name: string;
+  readonly zone: string;
+  readonly workerOf: string | undefined;
+  readonly isGateway: boolean;
+}
+
 const SURVIVES: Readonly<Record<Survival, string>> = {
   zone: 'survives the loss of any zone',
   node: 'survives the loss of any store node, but was not created to survive the loss of a zone',
@@ -36,11 +43,11 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
   const places = placesOf(survey);
   const losses = {
     zone: places.map(({ zone }) => zone),
-    node: places.flatMap((one) => (one.isGateway ? [] : one.name)),
+    node: places.flatMap((one) => (one.isGateway ? [] : (one.workerOf ?? one.name))),
     nothing: [],
   };
   const fatal = [...new Set(losses[survive])].filter((loss) => {
-    const lost = places.filter(({ name, zone }) => (survive === 'zone' ? zone : name) === loss);
+    const lost = places.filter(({ name, zone, workerOf }) => (survive === 'zone' ? zone : (workerOf ?? name)) === loss);
     return outageWithout(new Set(lost.map(({ name }) => name))) !== null;
   });
   const named = (loss: string): string => (loss.startsWith(survive) ? loss : `${survive} ${loss}`);
@@ -61,17 +68,23 @@ export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict
   const places = placesOf(survey);
   const unknown = targets.find((target) => !places.some(({ name, zone }) => name === target || zone === target));
   if (unknown !== undefined) {
-    const known = [...new Set([...places.map(({ zone }) => zone), ...places.map(({ name }) => name)])].join(', ');
+    const known = [...new Set([...places.map(({ zone }) => zone), ...places.map(({ name, workerOf }) => workerOf ?? name)])].join(
+      ', ',
+    );
     throw new UsageError(`there is no zone, store node or gateway ${JSON.stringify(unknown)}: choose from ${known}`);
   }
-  const processes = places.flatMap(({ name, zone }) => (targets.includes(name) || targets.includes(zone) ? name : []));
+  const stopping = places.filter(({ name, zone, workerOf = name }) =>
+    [name, zone, workerOf].some((one) => targets.includes(one)),
+  );
+  const processes = stopping.map(({ name }) => name);
+  const named = stopping.flatMap(({ name, workerOf = '' }) => (processes.includes(workerOf) ? [] : name)).join(', ');
   const behind = nodesCatchingUp(survey, processes);
   const outage =
     unknownMembersReason(survey) ??
     outageCheckOf(survey)(new Set([...processes, ...behind.map(({ process }) => process)])) ??
     unreadyGateway(survey, processes);
   const findings = [...findingsOf(survey), ...behind].filter(({ process }) => !processes.includes(process));
-  const summary = outage === null ? `ok to stop ${processes.join(', ')}` : `not ok to stop ${processes.join(', ')}: ${outage}`;
+  const summary = outage === null ? `ok to stop ${named}` : `not ok to stop ${named}: ${outage}`;
   return { ok: outage === null, summary, findings, processes };
 }
 
@@ -102,12 +115,12 @@ function survivalOf(survey: Survey): Survival {
  * Returns the gateways and nodes with their zones. If a node's actual zone differs from the zone in the membership, the actual
  * zone is used.
  */
-function placesOf(survey: Survey): { readonly name: string; readonly zone: string; readonly isGateway: boolean }[] {
+function placesOf(survey: Survey): Place[] {
   const { members = [], next } = membershipOf(survey) ?? {};
   const places = [
-    ...[...members, ...(next ?? [])].map(({ node, zone }) => ({ name: node, zone, isGateway: false })),
-    ...survey.record.processes.flatMap(({ name, zone, role }) =>
-      zone === null || role === 'cache' ? [] : { name, zone, isGateway: role === 'gateway' },
+    ...[...members, ...(next ?? [])].map(({ node, zone, workerOf }) => ({ name: node, zone, workerOf, isGateway: false })),
+    ...survey.record.processes.flatMap(({ name, zone, role, workerOf }) =>
+      zone === null || role === 'cache' ? [] : { name, zone, workerOf, isGateway: role === 'gateway' },
     ),
   ];
   return [...new Map(places.map((place) => [place.name, place])).values()];

@@ -6,11 +6,11 @@ import type { Verdict } from './verdicts.js';
 const POLL_MS = 500;
 
 /**
- * Repeats `check` until its verdict is positive or `waitMs` has passed, and returns its last result. A cluster that cannot be
+ * Repeats `check` until its verdict is positive and nothing is `pending`, or `waitMs` has passed, and returns its last result. A cluster that cannot be
  * reached may be starting, so that failure is retried too.
  * @throws the error of the last check
  */
-export function waitForVerdict<T extends { readonly verdict: Verdict }>(
+export function waitForVerdict<T extends { readonly verdict: Verdict; readonly pending?: string | undefined }>(
   check: () => Promise<T>,
   waitMs: number,
   output: Output,
@@ -18,8 +18,8 @@ export function waitForVerdict<T extends { readonly verdict: Verdict }>(
   let last: T | CommandError;
   const checkOnce = async (): Promise<T | string> => {
     try {
-      const { verdict } = (last = await check());
-      return verdict.ok ? last : (verdict.findings[0]?.detail ?? verdict.summary);
+      const { verdict, pending } = (last = await check());
+      return verdict.ok ? (pending ?? last) : (verdict.findings[0]?.detail ?? verdict.summary);
     } catch (error) {
       if (!(error instanceof CommandError) || error instanceof UsageError) throw error;
       last = error;

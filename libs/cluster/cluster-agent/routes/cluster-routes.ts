@@ -5,7 +5,8 @@ import { authorityNameOf } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import type { TlsMode } from '@app/environment';
 import type { ClusterAgent } from '../cluster-agent.js';
-import { change, type NamedProcess } from '../state-keys.js';
+import { removalOf } from '../principals.js';
+import type { NamedProcess, StateChanges } from '../state-keys.js';
 
 export interface ClusterDescription {
   readonly clusterId: string;
@@ -72,16 +73,14 @@ export function clusterRoutes(agent: ClusterAgent): AdminRoute[] {
       method: 'DELETE',
       path: 'processes/:name',
       description:
-        "Revokes a process's key and certificate, and deletes its entry. This does not change the membership, so remove a " +
+        "Revokes a process's key and certificate, and those of its workers, and deletes their entries. This does not change the membership, so remove a " +
         'store node from the members first. Returns `{}`.',
       async handle(_, { name = '' }) {
         const process = state.get(`process/${name}`);
         if (process === undefined)
           throw new TriptychError('ITEM_NOT_FOUND', `the cluster has no process ${JSON.stringify(name)}`);
-        await agent.write({
-          ...change(`removed/${process.key}`, { name, role: process.role }),
-          ...change(`process/${name}`, null),
-        });
+        const workers = agent.processes().filter(({ workerOf }) => workerOf === name);
+        await agent.write(Object.assign({}, ...[{ name, ...process }, ...workers].map(removalOf)) as StateChanges);
         return {};
       },
     },

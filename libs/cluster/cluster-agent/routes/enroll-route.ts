@@ -52,6 +52,7 @@ export function enrollRoute(agent: ClusterAgent): AdminRoute {
         clusterId: agent.options.clusterId,
         names,
         entries: entriesFor(agent, key),
+        supportsWorkers: true,
       };
     },
   });

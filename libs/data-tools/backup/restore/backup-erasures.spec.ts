@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { lastValueFrom, throwError } from 'rxjs';
 import { expect, vi } from 'vitest';
 import { connectCluster } from '@app/cluster-admin';
-import { storeNodeOfHost } from '@app/host';
+import { storeNodesOfHost } from '@app/host';
 import { freePortBlock } from '@app/local-cluster';
 import { eraseUser, guardedStore } from '@app/privacy';
 import { connectListStore, whenReady } from '@app/store-client';
@@ -139,7 +139,7 @@ it.concurrent('an export reads the records of a stopped host, and says that they
   });
 
   // The host takes over the rows of a1.
-  const { clusterId, name, dataDirectory } = storeNodeOfHost(host)!;
+  const { clusterId, name, dataDirectory } = storeNodesOfHost(host)[0]!;
   fs.cpSync(cluster.in('a1'), dataDirectory, { recursive: true });
   const identity = JSON.parse(fs.readFileSync(`${dataDirectory}/identity.json`, 'utf8'));
   fs.writeFileSync(`${dataDirectory}/identity.json`, JSON.stringify({ ...identity, clusterId, nodeId: name }));

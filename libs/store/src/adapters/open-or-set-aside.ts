@@ -75,6 +75,8 @@ function setAside(directory: string, reason: string): SetAside {
 
 /** Durably renames the directory, or moves its files if the rename fails. Returns the new location. */
 function moveAside(directory: string): string {
+  // The directories of the host's other workers are in use.
+  if (fs.existsSync(path.join(directory, 'workers'))) return moveFiles(directory, freeName(path.join(directory, 'set-aside-')));
   const aside = freeName(`${directory}.set-aside-`);
   try {
     fs.renameSync(directory, aside);

@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { MetricsText } from '@app/metrics';
+import { hostMetrics } from './host-metrics.js';
+
+const workersThatReply = (...replies: (string | null | undefined)[]) =>
+  replies.map((reply, at) => ({ number: at + 1, ask: async () => reply }));
+
+it('labels the samples of each worker, keeps each metric together, and skips a worker that does not respond', async () => {
+  const page = (open: number) =>
+    String(new MetricsText().gauge('open', 'Is it {open}?', open).counter('calls_total', 'Calls.', [[{ route: '/a b{c}' }, 7]]));
+  expect(await hostMetrics('store', () => workersThatReply(page(1), undefined, page(0))).metrics()).toBe(
+    [
+      '# HELP open Is it {open}?',
+      '# TYPE open gauge',
+      'open{worker="1"} 1',
+      'open{worker="3"} 0',
+      '# HELP calls_total Calls.',
+      '# TYPE calls_total counter',
+      'calls_total{worker="1",route="/a b{c}"} 7',
+      'calls_total{worker="3",route="/a b{c}"} 7',
+      '',
+    ].join('\n'),
+  );
+});
+
+it('fails the scrape if no worker responds', async () => {
+  await expect(hostMetrics('store', () => workersThatReply(undefined, null)).metrics()).rejects.toThrow('no worker responds');
+});
+
+it.each([
+  ['store', [null, null], null],
+  ['store', [null, 'it is syncing'], 'worker 2: it is syncing'],
+  ['store', [undefined, null], 'worker 1: it does not respond'],
+  ['gateway', [undefined, null], null],
+  ['gateway', ['it is shutting down', undefined], 'worker 1: it is shutting down'],
+] as const)('a %s whose workers report %j has the obstacle %j', async (role, replies, obstacle) => {
+  expect(await hostMetrics(role, () => workersThatReply(...replies)).obstacle()).toBe(obstacle);
+});

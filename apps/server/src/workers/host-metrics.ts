@@ -1,0 +1,44 @@
+/** The metrics ports of a host with several workers. Each serves the metrics and the health of all workers in one role. */
+import type { Role } from '@app/host';
+import type { MetricsPorts } from '@app/metrics';
+import type { WorkerProcess } from './worker-process.js';
+
+type Worker = Pick<WorkerProcess, 'number' | 'ask'>;
+
+export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<MetricsPorts, 'log'> {
+  const askAll = (what: 'metrics' | 'obstacle'): Promise<{ number: number; text: string | null | undefined }[]> =>
+    Promise.all(workers().map(async (worker) => ({ number: worker.number, text: await worker.ask(`${role} ${what}`) })));
+  return {
+    async metrics() {
+      const texts = (await askAll('metrics')).flatMap(({ number, text }) => (text ? { number, text } : []));
+      // An empty page would hide a host that serves nothing from the alert for a failed scrape.
+      if (texts.length === 0) throw new Error('no worker responds');
+      return mergedMetrics(texts);
+    },
+    /** Any gateway can serve any request, whereas each store node holds rows that the host's other workers lack. */
+    async obstacle() {
+      const replies = await askAll('obstacle');
+      const unready = replies.filter(({ text }) => text !== null);
+      const [first] = unready;
+      if (first === undefined || (role === 'gateway' && unready.length < replies.length)) return null;
+      return `worker ${first.number}: ${first.text ?? 'it does not respond'}`;
+    },
+  };
+}
+
+/** Adds the label `worker` to every sample. The samples of a metric stay together, as the Prometheus text format requires. */
+export function mergedMetrics(texts: readonly { readonly number: number; readonly text: string }[]): string {
+  const families = new Map<string, { readonly head: Set<string>; readonly samples: string[] }>();
+  for (const { number, text } of texts) {
+    let name = '';
+    for (const line of text.split('\n').filter((one) => one !== '')) {
+      const isHead = line.startsWith('#');
+      if (isHead) name = line.split(' ', 3)[2]!;
+      const family = families.get(name) ?? { head: new Set<string>(), samples: [] };
+      families.set(name, family);
+      if (isHead) family.head.add(line);
+      else family.samples.push(line.replace(/[{ ]/, (next) => `{worker="${number}"${next === '{' ? ',' : '} '}`));
+    }
+  }
+  return [...families.values()].flatMap(({ head, samples }) => [...head, ...samples]).join('\n') + '\n';
+}

@@ -1,0 +1,85 @@
+/** Registers the further workers of one role with the cluster, and keeps their agent directories in step with the result. */
+import { rmSync } from 'node:fs';
+import { fingerprintOf, newCredential } from '@app/certificates';
+import {
+  type AdminCall,
+  AdminClient,
+  createAgentDirectory,
+  NoResponse,
+  openState,
+  readIdentity,
+  type RegisteredWorkers,
+  storesIn,
+} from '@app/cluster-agent';
+import type { Environment } from '@app/environment';
+import { systemClock } from '@app/time';
+import { agentDirectoryOf, type FurtherWorker, furtherWorkersOf } from './worker-layout.js';
+
+const REGISTER = { method: 'POST', path: 'cluster/workers', timeoutMs: 10_000 } as const;
+
+export class Registration {
+  /** The keys that have been sent but have no directory yet. A retry sends the same ones, so that it uses up no names. */
+  readonly #pending = new Map<number, ReturnType<typeof newCredential>>();
+
+  /** @param first the variables of the first worker in this role. That worker must have started once. */
+  constructor(readonly first: Environment) {}
+
+  /**
+   * Calls a store node with the first worker's key: the named one, or else any that responds.
+   * @throws TriptychError if the node rejects the call; NoResponse
+   */
+  async call<T>(call: AdminCall, name?: string): Promise<T> {
+    const directory = this.first.TRIPTYCH_CLUSTER_DIR!;
+    const identity = readIdentity(directory)!;
+    const stores = storesIn(openState(directory, systemClock)).filter((store) => store.name === (name ?? store.name));
+    const isOwn = (store: { readonly name: string }): boolean =>
+      store.name === identity.name || `gateway-${store.name}` === identity.name;
+    const client = new AdminClient(identity.credential);
+    let failure = new NoResponse('no store node is known yet', 'unsent');
+    try {
+      for (const { key, address, ...store } of [...stores.filter(isOwn), ...stores.filter((one) => !isOwn(one))]) {
+        // A host cannot always reach its own advertised address.
+        const host = (store.workerOf ?? store.name) === identity.name ? '127.0.0.1' : address.host;
+        try {
+          return await client.call<T>({ host, port: address.adminPort, isTrusted: (shown) => shown === key }, call);
+        } catch (error) {
+          if (!(error instanceof NoResponse)) throw error;
+          failure = error;
+        }
+      }
+      throw failure;
+    } finally {
+      client.close();
+    }
+  }
+
+  /**
+   * Registers the workers 2 to `count`, and revokes all others except those in `kept`.
+   * @returns the workers on disk that have been revoked, by this call or by an operator
+   * @throws as `call` does; repeating it is safe
+   */
+  async register(count: number, kept: readonly FurtherWorker[] = []): Promise<FurtherWorker[]> {
+    const { first } = this;
+    const { clusterId, role } = readIdentity(first.TRIPTYCH_CLUSTER_DIR!)!;
+    const existing = furtherWorkersOf(first);
+    const numbers = [...new Set([...Array.from({ length: count - 1 }, (_, at) => at + 2), ...kept.map(({ number }) => number)])];
+    const wanted = numbers.map((number) => {
+      const held = existing.find((worker) => worker.number === number);
+      if (held === undefined && !this.#pending.has(number)) this.#pending.set(number, newCredential(systemClock.wallMs()));
+      return { number, isNew: held === undefined, credential: held?.identity.credential ?? this.#pending.get(number)! };
+    });
+    const keys = wanted.map(({ credential }) => fingerprintOf(credential.certificate));
+    const { names, entries } = await this.call<RegisteredWorkers>({ ...REGISTER, body: { keys } });
+    this.#pending.clear();
+    wanted.forEach(({ number, isNew, credential }, at) => {
+      const name = names[at];
+      if (isNew && name) createAgentDirectory(agentDirectoryOf(first, number), { clusterId, name, role, credential }, entries);
+    });
+    return existing.filter(({ identity }) => !names.includes(identity.name));
+  }
+
+  /** Deletes the agent directory of a worker that has been revoked and has exited. */
+  forget({ number }: FurtherWorker): void {
+    rmSync(agentDirectoryOf(this.first, number), { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Brings a host to its configured number of workers while it serves requests. New workers are registered and started, and one
+ * membership change then adds them and removes the surplus ones. Those are revoked and deleted only after they have handed over
+ * their rows. Every step can be repeated, so a host that is stopped at any point continues at its next start.
+ */
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { hostname } from 'node:os';
+import path from 'node:path';
+import type { Logger } from 'pino';
+import type { MembersState } from '@app/cluster-admin';
+import type { ClusterDescription } from '@app/cluster-agent';
+import type { RingMember } from '@app/contracts';
+import type { Role } from '@app/host';
+import { waitUntil } from '@app/runtime';
+import { workersIn } from '@app/store';
+import type { Registration } from './registration.js';
+import { type FurtherWorker, furtherWorkersOf } from './worker-layout.js';
+
+export interface ResizePorts {
+  readonly count: number;
+  readonly registrations: Partial<Record<Role, Pick<Registration, 'first' | 'call' | 'register' | 'forget'>>>;
+  /** Starts the workers on disk that are not running. */
+  readonly startWorkers: () => Promise<void>;
+  /** Resolves once the worker has exited. */
+  readonly stopWorker: (number: number) => Promise<unknown>;
+  readonly log: Pick<Logger, 'info' | 'warn'>;
+  readonly signal: AbortSignal;
+}
+
+type StoreRegistration = NonNullable<ResizePorts['registrations']['store']>;
+
+const POLL_MS = 1_000;
+const HINTS_TIMEOUT_MS = 30_000;
+const get = (at: string) => ({ method: 'GET', path: at, timeoutMs: 5_000 }) as const;
+
+/** @throws the reason of the signal */
+export async function resize(ports: ResizePorts): Promise<void> {
+  const { count, registrations, log } = ports;
+  const { store, gateway } = registrations;
+  const surplus = furtherWorkersOf(store?.first).filter(({ number }) => number > count);
+  // A gateway holds nothing that it would have to hand over.
+  if (gateway !== undefined) await register(ports, gateway, []);
+  if (store !== undefined) await register(ports, store, surplus);
+  await ports.startWorkers();
+  if (store === undefined) return;
+  if (!(await changeMembers(ports, store)))
+    return log.warn({ workers: count }, 'the change of workers was cancelled; it begins again when this host restarts');
+  for (const worker of surplus) await untilHintsDelivered(ports, store, worker);
+  await register(ports, store, []);
+  deleteUnusedRows(store);
+  log.info({ workers: count }, 'all workers are members');
+}
+
+/** Repeats `step` until it returns neither a reason to wait nor an error. Logs each new reason. */
+function persist({ log, signal }: ResizePorts, step: () => Promise<string | true>): Promise<true> {
+  let logged = '';
+  const check = async (): Promise<string | true> => {
+    const result = await step().catch((error: Error) => error.message);
+    if (result !== true && result !== logged) log.info({ reason: (logged = result) }, 'waiting to change the number of workers');
+    return result;
+  };
+  return waitUntil(check, { intervalMs: POLL_MS, signal });
+}
+
+function register(ports: ResizePorts, registration: StoreRegistration, kept: readonly FurtherWorker[]): Promise<true> {
+  return persist(ports, async () => {
+    const revoked = await registration.register(ports.count, kept);
+    for (const worker of revoked) {
+      // The store node of a surplus worker runs without its gateway.
+      if (worker.number <= ports.count || worker.identity.role === 'store') await ports.stopWorker(worker.number);
+      registration.forget(worker);
+    }
+    return revoked.some(({ number }) => number <= ports.count) ? 'a worker was revoked, and is being replaced' : true;
+  });
+}
+
+/** Resolves to false if an operator has cancelled the change. */
+async function changeMembers(ports: ResizePorts, store: StoreRegistration): Promise<boolean> {
+  const node = store.first.TRIPTYCH_NODE_ID!;
+  const names = furtherWorkersOf(store.first).flatMap(({ number, identity }) => (number <= ports.count ? identity.name : []));
+  const isAsWanted = (members: readonly RingMember[]): boolean =>
+    String(workersIn(members, node).map((member) => member.node)) === String(names.toSorted());
+  let hasBegun = false;
+  let isDone = false;
+  await persist(ports, async () => {
+    const { epoch, members, next, history } = await store.call<MembersState>(get('members'), node);
+    isDone = next === null && isAsWanted(members) && members.some((member) => member.node === node);
+    // A change that was in progress when this host started counts too.
+    hasBegun ||= next !== null && isAsWanted(next) && !isAsWanted(members);
+    if (next !== null) return `a membership change is in progress: ${history.at(-1)!.what}`;
+    if (isDone || hasBegun) return true;
+    // A host that is joining brings its workers along (self-join.ts).
+    if (!members.some((member) => member.node === node)) return `${node} is not a member yet`;
+    const { processes } = await store.call<ClusterDescription>(get('cluster'), node);
+    const workers = processes.flatMap(({ name, address }) =>
+      names.includes(name) && address !== null ? { node: name, host: address.host, port: address.port } : [],
+    );
+    if (workers.length < names.length) return 'the new workers are starting';
+    const body = {
+      change: { kind: 'workers', node, workers },
+      by: `triptych serve on ${hostname()}`.slice(0, 128),
+      ifEpoch: epoch,
+    };
+    await store.call({ method: 'POST', path: 'members', body, timeoutMs: 30_000 }, node);
+    hasBegun = true;
+    return 'the members have agreed';
+  });
+  return isDone;
+}
+
+/** Anti-entropy repairs what the worker has not delivered by the timeout. */
+async function untilHintsDelivered(
+  { signal }: ResizePorts,
+  store: StoreRegistration,
+  { identity }: FurtherWorker,
+): Promise<void> {
+  const isDelivered = (): Promise<boolean> =>
+    store.call<MembersState>(get('members'), identity.name).then(
+      ({ waiting }) => waiting.hints === 0,
+      () => true,
+    );
+  await waitUntil(isDelivered, { intervalMs: POLL_MS, timeoutMs: HINTS_TIMEOUT_MS, onTimeout: () => {}, signal });
+}
+
+/** Deletes the rows of former workers, including directories that they had set aside. */
+function deleteUnusedRows({ first }: StoreRegistration): void {
+  const directory = path.join(first.TRIPTYCH_DATA_DIR!, 'workers');
+  const current = furtherWorkersOf(first).map(({ identity }) => identity.name);
+  const prefix = `${first.TRIPTYCH_NODE_ID}-w`;
+  for (const name of existsSync(directory) ? readdirSync(directory) : []) {
+    const owner = name.replace(/\.set-aside-\d+$/, '');
+    if (owner.startsWith(prefix) && !current.includes(owner)) rmSync(path.join(directory, name), { recursive: true });
+  }
+}

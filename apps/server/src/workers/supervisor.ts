@@ -1,0 +1,144 @@
+/**
+ * Runs a host as several workers. Each worker is a process with an ordinary store node and gateway, and the gateways share the HTTP
+ * port. docs/internals/workers.md gives the reasons for this design.
+ */
+import type { Logger } from 'pino';
+import { gatewayConfiguration, storeConfiguration } from '@app/environment';
+import type { Role, RoleVariables } from '@app/host';
+import { requireFreePort } from '@app/http';
+import { createLogger } from '@app/logging';
+import { serveMetrics } from '@app/metrics';
+import type { WorkerMessage, WorkerTerms } from '@app/runtime';
+import { UsageError } from '@app/terminal';
+import { hostMetrics } from './host-metrics.js';
+import { Registration } from './registration.js';
+import { resize } from './resize.js';
+import { furtherWorkersOf, rolesIn, variablesOf } from './worker-layout.js';
+import { type WorkerOwner, WorkerProcess, type WorkerStart } from './worker-process.js';
+
+const configurationOf = { store: storeConfiguration, gateway: gatewayConfiguration };
+
+/** Whether the host has further workers, or is to get some. */
+export const needsSupervisor = ({ store, gateway }: RoleVariables, count: number): boolean =>
+  count > 1 || [store, gateway].some((first) => furtherWorkersOf(first).length > 0);
+
+/**
+ * Starts the workers. The process exits once they have stopped.
+ * @param first what the first worker runs
+ * @throws UsageError if the host cannot have several workers; ConfigurationError; EADDRINUSE
+ */
+export async function superviseWorkers(first: WorkerStart, count: number, program: string): Promise<void> {
+  const { application: _, ...variables } = first;
+  const configurations = rolesIn(variables).map(([role, environment]) => ({ role, ...configurationOf[role](environment) }));
+  const problem = 'a host with several workers needs';
+  if (process.platform !== 'linux') throw new UsageError(`${problem} Linux, because they share the HTTP port`);
+  for (const configuration of configurations) {
+    const { agent, tls, host } = configuration;
+    if (agent === undefined) throw new UsageError(`${problem} TRIPTYCH_CLUSTER_DIR and TRIPTYCH_ADMIN_SEEDS`);
+    if (tls !== undefined && !agent.managesCertificates)
+      throw new UsageError(`${problem} managed certificates, but TRIPTYCH_TLS_DIR is set`);
+    if ('httpPort' in configuration) await requireFreePort({ host, port: configuration.httpPort });
+  }
+  const { role, nodeId: node, zone, logLevel } = configurations[0]!;
+  const log = createLogger({ role, node, zone }, logLevel);
+  const supervisor = new Supervisor(first, variables, count, program, log);
+  for (const { role: served, metrics } of configurations)
+    if (metrics !== undefined) serveMetrics(metrics, { ...hostMetrics(served, () => supervisor.workersIn(served)), log });
+  for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => supervisor.stop('SIGTERM'));
+  // Ctrl-C in a terminal reaches the workers too, and a second SIGINT would kill them.
+  process.on('SIGINT', () => supervisor.stop(process.stdin.isTTY ? null : 'SIGINT'));
+  process.once('disconnect', () => supervisor.stop('SIGINT'));
+}
+
+class Supervisor implements WorkerOwner {
+  readonly #workers = new Map<number, WorkerProcess>();
+  readonly #stopping = new AbortController();
+  #isResizing = false;
+
+  constructor(
+    private readonly first: WorkerStart,
+    private readonly variables: RoleVariables,
+    private readonly count: number,
+    readonly program: string,
+    readonly log: Logger,
+  ) {
+    this.#workers.set(1, new WorkerProcess(1, first, this));
+    void this.#startWorkers();
+  }
+
+  workersIn(role: Role): WorkerProcess[] {
+    return [...this.#workers.values()].filter(({ start }) => start[role] !== undefined);
+  }
+
+  /** A second SIGTERM reaches the workers too, and cuts their graceful shutdown short. */
+  stop(signal: NodeJS.Signals | null, exitCode = 0): void {
+    const isRepeated = signal === 'SIGINT' && this.#stopping.signal.aborted;
+    this.#stopping.abort();
+    const stops = [...this.#workers.values()].map((worker) => worker.stop(isRepeated ? null : signal));
+    void Promise.all(stops).then((codes) => process.exit(exitCode || Math.max(...codes)));
+  }
+
+  termsFor({ number }: WorkerProcess): WorkerTerms {
+    // Some gateway must respond while none is ready, if only to say why.
+    const isPortOpen = this.workersIn('gateway').some(({ isListening }) => isListening);
+    return { count: this.count, listensWhenReady: number > 1 || isPortOpen };
+  }
+
+  onListening(worker: WorkerProcess): void {
+    this.#announceSiblings();
+    // The first worker has now shown that this host is not a copy of a running one, whose workers it would otherwise revoke.
+    if (worker.number === 1 && !this.#isResizing) this.#resize();
+  }
+
+  onUsage(sender: WorkerProcess, message: WorkerMessage): void {
+    for (const worker of this.workersIn('gateway')) if (worker !== sender && worker.isListening) worker.send(message);
+  }
+
+  /** The host ends if its first worker cannot start at all, or says with exit code 2 that a restart does not help. */
+  onExit({ number, hasListened }: WorkerProcess, code: number): boolean {
+    this.#announceSiblings();
+    if (number > 1 || (hasListened && code !== 2)) return true;
+    this.stop('SIGTERM', code);
+    return false;
+  }
+
+  #announceSiblings(): void {
+    const workers = this.workersIn('gateway');
+    const pids = workers.flatMap(({ pid }) => pid ?? []);
+    for (const worker of workers) worker.send({ type: 'siblings', pids });
+  }
+
+  async #startWorkers(): Promise<void> {
+    const starts = new Map<number, RoleVariables>();
+    for (const [role, first] of rolesIn(this.variables))
+      for (const worker of furtherWorkersOf(first)) {
+        // A surplus worker runs only to hand over its rows. Its gateway would fail the host's health checks when it stops.
+        if (role === 'gateway' && worker.number > this.count) continue;
+        starts.set(worker.number, { ...starts.get(worker.number), [role]: variablesOf(first, worker) });
+      }
+    for (const [number, roles] of starts) {
+      // A worker that was started in only one role, because the other was not registered yet, restarts with both.
+      const running = this.#workers.get(number);
+      if (running !== undefined && rolesIn(roles).every(([role]) => running.start[role] !== undefined)) continue;
+      if (running !== undefined) await running.stop('SIGINT');
+      if (this.#stopping.signal.aborted) return;
+      this.#workers.set(number, new WorkerProcess(number, { ...roles, application: this.first.application }, this));
+    }
+  }
+
+  #resize(): void {
+    this.#isResizing = true;
+    const { signal } = this.#stopping;
+    resize({
+      count: this.count,
+      registrations: Object.fromEntries(rolesIn(this.variables).map(([role, first]) => [role, new Registration(first)])),
+      startWorkers: () => this.#startWorkers(),
+      stopWorker: async (number) => {
+        await this.#workers.get(number)?.stop('SIGINT');
+        this.#workers.delete(number);
+      },
+      log: this.log,
+      signal,
+    }).catch((error: unknown) => signal.aborted || this.log.error({ err: error }, 'could not change the number of workers'));
+  }
+}

@@ -1,0 +1,136 @@
+/** Runs one worker as a child process, and restarts it if it exits or hangs. */
+import { type ChildProcess, fork } from 'node:child_process';
+import type { Logger } from 'pino';
+import type { RoleVariables } from '@app/host';
+import { WORKER_VARIABLE, type WorkerMessage, type WorkerMessages, type WorkerTerms } from '@app/runtime';
+import { backoffMs, type Cancel, repeat, systemClock, systemRandom } from '@app/time';
+
+/** The first message to a worker. */
+export interface WorkerStart extends RoleVariables {
+  /** The program to run in place of the built-in gateway. */
+  readonly application: string | undefined;
+}
+
+export interface WorkerOwner {
+  readonly log: Logger;
+  /** The program that a worker runs. */
+  readonly program: string;
+  termsFor(worker: WorkerProcess): WorkerTerms;
+  onListening(worker: WorkerProcess): void;
+  onUsage(worker: WorkerProcess, message: WorkerMessage): void;
+  /** Called if the worker exits without having been stopped. Returns whether to restart it. */
+  onExit(worker: WorkerProcess, code: number): boolean;
+}
+
+const RESTART_MS = [250, 30_000] as const;
+/** A worker that ran for this long restarts without delay. */
+const STEADY_MS = 60_000;
+/** A hung worker still receives its share of the connections. Pings are counted, because a pause of the host also stops the pings. */
+const PING = { everyMs: 10_000, missedMax: 6 };
+const REPLY_TIMEOUT_MS = 3_000;
+
+export class WorkerProcess {
+  isListening = false;
+  hasListened = false;
+  #child: ChildProcess | undefined;
+  #isStopping = false;
+  #failures = 0;
+  #lastId = 0;
+  #cancelTimer: Cancel = () => {};
+  readonly #replies = new Map<number, (text: string | null) => void>();
+  readonly #stopped = Promise.withResolvers<number>();
+
+  constructor(
+    readonly number: number,
+    readonly start: WorkerStart,
+    private readonly owner: WorkerOwner,
+  ) {
+    this.#fork();
+  }
+
+  get pid(): number | undefined {
+    return this.#child?.pid;
+  }
+
+  /** Drops the message if the worker is not running. */
+  send(message: WorkerMessage | WorkerStart): void {
+    this.#child?.send(message, () => {});
+  }
+
+  /** Resolves to undefined if the worker does not respond in time. */
+  ask(question: WorkerMessages['ask']['question']): Promise<string | null | undefined> {
+    if (this.#child === undefined) return Promise.resolve(undefined);
+    const id = ++this.#lastId;
+    return new Promise((resolve) => {
+      const settle = (text?: string | null): void => {
+        cancel();
+        this.#replies.delete(id);
+        resolve(text);
+      };
+      const cancel = systemClock.after(REPLY_TIMEOUT_MS, settle);
+      this.#replies.set(id, settle);
+      this.send({ type: 'ask', id, question });
+    });
+  }
+
+  /**
+   * Resolves to the exit code once the worker has exited.
+   * @param signal null if the worker has already received one
+   */
+  stop(signal: NodeJS.Signals | null): Promise<number> {
+    this.#isStopping = true;
+    if (this.#child === undefined) this.#end(0);
+    else if (signal !== null) this.#child.kill(signal);
+    return this.#stopped.promise;
+  }
+
+  #end(code: number): void {
+    this.#cancelTimer();
+    this.#stopped.resolve(code);
+  }
+
+  #fork(): void {
+    const { owner } = this;
+    const env = { ...process.env, [WORKER_VARIABLE]: JSON.stringify(owner.termsFor(this)) };
+    // The structured clone keeps the variables that are undefined, which the worker must delete from its environment.
+    const child = (this.#child = fork(owner.program, [], { env, serialization: 'advanced' }));
+    const startedMs = systemClock.monotonicMs();
+    child.on('message', (message: WorkerMessage | { readonly type: 'listening' }) => {
+      if (message.type === 'listening') this.#onListening();
+      else if (message.type === 'reply') this.#replies.get(message.id)?.(message.text);
+      else if (message.type === 'usage') owner.onUsage(this, message);
+    });
+    child.on('error', (error) => owner.log.error({ worker: this.number, err: error }, 'could not run a worker'));
+    child.on('close', (code, signal) => {
+      [this.#child, this.isListening] = [undefined, false];
+      // A worker that is still loading has no signal handlers yet.
+      if (this.#isStopping) return this.#end(code ?? (signal === 'SIGTERM' || signal === 'SIGINT' ? 0 : 1));
+      this.#cancelTimer();
+      if (!owner.onExit(this, code ?? 1)) return;
+      this.#failures = systemClock.monotonicMs() - startedMs > STEADY_MS ? 1 : this.#failures + 1;
+      const restartInMs = Math.round(backoffMs(this.#failures, ...RESTART_MS, systemRandom.fraction()));
+      owner.log.error({ worker: this.number, code, signal, restartInMs }, 'a worker has exited');
+      this.#cancelTimer = systemClock.after(restartInMs, () => this.#fork());
+    });
+    this.send(this.start);
+  }
+
+  #onListening(): void {
+    if (this.isListening) return;
+    this.isListening = this.hasListened = true;
+    let missed = 0;
+    const ping = async (): Promise<void> => {
+      const child = this.#child;
+      missed = (await this.ask('ping')) === undefined ? missed + 1 : 0;
+      if (missed < PING.missedMax) return;
+      this.owner.log.error({ worker: this.number }, 'a worker does not respond, and is being killed');
+      child?.kill('SIGKILL');
+    };
+    this.#cancelTimer = repeat(
+      systemClock,
+      () => PING.everyMs,
+      () => void ping(),
+    );
+    this.owner.onListening(this);
+  }
+}

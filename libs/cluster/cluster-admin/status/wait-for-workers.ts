@@ -1,0 +1,26 @@
+import { waitUntil } from '@app/runtime';
+import type { Output } from '@app/terminal';
+import type { AdminConnection } from '../admin-call.js';
+import { workerChangesOf } from './findings.js';
+import { surveyCluster } from './survey.js';
+
+const TIMEOUT_MS = 5 * 60_000;
+
+/**
+ * The hosts of a new cluster add their workers just after it has started. Commands that a membership change would interrupt wait
+ * for that. After the timeout, or if the cluster cannot be reached, they continue and report their own error.
+ */
+export async function waitForWorkers(cluster: AdminConnection, output: Output): Promise<void> {
+  const pending = (): Promise<string | true> =>
+    surveyCluster(cluster).then(
+      (survey) => workerChangesOf(survey)[0]?.detail ?? true,
+      () => true,
+    );
+  if ((await pending()) === true) return;
+  await waitUntil(pending, {
+    intervalMs: 500,
+    timeoutMs: TIMEOUT_MS,
+    onTimeout: () => {},
+    progress: output.progress({ label: 'waiting' }),
+  });
+}

@@ -1,0 +1,63 @@
+/** The messages between the supervisor of a host and its workers (apps/server/src/workers), and a worker's end of the channel. */
+import type { Cancel } from '@app/time';
+
+/** What a worker is told before it starts. */
+export interface WorkerTerms {
+  /** The number of workers that the host is configured to run. */
+  readonly count: number;
+  /** Whether the gateway opens the HTTP port only once it is ready, because other workers can serve meanwhile. */
+  readonly listensWhenReady: boolean;
+}
+
+/** The callers whose use has changed, with a number for each. */
+export type CallerCounts = readonly (readonly [caller: string, count: number])[];
+
+export interface WorkerMessages {
+  /** From the supervisor. The worker responds with a `reply` that has the same id. */
+  readonly ask: { readonly id: number; readonly question: 'ping' | `${'store' | 'gateway'} ${'metrics' | 'obstacle'}` };
+  readonly reply: { readonly id: number; readonly text: string | null };
+  /** From the supervisor, whenever a worker starts to listen or exits. */
+  readonly siblings: { readonly pids: readonly number[] };
+  /** From a worker to all the others: its requests since the last message, and its open event streams. */
+  readonly usage: {
+    readonly pid: number;
+    readonly limit: string;
+    readonly requests: CallerCounts;
+    readonly streams: CallerCounts;
+  };
+}
+
+export type WorkerMessage = {
+  [Type in keyof WorkerMessages]: { readonly type: Type } & WorkerMessages[Type];
+}[keyof WorkerMessages];
+
+export interface WorkerChannel extends WorkerTerms {
+  /** Drops the message if the supervisor has exited. */
+  send(message: WorkerMessage): void;
+  on<Type extends keyof WorkerMessages>(type: Type, listener: (message: WorkerMessages[Type]) => void): Cancel;
+}
+
+/** Holds the `WorkerTerms` as JSON. A variable also reaches a team's application, which has its own copy of this module. */
+export const WORKER_VARIABLE = 'TRIPTYCH_SUPERVISED';
+
+/** Returns null unless this process is one of several workers of a host. */
+export function workerChannel(): WorkerChannel | null {
+  const terms = process.env[WORKER_VARIABLE];
+  if (terms === undefined || process.send === undefined) return null;
+  return {
+    ...(JSON.parse(terms) as WorkerTerms),
+    send: (message) => void process.send!(message, () => {}),
+    on(type, listener) {
+      const filtered = (message: WorkerMessage): void => void (message.type === type && listener(message as never));
+      process.on('message', filtered);
+      return () => void process.off('message', filtered);
+    },
+  };
+}
+
+/** Responds to one kind of question from the supervisor. */
+export const respondTo = (
+  channel: WorkerChannel,
+  asked: WorkerMessages['ask']['question'],
+  respond: () => string | null,
+): Cancel => channel.on('ask', ({ id, question }) => question === asked && channel.send({ type: 'reply', id, text: respond() }));
