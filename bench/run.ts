@@ -45,6 +45,7 @@ import { startTime } from './start-time.js';
 import { whyNoCounters } from './system-counters.js';
 import { tls } from './tls.js';
 import { users } from './users.js';
+import { workers } from './workers.js';
 
 const LOAD = 'load';
 /** The parts run in order: first those that share a cluster, then those that need the machine to themselves. */
@@ -70,7 +71,7 @@ const ALONE: typeof SHARED = {
   cassandra: cassandraPeer,
 };
 /** These parts run only if `--only` names them. */
-const ON_REQUEST: typeof SHARED = { soak };
+const ON_REQUEST: typeof SHARED = { soak, workers };
 
 // This file is dist/apps/bench/run.js.
 const programs = path.dirname(path.dirname(fileURLToPath(import.meta.url)));

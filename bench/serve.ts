@@ -5,6 +5,7 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { PORTS_PER_WORKER } from '@app/host';
 import { freePortBlock } from '../libs/local-cluster/src/plan/free-ports.js';
 import type { Bench } from './bench.js';
 import { ended, endWithBench } from './end-with-bench.js';
@@ -14,7 +15,6 @@ import { compareClusters } from './two-clusters.js';
 
 const HOST = '127.0.0.1';
 const ZONES = ['a', 'b', 'c'];
-const PORTS_PER_HOST = 6;
 const READY_WITHIN_MS = 90_000;
 
 export const serve = (bench: Bench): Promise<Finding> =>
@@ -30,13 +30,18 @@ export const serve = (bench: Bench): Promise<Finding> =>
   });
 
 /** @param processes the flags of each process of a host */
-async function startHosts({ programs, directory }: Bench, name: string, processes: readonly string[][]): Promise<Server> {
+export async function startHosts(
+  { programs, directory }: Bench,
+  name: string,
+  processes: readonly string[][],
+  workers = 1,
+): Promise<Server> {
   const env = { TRIPTYCH_LOG_LEVEL: 'error', ...process.env, TRIPTYCH_DRAIN_MS: '0' };
   const triptych = (...args: string[]): string =>
     execFileSync(process.execPath, [path.join(programs, 'cli', 'main.js'), ...args], { env, encoding: 'utf8', stdio: 'pipe' });
   const data = (zone: string): string => `--data=${path.join(directory, name, zone)}`;
-  const firstPort = await freePortBlock(HOST, ZONES.length * PORTS_PER_HOST);
-  const ports = ZONES.map((_, index) => firstPort + index * PORTS_PER_HOST);
+  const firstPort = await freePortBlock(HOST, ZONES.length * workers * PORTS_PER_WORKER);
+  const ports = ZONES.map((_, index) => firstPort + index * workers * PORTS_PER_WORKER);
   const children: ChildProcess[] = [];
   const server: Server = {
     name,
@@ -47,13 +52,14 @@ async function startHosts({ programs, directory }: Bench, name: string, processe
   try {
     for (const [index, zone] of ZONES.entries()) {
       const command = index === 0 ? ['init', '--no-auth'] : ['join', triptych('invite', data(ZONES[0]!))];
-      triptych(...command, `--zone=${zone}`, `--advertise=${HOST}`, `--port=${ports[index]}`, data(zone));
+      triptych(...command, `--zone=${zone}`, `--advertise=${HOST}`, `--port=${ports[index]}`, `--workers=${workers}`, data(zone));
       for (const flags of processes) {
         const args = [path.join(programs, 'server', 'main.js'), data(zone), ...flags];
         children.push(spawn(process.execPath, args, { env, stdio: 'inherit' }));
         endWithBench(children.at(-1)!);
       }
     }
+    if (workers > 1) triptych('status', '--wait=5m', data(ZONES[0]!));
     const deadlineMs = performance.now() + READY_WITHIN_MS;
     for (const url of server.urls) await untilReady(url, deadlineMs);
     return server;

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { type StoreState, untilNone, votes } from '../cluster-state.js';
-import { MemoryLimit } from './memory-limit.js';
+import { ControlGroup } from '../control-group.js';
 
 export const ADDRESS = '127.0.0.1';
 export const PORTS_PER_HOST = 6;
@@ -24,7 +24,7 @@ export class LimitedHost {
   isServing = false;
   /** How often the process has exited without being told to, for example because it exceeded its limit. */
   crashes = 0;
-  readonly #limit: MemoryLimit;
+  readonly #limit: ControlGroup;
   #child: ChildProcess | null = null;
 
   constructor(
@@ -36,7 +36,7 @@ export class LimitedHost {
   ) {
     this.url = `http://${ADDRESS}:${port}`;
     this.storeDirectory = path.join(directory, 'store');
-    this.#limit = new MemoryLimit(zone, memoryBytes);
+    this.#limit = ControlGroup.withMemory(zone, memoryBytes);
     // This listener must run before the one that removes the benchmark's directory.
     process.prependOnceListener('exit', () => this.#release());
   }

@@ -19,7 +19,7 @@ import { CheckedLoad, type CheckedRequest } from './checked-load.js';
 import { EventStreams } from './event-streams.js';
 import { type Levels, stillGrowing, trendsOf } from './leveling.js';
 import { ADDRESS, LimitedHost, PORTS_PER_HOST } from './limited-host.js';
-import { dropFromCache } from './memory-limit.js';
+import { dropFromCache } from '../control-group.js';
 
 const ZONES = ['a', 'b', 'c'];
 /** Lists of this length take the most space per favorite, so the table outgrows the memory after the shortest fill. */

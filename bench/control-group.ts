@@ -1,0 +1,75 @@
+/** Limits the memory or the CPU time of processes with a Linux control group, of version 1 or 2. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+
+const ROOT = '/sys/fs/cgroup';
+/** A short period keeps a throttled process from pausing for as long as its peers wait for it. */
+const PERIOD_US = 20_000;
+
+/** The contents of the files that set a limit. */
+type Settings = Readonly<Record<string, string | number>>;
+
+export class ControlGroup {
+  readonly #group: string;
+
+  /** Unlike a heap limit, this one includes the cached pages of the table. */
+  static withMemory(name: string, bytes: number): ControlGroup {
+    return new ControlGroup(name, 'memory', { 'memory.limit_in_bytes': bytes }, { 'memory.max': bytes });
+  }
+
+  /** @param cores a fraction of one core */
+  static withCpu(name: string, cores: number): ControlGroup {
+    const quotaUs = Math.round(cores * PERIOD_US);
+    const version1 = { 'cpu.cfs_period_us': PERIOD_US, 'cpu.cfs_quota_us': quotaUs };
+    return new ControlGroup(name, 'cpu', version1, { 'cpu.max': `${quotaUs} ${PERIOD_US}` });
+  }
+
+  /** @throws Error if this user may not create a control group */
+  private constructor(name: string, controller: string, version1: Settings, version2: Settings) {
+    const own = readFileSync('/proc/self/cgroup', 'utf8');
+    const ownOfVersion1 = new RegExp(`^\\d+:(?:\\w+,)*${controller}(?:,\\w+)*:(.*)$`, 'm').exec(own)?.[1];
+    // In version 2, a group that has processes cannot limit its children, so the new group is a sibling.
+    const parent =
+      ownOfVersion1 === undefined
+        ? path.join(ROOT, path.dirname(/^0::(.*)$/m.exec(own)?.[1] ?? '/'))
+        : path.join(ROOT, controller, ownOfVersion1);
+    this.#group = path.join(parent, `triptych-${process.pid}-${name}`);
+    try {
+      mkdirSync(this.#group);
+      for (const [file, value] of Object.entries(ownOfVersion1 === undefined ? version2 : version1))
+        writeFileSync(path.join(this.#group, file), String(value));
+    } catch (error) {
+      throw new Error(`cannot limit ${controller} with a cgroup; run as root: ${(error as Error).message}`, { cause: error });
+    }
+  }
+
+  add(pid: number): this {
+    writeFileSync(path.join(this.#group, 'cgroup.procs'), String(pid));
+    return this;
+  }
+
+  /** Returns the arguments of `sh` that run a command under the limit. The command keeps the process id of the shell. */
+  shellArguments(command: readonly string[]): string[] {
+    return ['-c', 'echo $$ > "$0" && exec "$@"', path.join(this.#group, 'cgroup.procs'), ...command];
+  }
+
+  /** Returns the processes under the limit, including those that the command started. */
+  pids(): number[] {
+    return (readFileSync(path.join(this.#group, 'cgroup.procs'), 'utf8').match(/\d+/g) ?? []).map(Number);
+  }
+
+  /** @throws Error if a process is still under the limit */
+  remove(): void {
+    rmdirSync(this.#group);
+  }
+}
+
+/** Drops a directory's files from the page cache. Pages that another cgroup has cached would not count toward a limit. */
+export function dropFromCache(directory: string): void {
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
+    const file = path.join(directory, name);
+    if (statSync(file).isFile())
+      execFileSync('dd', [`of=${file}`, 'oflag=nocache', 'conv=notrunc,fdatasync', 'count=0', 'status=none']);
+  }
+}

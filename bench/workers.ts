@@ -1,0 +1,84 @@
+/**
+ * Compares hosts with one worker and hosts with four. A small machine cannot give each worker a core, so each process gets the same
+ * small CPU quota instead.
+ */
+import { availableParallelism } from 'node:os';
+import type { Bench } from './bench.js';
+import { ControlGroup } from './control-group.js';
+import { failuresText } from './load.js';
+import { pairedRounds } from './paired-rounds.js';
+import { type Finding, type Measurement, median, prose } from './report.js';
+import { startHosts } from './serve.js';
+import { measureLoad } from './side-by-side.js';
+import { childrenOf, threadCpuMicroseconds } from './system-counters.js';
+import type { Server } from './targets.js';
+import { halfAndHalfOf } from './users.js';
+
+const WORKERS = 4;
+const HOSTS = 3;
+/** The workers of the larger cluster may use this share of the machine. The rest is for the load generator. */
+const MACHINE_SHARE = 0.6;
+
+export async function workers(bench: Bench): Promise<Finding> {
+  const { seconds, rounds, warmSeconds, inFlight, users } = bench.size;
+  const quota = Math.min(1, (MACHINE_SHARE * availableParallelism()) / (HOSTS * WORKERS));
+  const servers: Server[] = [];
+  const groups: ControlGroup[] = [];
+  try {
+    for (const count of [1, WORKERS]) {
+      bench.log(`starting hosts with ${count} workers`);
+      servers.push(await startHosts(bench, `workers-${count}`, [[]], count));
+    }
+    const hostsOf = (server: Server): number[][] => server.pids()['hosts']!.map((pid) => [pid, ...childrenOf(pid)]);
+    const loadOf = (server: Server, count: number) => ({
+      server: { ...server, pids: () => ({ hosts: hostsOf(server).flat() }) },
+      next: halfAndHalfOf(server, users),
+      count,
+    });
+    const loads = [loadOf(servers[0]!, 1), loadOf(servers[1]!, WORKERS)] as const;
+    // Each process must serve as many requests, to be optimized as far.
+    for (const load of loads) await measureLoad(load, inFlight * load.count, warmSeconds * load.count);
+    for (const pid of servers.flatMap(hostsOf).flat()) groups.push(ControlGroup.withCpu(String(pid), quota).add(pid));
+
+    const threadsNow = (): Map<number, number>[] =>
+      hostsOf(servers[1]!).map((pids) => new Map(pids.flatMap(threadCpuMicroseconds)));
+    const before = threadsNow();
+    const [one, many] = await pairedRounds(loads, rounds, async (load, round) => {
+      const measured = await measureLoad(load, inFlight * load.count, 2 * seconds);
+      bench.log(`round ${round} of ${rounds}: ${load.server.name}: ${measured.requestsPerSecond.toFixed(0)} per second`);
+      return measured;
+    });
+    const shares = threadsNow().map((threads, host) => {
+      const used = [...threads].map(([thread, us]) => us - (before[host]!.get(thread) ?? 0));
+      return Math.max(...used) / used.reduce((sum, us) => sum + us, 0);
+    });
+    const busiest = Math.max(...shares);
+    const speedup = median(many.map(({ requestsPerSecond }, round) => requestsPerSecond / one[round]!.requestsPerSecond));
+    return {
+      name: 'Workers',
+      summary: prose`With every process limited to ${100 * quota}% of a core, three hosts with ${WORKERS} workers serve ${speedup} times
+        as many mixed requests as with one. The busiest thread does ${100 * busiest}% of its host's work.`,
+      how: `Two clusters of three hosts run in ${rounds} interleaved rounds of ${2 * seconds} s, with ${inFlight} requests in flight for each worker of a host.`,
+      goals: [
+        {
+          what: `share of its host's work that the busiest thread does, with ${WORKERS} workers`,
+          value: busiest,
+          atMost: 0.35,
+          unit: '',
+        },
+        { what: `throughput with one worker, relative to ${WORKERS}`, value: 1 / speedup, atMost: 1 / 3, unit: '' },
+      ],
+      table: [['workers', 'requests per second', 'CPU us per request', 'failed'], rowOf(1, one), rowOf(WORKERS, many)],
+    };
+  } finally {
+    for (const server of servers.reverse()) await server.stop();
+    for (const group of groups) group.remove();
+  }
+}
+
+const rowOf = (count: number, rounds: readonly Measurement[]): (string | number)[] => [
+  String(count),
+  median(rounds.map(({ requestsPerSecond }) => requestsPerSecond)),
+  median(rounds.map(({ cpuUsPerRequest }) => cpuUsPerRequest)),
+  failuresText(rounds.flatMap(({ failures }) => failures)),
+];
