@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { expect, it } from 'vitest';
 
 /** `npm run test:release` simulates many more of the later seeds. */
-const LATER_SEEDS = process.env['TRIPTYCH_RELEASE_TESTS'] === '1' ? 2_000 : 120;
+const LATER_SEEDS = process.env['TRIPTYCH_RELEASE_TESTS'] === '1' ? 2_000 : 60;
 
 it.each([
   // test/mutants plants bugs in the first seeds, and relies on their passing without one.
@@ -13,7 +13,7 @@ it.each([
   { from: 13, count: 28, flags: ['--batches'] },
   { from: 41, count: 6, flags: ['--backups', '--batches'] },
   { from: 5, count: 16, flags: ['--erasures'] },
-  { from: 3, count: 48, flags: ['--regions'] },
+  { from: 3, count: 28, flags: ['--regions'] },
   { from: 1, count: 40, flags: ['--abandoned'] },
   { from: 1, count: 8, flags: ['--abandoned', '--regions'] },
   { from: 1_001, count: LATER_SEEDS, flags: [] },

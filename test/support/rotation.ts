@@ -8,22 +8,17 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
   [
     'test/deploy/container.long-spec.ts',
     'test/e2e/bench-release.long-spec.ts',
-    'test/e2e/nest-conventions.long-spec.ts',
     'test/e2e/oldest-versions.long-spec.ts',
     'test/repository/nest-build.long-spec.ts',
   ],
-  [
-    'test/deploy/kubernetes.long-spec.ts',
-    'test/e2e/bench.long-spec.ts',
-    'test/e2e/book-shop.long-spec.ts',
-    'test/e2e/nest-applications.long-spec.ts',
-  ],
+  ['test/deploy/kubernetes.long-spec.ts', 'test/e2e/bench.long-spec.ts', 'test/e2e/book-shop.long-spec.ts'],
   [
     'test/e2e/because-you-liked.long-spec.ts',
     'test/e2e/bench-large-node.long-spec.ts',
-    'test/e2e/install.long-spec.ts',
+    'test/e2e/nest-conventions.long-spec.ts',
     'test/e2e/site.long-spec.ts',
   ],
+  ['test/e2e/install.long-spec.ts', 'test/e2e/nest-applications.long-spec.ts'],
 ];
 
 /**
