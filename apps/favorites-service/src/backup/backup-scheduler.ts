@@ -5,7 +5,7 @@ import { StoreNode } from '@app/store';
 import { StoreTransport } from '@app/store/module';
 import { pollTimers, repeat } from '@app/time';
 import { BackupProcess } from './backup-process.js';
-import { isDue, lastRunIn, runnerOf, scheduleProblem } from './backup-turn.js';
+import { candidatesIn, isDue, lastRunIn, runnerOf, scheduleProblem } from './backup-turn.js';
 
 const CHECK_EVERY_MS = 1_000;
 /** Longer than the interval between the checks of an idle process. */
@@ -70,10 +70,7 @@ export class BackupScheduler {
     if (schedule === undefined || isRestorePending(agent.state) || this.node.standing === 'unknown') return null;
     const { peers, membership } = this.node.stats();
     const withAgent = new Set(agent.processes().map(({ name }) => name));
-    const up = membership.members.map(({ node }) => node).filter((node) => peers[node]?.state !== 'down');
-    // Skip the run if this node cannot reach a majority. The run would fail, and its result could overwrite the result of a run
-    // on the majority side.
-    if (2 * up.length <= membership.members.length) return null;
+    const up = candidatesIn(membership.members, (node) => peers[node]?.state !== 'down');
     return runnerOf(
       up.filter((node) => withAgent.has(node)),
       lastRunIn(agent.state),

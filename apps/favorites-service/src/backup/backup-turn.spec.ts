@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { BackupRun, BackupSchedule } from '@app/cluster-agent';
-import { isDue, runnerOf, scheduleProblem } from './backup-turn.js';
+import { nodeId, type RingMember } from '@app/contracts';
+import { candidatesIn, isDue, runnerOf, scheduleProblem } from './backup-turn.js';
 
 const MINUTE = 60_000;
 const schedule: BackupSchedule = { to: '/backup', everyMs: 15 * MINUTE, keepMs: null, bytesPerSecond: 1, key: null, sinceMs: 0 };
@@ -15,6 +16,14 @@ it('a node keeps the turn until it is lost or its run fails', () => {
   expect(runnerOf(all, failed)).toBe('c1');
   expect(runnerOf(all, { ...failed, node: 'c1' })).toBe('a1');
   expect(runnerOf(['b1'], failed)).toBe('b1');
+});
+
+it('hosts take turns, if most hosts are up, however many workers each has', () => {
+  const workers = ['a1-w2', 'a1-w3'].map((node) => ({ node, workerOf: nodeId('a1') }));
+  const members = [{ node: 'a1' }, ...workers, { node: 'b1' }, { node: 'c1' }] as RingMember[];
+  expect(candidatesIn(members, () => true)).toEqual(['a1', 'b1', 'c1']);
+  expect(candidatesIn(members, (node) => !node.startsWith('a1'))).toEqual(['b1', 'c1']);
+  expect(candidatesIn(members, (node) => node.startsWith('a1'))).toEqual([]);
 });
 
 it('a run is due at once, one interval after a run began, and a minute after a failure', () => {

@@ -3,6 +3,8 @@
  * disagree may start two runs at once. That is harmless, because the backup's lock or a conditional write lets only one finish.
  */
 import type { BackupRun, BackupSchedule, ClusterState } from '@app/cluster-agent';
+import type { NodeId, RingMember } from '@app/contracts';
+import { hostsIn } from '@app/store';
 
 /** A failed run is retried after this time, or after the interval if that is shorter. */
 const RETRY_MS = 60_000;
@@ -13,6 +15,16 @@ const OVERDUE_MARGIN_MS = 5 * 60_000;
 export function lastRunIn(state: Pick<ClusterState, 'get'>): BackupRun | null {
   const last = state.get('backup-run');
   return last !== undefined && last.sinceMs === state.get('backup-schedule')?.sinceMs ? last : null;
+}
+
+/**
+ * Returns the first node of each host that is up. Returns none unless most hosts are up: the run would fail, and its result could
+ * overwrite the result of a run on the majority side.
+ */
+export function candidatesIn(members: readonly RingMember[], isUp: (node: NodeId) => boolean): NodeId[] {
+  const hosts = hostsIn(members).map(({ node }) => node);
+  const up = hosts.filter(isUp);
+  return 2 * up.length > hosts.length ? up : [];
 }
 
 /**

@@ -41,3 +41,10 @@ it('[B8] once one node knows that the change has ended, only nodes that know it 
     complete: new Set(['a1', 'c2']),
   });
 });
+
+it('[B8] [M31] workers never vote, so they do not prove that a change is still in progress', () => {
+  const workers = membersOf('b2', 'b3').map((member) => ({ ...member, workerOf: nodeId('b1') }));
+  const idle = { ...joint, members: [...OLD, ...workers], next: [...NEW, ...workers] };
+  expect(judged({ b1: { ...idle, mayHaveVoted: true }, b2: idle, b3: idle, c1: idle })).toEqual({ kind: 'between-epochs' });
+  expect(judged({ b1: idle, b2: idle, b3: idle, c1: idle })).toMatchObject({ kind: 'complete' });
+});

@@ -14,6 +14,7 @@
 import type { NodeId, RingMember } from '@app/contracts';
 import type { BackupStanding } from '../../core/backup/backup-messages.js';
 import { missingFor } from '../../core/backup/mark-coverage.js';
+import { hostsIn } from '../../core/membership/hosts.js';
 import { latestFirst } from '../../core/membership/latest-first.js';
 import { rowHolders } from '../../core/membership/membership.js';
 import { replicaSets } from '../../core/ring/replica-sets.js';
@@ -64,9 +65,10 @@ function mayHaveEnded(
   complete: ReadonlySet<string>,
   replicationFactor: number,
 ): boolean {
-  // The next epoch needs the votes of a majority of the old members.
-  const withoutVote = members.filter(({ node }) => standings.get(node)?.mayHaveVoted === false);
-  if (2 * withoutVote.length >= members.length) return false;
+  // The next epoch needs the votes of a majority of the old hosts.
+  const voters = hostsIn(members);
+  const withoutVote = voters.filter(({ node }) => standings.get(node)?.mayHaveVoted === false);
+  if (2 * withoutVote.length >= voters.length) return false;
   // A write in the next epoch needs a majority of the new replicas.
   if (next) return missingAmong(next, replicationFactor, complete) !== null;
   // Older releases report neither their vote nor the new members. A change adds at most one node, so every majority of the new
