@@ -10,9 +10,11 @@ import type { Logger } from 'pino';
 import type { MembersState } from '@app/cluster-admin';
 import type { ClusterDescription } from '@app/cluster-agent';
 import type { RingMember } from '@app/contracts';
+import type { Environment } from '@app/environment';
 import type { Role } from '@app/host';
 import { waitUntil } from '@app/runtime';
-import { workersIn } from '@app/store';
+import { hostsIn, workersIn } from '@app/store';
+import type { Clock } from '@app/time';
 import type { Registration } from './registration.js';
 import { type FurtherWorker, furtherWorkersOf } from './worker-layout.js';
 
@@ -25,6 +27,8 @@ export interface ResizePorts {
   readonly stopWorker: (number: number) => Promise<unknown>;
   readonly log: Pick<Logger, 'info' | 'warn'>;
   readonly signal: AbortSignal;
+  /** Default: the system clock. */
+  readonly clock?: Clock;
 }
 
 type StoreRegistration = NonNullable<ResizePorts['registrations']['store']>;
@@ -32,6 +36,8 @@ type StoreRegistration = NonNullable<ResizePorts['registrations']['store']>;
 const POLL_MS = 1_000;
 const HINTS_TIMEOUT_MS = 30_000;
 const get = (at: string) => ({ method: 'GET', path: at, timeoutMs: 5_000 }) as const;
+const namesUpTo = (count: number, first: Environment): string[] =>
+  furtherWorkersOf(first).flatMap(({ number, identity }) => (number <= count ? identity.name : []));
 
 /** @throws the reason of the signal */
 export async function resize(ports: ResizePorts): Promise<void> {
@@ -46,20 +52,22 @@ export async function resize(ports: ResizePorts): Promise<void> {
   if (!(await changeMembers(ports, store)))
     return log.warn({ workers: count }, 'the change of workers was cancelled; it begins again when this host restarts');
   for (const worker of surplus) await untilHintsDelivered(ports, store, worker);
+  for (const { number } of surplus) await ports.stopWorker(number);
+  // The rows go first, because a host without further workers starts no supervisor that could delete them later.
+  deleteUnusedRows(store, count);
   await register(ports, store, []);
-  deleteUnusedRows(store);
   log.info({ workers: count }, 'all workers are members');
 }
 
 /** Repeats `step` until it returns neither a reason to wait nor an error. Logs each new reason. */
-function persist({ log, signal }: ResizePorts, step: () => Promise<string | true>): Promise<true> {
+function persist({ log, signal, clock }: ResizePorts, step: () => Promise<string | true>): Promise<true> {
   let logged = '';
   const check = async (): Promise<string | true> => {
     const result = await step().catch((error: Error) => error.message);
     if (result !== true && result !== logged) log.info({ reason: (logged = result) }, 'waiting to change the number of workers');
     return result;
   };
-  return waitUntil(check, { intervalMs: POLL_MS, signal });
+  return waitUntil(check, { intervalMs: POLL_MS, signal, clock });
 }
 
 function register(ports: ResizePorts, registration: StoreRegistration, kept: readonly FurtherWorker[]): Promise<true> {
@@ -77,13 +85,17 @@ function register(ports: ResizePorts, registration: StoreRegistration, kept: rea
 /** Resolves to false if an operator has cancelled the change. */
 async function changeMembers(ports: ResizePorts, store: StoreRegistration): Promise<boolean> {
   const node = store.first.TRIPTYCH_NODE_ID!;
-  const names = furtherWorkersOf(store.first).flatMap(({ number, identity }) => (number <= ports.count ? identity.name : []));
+  const names = namesUpTo(ports.count, store.first);
   const isAsWanted = (members: readonly RingMember[]): boolean =>
     String(workersIn(members, node).map((member) => member.node)) === String(names.toSorted());
   let hasBegun = false;
   let isDone = false;
   await persist(ports, async () => {
-    const { epoch, members, next, history } = await store.call<MembersState>(get('members'), node);
+    const { epoch, members, next, history, adopted, hasVoted } = await store.call<MembersState>(get('members'), node);
+    // After a crash or the loss of its disk, this node may not know of a change that added the workers which are now surplus.
+    const hosts = hostsIn(members);
+    if (next === null && (hasVoted === true || 2 * hosts.filter((host) => adopted.includes(host.node)).length <= hosts.length))
+      return 'most hosts have not confirmed the current members yet';
     isDone = next === null && isAsWanted(members) && members.some((member) => member.node === node);
     // A change that was in progress when this host started counts too.
     hasBegun ||= next !== null && isAsWanted(next) && !isAsWanted(members);
@@ -110,7 +122,7 @@ async function changeMembers(ports: ResizePorts, store: StoreRegistration): Prom
 
 /** Anti-entropy repairs what the worker has not delivered by the timeout. */
 async function untilHintsDelivered(
-  { signal }: ResizePorts,
+  { signal, clock }: ResizePorts,
   store: StoreRegistration,
   { identity }: FurtherWorker,
 ): Promise<void> {
@@ -119,13 +131,13 @@ async function untilHintsDelivered(
       ({ waiting }) => waiting.hints === 0,
       () => true,
     );
-  await waitUntil(isDelivered, { intervalMs: POLL_MS, timeoutMs: HINTS_TIMEOUT_MS, onTimeout: () => {}, signal });
+  await waitUntil(isDelivered, { intervalMs: POLL_MS, timeoutMs: HINTS_TIMEOUT_MS, onTimeout: () => {}, signal, clock });
 }
 
 /** Deletes the rows of former workers, including directories that they had set aside. */
-function deleteUnusedRows({ first }: StoreRegistration): void {
+function deleteUnusedRows({ first }: StoreRegistration, count: number): void {
   const directory = path.join(first.TRIPTYCH_DATA_DIR!, 'workers');
-  const current = furtherWorkersOf(first).map(({ identity }) => identity.name);
+  const current = namesUpTo(count, first);
   const prefix = `${first.TRIPTYCH_NODE_ID}-w`;
   for (const name of existsSync(directory) ? readdirSync(directory) : []) {
     const owner = name.replace(/\.set-aside-\d+$/, '');

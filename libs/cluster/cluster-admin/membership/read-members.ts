@@ -17,6 +17,8 @@ export interface MembersState {
   readonly next: readonly RingMember[] | null;
   /** The members that are known to have adopted this epoch. */
   readonly adopted: readonly string[];
+  /** Whether the responding node has accepted a proposal for the next epoch. Absent in older releases. */
+  readonly hasVoted?: boolean;
   readonly slotsLeft: Readonly<Record<string, number>>;
   /** Absent in older releases. */
   readonly change?: ChangeStatus | null;
