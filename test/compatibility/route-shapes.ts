@@ -58,9 +58,15 @@ export function brokenRoutes(
   return Object.entries(released).flatMap(([route, before]) => {
     const now = today[route];
     if (now === undefined) return [`${route}: is gone`];
+    // A released program never sends a new field, so what that field must contain cannot break it.
+    const added = now.takes.filter((name) => !before.takes.includes(name));
+    const isInAdded = (name: string): boolean =>
+      added.some((field) => name.startsWith(`${field}.`) || name.startsWith(`${field}[]`));
     return [
       ...before.takes.filter((name) => !now.takes.includes(name)).map((name) => `${route}: no longer takes ${name}`),
-      ...now.requires.filter((name) => !before.requires.includes(name)).map((name) => `${route}: now requires ${name}`),
+      ...now.requires
+        .filter((name) => !before.requires.includes(name) && !isInAdded(name))
+        .map((name) => `${route}: now requires ${name}`),
       ...before.answers.filter((name) => !now.answers.includes(name)).map((name) => `${route}: no longer returns ${name}`),
     ];
   });

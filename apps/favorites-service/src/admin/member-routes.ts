@@ -19,12 +19,15 @@ export const Member = z.strictObject({
   weight: z.number().positive(),
 });
 const gone = z.array(Node).max(100).default([]);
-const workers = z.array(Member.pick({ node: true, host: true, port: true })).max(WORKERS_MAX - 1);
+const workers = z
+  .array(Member.pick({ node: true, host: true, port: true }))
+  .max(WORKERS_MAX - 1)
+  .default([]);
 const Request = z.strictObject({
   change: z.discriminatedUnion('kind', [
-    z.strictObject({ kind: z.literal('join'), member: Member, workers: workers.default([]), gone }),
+    z.strictObject({ kind: z.literal('join'), member: Member, workers, gone }),
     z.strictObject({ kind: z.literal('leave'), node: Node, gone }),
-    z.strictObject({ kind: z.literal('replace'), node: Node, member: Member, workers: workers.default([]), gone }),
+    z.strictObject({ kind: z.literal('replace'), node: Node, member: Member, workers, gone }),
     z.strictObject({ kind: z.literal('weigh'), node: Node, weight: z.number().min(0), gone }),
     z.strictObject({ kind: z.literal('workers'), node: Node, workers, gone }),
   ]),
