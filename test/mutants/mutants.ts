@@ -23,6 +23,7 @@ import { SUMMARY_MUTANTS } from './summary-mutants.js';
 import { SYNC_MUTANTS } from './sync-mutants.js';
 import { TOKEN_MUTANTS } from './token-mutants.js';
 import { WATCH_MUTANTS } from './watch-mutants.js';
+import { WORKER_MUTANTS } from './worker-mutants.js';
 
 export const MUTANTS: readonly Mutant[] = [
   ...ROW_MUTANTS,
@@ -34,6 +35,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LEVEL_MUTANTS,
   ...PEER_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
+  ...WORKER_MUTANTS,
   ...LINK_MUTANTS,
   ...PULL_MUTANTS,
   ...SYNC_MUTANTS,

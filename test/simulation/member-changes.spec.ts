@@ -1,11 +1,13 @@
 /**
  * Lists used at LINEARIZABLE and at SESSION while a node joins, one is replaced and one leaves. There are no other faults, except that
- * messages about the membership may be lost. The histories are checked as in the simulator.
+ * messages about the membership may be lost. Hosts with several workers also crash and lose their disks. The histories are checked as
+ * in the simulator.
  */
 import { describe, expect, it } from 'vitest';
 import { nodeId } from '@app/contracts';
 import { checkHistory, HistoryRecorder, type Level } from '@app/history';
-import { favorites, INLINE_ROW_BYTES, testCluster } from '@app/store/testing';
+import { hostOf, type MemberChange } from '@app/store';
+import { favorites, INLINE_ROW_BYTES, testCluster, type TestCluster } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
 import { Device, type DeviceWorld } from './device.js';
 import { gatewayIn, type Gateway } from './gateway.js';
@@ -24,14 +26,61 @@ interface Outcome {
   readonly failures: readonly string[];
 }
 
-function simulateChanges(seed: number, reads: readonly Level[], writes: readonly Level[], isSet: boolean): Outcome {
+/** Runs a change to its end. `meanwhile` is called once the change has begun. */
+type Change = (wanted: MemberChange, meanwhile?: () => void) => void;
+
+interface Scenario {
+  readonly users: readonly string[];
+  run(cluster: TestCluster, change: Change): void;
+}
+
+const NODES: Scenario = {
+  users: ['ann'],
+  run(cluster, change) {
+    change({ kind: 'join', member: cluster.memberOf(cluster.newNode('a')) });
+    change({ kind: 'replace', node: nodeId('b1'), member: cluster.memberOf(cluster.newNode('b')) });
+    change({ kind: 'leave', node: nodeId('a1') });
+  },
+};
+
+const HOSTS: Scenario = {
+  // Several lists, so that some move between the workers of a host in every change.
+  users: ['ann', 'bob', 'cy', 'di'],
+  run(cluster, change) {
+    const started = (zone: string, count: number) => Array.from({ length: count }, () => cluster.memberOf(cluster.newNode(zone)));
+    const nodesOf = (host: string): string[] => {
+      const { members, next } = cluster.membership;
+      return [...new Set([...members, ...(next ?? [])].flatMap((member) => (hostOf(member) === host ? member.node : [])))];
+    };
+    const reboot = (host: string, fault: 'powerLoss' | 'loseDisk'): void => {
+      const nodes = nodesOf(host);
+      for (const name of nodes) cluster[fault](name);
+      cluster.advance(1_500);
+      for (const name of nodes) cluster.start(name);
+    };
+    change({ kind: 'workers', node: nodeId('a1'), workers: started('a', 3) }, () => reboot('a1', 'powerLoss'));
+    change({ kind: 'workers', node: nodeId('b1'), workers: started('b', 1) }, () => reboot('a1', 'powerLoss'));
+    for (const name of nodesOf('a1')) cluster.discard(name);
+    const [member, ...workers] = started('a', 3);
+    change({ kind: 'replace', node: nodeId('a1'), member: member!, workers });
+    change({ kind: 'workers', node: member!.node, workers: workers.slice(1) }, () => reboot('b1', 'loseDisk'));
+  },
+};
+
+function simulateChanges(
+  scenario: Scenario,
+  seed: number,
+  reads: readonly Level[],
+  writes: readonly Level[],
+  isSet: boolean,
+): Outcome {
   const random = new SeededRandom(seed);
   const tables = [{ name: 'favorites', siblings: isSet ? ('latest' as const) : ('earliest' as const), maxItemsPerRow: 100 }];
   const cluster = testCluster({ seed, settings: { tables } });
   const { clock, network } = cluster;
   const history = new HistoryRecorder(() => clock.monotonicMs());
   const clients = ZONES.map((zone) => gatewayIn(zone, cluster, random));
-  const lists = [{ user: 'ann', reads, writes }];
+  const lists = scenario.users.map((user) => ({ user, reads, writes }));
   const profile: SeedProfile = {
     nodesPerZone: 1,
     deviceCount: 4,
@@ -81,21 +130,22 @@ function simulateChanges(seed: number, reads: readonly Level[], writes: readonly
   network.onDelivery = ({ kind, isReply }) => isReply || !MEMBER_MESSAGES.includes(kind) || random.fraction() < 0.7;
   const lastWriter = new Map<string, Gateway>();
   for (let number = 0; number < profile.deviceCount; number++) new Device(world, `device-${number}`, lastWriter).scheduleNext();
-  const change = (wanted: Parameters<typeof cluster.beginChange>[0]): void => {
+  const change: Change = (wanted, meanwhile) => {
     const { epoch } = cluster.membership;
     clock.runUntil(() => cluster.isSettled, 120_000);
-    // The message that completes the previous change may be lost too. Then this change is refused, and requested again.
-    for (let attempt = 0; attempt < 5 && cluster.membership.epoch === epoch; attempt++) {
-      const answer = cluster.beginChange(wanted, { via: random.pick(cluster.membership.members).node });
+    // The message that completes the previous change, or one that checks a new node, may be lost too. Then this change is
+    // rejected, and requested again.
+    for (let attempt = 0; attempt < 30 && cluster.membership.epoch === epoch; attempt++) {
+      const up = cluster.membership.members.filter(({ node }) => cluster.isUp(node));
+      const answer = cluster.beginChange(wanted, { via: random.pick(up).node });
       clock.runUntil(() => answer() !== null, 30_000);
     }
+    meanwhile?.();
     expect(clock.runUntil(() => cluster.isSettled && cluster.membership.epoch > epoch, 120_000)).toBe(true);
     cluster.advance(2_000);
   };
   cluster.advance(3_000);
-  change({ kind: 'join', member: cluster.memberOf(cluster.newNode('a')) });
-  change({ kind: 'replace', node: nodeId('b1'), member: cluster.memberOf(cluster.newNode('b')) });
-  change({ kind: 'leave', node: nodeId('a1') });
+  scenario.run(cluster, change);
   world.isHarming = false;
   network.onDelivery = null;
   cluster.advance(10_000);
@@ -123,7 +173,7 @@ describe('[F18] while a node joins, one is replaced and one leaves,', { timeout:
   ])('%s', (_, reads, writes, isSet) => {
     let [acknowledged, inJoint] = [0, 0];
     for (let seed = 1; seed <= 2; seed++) {
-      const outcome = simulateChanges(seed, reads, writes, isSet);
+      const outcome = simulateChanges(NODES, seed, reads, writes, isSet);
       expect(outcome.rules).toEqual([]);
       acknowledged += outcome.acknowledged;
       inJoint += outcome.acknowledgedInJoint;
@@ -131,5 +181,17 @@ describe('[F18] while a node joins, one is replaced and one leaves,', { timeout:
     expect(acknowledged).toBeGreaterThan(100);
     // Otherwise the changes were over before any device had used the list.
     expect(inJoint).toBeGreaterThan(10);
+  });
+});
+
+describe('[M31] while hosts of different sizes are resized, crash and are replaced,', { timeout: 120_000 }, () => {
+  it.each<[string, number, readonly Level[], readonly Level[]]>([
+    ['lists at LINEARIZABLE behave like single sets on one machine', 1, ['LINEARIZABLE'], ['LINEARIZABLE']],
+    ['a session reads its own writes and never goes back', 2, ['SESSION', 'QUORUM', 'ONE'], ['SESSION', 'QUORUM']],
+  ])('%s', (_, seed, reads, writes) => {
+    const { rules, acknowledged, acknowledgedInJoint } = simulateChanges(HOSTS, seed, reads, writes, false);
+    expect(rules).toEqual([]);
+    expect(acknowledged).toBeGreaterThan(100);
+    expect(acknowledgedInJoint).toBeGreaterThan(10);
   });
 });

@@ -13,7 +13,7 @@ const firstTokenOfSlot = (slot: number): Token => (BigInt(slot) << 52n) as Token
 
 const FAULTS = ['silent', 'full', 'syncing', 'damaged', 'not-ready'] as const;
 
-/** The zone of a process is the letter before the digit in its name. */
+/** The zone of a process is the letter before the first digit in its name. a1-w2 is a further worker of a1. */
 interface World {
   readonly members?: readonly string[];
   readonly next?: readonly string[] | null;
@@ -29,12 +29,22 @@ interface World {
 
 const THREE = ['a1', 'b1', 'c1'];
 const GATEWAYS = ['gateway-a1', 'gateway-b1', 'gateway-c1'];
-const zoneOf = (name: string) => zoneId(name.at(-2)!);
+const hostIn = (name: string): string => name.replace(/-w\d$/, '');
+const zoneOf = (name: string) => zoneId(hostIn(name).at(-2)!);
+const workerOf = (name: string) => hostIn(name) !== name && { workerOf: nodeId(hostIn(name)) };
 const membersOf = (names: readonly string[]): RingMember[] =>
-  names.map((name) => ({ node: nodeId(name), zone: zoneOf(name), region: 'r', host: 'h', port: 1, weight: 1 }));
+  names.map((name) => ({
+    node: nodeId(name),
+    zone: zoneOf(name),
+    region: 'r',
+    host: 'h',
+    port: 1,
+    weight: 1,
+    ...workerOf(name),
+  }));
 const processOf = (name: string, role: ProcessRecord['role']): ProcessRecord => {
   const place = { zone: zoneOf(name), region: 'r', host: `${zoneOf(name)}.example`, port: 3000, adminPort: 1 };
-  return { name, role, ...place, dataDirectory: null, pid: null, state: 'running', since: '', exit: null };
+  return { name, role, ...place, dataDirectory: null, pid: null, state: 'running', since: '', exit: null, ...workerOf(name) };
 };
 
 function surveyOf(world: World): Survey {
@@ -265,4 +275,47 @@ it('the table of a production cluster is sorted by zone, and tolerates releases 
   expect(lastBackupLine(lastBackupOf({ ...survey, stores })!, 601_000)).toBe(
     'last backup: 10 min ago, at 1970-01-01T00:00:01.000Z',
   );
+});
+
+describe('a host with several workers', () => {
+  const world: World = { members: [...THREE, 'a1-w2', 'a1-w3'], gateways: [...GATEWAYS, 'gateway-a1-w2', 'gateway-a1-w3'] };
+  const silent = (...names: string[]): World => ({ ...world, faults: Object.fromEntries(names.map((name) => [name, 'silent'])) });
+  /** The name, state and number of workers in each row of zone a. */
+  const rowsOf = (shown: World): string[] =>
+    productionLines(surveyOf(shown))
+      .map((line) => line.split(/ +/))
+      .flatMap((cells) => (cells[2] === 'a' ? [cells[0], cells[5], cells.at(-1)].join(' ') : []));
+  const detailsOf = (survey: Survey): string[] => survivalVerdict(survey).findings.map(({ detail }) => detail);
+
+  it('has one row for each role, and one more for a worker that differs', () => {
+    expect(productionLines(surveyOf(world))[1]).toMatch(/ workers$/);
+    expect(rowsOf(world)).toEqual(['a1 ready 3', 'gateway-a1 ready 3']);
+    expect(rowsOf(silent('a1-w3'))).toEqual(['a1 ready 3', 'a1-w3 unreachable -', 'gateway-a1 ready 3']);
+    expect(rowsOf(silent('a1', 'a1-w2', 'a1-w3'))).toEqual(['a1 unreachable 3', 'gateway-a1 ready 3']);
+  });
+
+  it('has one finding if it is down, and a worker that is down alone points to the log of its host', () => {
+    expect(detailsOf(surveyOf(silent('a1', 'a1-w2', 'a1-w3')))).toEqual(['a1 does not respond']);
+    expect(verdictLines(survivalVerdict(surveyOf(silent('a1-w2'))))).toEqual([
+      'a1-w2 does not respond',
+      '  read the log of a1, and check that all ports of its workers are reachable',
+      'does not survive the loss of zone b or zone c',
+    ]);
+  });
+
+  it('has a finding until the members include all its workers', () => {
+    const survey = surveyOf(world);
+    const configured = (workers: number): Survey => ({
+      ...survey,
+      stores: new Map(survey.stores).set('a1', { ...survey.stores.get('a1')!, workers }),
+    });
+    expect(detailsOf(configured(3))).toEqual([]);
+    expect(detailsOf(configured(1))).toEqual(['a1 is changing from 3 to 1 worker']);
+  });
+
+  it('stops, and is lost, as a whole', () => {
+    expect(stopVerdict(surveyOf(world), ['a1'])).toMatchObject({ summary: 'ok to stop a1', processes: ['a1', 'a1-w2', 'a1-w3'] });
+    expect(stopVerdict(surveyOf(silent('a1-w2')), ['b1']).ok).toBe(false);
+    expect(summaryOf({ ...silent('b1'), survive: 'node' })).toBe('does not survive the loss of node a1 or node c1');
+  });
 });

@@ -32,7 +32,7 @@ export function withWorkers(host: RingMember, workers: readonly Worker[], former
   const weight = host.weight / (1 + workers.length);
   const vacant = former.filter((member) => !workers.some(({ node }) => node === member.node));
   const memberOf = ({ node, host: address, port }: Worker): RingMember => {
-    const held = former.find((member) => member.node === node);
+    const held = former.find((member) => member.node === node && member.workerOf === host.node);
     if (held !== undefined) return { ...held, weight };
     const replaced = vacant.shift();
     const place = replaced && { place: replaced.place ?? replaced.node };

@@ -207,12 +207,11 @@ function membersAfter(
   const after = hosts.flatMap((host) =>
     host.node === changed ? withWorkers(host, workers, former) : members.filter((member) => hostOf(member) === host.node),
   );
-  for (const newcomer of after.filter(
-    (member) => hostOf(member) === changed && !former.some(({ node }) => node === member.node),
-  )) {
-    if (newcomer.node === named?.node) continue;
-    const rest = after.filter((other) => other !== newcomer);
-    const problem = clashOf(newcomer, members, rest.map(advertised));
+  for (const member of after.filter((one) => hostOf(one) === changed)) {
+    const rest = after.filter((other) => other !== member);
+    const stays = members.some((held) => held.node === member.node && hostOf(held) === changed);
+    // A node that stays can clash only with a second entry for itself.
+    const problem = stays ? clashOf(member, rest, []) : clashOf(member, members, rest.map(advertised));
     if (problem !== null) return problem;
   }
   return after;

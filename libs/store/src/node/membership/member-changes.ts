@@ -87,11 +87,10 @@ export class MemberChanges {
     if (misplaced !== undefined) return settle(rejected('address-mismatch', misplaced));
     const { epoch } = known.membership;
     const { gone = [] } = change;
-    const isExcused = (member: RingMember): boolean =>
-      !includes(next, member) || gone.includes(member.node) || gone.includes(hostOf(member));
-    const excused = new Set(members.filter(isExcused).map(({ node }) => node));
+    const lost = members.filter((member) => gone.includes(member.node) || gone.includes(hostOf(member))).map(({ node }) => node);
+    const excused = new Set([...lost, ...members.filter((member) => !includes(next, member)).map(({ node }) => node)]);
     this.#updateStragglers(known, excused, () => {
-      const living = gone.find((node) => gossip.adopted.has(node) && !this.ports.isDown(node));
+      const living = lost.find((node) => gossip.adopted.has(node) && !this.ports.isDown(node));
       if (living !== undefined) return settle(rejected('node-is-up', `${living} is up, so it cannot be declared gone`));
       const behind = allMembers(known.membership).filter(({ node }) => !excused.has(node) && !gossip.adopted.has(node));
       if (behind.length > 0) {

@@ -5,6 +5,7 @@
 import { Observable } from 'rxjs';
 import { TriptychError, type CallContext, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
+import { WORKERS_FEATURE } from '../../core/membership/features.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
 import type { RegionReply, RegionReplyBody, RegionRequest } from '../../ports/region-transport.js';
 import type { ClusterView } from '../membership/cluster-view.js';
@@ -30,7 +31,9 @@ export class RegionAnswers {
   ) {
     this.on('ping', (_request, _from, settle) => settle({ kind: 'pong' }));
     this.on('ring', (_request, _from, settle) => {
-      const membership = encodeMembership({ ...view.membership!, history: [] });
+      // The other region needs only the ring, and its release may be unable to decode a record with workers.
+      const features = view.membership!.features?.filter((feature) => feature !== WORKERS_FEATURE) ?? [];
+      const membership = encodeMembership({ ...view.membership!, history: [], features });
       settle({ kind: 'ring', storeId: links.own.storeId, membership, contacts: view.contacts, tables: links.tables });
     });
   }
