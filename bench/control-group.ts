@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSyn
 import path from 'node:path';
 
 const ROOT = '/sys/fs/cgroup';
-/** A short period keeps a throttled process from pausing for as long as its peers wait for it. */
+/** The period is short, so that the pauses of a throttled process stay below its peers' timeouts. */
 const PERIOD_US = 20_000;
 
 /** The contents of the files that set a limit. */

@@ -36,7 +36,7 @@ export async function workers(bench: Bench): Promise<Finding> {
       count,
     });
     const loads = [loadOf(servers[0]!, 1), loadOf(servers[1]!, WORKERS)] as const;
-    // Each process must serve as many requests, to be optimized as far.
+    // Each process must serve the same number of requests, so that V8 optimizes all of them equally.
     for (const load of loads) await measureLoad(load, inFlight * load.count, warmSeconds * load.count);
     for (const pid of servers.flatMap(hostsOf).flat()) groups.push(ControlGroup.withCpu(String(pid), quota).add(pid));
 

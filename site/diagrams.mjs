@@ -15,7 +15,7 @@ const layoutOf = (source) => ({
 const SMALLEST_SCALE = 0.6;
 
 /**
- * Replaces each Mermaid block with two images, of which the style sheet shows the one for the current theme.
+ * Replaces each Mermaid block with a light and a dark image. The style sheet shows the image for the current theme.
  * @param {string} page the page's path in the site
  * @param {(file: string, text: string) => void} write writes a file of the site
  */

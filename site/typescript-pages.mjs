@@ -10,7 +10,7 @@ import { root } from '../scripts/setup.mjs';
 const OPTIONS = {
   plugin: [fileURLToPath(import.meta.resolve('typedoc-plugin-markdown'))],
   logLevel: 'Warn',
-  // `npm run typecheck` does that, and faster.
+  // `npm run typecheck` checks the types faster.
   skipErrorChecking: true,
   excludeExternals: true,
   excludeProtected: true,

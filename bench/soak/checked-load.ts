@@ -5,7 +5,7 @@
 import type { SeededRandom } from '@app/time';
 import type { LoadRequest } from '../load.js';
 
-/** One add in this many is never removed, and another goes to a list that has an event stream. */
+/** In each group of this many adds, one is never removed, and another goes to a list that has an event stream. */
 const ONE_IN = 10;
 
 export interface CheckedRequest {

@@ -35,7 +35,7 @@ export class EventStreams {
           }
         }
       } catch {
-        // The stream's time is over, or its host has failed.
+        // The stream has reached its time limit, or its host has failed.
       }
     }
   }

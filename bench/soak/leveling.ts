@@ -14,7 +14,7 @@ export function growthOf(values: readonly number[]): number | null {
   return median(values.slice(-quarter)) / median(values.slice(quarter, 2 * quarter));
 }
 
-/** The measurements of one window. Those of a process are from the host that is never restarted. */
+/** The measurements of one window. Process metrics come from the host that is never restarted. */
 export interface Levels {
   readonly memoryMb: number;
   readonly descriptors: number;

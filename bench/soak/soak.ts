@@ -1,6 +1,6 @@
 /**
- * Runs three production hosts for hours, to find what grows with time. Their table is larger than their memory, and they serve a
- * steady load with event streams and scheduled backups, while a fault occurs every few minutes.
+ * Runs three production hosts for hours, to detect leaks and other growth over time. Their table is larger than their memory, and
+ * they serve a steady load with event streams and scheduled backups, while a fault occurs every few minutes.
  */
 import { appendFileSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
@@ -188,7 +188,7 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
   return { windows, faults: faults.started, failures, load };
 }
 
-/** Injects one fault at a time. The first host is never killed, so that a leak in it has the whole run to show. */
+/** Injects one fault at a time. The first host is never killed, so that a leak in that host accumulates over the whole run. */
 class Faults {
   started = 0;
   current: string | null = null;

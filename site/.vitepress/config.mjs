@@ -49,6 +49,6 @@ export default defineConfig({
     search,
     notFound: { quote: 'The page may have moved. Try the search, or start from the front page.', linkText: 'Front page' },
   },
-  // The largest chunk is the search index, which is loaded only when somebody searches.
+  // The largest chunk is the search index, which is loaded only on the first search.
   vite: { build: { assetsInlineLimit: 0, chunkSizeWarningLimit: 3_000, reportCompressedSize: false } },
 });

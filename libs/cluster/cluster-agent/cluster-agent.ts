@@ -23,7 +23,7 @@ import { StateSync } from './state-sync.js';
 export const CLUSTER_AGENT = { store: Symbol.for('triptych.store-agent'), gateway: Symbol.for('triptych.gateway-agent') };
 
 const SYNC_INTERVAL_MS = 1_000;
-/** Store nodes are sent every write, whereas gateways have to pull. */
+/** Every write is pushed to the store nodes, whereas gateways have to pull. */
 const IDLE_SYNC_INTERVAL_MS = { store: 30_000, gateway: 10_000 };
 const GATEWAY_PUSH_INTERVAL_MS = 5_000;
 /** A copy exits at once, so the original keeps reporting it for long enough that an operator notices. */

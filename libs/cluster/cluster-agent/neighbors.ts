@@ -8,7 +8,7 @@ const NEIGHBORS = 6;
 
 /**
  * Returns up to `count` candidates other than `self`, evenly spaced, so that they are in different zones and on different hosts. If
- * `self` is a candidate, the first is its successor. Changes therefore reach every candidate.
+ * `self` is a candidate, the first neighbor is its successor. Changes therefore reach every candidate.
  * @param candidates sorted by name
  */
 export function neighborsOf<T extends { readonly name: string }>(self: string, candidates: readonly T[], count = NEIGHBORS): T[] {

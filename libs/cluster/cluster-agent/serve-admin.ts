@@ -35,7 +35,7 @@ export interface AdminOptions extends Pick<AdminPorts, 'token' | 'random'> {
   readonly log: AdminPorts['log'] & AgentLog;
 }
 
-/** The calls of other processes do not keep a process from becoming idle. Those of operators do. */
+/** Calls from operators count as activity. Calls from other processes do not, so the process can still become idle. */
 const POLLING_ROLES: readonly Caller['role'][] = ['store', 'gateway', 'region'];
 
 /** Returns the routes that the agent of a store node adds. */

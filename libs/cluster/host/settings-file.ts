@@ -68,7 +68,7 @@ export function saveSetting(file: string, name: string, value: string): void {
   replaceFile(file, `${(lines.includes(setting) ? lines : [...lines, setting]).join('\n')}\n`);
 }
 
-/** Releases without workers reject the setting, so it is left out where they could run the host. */
+/** Releases without workers reject the setting, so it is omitted if such a release could otherwise run the host. */
 export function saveWorkers(file: string, count: number): void {
   if (count > 1) return saveSetting(file, 'TRIPTYCH_WORKERS', String(count));
   const others = linesOf(file).filter((line) => NAME.exec(line)?.[1] !== 'TRIPTYCH_WORKERS');

@@ -33,7 +33,9 @@ export interface MonitorSources {
   readonly problems: () => readonly ProcessProblem[];
   readonly observations: () => readonly Observation[];
   readonly connections: Pick<ConnectionLog, 'handshakeFailures' | 'flush'>;
-  /** Returns how many times less often to poll. A source whose size grows with the cluster thus keeps its cost. Default: 1. */
+  /**
+   * Returns a multiplier for the polling interval, which keeps the cost constant for a source that grows with the cluster. Default: 1.
+   */
   readonly slowdown?: () => number;
   /** Called by `stop`. */
   readonly onStop?: () => void;

@@ -1,7 +1,7 @@
 /** The messages between the supervisor of a host and its workers (apps/server/src/workers), and a worker's end of the channel. */
 import type { Cancel } from '@app/time';
 
-/** What a worker is told before it starts. */
+/** The parameters that a worker receives before it starts. */
 export interface WorkerTerms {
   /** The number of workers that the host is configured to run. */
   readonly count: number;
@@ -9,7 +9,7 @@ export interface WorkerTerms {
   readonly listensWhenReady: boolean;
 }
 
-/** The callers whose use has changed, with a number for each. */
+/** The callers whose usage has changed, with a count for each. */
 export type CallerCounts = readonly (readonly [caller: string, count: number])[];
 
 export interface WorkerMessages {
@@ -55,7 +55,7 @@ export function workerChannel(): WorkerChannel | null {
   };
 }
 
-/** Responds to one kind of question from the supervisor. */
+/** Handles one kind of request from the supervisor. */
 export const respondTo = (
   channel: WorkerChannel,
   asked: WorkerMessages['ask']['question'],

@@ -1,10 +1,9 @@
 /**
  * Lets a process without work sleep. Waking up and sending a message cost far more than most of the checks that a process repeats,
- * so an idle process runs all its polls together, in one round every few seconds. The first sign of work restores their usual
- * intervals.
+ * so an idle process runs all its polls together, in one round every few seconds. Any work restores the usual intervals.
  *
- * Only polls may wait for a round: timers whose lateness delays news, but breaks no guarantee. Deadlines, leases and witness reports
- * use the clock directly.
+ * Only polls may wait for a round. A poll is a timer that can run late without breaking a guarantee. Deadlines, leases and witness
+ * reports use the clock directly.
  */
 import type { Cancel, Clock, ProcessActivity } from './clock.js';
 import { afterNoticing } from './stalls.js';
@@ -20,7 +19,7 @@ interface Poll {
   cancelTimer: Cancel | null;
 }
 
-/** Whether a process has work. A process that has not called `start` is never idle. */
+/** Tracks whether a process is idle. A process that has not called `start` is never idle. */
 export class Activity implements ProcessActivity {
   isIdle = false;
   #quietRounds = 0;
@@ -79,14 +78,14 @@ export class Activity implements ProcessActivity {
       return;
     }
     const nowMs = this.clock.monotonicMs();
-    // A task can cancel another, or end the idleness. The other polls are then no longer postponed.
+    // A task can cancel another, or wake the process. The other polls are then no longer postponed.
     for (const poll of [...this.#postponed])
       if (poll.dueMs <= nowMs && poll.idleDueMs <= nowMs && this.#postponed.delete(poll)) poll.task(stoodStillMs);
   }
 }
 
 /**
- * Returns the timers for a poll. They are those of `clock`, except that they wait for a round while the process is idle.
+ * Returns the timers for a poll. They behave like the timers of `clock`, except that they wait for a round while the process is idle.
  * @param idleDelayMs the interval of an idle process. Default: every round.
  */
 export function pollTimers(clock: Pick<Clock, 'after' | 'activity'>, idleDelayMs = 0): Pick<Clock, 'after'> {

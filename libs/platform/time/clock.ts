@@ -17,7 +17,7 @@ export interface Clock {
    * @throws RangeError if the delay is NaN
    */
   after(delayMs: number, task: () => void): Cancel;
-  /** Whether the process has work. Without it, polls always keep their intervals. */
+  /** Tracks whether the process is idle. If absent, polls always keep their intervals. */
   readonly activity?: ProcessActivity | undefined;
 }
 

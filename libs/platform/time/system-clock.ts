@@ -59,7 +59,7 @@ class SystemTimer {
 
 let timer = new SystemTimer();
 
-/** Only the entry points of servers start it. */
+/** Only a server's entry point starts this tracker. */
 const activity: Activity = new Activity({
   monotonicMs: () => performance.now(),
   after: (delayMs, task) => systemClock.after(delayMs, task),

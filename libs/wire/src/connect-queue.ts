@@ -1,13 +1,13 @@
 /**
  * Lets the clients of one process connect a few at a time. On a busy machine, many concurrent TLS handshakes slow each other until
- * all of them time out, and their retries keep the machine busy. In a queue, each one finishes.
+ * all of them time out, and their retries keep the machine busy. With a queue, each handshake finishes in time.
  */
 import { afterReading, type Cancel, type Clock } from '@app/time';
 
 const AT_ONCE = 4;
 /** An attempt that has not begun TLS by now is waiting for the network, and uses no CPU. It no longer delays the others. */
 const TCP_PATIENCE_MS = 100;
-/** The same applies to a handshake with a frozen peer. */
+/** A handshake that takes this long is waiting for a frozen peer, so it also stops delaying the others. */
 const TLS_PATIENCE_MS = 3_000;
 
 export interface ConnectAttempt {

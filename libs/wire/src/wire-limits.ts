@@ -17,7 +17,7 @@ export interface WireLimits {
   readonly silenceLimitMs: number;
   /**
    * Replaces `silenceLimitMs` for a client that has made only routine calls since the connection was last idle, and for a server
-   * with no call in flight. No write can then be on its way. See `WireClientOptions.isRoutine`.
+   * with no call in flight. In both cases, no write can be in transit. See `WireClientOptions.isRoutine`.
    */
   readonly routineSilenceLimitMs?: number;
   /**
@@ -67,13 +67,13 @@ export const DEFAULT_WIRE_LIMITS: WireLimits = {
 const PEERS_AT_FULL_RATE = 8;
 const SLOWDOWN_MAX = 8;
 
-/** Returns how many times less often a process does what it has to do for each of its peers: from 1 to 8. */
+/** Returns the multiplier, from 1 to 8, for the intervals of a process's per-peer tasks. */
 export const slowdownFor = (peerCount: number): number => Math.min(SLOWDOWN_MAX, Math.max(1, peerCount / PEERS_AT_FULL_RATE));
 
 /**
- * Makes a process with many peers ping and retry each one less often, and wait longer for it. Otherwise, the attempts of all processes after
- * a common restart can use so much CPU that every handshake times out, and the cluster never connects. The number of handshakes
- * grows with the square of the cluster's size, and so does their timeout.
+ * Makes a process with many peers ping and retry each one less often, and wait longer for it. Otherwise, when all processes restart
+ * together, their connection attempts can use so much CPU that every handshake times out, and the cluster never connects. The
+ * number of handshakes grows with the square of the cluster's size, and so does their timeout.
  */
 export function connectionLimits(peerCount: number): Partial<WireLimits> {
   const factor = slowdownFor(peerCount);

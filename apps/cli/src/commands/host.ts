@@ -14,7 +14,7 @@ const withHostOptions = <Args extends unknown[], Options extends OptionValues>(c
     .option('--port <n>', 'the HTTP port; the host also uses the next five ports (default: 3000)')
     .option(
       '--workers <n>',
-      'the number of workers, 1 to 64; each further one uses six more ports (default: one for each core, up to 16)',
+      'the number of workers, 1 to 64; each additional worker uses six more ports (default: one for each core, up to 16)',
     );
 
 export const init = ({ environment, output }: Context) =>

@@ -15,7 +15,7 @@ import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options
 
 const ASK_EVERY_MS = 5_000;
 const IDLE_ASK_EVERY_MS = 15_000;
-/** Few enough that an idle node keeps its connections to them open. */
+/** The number of gateways to poll. It is small enough that an idle node keeps these connections open. */
 const GATEWAYS_ASKED = 3;
 const SETTINGS = { method: 'GET', path: 'settings', timeoutMs: 2_000 } as const;
 
@@ -50,8 +50,8 @@ export class RuntimeSettings implements OnModuleInit, OnModuleDestroy {
   }
 
   /**
-   * Asks a few gateways in turn, so that a gateway that is down or behind delays a change by only one round. If there are more, each
-   * failure selects others.
+   * Asks a few gateways in turn, so that a gateway that is down or behind delays a change by only one round. If the cluster has
+   * more gateways, each failure selects a different set.
    */
   async #ask(agent: ClusterAgent): Promise<void> {
     const gateways = agent.processes().filter(({ role, address }) => role === 'gateway' && address !== null);

@@ -47,7 +47,7 @@ const HOST = '127.0.0.1';
 /** The ports are placeholders: see `onFreePorts`. */
 const MEMBERS = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: index + 1 }));
 
-/** With this much waiting for a core, per unit of running, a warm-up would time out before its first round. */
+/** The ratio of time spent waiting for a core to time spent running, at which a warm-up would time out before its first round. */
 const STARVED_RATIO = 15;
 
 /** Whether this thread has spent nearly all its time waiting for a core. False on systems other than Linux. */

@@ -25,7 +25,7 @@ export interface FairUsePorts {
   readonly trustedProxies?: number | undefined;
   /** Without access control, callers have no user id, so only the address limit applies. */
   readonly settings: { readonly current: Pick<Settings, 'userLimit' | 'addressLimit'> };
-  /** Reaches the other workers of this host, if it has any. */
+  /** The channel to the other workers of this host, if it has any. */
   readonly channel?: Pick<WorkerChannel, 'send' | 'on'> | null;
 }
 

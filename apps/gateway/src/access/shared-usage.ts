@@ -1,5 +1,5 @@
 /**
- * Lets the workers of a host apply a rate limit together. Each worker tells the others what its callers have used, a few times
+ * Lets the workers of a host apply a rate limit together. Each worker reports its callers' usage to the others, a few times
  * per second. Dividing the limit among the workers would be wrong, because a caller's connection reaches only one of them.
  */
 import type { WorkerChannel } from '@app/runtime';

@@ -109,8 +109,8 @@ export class AbandonedWrites {
   }
 
   /**
-   * Runs before admission. A client sends an expired write to learn the time, and a write that is being held must not occupy a
-   * permit.
+   * Runs before admission control, because neither a delayed write nor an expired one should occupy a permit. Clients send expired
+   * writes on purpose, to learn the gateway's time.
    */
   #atBody(request: FastifyRequest, reply: FastifyReply, done: Done): void {
     const { write, headers } = request;

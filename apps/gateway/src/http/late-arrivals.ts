@@ -1,5 +1,5 @@
 /**
- * Finds the requests that may have been sent during a network partition, and holds them until a hang-up could have followed.
+ * Detects requests that may have been sent during a network partition, and delays them until the client's disconnect can arrive.
  *
  * When a partition ends, a client's kernel retransmits an abandoned request, but sends the FIN only after that request has been
  * acknowledged. The gateway's kernel delays its acknowledgement by 40 ms or more, which is enough time to commit the write.
@@ -23,7 +23,7 @@ import { CLOCK, ProcessName } from '../tokens.js';
 /** TCP doubles its retransmission delay, so a shorter partition cannot delay a request by more than about a request timeout. */
 const PARTITION_MIN_MS = 1_000;
 const PROBE_PAUSE_MS = 700;
-/** Covers a delayed acknowledgement and a round trip of 75 ms each. A partitioned zone must still respond within 250 ms. */
+/** Allows 75 ms for a delayed acknowledgement and 75 ms for a round trip. A partitioned zone must still respond within 250 ms. */
 export const HOLD_MS = 150;
 
 /** Times are monotonic, in ms. */
@@ -45,15 +45,15 @@ export class LateArrivals {
     private readonly process: ProcessName,
   ) {}
 
-  /** Call it before the server listens. */
+  /** Tracks the server's connections. Must be called before the server listens. */
   follow(server: Server): void {
-    // A request of an HTTPS server has the TLS socket, which only the second event provides.
+    // With HTTPS, a request refers to the TLS socket, which only `secureConnection` provides.
     server.on('getTicketKeys' in server ? 'secureConnection' : 'connection', (socket: Socket) => this.#add(socket));
     server.prependListener('request', ({ socket }: IncomingMessage) => void this.#noteArrival(socket));
   }
 
   /**
-   * Returns how long a write without `Write-Expires` must wait for a hang-up, from 0 to `HOLD_MS`. Call it when the body has
+   * Returns how long a write without `Write-Expires` must wait for a disconnect, from 0 to `HOLD_MS`. Call this after the body has
    * arrived, because a partition can separate the body from the headers.
    */
   holdMs({ socket }: IncomingMessage): number {

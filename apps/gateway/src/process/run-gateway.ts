@@ -64,7 +64,7 @@ export async function startGateway(app: NestFastifyApplication, finish?: () => P
   process.send?.({ type: 'listening', ports });
 }
 
-/** The kernel gives each listening worker its share of the connections, whether or not it can serve them. */
+/** The kernel gives each listening worker its share of the connections, even if the worker is not ready. */
 function untilReady(readiness: Readiness): Promise<true> {
   const check = (): boolean => {
     if (!process.connected) throw new Error('the supervisor has exited');

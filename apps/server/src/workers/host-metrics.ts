@@ -11,7 +11,7 @@ export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<
   return {
     async metrics() {
       const texts = (await askAll('metrics')).flatMap(({ number, text }) => (text ? { number, text } : []));
-      // An empty page would hide a host that serves nothing from the alert for a failed scrape.
+      // An empty response would count as a successful scrape, so no alert would fire for this host.
       if (texts.length === 0) throw new Error('no worker responds');
       return mergedMetrics(texts);
     },

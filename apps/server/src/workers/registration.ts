@@ -1,4 +1,4 @@
-/** Registers the further workers of one role with the cluster, and keeps their agent directories in step with the result. */
+/** Registers the further workers of one role with the cluster, and keeps their agent directories in sync with the result. */
 import { rmSync } from 'node:fs';
 import { fingerprintOf, newCredential } from '@app/certificates';
 import {
@@ -18,14 +18,14 @@ import { agentDirectoryOf, type FurtherWorker, furtherWorkersOf } from './worker
 const REGISTER = { method: 'POST', path: 'cluster/workers', timeoutMs: 10_000 } as const;
 
 export class Registration {
-  /** The keys that have been sent but have no directory yet. A retry sends the same ones, so that it uses up no names. */
+  /** The keys that have been sent but have no directory yet. A retry sends the same keys, so that the cluster assigns no new names. */
   readonly #pending = new Map<number, ReturnType<typeof newCredential>>();
 
   /** @param first the variables of the first worker in this role. That worker must have started once. */
   constructor(readonly first: Environment) {}
 
   /**
-   * Calls a store node with the first worker's key: the named one, or else any that responds.
+   * Calls the named store node, or else any that responds, and authenticates with the first worker's key.
    * @throws TriptychError if the node rejects the call; NoResponse
    */
   async call<T>(call: AdminCall, name?: string): Promise<T> {

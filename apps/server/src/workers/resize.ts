@@ -1,7 +1,7 @@
 /**
  * Brings a host to its configured number of workers while it serves requests. New workers are registered and started, and one
- * membership change then adds them and removes the surplus ones. Those are revoked and deleted only after they have handed over
- * their rows. Every step can be repeated, so a host that is stopped at any point continues at its next start.
+ * membership change then adds them and removes the surplus ones. Surplus workers are revoked and deleted only after they have
+ * handed over their rows. Every step can be repeated, so a host that is stopped at any point continues at its next start.
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -44,7 +44,7 @@ export async function resize(ports: ResizePorts): Promise<void> {
   const { count, registrations, log } = ports;
   const { store, gateway } = registrations;
   const surplus = furtherWorkersOf(store?.first).filter(({ number }) => number > count);
-  // A gateway holds nothing that it would have to hand over.
+  // A gateway has no data to hand over.
   if (gateway !== undefined) await register(ports, gateway, []);
   if (store !== undefined) await register(ports, store, surplus);
   await ports.startWorkers();
@@ -101,7 +101,7 @@ async function changeMembers(ports: ResizePorts, store: StoreRegistration): Prom
     hasBegun ||= next !== null && isAsWanted(next) && !isAsWanted(members);
     if (next !== null) return `a membership change is in progress: ${history.at(-1)!.what}`;
     if (isDone || hasBegun) return true;
-    // A host that is joining brings its workers along (self-join.ts).
+    // A joining host adds its workers in the same membership change (self-join.ts).
     if (!members.some((member) => member.node === node)) return `${node} is not a member yet`;
     const { processes } = await store.call<ClusterDescription>(get('cluster'), node);
     const workers = processes.flatMap(({ name, address }) =>

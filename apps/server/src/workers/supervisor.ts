@@ -18,7 +18,7 @@ import { type WorkerOwner, WorkerProcess, type WorkerStart } from './worker-proc
 
 const configurationOf = { store: storeConfiguration, gateway: gatewayConfiguration };
 
-/** Whether the host has further workers, or is to get some. */
+/** Whether the host has further workers on disk, or is configured to run several. */
 export const needsSupervisor = ({ store, gateway }: RoleVariables, count: number): boolean =>
   count > 1 || [store, gateway].some((first) => furtherWorkersOf(first).length > 0);
 
@@ -79,14 +79,14 @@ class Supervisor implements WorkerOwner {
   }
 
   termsFor({ number }: WorkerProcess): WorkerTerms {
-    // Some gateway must respond while none is ready, if only to say why.
+    // While no gateway is ready, one must still listen, so that it can report the reason.
     const isPortOpen = this.workersIn('gateway').some(({ isListening }) => isListening);
     return { count: this.count, listensWhenReady: number > 1 || isPortOpen };
   }
 
   onListening(worker: WorkerProcess): void {
     this.#announceSiblings();
-    // The first worker has now shown that this host is not a copy of a running one, whose workers it would otherwise revoke.
+    // The first worker listens only if this host is not a copy of a running host. A copy would revoke the original's workers.
     if (worker.number === 1 && !this.#isResizing) this.#resize();
   }
 
@@ -94,7 +94,7 @@ class Supervisor implements WorkerOwner {
     for (const worker of this.workersIn('gateway')) if (worker !== sender && worker.isListening) worker.send(message);
   }
 
-  /** The host ends if its first worker cannot start at all, or says with exit code 2 that a restart does not help. */
+  /** The host exits if its first worker fails before it listens, or exits with code 2, which means that a restart would not help. */
   onExit({ number, hasListened }: WorkerProcess, code: number): boolean {
     this.#announceSiblings();
     if (number > 1 || (hasListened && code !== 2)) return true;

@@ -1,5 +1,5 @@
 /**
- * The directories, ports and variables of a host's workers. Worker 1 has those of a host without further workers, so the number of
+ * The directories, ports and variables of a host's workers. Worker 1 uses the same layout as a single-worker host, so the number of
  * workers can change without moving any of its files.
  */
 import { existsSync, readdirSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { PORTS_PER_WORKER, type Role, type RoleVariables } from '@app/host';
 
 /** A worker other than the first, in one role. */
 export interface FurtherWorker {
-  /** From 2. It determines the ports. */
+  /** The worker's number, starting at 2. It determines the worker's ports. */
   readonly number: number;
   readonly identity: AgentIdentity;
 }

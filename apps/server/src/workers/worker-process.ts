@@ -25,7 +25,10 @@ export interface WorkerOwner {
 const RESTART_MS = [250, 30_000] as const;
 /** A worker that ran for this long restarts without delay. */
 const STEADY_MS = 60_000;
-/** A hung worker still receives its share of the connections. Pings are counted, because a pause of the host also stops the pings. */
+/**
+ * A hung worker still receives its share of the connections. The limit counts missed pings rather than time, so that a pause of the
+ * whole host kills no worker.
+ */
 const PING = { everyMs: 10_000, missedMax: 6 };
 const REPLY_TIMEOUT_MS = 3_000;
 
@@ -123,7 +126,7 @@ export class WorkerProcess {
       const child = this.#child;
       missed = (await this.ask('ping')) === undefined ? missed + 1 : 0;
       if (missed < PING.missedMax) return;
-      this.owner.log.error({ worker: this.number }, 'a worker does not respond, and is being killed');
+      this.owner.log.error({ worker: this.number }, 'killing an unresponsive worker');
       child?.kill('SIGKILL');
     };
     this.#cancelTimer = repeat(

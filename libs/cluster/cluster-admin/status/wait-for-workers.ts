@@ -7,8 +7,8 @@ import { surveyCluster } from './survey.js';
 const TIMEOUT_MS = 5 * 60_000;
 
 /**
- * The hosts of a new cluster add their workers just after it has started. Commands that a membership change would interrupt wait
- * for that. After the timeout, or if the cluster cannot be reached, they continue and report their own error.
+ * The hosts of a new cluster add their workers just after it has started. A command waits for this step if a membership change
+ * would interrupt it. After the timeout, or if the cluster cannot be reached, the command continues and reports its own error.
  */
 export async function waitForWorkers(cluster: AdminConnection, output: Output): Promise<void> {
   const pending = (): Promise<string | true> =>

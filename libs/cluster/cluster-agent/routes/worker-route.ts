@@ -13,7 +13,7 @@ import { change, type NamedProcess, type StateChanges } from '../state-keys.js';
 export interface RegisteredWorkers {
   /** One for each key of the request, or null if that key has been revoked. */
   readonly names: readonly (string | null)[];
-  /** The part of the cluster state that the workers may have. */
+  /** The part of the cluster state that the workers may read. */
   readonly entries: StateEntries;
 }
 

@@ -57,7 +57,7 @@ export class WirePeerTransport implements PeerTransport {
     }
     const limits = connectionLimits(wanted.size);
     const queue = slowdownFor(wanted.size) > 1 ? this.#queue : undefined;
-    // Each node begins with the names after its own, or all would connect to the same peer at once.
+    // Each node begins with the names after its own. Otherwise, all nodes would connect to the same peer at once.
     for (const [node, member] of [...wanted].toSorted(([a], [b]) => Number(a < self) - Number(b < self))) {
       if (this.#clients.has(node)) continue;
       const client = new WireClient({

@@ -236,8 +236,8 @@ export class StoreNode {
   }
 
   /**
-   * Adds `waitingSlots` to a rejection if the node is rebuilding. Clients then prefer other coordinators (node-standing.ts), which
-   * they should not do for a node that has merely just started.
+   * Adds `waitingSlots` to a rejection if the node is rebuilding. Clients then prefer other coordinators (node-standing.ts). A node
+   * that has only restarted omits the field, so that clients do not avoid it.
    */
   #prepare<T>(key: RowKey, begin: (call: ClientCall<T>) => void): Observable<T> {
     const beginOrExplain = (call: ClientCall<T>): void => {

@@ -112,7 +112,7 @@ const NODES_AT_FULL_RATE = 9;
 
 /**
  * Keeps heartbeats running on unused connections, so that a broken connection is detected before a request needs it. In a large
- * cluster, the connections share the heartbeats of NODES_AT_FULL_RATE.
+ * cluster, the total heartbeat rate is capped at the rate for NODES_AT_FULL_RATE nodes.
  */
 const keepaliveMsFor = (nodeCount: number): number =>
   nodeCount <= NODES_AT_FULL_RATE ? 0 : (DEFAULT_WIRE_LIMITS.heartbeatIntervalMs * nodeCount) / NODES_AT_FULL_RATE;

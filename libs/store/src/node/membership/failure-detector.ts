@@ -16,8 +16,8 @@
  *   response. A request from the peer is not enough, because the peer may still be unable to hear this node.
  * - **Self-doubt**: a late beat means that this process stalled. All waits then restart, and lost connections are ignored until
  *   the next beat. Self-doubt is rate-limited, because a process that keeps stalling would otherwise never detect a failure.
- * - An idle process (activity.ts in @app/time) beats every five seconds. A peer that leaves a heartbeat unanswered loses its
- *   connection two seconds later, which ends the idleness.
+ * - An idle process (activity.ts in @app/time) sends heartbeats every five seconds. A peer that leaves a heartbeat unanswered loses its
+ *   connection two seconds later, which wakes the process.
  *
  * With 72 nodes, an idle peer that dies without closing its connections can go undetected for 12 s. When a partitioned zone
  * returns, its peers are used immediately for reads, and within 4 s for writes. Until then, writes for those peers are stored as
