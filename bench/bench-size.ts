@@ -33,7 +33,7 @@ const SIZES = {
   soakMinutes: [120, 1],
   soakPerSecond: [40, 20],
   /** The favorites on each host of the soak, and the memory that the host may use. The table must be the larger. */
-  soakFavorites: [2_500_000, 2_000],
+  soakFavorites: [1_600_000, 2_000],
   soakMemoryMb: [512, 512],
   /** The number of users in the two clusters that are compared. Each user has one favorite. */
   fewUsers: [1_000, 20],

@@ -61,10 +61,9 @@ export class LimitedHost {
   /** Starts the host, and restarts it after a crash, as its supervisor would. */
   start(): void {
     const command = [process.execPath, path.join(this.programs, 'server', 'main.js'), `--data=${this.directory}`];
-    // Linux shares the CPU between sessions. Without its own session, a host would starve the low-priority backups of the others.
     const child = spawn('sh', this.#limit.shellArguments(command), {
       env,
-      detached: true,
+
       stdio: ['ignore', 'inherit', 'inherit'],
     });
     this.#child = child;
