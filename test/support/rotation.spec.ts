@@ -5,8 +5,8 @@ import { filesOfOtherTurns, ROTATING_FILES } from './rotation.js';
 describe('a rotating file', () => {
   const files = ROTATING_FILES.flat();
 
-  it('runs in exactly one of any three consecutive runs', () => {
-    const run = [7, 8, 9].flatMap((counter) => files.filter((file) => !filesOfOtherTurns(counter).includes(file)));
+  it('runs in exactly one of any four consecutive runs', () => {
+    const run = [7, 8, 9, 10].flatMap((counter) => files.filter((file) => !filesOfOtherTurns(counter).includes(file)));
     expect(run.toSorted()).toEqual([...new Set(files)].toSorted());
   });
 
