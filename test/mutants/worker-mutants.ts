@@ -43,6 +43,15 @@ export const WORKER_MUTANTS: readonly Mutant[] = [
     test: 'two replicas on one host',
   },
   {
+    name: 'workers-stand-in-beside-a-replica',
+    breaks: 'M31: a sloppy quorum counts each host once',
+    file: 'libs/store/src/node/membership/cluster-view.ts',
+    find: '!usedHosts.has(hostOf(member))',
+    replace: '!this.replicasOf(key).includes(member.node)',
+    foundBy: WORKERS_SPEC,
+    test: 'a sloppy quorum',
+  },
+  {
     name: 'workers-need-no-support',
     breaks: 'M31: a host gets workers only once every member can decode the membership',
     file: 'libs/store/src/node/membership/member-changes.ts',

@@ -143,13 +143,16 @@ export class ClusterView {
     return this.#replicas(tokenOf(key.table, key.row)).map(({ node }) => node);
   }
 
+  /** Returns one node of each host that has no replica of the row. Two copies on one host would be lost together. */
   sparesOf(key: RowKey): readonly NodeId[] {
     const token = tokenOf(key.table, key.row);
-    const replicas = this.#replicas(token);
-    const spares = this.#rings
-      .flatMap((ring) => ring.preferenceList(token))
-      .filter(({ node }) => !replicas.some((replica) => replica.node === node));
-    return [...new Set(spares.map(({ node }) => node))];
+    const usedHosts = new Set(this.#replicas(token).map(hostOf));
+    const spares: NodeId[] = [];
+    for (const member of this.#rings.flatMap((ring) => ring.preferenceList(token))) {
+      if (!usedHosts.has(hostOf(member))) spares.push(member.node);
+      usedHosts.add(hostOf(member));
+    }
+    return spares;
   }
 
   /**

@@ -5,6 +5,7 @@ import { errorWith } from '../../../../contracts/src/testing/error-with.js';
 import { hostOf } from '../../core/membership/hosts.js';
 import type { MemberChange } from '../../core/membership/membership.js';
 import { decodeMembership } from '../../core/membership/membership-record.js';
+import { codeOf } from '../../testing/code-of.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import { testRegions } from '../../testing/test-regions.js';
 import { IDENTITY_FILE } from '../storage/data-directory.js';
@@ -186,6 +187,16 @@ describe('[M31] one change moves the rows of all workers', () => {
     expect(() => cluster.changeMembers(weigh(3))).toThrow(errorWith('MEMBERSHIP_REFUSED', 'members-behind', host.join(', ')));
     cluster.changeMembers({ ...weigh(3), gone });
   });
+});
+
+it('[M31] a sloppy quorum does not count two workers of one host', () => {
+  const tables = [{ name: 'favorites', siblings: 'earliest', maxItemsPerRow: 100, sloppy: true }] as const;
+  const cluster = testCluster({ settings: { tables } });
+  cluster.changeMembers(resize(cluster, 'a1', 1));
+  cluster.crash('b1');
+  cluster.crash('c1');
+  cluster.advance(15_000);
+  expect(codeOf(() => cluster.add('ann', 'x'))).toBe('STORE_QUORUM_UNAVAILABLE');
 });
 
 describe('[M31] the feature', () => {
