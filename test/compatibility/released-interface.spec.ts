@@ -89,7 +89,13 @@ describe('the comparison', () => {
     expect(
       brokenRoutes(
         { 'GET /a': list, 'GET /b': list },
-        { 'GET /a': { takes: ['query limit', 'query user'], requires: ['query user'], answers: ['items'] } },
+        {
+          'GET /a': {
+            takes: ['query limit', 'query user', 'body new', 'body new[].id'],
+            requires: ['query user', 'body new[].id'],
+            answers: ['items'],
+          },
+        },
       ),
     ).toEqual(['GET /a: now requires query user', 'GET /a: no longer returns items[].filmId', 'GET /b: is gone']);
   });

@@ -163,6 +163,7 @@ describe('a change of the number of workers', { timeout: 60_000 }, () => {
       isFinished = await host.serve(1, killedAt);
       await host.serve(2);
       host.expectWorkers(2);
+      expect([0, 2]).toContain(host.changes);
     }
   });
 
@@ -185,6 +186,7 @@ describe('a change of the number of workers', { timeout: 60_000 }, () => {
     host.staleViews = [{ members: membersWith([]), ...doubt }];
     await host.serve(1);
     host.expectWorkers(1);
+    expect(host.changes).toBe(1);
   });
 
   it('replaces a worker that an operator has revoked, and deletes the directories that it had set aside', async () => {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { change } from '../state-keys.js';
 import { agentCluster, type TestProcess } from '../testing/agent-cluster.js';
 import type { RegisteredWorkers } from './worker-route.js';
 
@@ -27,7 +28,7 @@ it('needs a majority of the hosts for a change, however many workers are down', 
   const { address } = c.agent.options;
   await c.stop();
   for (const { name, ...entry } of a.agent.processes())
-    if (entry.workerOf) a.agent.state.set({ [`process/${name}`]: { ...entry, address } });
+    if (entry.workerOf) a.agent.state.set(change(`process/${name}`, { ...entry, address }));
   expect(await register(a, key('v'))).toEqual(['a1-w2']);
 
   await b.stop();
