@@ -52,6 +52,12 @@ async function prepare(): Promise<WorkerStart | null> {
 }
 
 async function startOfWorker(channel: WorkerChannel): Promise<WorkerStart> {
+  // Ctrl-C reaches a worker twice, from the terminal and from the supervisor. By default, the second signal would kill it.
+  let isInterrupted = false;
+  process.prependListener('SIGINT', () => {
+    if (!isInterrupted && process.listenerCount('SIGINT') === 1) process.exit(0);
+    isInterrupted = true;
+  });
   const [start] = (await once(process, 'message')) as [WorkerStart];
   respondTo(channel, 'ping', () => null);
   return start;

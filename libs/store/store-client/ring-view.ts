@@ -167,10 +167,12 @@ export class RingView {
 
   #isGivenUp({ epoch, members }: RingReply, reply: RingReply, source: NodeAddress): boolean {
     const address = addressText(source);
-    if (!members.some((member) => addressText(member) === address)) return false;
+    // A restored cluster may have fewer workers, so each host counts once.
+    const hosts = members.filter(({ workerOf }) => workerOf === undefined);
+    if (!hosts.some((member) => addressText(member) === address)) return false;
     if (reply.epoch === epoch && namesOf(reply.members) === namesOf(members)) this.#dissenters.clear();
     else this.#dissenters.add(address);
-    return 2 * this.#dissenters.size > members.length;
+    return 2 * this.#dissenters.size > hosts.length;
   }
 
   #roundFailed(): void {

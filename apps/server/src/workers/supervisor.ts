@@ -45,9 +45,7 @@ export async function superviseWorkers(first: WorkerStart, count: number, progra
   for (const { role: served, metrics } of configurations)
     if (metrics !== undefined) serveMetrics(metrics, { ...hostMetrics(served, () => supervisor.workersIn(served)), log });
   for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => supervisor.stop('SIGTERM'));
-  // Ctrl-C in a terminal reaches the workers too, and a second SIGINT would kill them.
-  process.on('SIGINT', () => supervisor.stop(process.stdin.isTTY ? null : 'SIGINT'));
-  process.once('disconnect', () => supervisor.stop('SIGINT'));
+  for (const event of ['SIGINT', 'disconnect']) process.on(event, () => supervisor.stop('SIGINT'));
 }
 
 class Supervisor implements WorkerOwner {
@@ -71,10 +69,9 @@ class Supervisor implements WorkerOwner {
   }
 
   /** A second SIGTERM reaches the workers too, and cuts their graceful shutdown short. */
-  stop(signal: NodeJS.Signals | null, exitCode = 0): void {
-    const isRepeated = signal === 'SIGINT' && this.#stopping.signal.aborted;
+  stop(signal: NodeJS.Signals, exitCode = 0): void {
     this.#stopping.abort();
-    const stops = [...this.#workers.values()].map((worker) => worker.stop(isRepeated ? null : signal));
+    const stops = [...this.#workers.values()].map((worker) => worker.stop(signal));
     void Promise.all(stops).then((codes) => process.exit(exitCode || Math.max(...codes)));
   }
 

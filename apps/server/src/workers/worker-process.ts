@@ -76,14 +76,11 @@ export class WorkerProcess {
     });
   }
 
-  /**
-   * Resolves to the exit code once the worker has exited.
-   * @param signal null if the worker has already received one
-   */
-  stop(signal: NodeJS.Signals | null): Promise<number> {
+  /** Resolves to the exit code once the worker has exited. */
+  stop(signal: NodeJS.Signals): Promise<number> {
     this.#isStopping = true;
     if (this.#child === undefined) this.#end(0);
-    else if (signal !== null) this.#child.kill(signal);
+    else this.#child.kill(signal);
     return this.#stopped.promise;
   }
 

@@ -4,7 +4,7 @@ import { firstValueFrom } from 'rxjs';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { BACKUP_ROLE, nodeId, PATTERNS, type RingMember, type RingReply, type TriptychError } from '@app/contracts';
 import { type Address, backupConfiguration, type TlsMode } from '@app/environment';
-import { backgroundCall, processIdentity } from '@app/store';
+import { hostsIn, backgroundCall, processIdentity } from '@app/store';
 import { CommandError, commandTo, orFail } from '@app/terminal';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, tlsNetwork, WireClient, type WireIdentity, type WireNetwork } from '@app/wire';
@@ -76,7 +76,7 @@ export async function readDeployment(
     network: await orFail('TRIPTYCH_TLS_DIR', () => cluster.network()),
   };
   const { members, replicationFactor } = await readRing(seeds, wire);
-  const sizes = [...Map.groupBy(members, ({ zone }) => zone).values()].map(({ length }) => length);
+  const sizes = [...Map.groupBy(hostsIn(members), ({ zone }) => zone).values()].map(({ length }) => length);
   const layout = { zones: Math.min(LAYOUT_MAX, sizes.length), nodesPerZone: Math.min(LAYOUT_MAX, Math.max(...sizes)) };
   const settings = { clusterId, release: null, ...layout, replicationFactor, ...(tls && { tls: tls.mode }) };
   const secret = (cluster.hasCredential ? await managedSecrets(cluster) : null) ?? (await secretsInFile(secretFile));
