@@ -26,6 +26,11 @@ const SIZES = {
    */
   othersPerSecond: [100, 20],
   starts: [3, 1],
+  /** How long a cluster is left without requests before its CPU is measured, and how long it is measured. */
+  quietSeconds: [120, 2],
+  /** The layout of the cluster in `many-nodes`. */
+  manyZones: [6, 3],
+  manyNodesPerZone: [8, 1],
   favorites: [1_000_000, 2_000],
   /** The number of favorites per store node in the two `large-node` clusters. If the numbers are equal, only one is measured. */
   smallNodeFavorites: [1_000_000, 2_000],

@@ -25,7 +25,7 @@ export interface GoalFigure {
   readonly value: number | null;
   readonly atMost: number;
   /** Empty for a ratio. */
-  readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes' | 'adds';
+  readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes' | 'adds' | '% of a core';
 }
 
 /** The first row contains the headings. */

@@ -21,6 +21,7 @@ import { cassandraPeer } from './cassandra-peer.js';
 import { catchUp } from './catch-up.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
 import { halfPeak } from './half-peak.js';
+import { idleHosts, manyNodes } from './idle.js';
 import { largeCatalog } from './large-catalog.js';
 import { largeNode } from './large-node/large-node.js';
 import { noisyUser } from './noisy-user.js';
@@ -55,6 +56,8 @@ const SHARED: Readonly<Record<string, (bench: Bench) => Promise<Finding | null>>
 };
 const ALONE: typeof SHARED = {
   start: startTime,
+  idle: idleHosts,
+  'many-nodes': manyNodes,
   disk: diskPerFavorite,
   users,
   batch: batchCost,

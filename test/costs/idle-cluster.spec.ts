@@ -24,8 +24,8 @@ describe('an idle cluster', () => {
   it('sends as few messages per node with 48 nodes as with 9', () => {
     const [small, large] = [messagesOf(idleCluster(9)), messagesOf(idleCluster(48))];
     expect(large).toBeLessThanOrEqual(1.1 * small);
-    // Six heartbeats and one gossip exchange in five seconds, and one comparison in ten.
-    expect(small).toBeLessThanOrEqual(3.2);
+    // Six heartbeats in five seconds, one comparison in ten, and one gossip exchange in fifteen.
+    expect(small).toBeLessThanOrEqual(2.8);
   }, 120_000);
 
   it('reports a write to the witnesses within a second, and resumes its heartbeats', () => {

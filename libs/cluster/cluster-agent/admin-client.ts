@@ -18,6 +18,8 @@ export interface AdminCall {
   readonly path: string;
   readonly body?: object;
   readonly timeoutMs: number;
+  /** Multiplies `timeoutMs` and the timeout for connecting. Default: 1. */
+  readonly patience?: number;
 }
 
 type AbortableCall = AdminCall & { readonly signal?: AbortSignal };
@@ -82,7 +84,7 @@ export class AdminClient {
   /** Works like `call`, for a body that depends on the server's key. */
   async callWith<T>(
     target: AdminTarget,
-    { method, path, timeoutMs, signal }: AbortableCall,
+    { method, path, timeoutMs, patience, signal }: AbortableCall,
     bodyFor: (serverKey: string) => object | undefined,
     headers: Readonly<Record<string, string>> = {},
   ): Promise<T> {
@@ -91,6 +93,7 @@ export class AdminClient {
       path: `/admin/${path}`,
       signal,
       timeoutMs,
+      patience,
       headers: { ...headers, 'content-type': 'application/json' },
     };
     const { status, body } = await this.#send(target, options, async (request, serverKey) => {
@@ -138,7 +141,7 @@ export class AdminClient {
   /** Calls `exchange` once the server has proved that it has a trusted key. Nothing is sent before that. */
   async #send<T>(
     target: AdminTarget,
-    { timeoutMs, ...options }: RequestOptions & { readonly timeoutMs: number },
+    { timeoutMs, patience = 1, ...options }: RequestOptions & Pick<AdminCall, 'timeoutMs' | 'patience'>,
     exchange: (request: ClientRequest, serverKey: string) => Promise<T>,
   ): Promise<T> {
     const address = textOfAddresses([target]);
@@ -150,7 +153,10 @@ export class AdminClient {
       hasTimedOut = true;
       request.destroy(new Error('timed out'));
     };
-    const [connecting, responding] = [setTimeout(timeOut, CONNECT_TIMEOUT_MS), setTimeout(timeOut, timeoutMs)];
+    const [connecting, responding] = [
+      setTimeout(timeOut, patience * CONNECT_TIMEOUT_MS),
+      setTimeout(timeOut, patience * timeoutMs),
+    ];
     let kind: NoResponse['kind'] = 'unsent';
     try {
       const socket = await secureSocketOf(request).finally(() => clearTimeout(connecting));

@@ -62,12 +62,22 @@ const ENROLL = { method: 'POST', path: 'cluster/enroll', timeoutMs: 8_000 } as c
  * Repeating the call with the same key is safe.
  * @throws TriptychError if the store node rejects the applicant; NoResponse if it does not respond or does not know the secret
  */
-export async function enroll(client: AdminClient, address: Address, secret: string, applicant: Applicant): Promise<Enrolled> {
+export async function enroll(
+  client: AdminClient,
+  address: Address,
+  secret: string,
+  applicant: Applicant,
+  patience = 1,
+): Promise<Enrolled> {
   const keys = { client: client.key, server: '' };
-  const enrolled = await client.callWith<Enrolled | null>({ ...address, isTrusted: () => true }, ENROLL, (serverKey) => {
-    keys.server = serverKey;
-    return { applicant, proof: proofOf('client', secret, keys) };
-  });
+  const enrolled = await client.callWith<Enrolled | null>(
+    { ...address, isTrusted: () => true },
+    { ...ENROLL, patience },
+    (serverKey) => {
+      keys.server = serverKey;
+      return { applicant, proof: proofOf('client', secret, keys) };
+    },
+  );
   if (enrolled !== null && isProof(enrolled.proof, 'server', secret, keys)) return enrolled;
   throw new NoResponse(`${textOfAddresses([address])} could not prove that it belongs to the cluster`, 'untrusted');
 }

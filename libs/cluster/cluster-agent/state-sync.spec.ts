@@ -21,12 +21,14 @@ function scene(nodes: number, gateways = 0) {
   for (let index = 0; index < gateways; index++) register(`gateway-${index}`, 'gateway', GATEWAY_PORT + index);
   const called: number[] = [];
   const peers = { conduct: (_port: number): 'responds' | 'refuses' | 'hangs' => 'responds' };
-  const call = ({ port }: AdminTarget, { timeoutMs }: AdminCall): Promise<object> => {
+  const call = ({ port }: AdminTarget, { timeoutMs, patience = 1 }: AdminCall): Promise<object> => {
     called.push(port);
     const conduct = peers.conduct(port);
     if (conduct === 'responds') return Promise.resolve({});
     if (conduct === 'refuses') return Promise.reject(new NoResponse('refused', 'unsent'));
-    return new Promise((_, reject) => clock.after(timeoutMs, () => reject(new NoResponse('timed out', 'unsent', true))));
+    return new Promise((_, reject) =>
+      clock.after(patience * timeoutMs, () => reject(new NoResponse('timed out', 'unsent', true))),
+    );
   };
   const seeds = Array.from({ length: nodes }, (_, port) => ({ host: 'sim', port }));
   const options = { name: nameOf(0), role: 'store', address: addressOf(0), seeds } as unknown as AgentOptions;
@@ -71,7 +73,7 @@ describe.each([7, 48])('an agent among %i store nodes', (nodes) => {
   it('finds the only one that responds', async () => {
     const { sync, peers, run } = scene(nodes);
     peers.conduct = (port) => (port === nodes - 1 ? 'responds' : 'refuses');
-    await run(20);
+    await run(60);
     expect(sync.hasSynced).toBe(true);
   });
 
@@ -82,6 +84,12 @@ describe.each([7, 48])('an agent among %i store nodes', (nodes) => {
     expect(pushed.length).toBeLessThanOrEqual(12);
     expect(pushed).toEqual([...new Set(pushed)]);
   });
+});
+
+it('an agent that starts among 48 slow store nodes makes fewer than ten calls in a minute', async () => {
+  const { peers, run } = scene(48);
+  peers.conduct = () => 'hangs';
+  expect((await run(60)).length).toBeLessThan(10);
 });
 
 it('the first neighbors of all nodes form one ring', () => {

@@ -49,6 +49,11 @@ const CLAIM_TIMEOUT_MS = 2_000;
 const LEAVE_TIMEOUT_MS = 500;
 const PUSH_AGAIN_MS = 200;
 const AUDIT_BATCH_MAX = 50;
+/** With more store nodes, a process waits longer for each call, and has only a few pulls in flight. */
+const SMALL_CLUSTER_NODES = 9;
+const PATIENCE_MAX = 8;
+const PULLS_AT_ONCE = 2;
+const FIRST_PULL_WAIT_MS = 15_000;
 /** How many further nodes a process tries at once while it has reached none. */
 const SPARES_AT_ONCE = 3;
 /** The first and the longest pause after a pull has timed out. */
@@ -103,12 +108,15 @@ export class StateSync {
     return Promise.any(asked.map((source) => this.#claim(source, true))).catch(() => null);
   }
 
-  /** Pulls from several store nodes, and resolves as soon as one has responded or all have failed. */
+  /** Pulls from several store nodes, and resolves as soon as one has responded or all have failed, or the wait is over. */
   async pullFromAny(): Promise<void> {
     const { neighbors, strangers, others } = this.#sources();
     const spares = [...strangers, ...(this.#failures.size > 0 ? others : [])];
-    const next = spares.slice(0, SPARES_AT_ONCE).map(() => spares[this.#spareTurn++ % spares.length]!);
-    await Promise.any([...neighbors, ...next].map((source) => this.#pull(source))).catch(() => {});
+    const isLarge = this.#patience > 1;
+    const known = isLarge ? neighbors.slice(0, 1).map(() => neighbors[this.#turn++ % neighbors.length]!) : neighbors;
+    const next = spares.slice(0, isLarge ? 1 : SPARES_AT_ONCE).map(() => spares[this.#spareTurn++ % spares.length]!);
+    const pulls = [...known, ...next].map((source) => this.#pull(source));
+    await unlessAborted(Promise.any(pulls), AbortSignal.timeout(FIRST_PULL_WAIT_MS)).catch(() => {});
   }
 
   async pullFromNext(): Promise<void> {
@@ -217,7 +225,13 @@ export class StateSync {
   async #push({ name, key, address }: StartedProcess, entries: StateEntries): Promise<boolean> {
     if (name === this.options.name) return this.state.saveFailure === null;
     const target = { host: address.host, port: address.adminPort, isTrusted: (shown: string) => shown === key };
-    const call = { method: 'POST', path: 'cluster/entries', body: { entries }, timeoutMs: TIMEOUT_MS } as const;
+    const call = {
+      method: 'POST',
+      path: 'cluster/entries',
+      body: { entries },
+      timeoutMs: TIMEOUT_MS,
+      patience: this.#patience,
+    } as const;
     return this.client.call(target, call).then(
       () => true,
       () => false,
@@ -249,6 +263,12 @@ export class StateSync {
     return neighbors[turn] ?? spares[this.#spareTurn++ % spares.length];
   }
 
+  /** A call that times out wastes its handshake, and the processes of a large cluster keep each other busy when they start. */
+  get #patience(): number {
+    const nodes = Math.max(this.options.seeds.length, storesIn(this.state).length);
+    return Math.min(PATIENCE_MAX, Math.max(1, nodes / SMALL_CLUSTER_NODES));
+  }
+
   readonly #hasFailed = (source: Address): boolean => this.#failures.has(placeOf(source));
 
   readonly #isStoreKey = (key: string): boolean =>
@@ -257,13 +277,15 @@ export class StateSync {
   async #pull(source: Address): Promise<void> {
     const place = placeOf(source);
     const isPaused = this.clock.monotonicMs() < (this.#failures.get(place)?.retryAtMs ?? -Infinity);
-    if (isPaused || this.#busy.has(place)) throw new NoResponse(`${place} has not responded yet`, 'unsent');
+    const patience = this.#patience;
+    if (isPaused || this.#busy.has(place) || (patience > 1 && this.#busy.size >= PULLS_AT_ONCE))
+      throw new NoResponse(`${place} has not responded yet`, 'unsent');
     this.#busy.add(place);
     try {
-      await this.#exchange(source, this.options.address, TIMEOUT_MS).catch(async (error: unknown) => {
+      await this.#exchange(source, this.options.address, TIMEOUT_MS, patience).catch(async (error: unknown) => {
         if (!isStranger(error) || !this.options.seeds.some((seed) => placeOf(seed) === place)) throw error;
         await this.#enroll(source);
-        await this.#exchange(source, this.options.address, TIMEOUT_MS);
+        await this.#exchange(source, this.options.address, TIMEOUT_MS, patience);
       });
       [this.hasSynced, this.#lastReached] = [true, source];
       this.#warned.delete(place);
@@ -276,11 +298,11 @@ export class StateSync {
     }
   }
 
-  async #exchange(source: Address, address: ProcessAddress | null, timeoutMs: number): Promise<void> {
+  async #exchange(source: Address, address: ProcessAddress | null, timeoutMs: number, patience = 1): Promise<void> {
     const audit = this.#audit.splice(0);
     const { role, name, startedAtMs } = this.options;
     const body: SyncRequest = { digest: this.state.digestFor(role), address, startedAtMs, audit };
-    const call = { method: 'POST', path: 'cluster/sync', body, timeoutMs } as const;
+    const call = { method: 'POST', path: 'cluster/sync', body, timeoutMs, patience } as const;
     try {
       const { entries, mustClaim } = await this.client.call<SyncReply>({ ...source, isTrusted: this.#isStoreKey }, call);
       if (entries !== undefined) this.state.merge(entries);
@@ -299,13 +321,21 @@ export class StateSync {
   async #claim(source: Address, isStarting: boolean): Promise<string | null> {
     const { address, startedAtMs } = this.options;
     const body: Claim = { address, startedAtMs, isStarting };
-    const call = { method: 'POST', path: 'cluster/claim', body, timeoutMs: CLAIM_TIMEOUT_MS } as const;
+    const call = {
+      method: 'POST',
+      path: 'cluster/claim',
+      body,
+      timeoutMs: CLAIM_TIMEOUT_MS,
+      patience: isStarting ? 1 : this.#patience,
+    } as const;
     return (await this.client.call<ClaimReply>({ ...source, isTrusted: this.#isStoreKey }, call)).conflict;
   }
 
   async #enroll(seed: Address): Promise<void> {
     const { clusterId, name, role, zone, adminToken } = this.options;
-    this.state.merge((await enroll(this.client, seed, adminToken(), { for: 'process', clusterId, name, role, zone })).entries);
+    this.state.merge(
+      (await enroll(this.client, seed, adminToken(), { for: 'process', clusterId, name, role, zone }, this.#patience)).entries,
+    );
   }
 
   /** Records a failure, and logs it once. An unreachable store node is not logged, because the wire reports it already. */

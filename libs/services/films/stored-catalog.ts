@@ -25,6 +25,7 @@ export const SETTLE_MS = 15_000;
 /** On the first read, a stamp that is younger than this may belong to an unfinished write. It allows for clock skew. */
 const RECENT_MS = 2 * SETTLE_MS;
 const PROBE_INTERVAL_MS = 1_000;
+const IDLE_PROBE_INTERVAL_MS = 30_000;
 const PROBES_PER_REREAD = 10;
 /** If it is refreshed every second, a catalog reads every row again within this time. */
 export const SWEEP_MS = (SHARDS.length + 1) * PROBES_PER_REREAD * PROBE_INTERVAL_MS;
@@ -169,7 +170,8 @@ export class StoredCatalog extends FollowedCatalog {
   /** Marks the probed rows that have changed. Alternates between the legacy row and the shards. Never fails. */
   #probe(): Observable<unknown> {
     const nowMs = this.clock.monotonicMs();
-    if (this.latest === null || nowMs - this.#probedAtMs < PROBE_INTERVAL_MS) return of(null);
+    const intervalMs = this.clock.activity?.isIdle ? IDLE_PROBE_INTERVAL_MS : PROBE_INTERVAL_MS;
+    if (this.latest === null || nowMs - this.#probedAtMs < intervalMs) return of(null);
     this.#probedAtMs = nowMs;
     const turn = this.#probes++;
     // The full read takes the legacy row's turn, so that no shard misses a probe.

@@ -33,7 +33,7 @@ import { enginesOf, type UserStores } from './user-stores.js';
 
 /** Exceeds both the request timeout and the time that a backup waits for its nodes' marks. */
 export const SWEEP_EVERY_MS = 15_000;
-const IDLE_SWEEP_EVERY_MS = 60_000;
+const IDLE_SWEEP_EVERY_MS = 120_000;
 const CALL_TIMEOUT_MS = 5_000;
 const CALLS_AT_ONCE = 8;
 

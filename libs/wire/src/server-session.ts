@@ -235,7 +235,8 @@ export class ServerSession implements LinkOwner, CallSession {
       return;
     }
     this.#calls.set(id, call);
-    this.link.wake();
+    // An idle server leaves the heartbeats of a poll to its client, and saves a timer.
+    if (clock.activity?.isIdle !== true) this.link.wake();
     this.ports.counts.begun++;
     call.run(answering, payload);
   }

@@ -42,6 +42,7 @@ export interface GossipStats {
 }
 
 export const GOSSIP_EVERY_MS = 1_000;
+const IDLE_GOSSIP_EVERY_MS = 15_000;
 /** After this time, all Paxos attempts from before a restart have ended and their messages have expired. */
 const FORGOTTEN_ATTEMPTS_MS = 3 * ATTEMPT_MS;
 
@@ -58,7 +59,7 @@ export class Gossip {
   constructor(private readonly ports: GossipPorts) {
     this.#startedAtMs = ports.clock.monotonicMs();
     this.#cancelRounds = repeat(
-      pollTimers(ports.clock),
+      pollTimers(ports.clock, IDLE_GOSSIP_EVERY_MS),
       () => GOSSIP_EVERY_MS * (0.9 + 0.2 * ports.random.fraction()),
       () => this.#round(),
     );
