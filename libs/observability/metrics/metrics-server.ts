@@ -6,7 +6,7 @@
  *     GET /health/live     200 while the process responds
  *     GET /health/ready    200 if the process is ready, otherwise 503 with the reason; also at /health
  */
-import { createServer, type IncomingMessage, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { respondTo, workerChannel } from '@app/runtime';
 import { METRICS_TYPE } from './metrics-text.js';
 
@@ -38,7 +38,7 @@ interface Answer {
 
 /** Creates the server without starting it. */
 export function metricsServer(ports: MetricsPorts): Server {
-  const server = createServer(LIMITS, async (request, response) => {
+  const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     request.resume();
     const { status, type, body } = await answerTo(request, ports);
     const headers = {
@@ -48,7 +48,8 @@ export function metricsServer(ports: MetricsPorts): Server {
       ...(status === 405 && { allow: 'GET, HEAD' }),
     };
     response.writeHead(status, headers).end(request.method === 'HEAD' ? undefined : body);
-  });
+  };
+  const server = createServer(LIMITS, (request, response) => void respond(request, response));
   server.maxConnections = CONNECTIONS_MAX;
   return server;
 }

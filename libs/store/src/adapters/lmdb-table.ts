@@ -111,7 +111,8 @@ class LmdbTable implements OrderedTable {
       mapSize: this.#map.bytes,
       noSync: true,
       // Lookups are random. If the table is larger than memory, the pages read ahead for each miss would evict the useful ones.
-      noReadAhead: true,
+      // The package's types lack this option.
+      ...({ noReadAhead: true } as object),
       // Otherwise, the unused parts of new pages could receive deleted records from the heap.
       noMemInit: false,
       keyEncoder: {
