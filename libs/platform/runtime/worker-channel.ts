@@ -40,6 +40,10 @@ export interface WorkerChannel extends WorkerTerms {
 /** Holds the `WorkerTerms` as JSON. A variable also reaches a team's application, which has its own copy of this module. */
 export const WORKER_VARIABLE = 'TRIPTYCH_SUPERVISED';
 
+/** They share one listener of the process, because Node prints a warning for more than ten. */
+const listeners = new Set<(message: WorkerMessage) => void>();
+const dispatch = (message: WorkerMessage): void => listeners.forEach((listener) => listener(message));
+
 /** Returns null unless this process is one of several workers of a host. */
 export function workerChannel(): WorkerChannel | null {
   const terms = process.env[WORKER_VARIABLE];
@@ -49,8 +53,11 @@ export function workerChannel(): WorkerChannel | null {
     send: (message) => void process.send!(message, () => {}),
     on(type, listener) {
       const filtered = (message: WorkerMessage): void => void (message.type === type && listener(message as never));
-      process.on('message', filtered);
-      return () => void process.off('message', filtered);
+      if (listeners.size === 0) process.on('message', dispatch);
+      listeners.add(filtered);
+      return () => {
+        if (listeners.delete(filtered) && listeners.size === 0) process.off('message', dispatch);
+      };
     },
   };
 }
