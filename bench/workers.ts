@@ -22,6 +22,8 @@ const MACHINE_SHARE = 0.6;
 export async function workers(bench: Bench): Promise<Finding> {
   const { seconds, rounds, warmSeconds, inFlight, users } = bench.size;
   const quota = Math.min(1, (MACHINE_SHARE * availableParallelism()) / (HOSTS * WORKERS));
+  // More would make the gateways shed load.
+  const inFlightPerWorker = Math.ceil(inFlight * quota);
   const servers: Server[] = [];
   const groups: ControlGroup[] = [];
   try {
@@ -44,7 +46,7 @@ export async function workers(bench: Bench): Promise<Finding> {
       hostsOf(servers[1]!).map((pids) => new Map(pids.flatMap(threadCpuMicroseconds)));
     const before = threadsNow();
     const [one, many] = await pairedRounds(loads, rounds, async (load, round) => {
-      const measured = await measureLoad(load, inFlight * load.count, 2 * seconds);
+      const measured = await measureLoad(load, inFlightPerWorker * load.count, 2 * seconds);
       bench.log(`round ${round} of ${rounds}: ${load.server.name}: ${measured.requestsPerSecond.toFixed(0)} per second`);
       return measured;
     });
@@ -58,7 +60,7 @@ export async function workers(bench: Bench): Promise<Finding> {
       name: 'Workers',
       summary: prose`With every process limited to ${100 * quota}% of a core, three hosts with ${WORKERS} workers serve ${speedup} times
         as many mixed requests as with one. The busiest thread does ${100 * busiest}% of its host's work.`,
-      how: `Two clusters of three hosts run in ${rounds} interleaved rounds of ${2 * seconds} s, with ${inFlight} requests in flight for each worker of a host.`,
+      how: `Two clusters of three hosts run in ${rounds} interleaved rounds of ${2 * seconds} s, with ${inFlightPerWorker} requests in flight for each worker of a host.`,
       goals: [
         {
           what: `share of its host's work that the busiest thread does, with ${WORKERS} workers`,
@@ -66,7 +68,7 @@ export async function workers(bench: Bench): Promise<Finding> {
           atMost: 0.35,
           unit: '',
         },
-        { what: `throughput with one worker, relative to ${WORKERS}`, value: 1 / speedup, atMost: 1 / 3, unit: '' },
+        { what: `throughput with one worker, relative to ${WORKERS}`, value: 1 / speedup, atMost: 0.333, unit: '' },
       ],
       table: [['workers', 'requests per second', 'CPU us per request', 'failed'], rowOf(1, one), rowOf(WORKERS, many)],
     };
