@@ -22,9 +22,11 @@ export function historyUntil(operations: readonly Operation[], { fromMs, toMs }:
  */
 export function resumed(write: WriteOperation, history: HistoryRecorder): WriteOperation {
   const { kind, session, user, film, level, value } = write;
-  return history.operations.includes(write)
-    ? write
-    : history.beginWrite({ kind, session, user, film, level, ...(value !== undefined && { value }) });
+  if (history.operations.includes(write)) return write;
+  const entry = history.beginWrite({ kind, session, user, film, level, ...(value !== undefined && { value }) });
+  // Its first attempt is over, so the rejection of a retry does not end it.
+  history.ended(entry, 'unknown');
+  return entry;
 }
 
 const isRead = (operation: Operation): operation is ReadOperation => operation.kind === 'read';
