@@ -53,7 +53,7 @@ class NotesController {
 }
 
 async function start(options: TestGatewayOptions = {}): Promise<void> {
-  gateway = await testGateway({ controllers: [NotesController], ...options });
+  gateway = await testGateway({ controllers: [NotesController], watchesPartitions: true, ...options });
   port = Number(new URL(await gateway.listen()).port);
   begun = [];
   guarding = undefined;

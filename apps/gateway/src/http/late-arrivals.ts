@@ -47,6 +47,7 @@ export class LateArrivals {
 
   /** Tracks the server's connections. Must be called before the server listens. */
   follow(server: Server): void {
+    if (this.connection.isInMemory === true) return;
     // With HTTPS, a request refers to the TLS socket, which only `secureConnection` provides.
     server.on('getTicketKeys' in server ? 'secureConnection' : 'connection', (socket: Socket) => this.#add(socket));
     server.prependListener('request', ({ socket }: IncomingMessage) => void this.#noteArrival(socket));

@@ -17,6 +17,8 @@ export abstract class StoreConnection {
   abstract readonly wire: TransportEnvironment['wire'];
   /** Replacements for built-in services: those that `TRIPTYCH_SERVICES` names, or fakes in a test. */
   abstract readonly replacements: { readonly [Name in keyof Services]?: Services[Name] | Transport };
+  /** True if the lists are in this process's memory, as in a test. No partition can then separate the gateway from them. */
+  declare readonly isInMemory?: boolean;
   /** Returns the reason why lists cannot be served, such as an unknown ring or no reachable quorum, or null if they can. */
   abstract readonly obstacle: () => TriptychError | null;
 }

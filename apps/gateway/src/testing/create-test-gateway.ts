@@ -90,7 +90,7 @@ export function memoryConnection(
 ): StoreConnection {
   const identity = processIdentity({ clusterId: 'test', name: 'gateway-a', role: 'gateway' });
   const wire = { identity, network: tcpNetwork(), clock: systemClock, random: systemRandom };
-  return { sessionMemory: countingSessionMemory, wire, obstacle: () => null, ...parts };
+  return { sessionMemory: countingSessionMemory, wire, obstacle: () => null, isInMemory: true, ...parts };
 }
 
 /** Replaces the providers that read the environment and connect to a cluster. */

@@ -65,6 +65,8 @@ export interface AskOptions {
 export interface TestGatewayOptions extends Pick<ModuleMetadata, 'imports' | 'controllers' | 'providers'> {
   /** Default: a new, empty store. */
   readonly store?: MemoryListStore;
+  /** Whether the gateway watches for partitions, as it does with a real store. This adds a timer while it has connections. */
+  readonly watchesPartitions?: boolean;
   /** Genre of added films. Default: none, so an add is a single call to the store. */
   readonly genreOf?: GenreOf;
   /** Default: the built-in endpoints. */
@@ -133,6 +135,7 @@ export async function testGateway(options: TestGatewayOptions = {}): Promise<Tes
       builder,
       memoryConnection({
         cache: options.cache,
+        isInMemory: options.watchesPartitions !== true,
         store: guarded,
         replacements: options.replacements ?? services,
         obstacle,
