@@ -11,8 +11,8 @@ export interface ListStorePolicy {
   readonly hedgeBudget: TokenBucketPolicy;
   /** How long a node is ranked after the others once a hedged request has overtaken it, in ms. */
   readonly lateForMs: number;
-  /** How long a node is ranked after the others once it has rejected a write because it is rebuilding its rows, in ms. */
-  readonly rebuildingForMs: number;
+  /** How long a node is ranked after the others once it has rejected a write because it is rebuilding its rows, in ms. Default: `lateForMs`. */
+  readonly rebuildingForMs?: number;
   readonly ring: RingPolicy;
   readonly watch: WatchPolicy;
 }

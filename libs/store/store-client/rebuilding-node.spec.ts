@@ -61,7 +61,7 @@ describe('[W4] adds through the zone of a node without a vote', () => {
     expect(during.map(({ coordinator }) => coordinator)).not.toContain('a1');
 
     zone.cluster.node('a1').setRebuildRate(Infinity);
-    zone.cluster.advance(defaultListStorePolicy.rebuildingForMs);
+    zone.cluster.advance(defaultListStorePolicy.rebuildingForMs!);
     expect(zone.add(1)).toMatchObject([{ coordinator: 'a1' }]);
   });
 

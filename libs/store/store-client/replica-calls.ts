@@ -131,7 +131,7 @@ export class ReplicaCalls {
       clock,
       memberOf: (node) => this.ring.ring?.find(node),
       lateForMs: policy.lateForMs,
-      rebuildingForMs: policy.rebuildingForMs,
+      rebuildingForMs: policy.rebuildingForMs ?? policy.lateForMs,
     });
     this.ring = new RingView({
       ...options,
