@@ -190,14 +190,14 @@ describe('a write on a connection that was silent during a partition', () => {
 
   function partitionFor(durationMs: number): void {
     const unavailable = throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'partitioned'));
-    const list = vi.spyOn(gateway.store, 'list').mockReturnValue(unavailable);
+    const get = vi.spyOn(gateway.store, 'get').mockReturnValue(unavailable);
     gateway.clock.advance(durationMs);
-    list.mockRestore();
+    get.mockRestore();
   }
 
   /** A write that is not held begins before a request on a new connection has been served. */
   async function send(device: Socket, text: string): Promise<void> {
-    device.write(text);
+    device.setNoDelay().write(text);
     await until(() => gateway.counters.counts().inFlight > 0 || begun.length > 0);
     await usedConnection();
     await usedConnection();
@@ -229,6 +229,16 @@ describe('a write on a connection that was silent during a partition', () => {
     expect(begun).toEqual([]);
   });
 
+  it('is held from the end of its body, if that follows its late headers', async () => {
+    await start();
+    const device = await usedConnection();
+    partitionFor(3_000);
+    await send(device, textOf('POST', '/notes', '{}').slice(0, -1));
+    gateway.clock.advance(2 * HOLD_MS);
+    await send(device, '}');
+    expect(begun).toEqual([]);
+  });
+
   it('runs after the hold, and the next write on the connection is not held', async () => {
     await start();
     const device = await usedConnection();
@@ -253,17 +263,17 @@ describe('a write on a connection that was silent during a partition', () => {
 
 it('a gateway reads from a quorum at intervals only while it has connections, and a silence alone holds no write', async () => {
   await start();
-  const list = vi.spyOn(gateway.store, 'list');
+  const get = vi.spyOn(gateway.store, 'get');
   const device = await usedConnection();
   gateway.clock.advance(20_000);
-  expect(list).toHaveBeenCalled();
+  expect(get).toHaveBeenCalled();
   device.write(textOf('PUT', `${LIST}/heat-1995`, '', 'Connection: close\r\n'));
   await once(device, 'close');
   expect(begun).toEqual(['heat-1995']);
   await until(() => {
-    list.mockClear();
+    get.mockClear();
     gateway.clock.advance(1_000);
-    return list.mock.calls.length === 0;
+    return get.mock.calls.length === 0;
   });
 });
 

@@ -14,7 +14,7 @@ import type { Socket } from 'node:net';
 import { Inject, Injectable } from '@nestjs/common';
 import { catchError, concatMap, EMPTY, repeat, type Subscription } from 'rxjs';
 import { pause } from '@app/circuit';
-import { serviceContext } from '@app/contracts';
+import { type GetRequest, serviceContext } from '@app/contracts';
 import { SETTINGS_ROW } from '@app/settings';
 import type { Clock } from '@app/time';
 import { StoreConnection } from '../store/store-connection.js';
@@ -35,6 +35,8 @@ interface Activity {
 @Injectable()
 export class LateArrivals {
   readonly #connections = new Map<Socket, Activity>();
+  /** The body of such a request can follow much later, and the hang-up follows the body. */
+  readonly #lateHeaders = new WeakSet<IncomingMessage>();
   #probing: Subscription | undefined;
   #reachedQuorumMs = 0;
   #partitionEndedMs = -Infinity;
@@ -50,15 +52,18 @@ export class LateArrivals {
     if (this.connection.isInMemory === true) return;
     // With HTTPS, a request refers to the TLS socket, which only `secureConnection` provides.
     server.on('getTicketKeys' in server ? 'secureConnection' : 'connection', (socket: Socket) => this.#add(socket));
-    server.prependListener('request', ({ socket }: IncomingMessage) => void this.#noteArrival(socket));
+    server.prependListener('request', (request: IncomingMessage) => {
+      if (this.#noteArrival(request.socket) > 0) this.#lateHeaders.add(request);
+    });
   }
 
   /**
    * Returns how long a write without `Write-Expires` must wait for a disconnect, from 0 to `HOLD_MS`. Call this after the body has
    * arrived, because a partition can separate the body from the headers.
    */
-  holdMs({ socket }: IncomingMessage): number {
-    return this.#noteArrival(socket);
+  holdMs(request: IncomingMessage): number {
+    const holdMs = this.#noteArrival(request.socket);
+    return this.#lateHeaders.has(request) ? HOLD_MS : holdMs;
   }
 
   #noteArrival(socket: Socket): number {
@@ -85,11 +90,16 @@ export class LateArrivals {
   #startProbing(): void {
     const { clock } = this;
     // Each gateway reads a different row, which does not exist, so that the reads spread over the store nodes.
-    const request = { table: SETTINGS_ROW.table, row: `probe-${this.process.name}`, limit: 1, level: 'QUORUM' } as const;
+    const request: GetRequest = {
+      table: SETTINGS_ROW.table,
+      row: `probe-${this.process.name}`,
+      items: ['none'],
+      level: 'QUORUM',
+    };
     this.#reachedQuorumMs = clock.monotonicMs();
     this.#probing = pause(clock, PROBE_PAUSE_MS)
       .pipe(
-        concatMap(() => this.connection.store.list(request, serviceContext('probe', clock.monotonicMs() + PARTITION_MIN_MS))),
+        concatMap(() => this.connection.store.get(request, serviceContext('probe', clock.monotonicMs() + PARTITION_MIN_MS))),
         catchError(() => EMPTY),
         repeat(),
       )
