@@ -225,7 +225,6 @@ export class ClusterAgent {
     let hasLoggedRemoval = false;
     const tick = async (): Promise<void> => {
       if (state.saveFailure !== null) state.save();
-      if (role === 'store' && !this.isRemoved) this.regions.tick();
       if (!this.isRemoved) await this.#sync.pullFromNext();
       else if (!hasLoggedRemoval) {
         hasLoggedRemoval = true;
@@ -236,6 +235,14 @@ export class ClusterAgent {
     this.#running.add(state.changes$.subscribe(() => clock.activity?.note()));
     this.#running.add(state.changes$.subscribe(() => void this.#updateCertificates()));
     if (role === 'store') this.#running.add(state.changes$.subscribe(() => this.regions.applyState()));
+    if (role === 'store')
+      this.#running.add(
+        repeat(
+          pollTimers(clock),
+          () => SYNC_INTERVAL_MS,
+          () => this.isRemoved || this.regions.tick(),
+        ),
+      );
     this.#running.add(
       repeat(
         pollTimers(clock, IDLE_SYNC_INTERVAL_MS[role]),

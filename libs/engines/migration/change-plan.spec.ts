@@ -1,6 +1,6 @@
 import type { ListStore } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
-import { SimClock } from '@app/time';
+import { Activity, SimClock } from '@app/time';
 import { defer, type Observable, of } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { GatewaysBehind, PlanChanges } from './change-plan.js';
@@ -131,4 +131,13 @@ describe('a change of the plan', () => {
     clock.advance(5_000);
     expect(lost!.reporter.hasLease).toBe(true);
   });
+});
+
+it('a gateway that reports never becomes idle, because an idle process polls the settings more slowly than a step waits', () => {
+  const ownClock = new SimClock();
+  const activity = new Activity(ownClock);
+  activity.start();
+  const gateway = new Gateway('gateway-a', new MemoryListStore(ownClock), Object.assign(ownClock, { activity }));
+  gateway.clock.advance(120_000);
+  expect(activity.isIdle).toBe(false);
 });

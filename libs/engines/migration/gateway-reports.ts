@@ -69,6 +69,8 @@ export class GatewayReporter {
     this.#cancel();
     this.#call?.unsubscribe();
     const { gateway, store, clock, state, onArrival } = this.ports;
+    // A step of the migration waits less than a second for this gateway, so it must keep watching the settings.
+    clock.activity?.note();
     const beganMs = clock.monotonicMs();
     const { isSettled, version } = state();
     const value = Buffer.from(JSON.stringify({ version, isSettled, beat: beganMs + this.#beat++ }));

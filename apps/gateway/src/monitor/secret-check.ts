@@ -34,7 +34,8 @@ const KeyRecord = z.object({ keyIds: z.array(z.string().regex(/^[\w-]{1,64}$/)).
 type KeyRecord = z.output<typeof KeyRecord>;
 
 const CHECK_EVERY_MS = 5_000;
-const IDLE_CHECK_EVERY_MS = 30_000;
+/** Must be less than SILENT_MS, or idle gateways would take each other for stopped. */
+const IDLE_CHECK_EVERY_MS = 10_000;
 /** The check interval while a record is incompatible or the store is unreachable. */
 const RECHECK_EVERY_MS = 1_000;
 const CALL_TIMEOUT_MS = 1_000;
