@@ -6,8 +6,11 @@ import { testConfig } from './vitest.config.base.js';
 
 const { TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env;
 
-/** Small but slow files. Vitest starts small files last, so these would otherwise run alone while the other worker is idle. */
-const SLOW = /\/(drill-all|drill-regions|mutants|later-seeds)\.long-spec/;
+/**
+ * Small but slow files. Vitest starts small files last, so these would otherwise run alone while the other worker is idle.
+ * drill-regions is not among them, because its clusters and those of drill-all together overload two cores.
+ */
+const SLOW = /\/(drill-all|mutants|later-seeds)\.long-spec/;
 
 /** The long tests. Part of `npm run test:long`; they need the build. */
 export default testConfig({

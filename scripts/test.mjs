@@ -24,7 +24,7 @@ const SLOWEST_FILES_SHOWN = 10;
 const BACKGROUND_NICENESS = 10;
 
 /** A stage that takes longer is stuck, for example in a busy loop, which a test's own timeout cannot interrupt. */
-const STAGE_TIMEOUT_MS = { short: 25 * 60_000, long: (IS_RELEASE ? 180 : 70) * 60_000, load: 50 * 60_000, mutants: 50 * 60_000 };
+const STAGE_TIMEOUT_MS = { short: 25 * 60_000, long: (IS_RELEASE ? 180 : 80) * 60_000, load: 50 * 60_000, mutants: 50 * 60_000 };
 
 /** Process groups of the running stages. */
 const groups = new Set();

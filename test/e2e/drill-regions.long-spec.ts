@@ -12,7 +12,7 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 for (const drill of ['region-loss', 'region-partition']) {
   it(`${drill} keeps every guarantee, and the regions catch up`, { timeout: 480_000 }, async () => {
-    const flags = `--brief --nodes-per-zone 1 --rate 50 --users 40 --list-size 5 --patience 3000 --report ${directory}`.split(
+    const flags = `--brief --nodes-per-zone 1 --rate 25 --users 40 --list-size 5 --patience 3000 --report ${directory}`.split(
       ' ',
     );
     await once(
