@@ -1,13 +1,6 @@
 import { MetadataScanner } from '@nestjs/core';
 import { ROUTE_CONFIG } from '../request/operation.js';
 
-declare module 'fastify' {
-  interface FastifyContextConfig {
-    /** Whether the route has `@Public()`. */
-    readonly allowsAnonymous?: true;
-  }
-}
-
 /**
  * Lets callers without a valid token use a route of a gateway, or all routes of a controller. Such a caller is a device named
  * `an anonymous caller`, whose context can read the catalog but no user's lists. The per-address rate limit and admission control

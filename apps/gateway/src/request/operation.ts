@@ -55,6 +55,8 @@ export interface OperationHandler extends OperationOptions {
 
 declare module 'fastify' {
   interface FastifyContextConfig {
+    /** Whether the route has `@Public()`. */
+    readonly allowsAnonymous?: true;
     readonly operation?: OperationHandler;
   }
 }
