@@ -41,6 +41,8 @@ export class HostNetwork {
     const cable = ['ip', 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', host.networkNamespace];
     await promisify(execFile)('nsenter', [`--net=${this.bridge.networkNamespace}`, ...cable]);
     await this.bridge.shell(`ip link set ${port} master br0 up`);
+    // A network stack outlives its processes while connections are closing, and would compete with a new host for the address.
+    host.unplug = () => this.bridge.shell(`ip link delete ${port} || ! ip link show ${port}`);
     await this.readdress(host, name);
     await host.shell(`ip link set lo up; mount --bind ${this.#hostsFile} /etc/hosts`);
     return host;
@@ -90,6 +92,7 @@ export class HostNetwork {
   }
 
   async destroy(): Promise<void> {
+    for (const host of this.#hosts) host.unplug = () => Promise.resolve();
     await Promise.all([...this.#hosts, this.bridge].map((host) => host.destroy()));
   }
 

@@ -29,6 +29,8 @@ export interface RunningCommand {
 export class Host {
   #commandCount = 0;
   readonly #gone: Promise<unknown>;
+  /** Removes the host from its network. */
+  unplug = (): Promise<void> => Promise.resolve();
 
   private constructor(
     readonly name: string,
@@ -87,5 +89,6 @@ export class Host {
   async destroy(): Promise<void> {
     this.holder.stdin!.end();
     await this.#gone;
+    await this.unplug();
   }
 }
