@@ -91,7 +91,12 @@ export function tally(report, exitCode) {
 
 export function failuresOf(report) {
   if (report === null) return [];
-  const why = (message = '') => stripVTControlCharacters(message).split('\n', 1)[0].slice(0, 300);
+  // A message may include a command's output on further lines. The stack trace is omitted.
+  const why = (message = '') =>
+    stripVTControlCharacters(message)
+      .split(/\n\s*at /, 1)[0]
+      .replaceAll(/\s*\n\s*/g, ' | ')
+      .slice(0, 700);
   return report.testResults
     .filter(({ status }) => status === 'failed')
     .flatMap(({ name, message, assertionResults }) => {
@@ -165,6 +170,9 @@ const SLOW_UNIT_TESTS = [
 /** Long tests that are purely computational, so load cannot change their result. */
 const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
 
+/** A background lane can be starved for minutes. A stuck test there ends with the timeout of its stage. */
+const NO_TIMEOUTS = ['--testTimeout=0', '--hookTimeout=0'];
+
 /**
  * After the build, a suite's lanes run in parallel, and each lane's stages run in order. Background lanes use the CPU time that
  * is idle while tests with real processes wait.
@@ -186,8 +194,10 @@ const SUITES = {
     },
     {
       stages: [
-        tests('properties, more runs', PROPERTY_FILES, { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),
-        tests('planted bugs and simulations', [...LONG, ...COMPUTING]),
+        tests('properties, more runs', [...NO_TIMEOUTS, ...PROPERTY_FILES], {
+          TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR),
+        }),
+        tests('planted bugs and simulations', [...LONG, ...NO_TIMEOUTS, ...COMPUTING]),
       ],
       isBackground: true,
     },

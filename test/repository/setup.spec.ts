@@ -94,10 +94,14 @@ describe('the summary of npm test', () => {
     const name = path.resolve('libs/x.spec.ts');
     const tests = [
       { status: 'passed', fullName: 'a' },
-      { status: 'failed', fullName: ' b is 1 ', failureMessages: ['\u001b[31mAssertionError: 2\u001b[0m\n    at x.ts:1'] },
+      {
+        status: 'failed',
+        fullName: ' b is 1 ',
+        failureMessages: ['\u001b[31mAssertionError: 2\u001b[0m\nits output\n    at x.ts:1'],
+      },
     ];
     expect(failuresOf(report(1, 1, { name, status: 'failed', message: '', assertionResults: tests }))).toEqual([
-      'libs/x.spec.ts: b is 1: AssertionError: 2',
+      'libs/x.spec.ts: b is 1: AssertionError: 2 | its output',
     ]);
     expect(failuresOf(report(0, 0, { name, status: 'failed', message: 'no such module\nat y', assertionResults: [] }))).toEqual([
       'libs/x.spec.ts: no such module',
