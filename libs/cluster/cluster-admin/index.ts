@@ -44,6 +44,7 @@ export { linkRegions, serveRegion } from './regions/link-regions.js';
 export {
   type LinkView,
   readRegions,
+  requireRegions,
   readRegionStatus,
   regionLines,
   regionStatusOf,

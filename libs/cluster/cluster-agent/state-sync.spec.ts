@@ -42,7 +42,7 @@ function scene(nodes: number, gateways = 0) {
     }
     return called.splice(0);
   };
-  return { sync, peers, run };
+  return { sync, peers, run, clock };
 }
 
 describe.each([7, 48])('an agent among %i store nodes', (nodes) => {
@@ -75,6 +75,17 @@ describe.each([7, 48])('an agent among %i store nodes', (nodes) => {
     peers.conduct = (port) => (port === nodes - 1 ? 'responds' : 'refuses');
     await run(60);
     expect(sync.hasSynced).toBe(true);
+  });
+
+  it('polls only its successor while it is idle, and finds the others again if that one fails', async () => {
+    const { peers, run, clock } = scene(nodes);
+    await run(1);
+    Object.assign(clock, { activity: { isIdle: true, note() {} } });
+    expect(new Set(await run(10))).toEqual(new Set([1]));
+    peers.conduct = (port) => (port === 1 ? 'refuses' : 'responds');
+    await run(10);
+    peers.conduct = () => 'responds';
+    expect((await run(10)).at(-1)).toBe(1);
   });
 
   it('pushes an unchanged state to a gateway only once', async () => {

@@ -175,6 +175,8 @@ export class StateSync {
       throw new TriptychError(
         'STORE_QUORUM_UNAVAILABLE',
         `${this.options.name} needs a majority of the store nodes, but cannot reach ${failed}`,
+        {},
+        { reasonCode: 'no-majority' },
       );
   }
 
@@ -256,8 +258,8 @@ export class StateSync {
   #nextSource(): Address | undefined {
     const { neighbors, strangers, others } = this.#sources();
     // An idle process pulls too rarely to keep several connections open. The first neighbors of all nodes form a ring.
-    const first = this.clock.activity?.isIdle ? neighbors.find((source) => !this.#hasFailed(source)) : undefined;
-    if (first !== undefined) return first;
+    const [first] = neighbors;
+    if (this.clock.activity?.isIdle && first !== undefined && !this.#hasFailed(first)) return first;
     const spares = [...strangers, ...(neighbors.some(this.#hasFailed) ? others : [])];
     const turn = this.#turn++ % (neighbors.length + Math.min(1, spares.length));
     return neighbors[turn] ?? spares[this.#spareTurn++ % spares.length];

@@ -2,6 +2,7 @@
 import type { ClusterDescription } from '@app/cluster-agent';
 import { retried } from '@app/runtime';
 import { CommandError, commandTo, type Output } from '@app/terminal';
+import { reasonCodeOf } from '../reason-code.js';
 import { waitForWorkers } from '../status/wait-for-workers.js';
 import { type RegionsView, requireRegions } from './read-regions.js';
 import {
@@ -112,12 +113,9 @@ async function trust(own: Region, { view: { name, clusterId }, description }: Re
   const stores = description.processes.flatMap(({ name: node, role, key, address }) =>
     role === 'store' && address !== null ? [{ name: node, key, host: address.host, adminPort: address.adminPort }] : [],
   );
-  await own.cluster.call({
-    method: 'POST',
-    path: 'regions/trust',
-    body: { name, clusterId, stores },
-    timeoutMs: CALL_TIMEOUT_MS,
-  });
+  const call = { method: 'POST', path: 'regions/trust', body: { name, clusterId, stores }, timeoutMs: CALL_TIMEOUT_MS } as const;
+  // Store nodes that have just started need a moment to find each other.
+  await retried(() => own.cluster.call(call), { ...RETRY_POLICY, isTemporary: (error) => reasonCodeOf(error) === 'no-majority' });
 }
 
 function shareKeys({ cluster, view }: Region): Promise<void> {

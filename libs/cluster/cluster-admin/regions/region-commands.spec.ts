@@ -94,6 +94,23 @@ describe('linkRegions', () => {
     await expect(linkRegions(regions, output)).rejects.toThrow(message);
     expect(regions.flatMap(({ changes }) => changes)).toEqual([]);
   });
+
+  it('waits for store nodes that have just started, and have yet to find each other', async () => {
+    const [us, eu] = [region('us'), region('eu')];
+    const rejections = [new Error('a1 needs a majority', { cause: { status: 503, reasonCode: 'no-majority' } })];
+    const call: RegionConnection['call'] = (request) => {
+      if (request.path === 'regions/announce') return Promise.resolve({ unreached: [] } as never);
+      return request.path === 'regions/trust' && rejections.length > 0 ? Promise.reject(rejections.pop()) : us.call(request);
+    };
+    await linkRegions(
+      [
+        { ...us, call },
+        { ...eu, call },
+      ],
+      output,
+    );
+    expect([rejections, eu.changes]).toEqual([[], ['regions/link at 0']]);
+  });
 });
 
 describe('serveRegion', () => {

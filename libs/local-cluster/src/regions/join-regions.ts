@@ -1,4 +1,4 @@
-import { type ClusterConnection, linkRegions, readRegions } from '@app/cluster-admin';
+import { type ClusterConnection, linkRegions, requireRegions } from '@app/cluster-admin';
 import type { Output } from '@app/terminal';
 
 /**
@@ -8,7 +8,7 @@ import type { Output } from '@app/terminal';
  * @throws CommandError if a new region cannot be linked. Any other failure is only a warning.
  */
 export async function joinRegions(regions: readonly ClusterConnection[], output: Output, signal: AbortSignal): Promise<void> {
-  const views = await Promise.all(regions.map((region) => readRegions(region)));
+  const views = await Promise.all(regions.map((region) => requireRegions(region).catch(() => null)));
   const lists = (at: number, other: number): boolean =>
     views[at]?.links.some(({ clusterId }) => clusterId === views[other]?.clusterId) ?? false;
   const isNew = (at: number): boolean => views[at]?.state !== 'serving';
