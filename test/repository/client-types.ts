@@ -34,7 +34,9 @@ export function clientTypes({ components: { schemas } }: Description): string {
   const codes = (Problem?.properties?.['code'] as { 'x-extensible-enum'?: string[] } | undefined)?.['x-extensible-enum'];
   if (codes === undefined || Health === undefined) throw new Error('the description has no error codes');
   const names = Object.keys(data).filter((name) => !OF_EVENTS.test(name));
-  const types = names.sort().map((name) => `export interface ${name} ${typeOf(data[name]!, '')}\n`);
+  const types = names
+    .sort()
+    .map((name) => `${comment(data[name]!.description ?? '', '')}export interface ${name} ${typeOf(data[name]!, '')}\n`);
   const union = codes.map((code) => `\n  | '${code}'`).join('');
   return [HEAD, ...types, `/** docs/reference/errors.md describes each of them. */\nexport type ErrorCode =${union};\n`].join(
     '\n',

@@ -12,6 +12,7 @@ import { PrivacyModule } from './privacy/privacy.module.js';
 import { RatingsModule } from './ratings/ratings.module.js';
 import { triptychOfGateway } from './store/triptych.module.js';
 
+/** Selects the built-in routes that `GatewayModule` serves. */
 export interface GatewayFeatures {
   /**
    * The built-in feature modules to serve. Health checks are always served. Default: `FavoritesModule`, `FilmsModule`,

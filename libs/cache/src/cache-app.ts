@@ -10,6 +10,7 @@ import { ReadThrough } from './read-through.js';
 import type { Reply } from './reply-parser.js';
 import { type Copy, NAME_PATTERN, type Topology } from './topology.js';
 
+/** The key prefix, lifetimes (in ms) and codec of a set of keys, for `ZonedCache.app`. */
 export interface CacheAppOptions<T> {
   /** The prefix of the keys, and a label in metrics. 1 to 64 characters from A-Z a-z 0-9 . _ ~ - */
   readonly name: string;
@@ -29,6 +30,7 @@ export interface CacheAppOptions<T> {
 /** Loads a value. Only the first value of an Observable is used. */
 type Source<T> = () => Observable<T> | PromiseLike<T>;
 
+/** Limits how long `CacheApp.fetch` waits for the cache and the source, and which values it stores. */
 export interface FetchOptions<T> {
   /** The source is cancelled after this many ms, and the fetch fails with DEADLINE_EXCEEDED. Default: 2,000. */
   readonly timeoutMs?: number;
@@ -38,6 +40,7 @@ export interface FetchOptions<T> {
   readonly when?: (value: T) => boolean;
 }
 
+/** A value from `fetch` or `lookUp`, with how the read was served. Pass it to `cacheStatusHeader`. */
 export interface Fetched<T> extends CacheStatus {
   readonly value: T;
 }

@@ -8,6 +8,7 @@ import { addressOfCacheNode, type CacheNodeAddress } from '@app/contracts';
 import { backoffMs, type Cancel, type Random } from '@app/time';
 import { CAS_DISABLED, Connection, type ConnectionPorts } from './connection.js';
 
+/** The circuit state and the failures of one memcached node, as this process sees them. */
 export interface CacheNodeState {
   readonly address: string;
   readonly circuit: CircuitState;

@@ -1,6 +1,7 @@
 /** Describes how a read was served, for metrics and for the `Cache-Status` header. */
 
 /**
+ * How a cache read was served, as reported in metrics and in the `Cache-Status` header.
  * - `hit`, `fallback`: the local zone, or another zone, had a fresh value.
  * - `stale`: the value was past its TTL, but within `staleMs`.
  * - `collapsed`: the read waited for another caller's call to the source.

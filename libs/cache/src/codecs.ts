@@ -6,6 +6,7 @@ export interface Codec<T> {
   decode(bytes: Buffer): T;
 }
 
+/** The default codec, which stores values as JSON. A date is read back as a string, and encoding a bigint throws a TypeError. */
 export const jsonCodec: Codec<any> = {
   encode: (value) => Buffer.from(JSON.stringify(value)),
   decode: (bytes) => JSON.parse(bytes.toString()),
@@ -14,4 +15,5 @@ export const jsonCodec: Codec<any> = {
 /** Unlike JSON, this codec preserves dates, maps, sets, bigints and byte arrays. Class instances become plain objects. */
 export const structuredCodec: Codec<any> = { encode: serialize, decode: deserialize };
 
+/** Stores byte arrays unchanged, for values that you serialize yourself. */
 export const bytesCodec: Codec<Uint8Array> = { encode: (value) => value, decode: (bytes) => bytes };

@@ -9,6 +9,7 @@ import type { ReadCounts } from './cache-status.js';
 import type { CacheZoneState } from './cache-zone.js';
 import { type CacheConfiguration, Topology } from './topology.js';
 
+/** A snapshot of a cache for monitoring: its zones and nodes, and the cumulative reads of each application. */
 export interface CacheState {
   readonly zones: readonly CacheZoneState[];
   /** The zones that are configured as write-only, including any that have no nodes. */

@@ -46,6 +46,7 @@ export interface CircuitPolicy {
   readonly judge?: (error: unknown) => ErrorVerdict;
 }
 
+/** Selects the recent calls, by age or by number, over which a circuit computes its failure and slow-call rates. */
 export type CallWindowPolicy =
   /** The last `durationMs`, in `bucketCount` equal buckets that expire one by one. */
   | { readonly kind: 'time'; readonly durationMs: number; readonly bucketCount: number }

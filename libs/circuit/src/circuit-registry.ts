@@ -4,6 +4,7 @@ import { Subject, type Observable } from 'rxjs';
 import { assertPolicy, type CircuitPolicy } from './circuit-policy.js';
 import type { Circuit, Transition } from './circuit.js';
 
+/** The policies of a `CircuitRegistry`, keyed by dependency name. A name must not contain a slash. */
 export type CircuitPolicies = Readonly<Record<string, CircuitPolicy>>;
 
 /** Creates a circuit, with either `ownCircuit` or `opossumCircuit`. */

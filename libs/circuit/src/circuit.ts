@@ -20,6 +20,7 @@ import type { CallOutcome } from './call-outcome.js';
 import type { WindowReading } from './call-window.js';
 import type { CircuitPolicy } from './circuit-policy.js';
 
+/** Whether a circuit admits calls (`closed`), rejects them (`open`), or admits only probes (`half-open`). */
 export type CircuitState = 'closed' | 'open' | 'half-open';
 
 export interface Circuit {
@@ -61,6 +62,7 @@ export interface Circuit {
   stop(): void;
 }
 
+/** A change of a circuit's state, as emitted by `transitions$`. */
 export interface Transition {
   readonly circuit: string;
   readonly from: CircuitState;
@@ -69,6 +71,7 @@ export interface Transition {
   readonly atMs: number;
 }
 
+/** A snapshot of a circuit for monitoring: its state, its calls in flight, and its recent and cumulative outcomes. */
 export interface CircuitStatistics {
   readonly circuit: string;
   readonly machine: 'own' | 'opossum';

@@ -17,6 +17,7 @@ export interface BegunFilm {
   readonly at: string;
 }
 
+/** How far a user has watched a film, from 0 to 86,400 seconds. */
 export interface Bookmark {
   readonly filmId: string;
   /** Seconds of the film watched. */
@@ -27,6 +28,7 @@ export interface Bookmark {
   readonly film?: Film | null;
 }
 
+/** One page of a user's bookmarks, with the cursor of the next page. */
 export interface BookmarksPage {
   readonly items: readonly Bookmark[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
@@ -40,6 +42,7 @@ export interface BookmarksPage {
   readonly degraded?: boolean;
 }
 
+/** Needs `add`, `remove` or `"clear": true`. The two arrays may have up to 500 films in total, and no film may be in both. */
 export interface ChangeFavorites {
   /** Films to append, in this order. A film that is already in the list stays in place. */
   readonly add?: readonly string[] | null;
@@ -53,6 +56,7 @@ export interface ChangeFavorites {
   readonly retryToken?: string | null;
 }
 
+/** The films that a user has started but not finished, most recent first. */
 export interface ContinueWatching {
   readonly items: readonly BegunFilm[];
   /**
@@ -65,11 +69,13 @@ export interface ContinueWatching {
 export interface EraseUser {
 }
 
+/** Confirms that a user's data was erased, and gives the time in ISO 8601. */
 export interface Erasure {
   readonly userId: string;
   readonly erasedAt: string;
 }
 
+/** A film in a user's favorites, with when (ISO 8601) and from where it was added. */
 export interface Favorite {
   readonly filmId: string;
   readonly addedAt: string;
@@ -82,6 +88,7 @@ export interface Favorite {
   readonly film?: Film | null;
 }
 
+/** The outcome of a batch for one film. */
 export interface FavoriteResult {
   readonly filmId: string;
   readonly result: 'added' | 'present' | 'removed' | 'absent' | 'rejected';
@@ -101,6 +108,7 @@ export interface FavoritesChanged {
   readonly removed?: number;
 }
 
+/** An eventually consistent count of the users who have a film in their favorites. */
 export interface FavoritesCount {
   readonly filmId: string;
   /** Number of lists that contain the film, in the ranges that responded. */
@@ -116,6 +124,7 @@ export interface FavoritesCount {
   }[];
 }
 
+/** One page of a user's favorites, with the cursor of the next page. */
 export interface FavoritesPage {
   readonly items: readonly Favorite[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
@@ -129,6 +138,7 @@ export interface FavoritesPage {
   readonly degraded?: boolean;
 }
 
+/** A film in the catalog, in which unknown details are null. */
 export interface Film {
   readonly id: string;
   readonly title: string;
@@ -153,6 +163,7 @@ export interface Film {
   readonly custom?: Readonly<Record<string, unknown>>;
 }
 
+/** One page of the catalog or of a search, with the cursor of the next page. */
 export interface FilmsPage {
   readonly items: readonly Film[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
@@ -175,6 +186,7 @@ export interface FoundFavorite {
   readonly degraded?: boolean;
 }
 
+/** A genre of the catalog, whose `id` you can pass as the `genre` filter. */
 export interface Genre {
   readonly id: string;
   readonly name: string;
@@ -188,6 +200,7 @@ export interface Genres {
   readonly version: string;
 }
 
+/** A film on the home page, with the user's bookmark, rating and favorite status. */
 export interface HomeCell {
   readonly filmId: string;
   /**
@@ -222,12 +235,14 @@ export interface HomeDegradedPart {
   readonly where: readonly string[];
 }
 
+/** A user's home page: rows of films, and the parts that failed to load. */
 export interface HomePage {
   readonly rows: readonly HomeRow[];
   /** All parts that failed. Empty if the page is complete. */
   readonly degraded: readonly HomeDegradedPart[];
 }
 
+/** A titled row of films on the home page, such as the top-rated films. */
 export interface HomeRow {
   readonly id: string;
   readonly title: string;
@@ -241,6 +256,7 @@ export interface MoveFavorite {
   readonly position: 'first' | 'last' | { readonly before: string } | { readonly after: string };
 }
 
+/** A user's rating of a film, from 1 to 5 stars. */
 export interface Rating {
   readonly filmId: string;
   /** Number of stars; higher is better. */
@@ -251,6 +267,7 @@ export interface Rating {
   readonly film?: Film | null;
 }
 
+/** One page of a user's ratings, with the cursor of the next page. */
 export interface RatingsPage {
   readonly items: readonly Rating[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
@@ -281,12 +298,14 @@ export interface SetRating {
   readonly stars: number;
 }
 
+/** Films of the same genre as a given film: first those by its director, then the closest in year. */
 export interface SimilarFilms {
   readonly items: readonly Film[];
   /** The list may be out of date. */
   readonly degraded: boolean;
 }
 
+/** Everything that is stored about a user, including declared lists and registered external sources. */
 export interface UserExport {
   readonly userId: string;
   readonly exportedAt: string;

@@ -26,6 +26,7 @@ export interface CallOptions {
   readonly prefetch?: boolean;
 }
 
+/** Selects one page of a list, by its size (1 to 500, default 50) and the previous page's cursor. */
 export interface PageOptions extends CallOptions {
   /** Maximum number of items per page, 1 to 500. Default: 50. */
   readonly limit?: number;
@@ -33,6 +34,7 @@ export interface PageOptions extends CallOptions {
   readonly cursor?: string | null;
 }
 
+/** The options of an add, including where the item goes in the list. */
 export interface AddOptions extends CallOptions {
   /** By default, a new film is added at the end, and a film that is already in the list keeps its position. */
   readonly position?: AddFavorite['position'];

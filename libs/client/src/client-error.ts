@@ -1,6 +1,7 @@
 /** The client's only error class. `code` gives the cause, and `advice` tells the caller what to do. */
 import type { ErrorCode } from './api-types.js';
 
+/** The cause of a `ClientError`: an error code of the API, or a failure that the client detected itself. */
 export type ClientErrorCode =
   /** An error code of the API. */
   | ErrorCode
@@ -16,6 +17,7 @@ export type ClientErrorCode =
   | 'STORAGE_FAILED';
 
 /**
+ * What the caller should do about a `ClientError`.
  * - `correct`: the call is invalid and would fail again.
  * - `sign-in`: get a new token.
  * - `reload`: the list has changed; read it, then try again.

@@ -26,8 +26,10 @@ const RETRY_MS = 1_000;
 /** The pause after each round in which all gateways failed. */
 const ROUND_MS = [1_000, 2_000, 5_000, 10_000] as const;
 
+/** The callback of `favorites.follow`, which is called with the initial list and after every change. */
 export type ListListener = (update: ListUpdate) => void;
 
+/** The options of `follow`: film details, a signal that unsubscribes, and a callback for persistent errors. */
 export interface FollowOptions {
   /** Adds the film's details to each item, as `film`. This affects all listeners of the client. */
   readonly include?: 'film';

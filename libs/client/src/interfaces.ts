@@ -25,6 +25,7 @@ import type { FollowOptions, ListListener } from './follow.js';
 import type { ClientStorage, FetchLike } from './platform.js';
 import type { ClientStatus, StatusListener } from './status.js';
 
+/** The options of `createClient`, of which only `gateways` and `user` are required. */
 export interface ClientOptions {
   /**
    * URLs of the gateways, or of a load balancer. Each client picks one, and fails over to the others. With several regions, give
@@ -50,11 +51,13 @@ export interface ClientOptions {
   readonly fetch?: FetchLike;
 }
 
+/** Selects one page of a user's list, optionally with the details of each film. */
 export interface ItemsOptions extends PageOptions {
   /** Adds the film's details to each item, as `film`. */
   readonly include?: 'film';
 }
 
+/** Selects one page of a user's list, sorted by position, date added or title. */
 export interface SortOptions extends ItemsOptions {
   /** Default: `position`, the order of the list. */
   readonly sort?: 'position' | 'added' | 'title';
@@ -62,6 +65,7 @@ export interface SortOptions extends ItemsOptions {
   readonly order?: 'asc' | 'desc';
 }
 
+/** The options of `favorites.list`: paging, sorting, and filters by genre and device. */
 export interface ListOptions extends SortOptions {
   readonly genre?: string;
   /** Returns only the films that were added from this device. */
@@ -79,6 +83,7 @@ export interface BatchChanges {
 
 export type Query = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
+/** The query, JSON body and headers of `client.request`, and whether the request is safe to repeat. */
 export interface RequestOptions extends CallOptions {
   /** Query parameters. Null and undefined values are omitted. */
   readonly query?: Query;
@@ -89,6 +94,7 @@ export interface RequestOptions extends CallOptions {
   readonly idempotent?: boolean;
 }
 
+/** Reads, changes and follows the user's ordered list of favorite films, as `client.favorites`. */
 export interface Favorites {
   add(film: string, options?: AddOptions): Promise<Favorite>;
   /** Removes a film. Succeeds even if the film is not in the list. */
@@ -132,6 +138,7 @@ export interface Marks<Mark, Page> {
   list(options?: SortOptions): Promise<Page>;
 }
 
+/** Reads and searches the film catalog, as `client.films`. */
 export interface Films {
   /** Returns null if the film is not in the catalog. */
   get(film: string, options?: CallOptions): Promise<Film | null>;
@@ -147,6 +154,7 @@ export interface Films {
   favoritesCount(film: string, options?: CallOptions): Promise<FavoritesCount>;
 }
 
+/** One user's connection to the gateways, which keeps the session, retries and fails over. Failed calls reject with a `ClientError`. */
 export interface Client {
   readonly favorites: Favorites;
   /**

@@ -4,6 +4,7 @@ import type { AddOptions, CallOptions, PageOptions } from './call-options.js';
 import type { Change } from './core/followed-list.js';
 import type { FollowOptions } from './follow.js';
 
+/** An item of a declared list, with its value and the time of the write. */
 export interface ListEntry<Value> {
   readonly itemId: string;
   /** Null if the stored value no longer fits the list's schema. Absent if the list has no values. */
@@ -12,6 +13,7 @@ export interface ListEntry<Value> {
   readonly writtenAt: string;
 }
 
+/** One page of a declared list, with the cursor of the next page. */
 export interface ListPage<Value> {
   readonly items: readonly ListEntry<Value>[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
@@ -20,6 +22,7 @@ export interface ListPage<Value> {
   readonly total: number | null;
 }
 
+/** The outcome of `batch` for one item of a declared list. A rejected item has an `error`, and does not fail the batch. */
 export interface ListResult<Value> extends Pick<FavoriteResult, 'result' | 'error'> {
   readonly itemId: string;
   /** The entry in the list, or for `removed`, the entry that was removed. */

@@ -14,6 +14,7 @@ export interface ClientStatus {
   readonly following: 'off' | 'connecting' | 'live' | 'polling';
 }
 
+/** The health and the last latency of one gateway, as this client sees them. */
 export interface GatewayStatus {
   readonly url: string;
   readonly region: string | null;
@@ -54,5 +55,8 @@ export interface Activity {
   readonly consistency: string | null;
 }
 
-/** @param activity null in the initial call, and whenever only the status has changed */
+/**
+ * The callback of `client.onStatus`, which is called immediately, and after every attempt and status change.
+ * @param activity null in the initial call, and whenever only the status has changed
+ */
 export type StatusListener = (status: ClientStatus, activity: Activity | null) => void;

@@ -33,6 +33,7 @@ export interface ListStoreRequest extends RowRequest {
   readonly fallback?: ConsistencyLevel;
 }
 
+/** An add, move or remove of one item in a row, for `ListStore.write`. */
 export interface WriteRequest extends ListStoreRequest {
   readonly item: string;
   readonly operation: Operation;
@@ -70,6 +71,7 @@ export interface PendingWrite extends RowKey {
   readonly basis?: Uint8Array;
 }
 
+/** The fields that reads and writes of a row return: the achieved consistency, and the session's new state. */
 export interface RowReply {
   readonly achieved: Achieved;
   /** Opaque record of what the session has seen of the row, to send with its next request. See SessionMemory. */
@@ -107,6 +109,7 @@ export interface WriteReply extends RowReply {
   readonly item: Item | null;
 }
 
+/** Names the row that `ListStore.clear` empties, and an earlier attempt to resume. */
 export interface ClearRequest extends ListStoreRequest {
   /** From the UncertainBatch of an earlier attempt of this request. The attempts together take effect only once. */
   readonly pending?: PendingBatch;
@@ -141,11 +144,13 @@ export type ItemResult =
   /** This add had no effect: LIST_FULL or STORE_VALUE_TOO_LARGE. The rest of the batch is not affected. */
   | { readonly result: 'rejected'; readonly error: TriptychError };
 
+/** The result of `ListStore.writeAll`, with a separate outcome for each item. */
 export interface WriteAllReply extends RowReply {
   /** One result for each entry of `add`, and then one for each entry of `remove`. A retry reports the original results. */
   readonly results: readonly ItemResult[];
 }
 
+/** The result of `ListStore.clear`, with the number of items that it removed. */
 export interface ClearReply extends RowReply {
   /** The number of items that the row had when the first attempt began. */
   readonly removed: number;

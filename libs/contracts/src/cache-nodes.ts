@@ -1,6 +1,7 @@
 /** The format of the memcached node list, shared by the setting, the environment variable and the library. */
 import { ID_PATTERN } from './ids.js';
 
+/** The zone, host and TCP port of a memcached node. */
 export interface CacheNodeAddress {
   readonly zone: string;
   readonly host: string;

@@ -10,6 +10,7 @@ import type { NodeId, ZoneId } from './ids.js';
 
 /** See libs/store/src/core/quorum/consistency-level.ts for the guarantees of each level. */
 export const CONSISTENCY_LEVELS = ['ANY', 'ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL', 'LINEARIZABLE', 'EACH_QUORUM'] as const;
+/** Determines which replicas must respond to a read or acknowledge a write. See docs/use/consistency.md. */
 export type ConsistencyLevel = (typeof CONSISTENCY_LEVELS)[number];
 
 /** Cassandra's names for the same levels. Every level except EACH_QUORUM involves only the region that serves the request. */

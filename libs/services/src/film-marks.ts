@@ -49,5 +49,7 @@ export interface Rating {
   readonly at: string;
 }
 
+/** Stores how far a user has watched each film, in seconds from 0 to 86,400. */
 export type BookmarksService = FilmMarks<Bookmark, number>;
+/** Stores a user's rating of each film, from 1 to 5 stars. */
 export type RatingsService = FilmMarks<Rating, number>;

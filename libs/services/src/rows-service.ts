@@ -17,11 +17,13 @@ interface OfUser {
   readonly experiments?: readonly string[];
 }
 
+/** Asks the rows service for the first 1 to 50 rows of a user's home page. */
 export interface RowsRequest extends OfUser {
   /** 1 to 50 rows. */
   readonly limit: number;
 }
 
+/** Asks the rows service for the first 1 to 100 film ids of one row of a user's home page. */
 export interface RowFilmsRequest extends OfUser {
   readonly row: string;
   /** 1 to 100 films. */

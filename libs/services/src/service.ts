@@ -11,6 +11,7 @@ import type { Observable } from 'rxjs';
 import { type CallContext, type ConsistencyLevel, ITEMS_AT_ONCE_MAX } from '@app/contracts';
 import type { RowReply } from '@app/list-store';
 
+/** A method of a service, which returns a cold Observable and must end by `context.deadlineMs`. Each subscription makes one call. */
 export type ServiceCall<Request, Reply> = (request: Request, context: CallContext) => Observable<Reply>;
 
 /** The required consistency. The service chooses defaults for omitted fields. */

@@ -17,6 +17,7 @@ import type { LinkFaults } from './link-faults.js';
 import { zeroCounts, oldestOf, type CallAccount } from './wire-calls.js';
 import { DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
 
+/** The peer that a `WireClient` connects to, the identity that it presents, and its network and limits. */
 export interface WireClientOptions {
   readonly address: WireAddress;
   /** The name that the peer must have. If omitted, any process in the cluster is accepted. */

@@ -18,6 +18,7 @@ import type { HandlerEntry, WireHandler, WireReport } from './wire-handler.js';
 import { zeroCounts, oldestOf, PatternCalls, type CallAccount } from './wire-calls.js';
 import { connectionLimits, DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
 
+/** The identity that a `WireServer` presents, its network and limits, and where it reports failures. */
 export interface WireServerOptions {
   readonly identity: WireIdentity;
   readonly network: WireNetwork;

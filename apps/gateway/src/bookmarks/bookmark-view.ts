@@ -12,11 +12,11 @@ export const SetBookmark = z.strictObject({ secondsWatched: SecondsWatched }).me
 const At = z.iso.datetime({ precision: 3 }).describe('When the bookmark was set.');
 export const Bookmark = z
   .strictObject({ filmId: Id, secondsWatched: SecondsWatched, at: At, film: IncludedFilm })
-  .meta({ id: 'Bookmark' });
+  .meta({ id: 'Bookmark', description: 'How far a user has watched a film, from 0 to 86,400 seconds.' });
 export type Bookmark = z.output<typeof Bookmark>;
 
 export const BookmarksPage = z
   .strictObject({ items: z.array(Bookmark), ...PAGE_FIELDS, degraded: FilmsDegraded })
-  .meta({ id: 'BookmarksPage' });
+  .meta({ id: 'BookmarksPage', description: "One page of a user's bookmarks, with the cursor of the next page." });
 
 export const viewOf = ({ film, secondsWatched, at }: StoredBookmark): Bookmark => ({ filmId: film, secondsWatched, at });

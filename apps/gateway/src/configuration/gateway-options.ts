@@ -9,6 +9,7 @@ export interface GatewayModuleOptions {
   readonly docs?: DocsOptions | false;
 }
 
+/** Sets the heading of the OpenAPI description that a gateway serves at /docs, and who may read it. */
 export interface DocsOptions {
   /** Default: Triptych. */
   readonly title?: string;

@@ -39,7 +39,9 @@ const Degraded = z
       'bookmarks to search all of them in time.',
   );
 
-const ContinueWatching = z.strictObject({ items: z.array(StartedFilm), degraded: Degraded }).meta({ id: 'ContinueWatching' });
+const ContinueWatching = z
+  .strictObject({ items: z.array(StartedFilm), degraded: Degraded })
+  .meta({ id: 'ContinueWatching', description: 'The films that a user has started but not finished, most recent first.' });
 type ContinueWatching = z.output<typeof ContinueWatching>;
 
 export const continueWatching = defineEndpoint({
@@ -49,7 +51,9 @@ export const continueWatching = defineEndpoint({
   summary: 'Returns films that the user has started but not finished, latest first',
   inputs: {
     path: z.strictObject({ userId: Id }),
-    query: z.strictObject({ limit: z.coerce.number().int().min(1).max(50).default(10) }),
+    query: z.strictObject({
+      limit: z.coerce.number().int().min(1).max(50).default(10).describe('Maximum number of films to return.'),
+    }),
   },
   output: ContinueWatching,
   deadlineMs: 300,

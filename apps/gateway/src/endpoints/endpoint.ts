@@ -15,6 +15,7 @@ export interface EndpointInputs {
   readonly body?: z.ZodType;
 }
 
+/** The validated `path`, `query` and `body` that an endpoint's `respond` receives, inferred from its schemas. */
 export type InputsOf<I extends EndpointInputs> = { readonly [K in keyof I]: I[K] extends z.ZodType ? z.output<I[K]> : never };
 
 export interface Endpoint<I extends EndpointInputs = EndpointInputs, O = unknown> {

@@ -14,11 +14,16 @@ export const similarFilms = defineEndpoint({
   summary: 'Returns films of the same genre, ordered by same director and then by closest year',
   inputs: {
     path: z.strictObject({ filmId: Id }),
-    query: z.strictObject({ limit: z.coerce.number().int().min(1).max(50).default(10) }),
+    query: z.strictObject({
+      limit: z.coerce.number().int().min(1).max(50).default(10).describe('Maximum number of films to return.'),
+    }),
   },
   output: z
     .strictObject({ items: z.array(Film), degraded: z.boolean().describe('The list may be out of date.') })
-    .meta({ id: 'SimilarFilms' }),
+    .meta({
+      id: 'SimilarFilms',
+      description: 'Films of the same genre as a given film: first those by its director, then the closest in year.',
+    }),
   deadlineMs: 300,
   refusals: [404],
   cache: 'shared',

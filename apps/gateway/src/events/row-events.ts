@@ -40,6 +40,7 @@ const DRAINED_MS = 10_000;
  */
 const CHECKED_AFTER_MS = [480_000, 600_000] as const;
 
+/** The schema of the optional `lastEventId` query parameter, with which a client resumes an event stream. */
 export const LastEventId = z
   .string()
   .max(EVENT_ID_MAX_LENGTH)
@@ -72,6 +73,7 @@ export interface ClientEvents {
   readonly degraded: boolean;
 }
 
+/** Tells `RowEvents.serve` how to watch one row, and how to turn its events into server-sent events. */
 export interface RowFeed<E extends { readonly seen: Uint8Array }> {
   readonly row: RowKey;
   /** The `lastEventId` of the query. The header takes precedence. */

@@ -18,7 +18,9 @@ export const FavoritesBatch = batchBody<string>(
   (film) => film,
 );
 
-const FilmResult = z.strictObject({ filmId: Id, ...resultFields('film', 'favorite', Favorite) }).meta({ id: 'FavoriteResult' });
+const FilmResult = z
+  .strictObject({ filmId: Id, ...resultFields('film', 'favorite', Favorite) })
+  .meta({ id: 'FavoriteResult', description: 'The outcome of a batch for one film.' });
 
 export const FavoritesChanged = batchResponse('FavoritesChanged', 'film', FilmResult);
 

@@ -42,7 +42,7 @@ export type AddedFrom = z.output<typeof AddedFrom>;
 
 export const Favorite = z
   .strictObject({ filmId: Id, addedAt: z.iso.datetime({ precision: 3 }), addedFrom: AddedFrom, film: IncludedFilm })
-  .meta({ id: 'Favorite' });
+  .meta({ id: 'Favorite', description: "A film in a user's favorites, with when (ISO 8601) and from where it was added." });
 export type Favorite = z.output<typeof Favorite>;
 
 export const FavoriteQuery = z.strictObject({ include: Include });
@@ -53,7 +53,7 @@ export type FoundFavorite = z.output<typeof FoundFavorite>;
 
 export const FavoritesPage = z
   .strictObject({ items: z.array(Favorite), ...PAGE_FIELDS, degraded: FilmsDegraded })
-  .meta({ id: 'FavoritesPage' });
+  .meta({ id: 'FavoritesPage', description: "One page of a user's favorites, with the cursor of the next page." });
 export type FavoritesPage = z.output<typeof FavoritesPage>;
 
 export function viewOf({ film, addedAt, addedFrom }: StoredFavorite): Favorite {

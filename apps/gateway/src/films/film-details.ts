@@ -65,5 +65,6 @@ export class FilmDetails {
   }
 }
 
+/** Provides `FilmDetails`, with which a controller adds catalog data to its items for `include=film`. */
 @Module({ providers: [FilmDetails], exports: [FilmDetails] })
 export class FilmDetailsModule {}

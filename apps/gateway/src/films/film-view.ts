@@ -41,6 +41,7 @@ export const FilmsQuery = Page.extend({ genre: GenreFilter, ids: FilmIds, search
   );
 export type FilmsQuery = z.output<typeof FilmsQuery>;
 
+/** The schema of a catalog film in a response, in which unknown details such as `year` are null. */
 export const Film = z
   .object({
     id: Id,
@@ -59,7 +60,7 @@ export const Film = z
     externalIds: z.record(z.string(), z.string()).optional().describe('Ids in other systems, such as `imdb` and `tmdb`.'),
     custom: z.record(z.string(), z.unknown()).optional().describe("Fields that the catalog's owner defines."),
   })
-  .meta({ id: 'Film' });
+  .meta({ id: 'Film', description: 'A film in the catalog, in which unknown details are null.' });
 export type Film = z.output<typeof Film>;
 
 export const FilmsPage = z
@@ -73,7 +74,7 @@ export const FilmsPage = z
         'Number of films on all pages. Absent only if a hosted films service does not count them and has not been read yet.',
       ),
   })
-  .meta({ id: 'FilmsPage' });
+  .meta({ id: 'FilmsPage', description: 'One page of the catalog or of a search, with the cursor of the next page.' });
 export type FilmsPage = z.output<typeof FilmsPage>;
 
 export const FavoritesCount = z
@@ -88,12 +89,12 @@ export const FavoritesCount = z
       .array(z.strictObject({ nodes: z.array(z.string()), slots: z.int() }))
       .describe('The ranges that did not respond, with their nodes and their size in slots (out of 4,096).'),
   })
-  .meta({ id: 'FavoritesCount' });
+  .meta({ id: 'FavoritesCount', description: 'An eventually consistent count of the users who have a film in their favorites.' });
 export type FavoritesCount = z.output<typeof FavoritesCount>;
 
 export const Genre = z
   .strictObject({ id: z.string(), name: z.string(), count: z.int().describe('Number of films.') })
-  .meta({ id: 'Genre' });
+  .meta({ id: 'Genre', description: 'A genre of the catalog, whose `id` you can pass as the `genre` filter.' });
 
 export const Genres = z
   .strictObject({ items: z.array(Genre), version: z.string().describe('Changes whenever a film is added, changed or removed.') })

@@ -30,7 +30,7 @@ export const HomeCell = z
         'The parts of this cell that are missing or, in the case of `film`, possibly stale. Empty if the cell is complete.',
       ),
   })
-  .meta({ id: 'HomeCell' });
+  .meta({ id: 'HomeCell', description: "A film on the home page, with the user's bookmark, rating and favorite status." });
 export type HomeCell = z.output<typeof HomeCell>;
 
 export const HomeRow = z
@@ -42,7 +42,7 @@ export const HomeRow = z
       .describe('True if the films of this row were not available. The row then shows a cached result, or no films.'),
     cells: z.array(HomeCell),
   })
-  .meta({ id: 'HomeRow' });
+  .meta({ id: 'HomeRow', description: 'A titled row of films on the home page, such as the top-rated films.' });
 export type HomeRow = z.output<typeof HomeRow>;
 
 export const DegradedPart = z
@@ -64,5 +64,5 @@ export const HomePage = z
     rows: z.array(HomeRow),
     degraded: z.array(DegradedPart).describe('All parts that failed. Empty if the page is complete.'),
   })
-  .meta({ id: 'HomePage' });
+  .meta({ id: 'HomePage', description: "A user's home page: rows of films, and the parts that failed to load." });
 export type HomePage = z.output<typeof HomePage>;

@@ -15,14 +15,28 @@ z.config({
 export const PAGE_LIMIT_DEFAULT = 50;
 export const PAGE_LIMIT_MAX = 500;
 
+/** The schema of a user, film or item id: 1 to 128 letters, digits, `.`, `_`, `~` or `-`, other than `.` and `..`. */
 export const Id = z.string().regex(ID_PATTERN, 'must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ -, and not "." or ".."');
 
+/** The schema of the paging query: `limit` (1 to 500, default 50) and an optional `cursor`. It rejects other parameters. */
 export const Page = z.strictObject({
-  limit: z.coerce.number().int().min(1).max(PAGE_LIMIT_MAX).default(PAGE_LIMIT_DEFAULT),
-  cursor: z.string().min(1).max(CURSOR_MAX_LENGTH).optional(),
+  limit: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .max(PAGE_LIMIT_MAX)
+    .default(PAGE_LIMIT_DEFAULT)
+    .describe('Maximum number of items on the page.'),
+  cursor: z
+    .string()
+    .min(1)
+    .max(CURSOR_MAX_LENGTH)
+    .optional()
+    .describe('The `nextCursor` of the previous page. Omit it to get the first page.'),
 });
 export type Page = z.output<typeof Page>;
 
+/** The schema of a page's `nextCursor`: an opaque string, or null on the last page. */
 export const NextCursor = z.string().nullable().describe('Pass it as `cursor` to get the next page. Null on the last page.');
 
 /** Returns the schema of a position in an ordered list of films or other items. */

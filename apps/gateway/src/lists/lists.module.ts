@@ -17,6 +17,7 @@ import { TableActivation } from './table-activation.js';
 /** A class that extends `clientOf(list)`. */
 type ListClass = Type & { readonly declaration: ListDeclaration };
 
+/** A list for `ListsModule.forFeature`, with its access policy and whether it has REST routes. */
 export interface ListFeature {
   /** The list's client class. You can pass the declaration instead if no class injects the client. */
   readonly service: ListClass | ListDeclaration;
@@ -82,6 +83,7 @@ function controllerOf({ service, policy }: Feature): Type {
 @Module({ providers: [TableActivation, CutoverCheck], exports: [TableActivation] })
 class ListTablesModule {}
 
+/** Stores the lists that you declare with `defineList`, and provides their clients and REST routes. */
 @Module({})
 export class ListsModule {
   /**

@@ -26,10 +26,15 @@ export const UserExport = z
       .describe('Every list that was ever declared in this cluster, by name.'),
     external: z.record(z.string(), z.unknown()).describe('Data from sources that the gateway registers, by name.'),
   })
-  .meta({ id: 'UserExport' });
+  .meta({
+    id: 'UserExport',
+    description: 'Everything that is stored about a user, including declared lists and registered external sources.',
+  });
 
 export const EraseBody = z.strictObject({}).default({}).meta({ id: 'EraseUser' });
 export type EraseBody = z.output<typeof EraseBody>;
 
-export const Erasure = z.strictObject({ userId: Id, erasedAt: Time }).meta({ id: 'Erasure' });
+export const Erasure = z
+  .strictObject({ userId: Id, erasedAt: Time })
+  .meta({ id: 'Erasure', description: "Confirms that a user's data was erased, and gives the time in ISO 8601." });
 export type Erasure = z.output<typeof Erasure>;

@@ -7,6 +7,7 @@ import type { CachePolicy } from '../http/caching.js';
 import { DeadlineInterceptor } from './deadline.interceptor.js';
 import type { RouteTerms } from './request-contexts.js';
 
+/** The options of `@Operation`: a route's deadline, response, caching, limits and OpenAPI documentation. */
 export interface OperationOptions extends RouteTerms {
   readonly summary?: string;
   readonly description?: string;

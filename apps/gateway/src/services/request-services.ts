@@ -64,6 +64,7 @@ export interface RequestServices {
   user(user: string): UserServices;
 }
 
+/** Reads one user's favorites, bookmarks, ratings and home page rows within a request. The errors are those of `RequestServices`. */
 export interface UserServices {
   /**
    * Returns whether the user is enrolled in the experiment that the setting `experiment.NAME` defines, or false if there is no

@@ -3,6 +3,7 @@ import type { Address, GatewayConfiguration } from '@app/environment';
 import type { Settings } from '@app/settings';
 import type { Log } from '../tokens.js';
 
+/** Tells `TriptychModule` how to reach a cluster, and how to identify and authorize the application's callers. */
 export interface TriptychModuleOptions {
   /** The addresses of some store nodes, or Cassandra's contact points: an array, or `host:port` separated by commas. */
   readonly seeds: string | readonly Address[];

@@ -36,6 +36,7 @@ export const ENVIRONMENT = {
   TRIPTYCH_LOG_LEVEL: 'error',
 };
 
+/** The data, access control and variables of a gateway that `createTestGateway` runs in memory. */
 export interface TestGatewayOptions {
   /**
    * The built-in services and the store, to which a test can add data and faults. Create them with `systemClock`. Default: an

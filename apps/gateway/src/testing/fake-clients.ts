@@ -10,6 +10,7 @@ import type { Clock, SimClock } from '@app/time';
 import type { RequestContext } from '../request/request-context.js';
 import { requestContext, serviceLayerOver, type TestCall } from './request-services.js';
 
+/** In-memory services and a store for tests, with clients that have the real circuits, batching and fallbacks. */
 export class FakeServices<C extends Clock = SimClock> extends UnprotectedFakes<C> {
   readonly #registry = serviceLayerOver(this).registry;
 
@@ -35,6 +36,7 @@ export class FakeServices<C extends Clock = SimClock> extends UnprotectedFakes<C
   }
 }
 
+/** What `marbles` passes to a test: the marble helpers of RxJS, and fakes that run on the same virtual clock. */
 export interface ServiceMarbles extends Helpers {
   readonly fakes: FakeServices<Clock>;
 }

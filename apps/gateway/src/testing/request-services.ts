@@ -42,6 +42,7 @@ export function serviceLayerOver(
   return layer;
 }
 
+/** The timeout, caller, session, consistency level and experiments of a request in a test. */
 export interface TestCall {
   /** The request's timeout. Default: 300 ms. */
   readonly timeoutMs?: number;

@@ -6,6 +6,7 @@ import type { CacheNodeState } from '../cache-node.js';
 import type { CacheConfiguration } from '../topology.js';
 import { ZonedCache } from '../zoned-cache.js';
 
+/** The options of `connectCache`: the memcached nodes, the zone of this process, and TLS. */
 export interface CacheOptions extends CacheConfiguration {
   /** The zone of this process. */
   readonly zone: string;

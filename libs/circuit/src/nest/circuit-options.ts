@@ -4,6 +4,7 @@ import type { CircuitPolicy } from '../circuit-policy.js';
 import type { CircuitStatistics } from '../circuit.js';
 import type { ExtraLoadPolicy } from '../operators/extra-load-budget.js';
 
+/** The circuit policies and the budget for retries and hedges that `CircuitModule` gives an application. */
 export interface CircuitModuleOptions {
   /** Policies by circuit name. Omitted circuits and fields get their values from `generalCall`. */
   readonly policies?: Readonly<Record<string, Partial<CircuitPolicy>>>;

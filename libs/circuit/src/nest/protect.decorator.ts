@@ -11,6 +11,7 @@ import { type MethodPolicy, MethodProtections, type ProtectedMethod } from './me
 
 type Method = (this: any, ...args: any[]) => unknown;
 
+/** The timeout, retries, hedge, bulkhead and fallback that `@Protect` applies to one method. */
 export interface ProtectOptions extends MethodPolicy {
   /**
    * Supplies the result if the call fails or is rejected, but not after a 4xx `HttpException` or a programming error. It is a

@@ -8,6 +8,7 @@ import { Observable, Subscription, type MonoTypeOperatorFunction, type Observer,
 import { assertCounts, assertDurations, isCount } from '../circuit-policy.js';
 import { TimeoutQueue, type TimedCall } from '../timeout-queue.js';
 
+/** Limits how many calls a `Bulkhead` runs at once, and how many callers may wait and for how long. */
 export interface BulkheadPolicy {
   /** Maximum concurrent calls (slots), >= 1. If it exceeds the inner circuit's capacity, the circuit rejects calls first. */
   readonly capacity: number;

@@ -21,6 +21,7 @@ import { assertCounts, isDuration } from '../circuit-policy.js';
 import { Attempt, type AttemptListener } from './attempt.js';
 import { deadlineError } from './with-timeout.js';
 
+/** Determines when collected lookups are sent as one batch: after `windowMs`, or at `keysMax` keys. */
 export interface CollapsePolicy {
   /** Time from the first lookup until the batch is sent, in ms, >= 0. With 0, a batch covers one turn of the event loop. */
   readonly windowMs: number;

@@ -7,6 +7,7 @@ import { TokenBucket } from '@app/time';
 import { Observable, type MonoTypeOperatorFunction } from 'rxjs';
 import { assertCounts } from '../circuit-policy.js';
 
+/** Limits retries and hedges to a fraction of the original calls, plus a burst. */
 export interface ExtraLoadPolicy {
   /** Extra attempts earned per call, in (0, 1], in steps of a millionth. */
   readonly perCall: number;

@@ -7,6 +7,7 @@ import type { Clock } from '@app/time';
 import { defer, EMPTY, of, tap, type MonoTypeOperatorFunction, type Observable } from 'rxjs';
 import { assertCounts } from '../circuit-policy.js';
 
+/** Limits the number and the age of the results that `LastAnswers` keeps for fallbacks. */
 export interface LastAnswersPolicy {
   /** Maximum number of entries, >= 1. */
   readonly entriesMax: number;

@@ -11,6 +11,7 @@ import { Observable, ReplaySubject, Subject, defer, filter, share, startWith, ty
 import { assertCounts } from '../circuit-policy.js';
 import { ForwardingObserver } from '../forwarding-observer.js';
 
+/** Limits the keys, and the values per key, that a `RequestCache` holds during one request. */
 export interface RequestCachePolicy {
   /** Maximum number of cached keys, >= 1. Further keys are not cached. */
   readonly entriesMax: number;

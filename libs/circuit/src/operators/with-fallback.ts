@@ -7,6 +7,7 @@ import { defer, Observable, type OperatorFunction, type Subscriber } from 'rxjs'
 import { Attempt, type AttemptListener } from './attempt.js';
 import { isUnavailable } from './error-reading.js';
 
+/** A value with a `degraded` flag, which is true if the call failed and a fallback supplied the value. */
 export type Served<T> =
   | { readonly value: T; readonly degraded: false }
   /** A value from the fallback. `cause` is the error of the original call. */

@@ -14,6 +14,7 @@ import { Attempt, type AttemptListener } from './attempt.js';
 import { keepDoubt } from './error-reading.js';
 import type { ExtraLoadBudget } from './extra-load-budget.js';
 
+/** Sets how long `withHedge` waits for a slow call before it starts a second attempt. */
 export interface HedgePolicy {
   /**
    * Time to wait for the first value before hedging, in ms, > 0. Use about the 95th percentile, so that one call in twenty is

@@ -10,6 +10,7 @@ import { Attempt, type AttemptListener } from './attempt.js';
 import { isTransient, keepDoubt, mayHaveApplied } from './error-reading.js';
 import type { ExtraLoadBudget } from './extra-load-budget.js';
 
+/** Sets how many attempts `withRetry` makes, the backoff between them, and which errors it retries. */
 export interface RetryPolicy {
   /** Maximum number of attempts, including the first, >= 1. */
   readonly attemptsMax: number;

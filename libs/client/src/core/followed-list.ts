@@ -5,11 +5,13 @@
 import type { Favorite } from '../api-types.js';
 import type { StreamedEvent } from './event-parser.js';
 
+/** A film that was added, moved or removed since the previous `ListUpdate`. */
 export interface Change {
   readonly type: 'added' | 'moved' | 'removed';
   readonly filmId: string;
 }
 
+/** What a listener of `favorites.follow` receives: the whole list, and the changes if they are known. */
 export interface ListUpdate {
   /** The whole list in order. */
   readonly items: readonly Favorite[];

@@ -32,6 +32,7 @@ export interface ListChange<Value = unknown> extends Pick<QueuedChange, 'id' | '
   readonly value?: Value;
 }
 
+/** A queued change that the gateway rejected, or that may collide with another device's change. */
 export interface Conflict<Other extends ListChange = never> {
   readonly change: QueuedChange | Other;
   /**
@@ -49,6 +50,7 @@ export interface Conflict<Other extends ListChange = never> {
   readonly code?: ClientError['code'];
 }
 
+/** The options of `createOfflineClient`: those of `createClient`, a required `onConflict`, and the queue's storage and limit. */
 export interface OfflineOptions<Other extends ListChange = never> extends ClientOptions {
   /** Called once for each new conflict, and at startup for each unresolved one. Doing nothing keeps the other device's change. */
   readonly onConflict: (conflict: Conflict<Other>) => void;
@@ -69,6 +71,7 @@ export interface OfflineOptions<Other extends ListChange = never> extends Client
   readonly changesMax?: number;
 }
 
+/** A snapshot of the offline queue: the unacknowledged changes, and the conflicts that wait for `resolve`. */
 export interface QueueStatus<Other extends ListChange = never> {
   /** The changes that have not been acknowledged, oldest first. */
   readonly changes: readonly (QueuedChange | Other)[];
@@ -78,6 +81,7 @@ export interface QueueStatus<Other extends ListChange = never> {
   readonly isDelayed: boolean;
 }
 
+/** Observes, sends and discards the changes that are queued on the device, and resolves their conflicts, as `client.queue`. */
 export interface OfflineQueue<Other extends ListChange = never> {
   readonly status: QueueStatus<Other>;
   /**

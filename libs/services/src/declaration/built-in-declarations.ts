@@ -30,6 +30,7 @@ const batch = { keys: 'films', values: 'found', keysMax: LOOKUP_MAX } as const;
 const item = ({ film }: { readonly film: string }): string => film;
 const favoritesOf = ({ user }: { readonly user: string }): RowKey => favoritesRow(user);
 
+/** Declares the built-in `favorites` service, which reads, changes and watches a user's list, so that you can call or host it. */
 export const favoritesDeclaration = defineService<FavoritesService>(
   'favorites',
   {
@@ -50,6 +51,7 @@ export const favoritesDeclaration = defineService<FavoritesService>(
   LOOKUPS,
 );
 
+/** Declares the built-in `films` service, which reads the catalog, so that you can call or host it. Its default timeout is 120 ms. */
 export const filmsDeclaration = defineService<FilmsService>(
   'films',
   {
@@ -75,7 +77,9 @@ function marksDeclaration<Mark>(table: string): ServiceDeclaration<FilmMarks<Mar
   );
 }
 
+/** Declares the built-in `bookmarks` service, so that you can call or host it. Its default timeout is 120 ms. */
 export const bookmarksDeclaration: ServiceDeclaration<BookmarksService> = marksDeclaration(BOOKMARKS.table);
+/** Declares the built-in `ratings` service, so that you can call or host it. Its default timeout is 120 ms. */
 export const ratingsDeclaration: ServiceDeclaration<RatingsService> = marksDeclaration(RATINGS.table);
 
 /**

@@ -19,6 +19,7 @@ export interface ServiceDeclaration<S, C = unknown> {
   readonly types?: { readonly service: S; readonly client: C };
 }
 
+/** A method of a service's protected client, which takes a request and an optional call context, and returns a cold Observable. */
 export type ClientCall<Request, Reply> = (request: Request, context?: CallContext) => Observable<Reply>;
 
 type ClientOfInterface<S> = {

@@ -4,6 +4,7 @@ import type { PendingWrite } from '@app/list-store';
 import type { ClearedFavorites, FavoritesClear, FavoritesWatch } from '../favorites-service.js';
 import type { ConsistencyOptions, LookupReply, PageReply, PageRequest, ReplyMetadata, ServiceCall } from '../service.js';
 
+/** An item of a declared list as its service returns it, with its value and the time of the write. */
 export interface ListEntry<Value> {
   readonly item: string;
   /** Null if the list has no value schema, or if the stored value no longer fits the schema. */

@@ -10,6 +10,7 @@ import { WireTransport } from '@app/wire/nest';
 import { inEnvelopes, withTimeToReply } from '../remote/serve-service.js';
 import { microserviceError } from '../transports/service-errors.js';
 
+/** The cluster, name, listening address and TLS certificates of a microservice that uses `ServiceTransport`. */
 export interface ServiceTransportOptions {
   /** The id of the cluster. Callers from other clusters are rejected. */
   readonly clusterId: string;

@@ -12,6 +12,7 @@ import { type HttpRoute, type MappedRequest, requestMapper } from './http-mappin
 import { serviceError, statusError } from './service-errors.js';
 import type { Transport } from './transport.js';
 
+/** The additional request headers and the response size limit of `overHttp`. */
 export interface HttpOptions {
   /** Additional request headers, such as credentials. A function is called for each attempt. */
   readonly headers?: HttpHeaders | ((context: CallContext) => HttpHeaders);

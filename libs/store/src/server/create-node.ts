@@ -49,6 +49,7 @@ export const DRAIN_GRACE_MS = 5_000;
 const CALL_TIMEOUT_MS = 5_000;
 const TABLE_NAME = /^[a-z-]{1,32}$/;
 
+/** The zone, address and weight of a store node in a cluster's initial member list. */
 export interface ClusterMember {
   readonly zone: string;
   readonly host: string;
@@ -61,6 +62,7 @@ export interface ClusterMember {
   readonly weight?: number;
 }
 
+/** Configures an embedded store node, which needs only `zone`, `directory` and `tables` to run as a single-node cluster. */
 export interface StartNodeOptions extends Partial<ClusterMember> {
   readonly zone: string;
   /** The node's data directory. Created if it does not exist. */
@@ -115,6 +117,7 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
   readonly onConnection?: (event: ConnectionEvent) => void;
 }
 
+/** A store node that runs in this process, with its address and the functions that drain and stop it. */
 export interface RunningNode {
   readonly node: StoreNode;
   readonly address: WireAddress;

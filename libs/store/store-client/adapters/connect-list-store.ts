@@ -12,6 +12,7 @@ import type { NodeAddress } from '../store-transport.js';
 import { DirectStoreTransport, type LocalNode } from './direct-store-transport.js';
 import { WireStoreTransport } from './wire-store-transport.js';
 
+/** Tells `connectListStore` which cluster to connect to, through which nodes, and under which name and zone. */
 export interface ListStoreConnectionOptions {
   /** Nodes from which to fetch the initial ring: at least one, and preferably one per zone. */
   readonly seeds: readonly NodeAddress[];
@@ -40,6 +41,7 @@ export interface ListStoreConnectionOptions {
   readonly onConnection?: (event: ConnectionEvent) => void;
 }
 
+/** What `connectListStore` returns: the `store`, its readiness and state, and `close`. */
 export interface ListStoreConnection {
   readonly store: ListStore & TableScan;
   /** Whether the ring is known and at least one member is not down. */
@@ -50,6 +52,7 @@ export interface ListStoreConnection {
   close(): void;
 }
 
+/** A snapshot of a store connection for monitoring: the epoch of its ring, its nodes, its circuits and its call counts. */
 export interface ListStoreState {
   readonly epoch: number | null;
   readonly nodes: readonly NodeState[];

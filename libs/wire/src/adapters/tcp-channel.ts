@@ -33,6 +33,7 @@ export const plainSockets: SocketFactory = {
   listen: (accept) => createServer({ noDelay: true }, accept),
 };
 
+/** Returns a network for the wire protocol over TCP, which is unencrypted unless `sockets` adds TLS. For mutual TLS, use `tlsNetwork`. */
 export function tcpNetwork(sockets: SocketFactory = plainSockets): WireNetwork {
   return {
     connect(address, events) {

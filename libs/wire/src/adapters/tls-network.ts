@@ -22,6 +22,7 @@ import { TlsConnections } from './tls-connections.js';
 import { authorityName, TlsFiles, urisOf, type TlsCredentials } from './tls-files.js';
 import { ArrivedTls } from './tls-server.js';
 
+/** Tells `tlsNetwork` where its certificates are, and whether it also accepts plaintext connections. */
 export interface TlsNetworkOptions {
   readonly mode: 'optional' | 'required';
   /**

@@ -7,6 +7,7 @@ import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microser
 import { filter, firstValueFrom, ignoreElements, lastValueFrom, type Observable } from 'rxjs';
 import { WireClient, type WireClientOptions } from '../wire-client.js';
 
+/** Wraps a payload for `WireClientProxy.send` or `emit`, so that the call carries its own deadline, trace id and principal. */
 export class WireRecord {
   constructor(
     readonly payload: unknown,
@@ -14,6 +15,7 @@ export class WireRecord {
   ) {}
 }
 
+/** The options of a `WireClient`, plus the context for calls that are sent without one. */
 export interface WireClientProxyOptions extends WireClientOptions {
   /** Provides the context for calls that are not wrapped in a WireRecord. */
   readonly defaultContext: () => CallContext;

@@ -10,6 +10,7 @@ import type { WireHandler } from '../wire-handler.js';
 import { WireServer, type WireServerOptions } from '../wire-server.js';
 import { WireContext } from './wire-context.js';
 
+/** The options of a `WireServer`, plus the address to listen on and the time allowed for draining. */
 export interface WireTransportOptions extends WireServerOptions {
   readonly address: WireAddress;
   /** How long calls in flight may take to finish when Nest closes the application, in ms. */
@@ -24,6 +25,7 @@ interface ExistingServerOptions extends Pick<WireTransportOptions, 'address' | '
 type StartHook = (transportId: symbol, context: unknown, done: () => Promise<unknown>) => void;
 type EndHook = (transportId: symbol, context: unknown) => void;
 
+/** A Nest microservice strategy that serves `@MessagePattern` handlers over the wire protocol, and drains their calls on close. */
 export class WireTransport extends Server implements CustomTransportStrategy {
   override readonly transportId = Symbol('wire');
   readonly server: WireServer;
