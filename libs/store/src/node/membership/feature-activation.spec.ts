@@ -192,6 +192,21 @@ describe('[M29] a new node without a feature that is in use', () => {
   });
 });
 
+describe('[M29] a new node with every feature that is in use', () => {
+  it('is not told to upgrade if a message to it is lost', () => {
+    const { cluster } = mixedCluster(['a1', 'b1', 'c1', 'b2']);
+    cluster.advance(2_000);
+    const change = { kind: 'join', member: cluster.memberOf(cluster.newNode('b')) } as const;
+    cluster.network.onDelivery = ({ kind, to }) => kind !== 'learn' || to !== 'b2';
+    expect(() => cluster.changeMembers(change, { via: 'a1' })).toThrow(
+      errorWith('MEMBERSHIP_REFUSED', 'new-node-unreachable', 'b2 did not confirm epoch 2 (a1 to b2: WIRE_DEADLINE): try again'),
+    );
+    cluster.network.onDelivery = null;
+    cluster.changeMembers(change, { via: 'a1' });
+    expect(cluster.membership.members.map(({ node }) => node)).toContain('b2');
+  });
+});
+
 describe('[M29] the directory of a node', () => {
   it('refuses older releases from the moment on when a feature is used, also after a clean stop', () => {
     const { cluster, upgrade } = mixedCluster(['a1', 'b1']);

@@ -4,7 +4,7 @@
  * therefore have no fault tolerance until the change was cancelled. The zone is checked too, because a node that joins the wrong
  * zone would put two replicas in one zone.
  */
-import { type ErrorDetails, type RingMember, TriptychError } from '@app/contracts';
+import { type ErrorCode, type ErrorDetails, type RingMember, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { type ChangeRejection, rejected } from '../../core/membership/membership.js';
 import type { AskMember } from './epoch-agreement.js';
@@ -19,6 +19,13 @@ export interface NewcomerCheckPorts {
 const RESPOND_WITHIN_MS = 5_000;
 const RETRY_MS = 250;
 const ASK_TIMEOUT_MS = 1_000;
+/** These errors say nothing about the node's release. */
+const NO_RESPONSE: ReadonlySet<ErrorCode> = new Set([
+  'WIRE_UNREACHABLE',
+  'WIRE_CONNECTION_LOST',
+  'WIRE_DEADLINE',
+  'WIRE_OVERLOADED',
+]);
 
 /**
  * @param settle receives the reason why the node cannot join, or null if it can
@@ -74,8 +81,10 @@ function checkRelease(
 ): void {
   const { epoch, features = [] } = known.membership;
   if (features.length === 0) return settle(null);
-  ask(node, { kind: 'learn', membership: known.bytes }, ASK_TIMEOUT_MS, (learnt) => {
+  ask(node, { kind: 'learn', membership: known.bytes }, ASK_TIMEOUT_MS, (learnt, error) => {
     if (learnt !== null) return settle(null);
+    if (error instanceof TriptychError && NO_RESPONSE.has(error.code))
+      return settle(rejected('new-node-unreachable', `${node} did not confirm epoch ${epoch}${causeOf(error)}: try again`));
     settle(
       rejected(
         'feature-unavailable',
