@@ -96,6 +96,7 @@ describe('the backup commands', () => {
     };
     const reading = 'reading the backup 3';
     expect(await eventsOf(`backup --to ${backup}`)).toEqual(['low', 'backing up 3']);
+    expect(await eventsOf(`backup --to ${cluster.in('probed')} --probe 1 a1`)).toEqual([]);
     expect(await eventsOf(`export favorites --from ${backup}`)).toEqual(['the export is incomplete', reading, 'exporting 1']);
     expect(await eventsOf(`restore --from ${backup} --table favorites`)).toEqual([reading, 'restoring 1']);
     expect(await eventsOf(`restore --from ${backup} --data ${cluster.in('watched-data')}`)).toEqual([reading]);

@@ -43,8 +43,9 @@ export const backup = (context: Context) =>
       const { to, keep: keepMs = null, every: everyMs = null, mbPerSecond, probe } = options;
       if (to === undefined) throw new UsageError('--to <dir> is required');
       const request = { to, keyFile: keyFileOf(options.keyFile, context), keepMs, everyMs, bytesPerSecond: mbPerSecond * 1e6 };
-      // Lower the CPU priority, so that the backup does not slow down a store node on the same host.
-      context.lowerPriority?.();
+      // Lower the CPU priority, so that the backup does not slow down a store node on the same host. A probe is short and has a
+      // timeout, which it would exceed at that priority on a busy host.
+      if (probe === undefined) context.lowerPriority?.();
       const cluster = await clusterOf(options, context, { wire: true });
       if (probe !== undefined) return probeLocation(cluster, request, { id: probe[0]!, first: probe[1]! }, context.output);
       if (!(await runBackup(cluster, { ...request, release: releaseIn(context.build) }, context.output))) context.exitCode = 1;

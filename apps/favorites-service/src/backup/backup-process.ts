@@ -19,6 +19,14 @@ import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options
 const COMMAND = path.join(import.meta.dirname, '../cli/main.js');
 const MESSAGE_MAX_LENGTH = 1_000;
 
+interface RunOptions {
+  readonly timeoutMs: number;
+  /** The error message after a timeout. */
+  readonly timedOut: string;
+  readonly isBackground: boolean;
+  readonly signal?: AbortSignal | undefined;
+}
+
 @Injectable()
 export class BackupProcess {
   constructor(
@@ -30,17 +38,32 @@ export class BackupProcess {
     if (options.configuration.agent !== undefined) rmSync(this.#parent, { recursive: true, force: true });
   }
 
+  /** Never rejects. Resolves to null if the command succeeded, and otherwise to its error message. */
+  run(schedule: BackupSchedule, timeoutMs: number, signal?: AbortSignal): Promise<string | null> {
+    const timedOut = `it did not finish within ${durationText(timeoutMs)}`;
+    return this.#run(schedule, [], { timeoutMs, timedOut, isBackground: true, signal });
+  }
+
   /**
-   * Never rejects. Resolves to null if the command succeeded, and otherwise to its error message.
-   * @param flags further flags of the command
+   * Checks that this node can use the schedule's location, and resolves as `run` does. The check runs at the node's own priority,
+   * because a saturated host would give it too little CPU time to finish.
    */
-  async run(schedule: BackupSchedule, flags: readonly string[], timeoutMs: number, signal?: AbortSignal): Promise<string | null> {
+  probe(
+    schedule: BackupSchedule,
+    { id, first }: { readonly id: string; readonly first: string },
+    timeoutMs: number,
+  ): Promise<string | null> {
+    const timedOut = `the check did not finish within ${durationText(timeoutMs)}: the host is overloaded, or ${schedule.to} does not respond`;
+    return this.#run(schedule, ['--probe', id, first], { timeoutMs, timedOut, isBackground: false });
+  }
+
+  async #run(schedule: BackupSchedule, flags: readonly string[], options: RunOptions): Promise<string | null> {
     let directory: string | undefined;
     try {
       mkdirSync(this.#parent, { recursive: true, mode: 0o700 });
       directory = mkdtempSync(`${this.#parent}/`);
       const args = [...argumentsOf(schedule, directory), ...flags];
-      return await runCommand(args, { env: this.#environment(directory), timeout: timeoutMs, signal });
+      return await runCommand(args, this.#environment(directory), options);
     } catch (error) {
       return (error as Error).message;
     } finally {
@@ -98,17 +121,18 @@ function privateFile(directory: string, name: string, lines: readonly string[]):
 
 function runCommand(
   args: readonly string[],
-  options: { readonly env: Environment; readonly timeout: number; readonly signal: AbortSignal | undefined },
+  env: Environment,
+  { timeoutMs, timedOut, isBackground, signal }: RunOptions,
 ): Promise<string | null> {
   return new Promise((resolve) => {
     // SIGKILL also ends a process that is blocked on a hung mount. It is safe, because an interrupted run can be repeated.
     const child = execFile(
       process.execPath,
       [COMMAND, 'backup', ...args],
-      { ...options, killSignal: 'SIGKILL' },
+      { env, timeout: timeoutMs, signal, killSignal: 'SIGKILL' },
       (error, _, stderr) => {
         if (error === null) return resolve(null);
-        if (error.killed === true) return resolve(`it did not finish within ${durationText(options.timeout)}`);
+        if (error.killed === true) return resolve(timedOut);
         const message = /^triptych: (.*)/s.exec(stderr.split(/^(?=triptych: )/m).at(-1)!)?.[1];
         resolve(
           (message ?? `it ended with ${error.signal ?? error.code}: ${stderr.slice(-MESSAGE_MAX_LENGTH / 2)}`)
@@ -117,6 +141,6 @@ function runCommand(
         );
       },
     );
-    if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
+    if (isBackground && child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
   });
 }

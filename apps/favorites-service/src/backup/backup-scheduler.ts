@@ -83,7 +83,7 @@ export class BackupScheduler {
     const { clock, log, state } = agent;
     const { to, sinceMs } = schedule;
     const startedAtMs = clock.wallMs();
-    const failure = await this.process.run(schedule, [], RUN_TIMEOUT_MS, signal);
+    const failure = await this.process.run(schedule, RUN_TIMEOUT_MS, signal);
     if (signal.aborted) return;
     const endedAtMs = clock.wallMs();
     if (failure === null) log.info({ to, durationMs: endedAtMs - startedAtMs }, 'scheduled backup completed');

@@ -26,7 +26,7 @@ const ScheduleRequest = z.strictObject({
 });
 type ScheduleRequest = z.output<typeof ScheduleRequest>;
 
-export function scheduleRoutes(agent: ClusterAgent, process: Pick<BackupProcess, 'run'>): AdminRoute[] {
+export function scheduleRoutes(agent: ClusterAgent, process: Pick<BackupProcess, 'probe'>): AdminRoute[] {
   return [
     {
       method: 'GET',
@@ -61,7 +61,7 @@ export function scheduleRoutes(agent: ClusterAgent, process: Pick<BackupProcess,
       description: 'Checks that this node can use a location. Returns `{"failure": ...}`.',
       body: z.strictObject({ schedule: ScheduleRequest, id: z.uuid(), first: z.string().regex(ID_PATTERN) }),
       handle: async ({ schedule, id, first }) => ({
-        failure: await process.run({ ...schedule, sinceMs: 0 }, ['--probe', id, first], PROBE_TIMEOUT_MS),
+        failure: await process.probe({ ...schedule, sinceMs: 0 }, { id, first }, PROBE_TIMEOUT_MS),
       }),
     }),
   ];
@@ -105,6 +105,6 @@ async function checkLocation(agent: ClusterAgent, schedule: ScheduleRequest): Pr
   if (failures.length === 0) return unchecked.sort();
   throw new TriptychError(
     'REQUEST_INVALID',
-    `the schedule was not set, because a store node cannot run it:\n${failures.sort().join('\n')}`,
+    `the schedule was not set, because a store node could not confirm its access to the location:\n${failures.sort().join('\n')}`,
   );
 }
