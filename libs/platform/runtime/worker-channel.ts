@@ -18,6 +18,8 @@ export interface WorkerMessages {
   readonly reply: { readonly id: number; readonly text: string | null };
   /** From the supervisor, whenever a worker starts to listen or exits. */
   readonly siblings: { readonly pids: readonly number[] };
+  /** From the supervisor to the first worker, if an operator has cancelled the change to `WorkerTerms.count` workers. */
+  readonly 'resize-cancelled': object;
   /** From a worker to all the others: its requests since the last message, and its open event streams. */
   readonly usage: {
     readonly pid: number;

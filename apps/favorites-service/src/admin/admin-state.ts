@@ -16,6 +16,9 @@ export function adminState(
   monitor: Pick<ProcessMonitor, 'status'>,
 ): AdminRoute {
   const { nodeId, zone, region, clusterId, replicationFactor, faults } = configuration;
+  const channel = workerChannel();
+  let isResizeCancelled = false;
+  channel?.on('resize-cancelled', () => (isResizeCancelled = true));
   return {
     method: 'GET',
     path: 'state',
@@ -38,7 +41,8 @@ export function adminState(
         region,
         clusterId,
         replicationFactor,
-        workers: workerChannel()?.count ?? 1,
+        workers: channel?.count ?? 1,
+        isResizeCancelled,
         faults: faults ? 'on' : 'off',
         tls: network?.state() ?? null,
         draining: server.draining,

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { AdminCall } from '@app/cluster-agent';
+import { type AdminCall, NoResponse } from '@app/cluster-agent';
 import type { Environment } from '@app/environment';
 import { SimClock } from '@app/time';
 import { resize } from './resize.js';
@@ -24,6 +24,10 @@ class Host {
   outcome: 'done' | 'cancelled' = 'done';
   /** What the first worker reports instead of the truth, once for each entry. */
   staleViews: object[] = [];
+  /** The responses of the further workers: a number of hints, or null for no response. The last entry is repeated. */
+  hints: (number | null)[] = [0];
+  workerCalls = 0;
+  cancellations = 0;
   readonly registered = new Set<string>();
   readonly running = new Map<number, string>();
   readonly warnings: unknown[] = [];
@@ -69,7 +73,8 @@ class Host {
     const ticks = setInterval(() => clock.advance(1_000));
     const store = {
       first: this.first,
-      call: <T>(call: AdminCall) => later(() => this.#respond(call) as T),
+      call: <T>(call: AdminCall, name?: string) =>
+        later(() => (name === 'a1' ? this.#respond(call) : this.#respondAsWorker()) as T),
       register: (wanted: number, kept: readonly FurtherWorker[] = []) => later(() => this.#register(wanted, kept)),
       forget: ({ number }: FurtherWorker) => effect(() => rmSync(agentDirectoryOf(this.first, number), { recursive: true })),
     };
@@ -78,6 +83,7 @@ class Host {
       registrations: { store },
       startWorkers: () => later(() => this.#start()),
       stopWorker: (number) => later(() => this.running.delete(number)),
+      onCancelled: () => void this.cancellations++,
       log: { info: () => {}, warn: (details: unknown) => void this.warnings.push(details) },
       signal: killed.signal,
       clock,
@@ -120,6 +126,13 @@ class Host {
     return existing.filter(({ identity }) => !this.registered.has(identity.name));
   }
 
+  #respondAsWorker(): object {
+    this.workerCalls++;
+    const hints = this.hints.length > 1 ? this.hints.shift() : this.hints[0];
+    if (hints === null) throw new NoResponse('ECONNREFUSED', 'unsent');
+    return { waiting: { hints } };
+  }
+
   #respond({ method, path: at, body }: AdminCall): object {
     if (at === 'cluster')
       return { processes: [...this.running.values()].map((name) => ({ name, address: { host: 'a', port: 1 } })) };
@@ -131,7 +144,7 @@ class Host {
     if (this.next !== null && ++this.#polls % 3 === 0)
       [this.members, this.next] = [this.outcome === 'done' ? this.next : this.members, null];
     const view = { members: membersWith(this.members), next: this.next && membersWith(this.next), adopted: HOSTS };
-    return { ...view, history: [{ what: 'a change' }], waiting: { hints: 0 }, ...this.staleViews.shift() };
+    return { ...view, history: [{ what: 'a change' }], ...this.staleViews.shift() };
   }
 }
 
@@ -176,6 +189,33 @@ describe('a change of the number of workers', { timeout: 60_000 }, () => {
     host.outcome = 'done';
     await host.serve(1);
     host.expectWorkers(1);
+    expect(host.cancellations).toBe(1);
+  });
+
+  it('waits for the hints of a surplus worker that takes minutes to start, and then restarts', async () => {
+    const host = await hostWith(2);
+    host.hints = [...Array.from({ length: 120 }, () => null), 2, 2, null, 1, 0];
+    await host.serve(1);
+    host.expectWorkers(1);
+    expect(host.workerCalls).toBe(125);
+  });
+
+  it.each([
+    ['never starts', null],
+    ['cannot deliver its hints', 1],
+  ])('ends even if a surplus worker %s', async (_, hints) => {
+    const host = await hostWith(2);
+    host.hints = [hints];
+    expect(await host.serve(1)).toBe(true);
+    host.expectWorkers(1);
+  });
+
+  it('does not wait for a surplus worker that has been revoked', async () => {
+    const host = await hostWith(2);
+    host.registered.delete('a1-w2');
+    await host.serve(1);
+    host.expectWorkers(1);
+    expect(host.workerCalls).toBe(0);
   });
 
   it.each([

@@ -8,7 +8,7 @@ import { hostname } from 'node:os';
 import path from 'node:path';
 import type { Logger } from 'pino';
 import type { MembersState } from '@app/cluster-admin';
-import type { ClusterDescription } from '@app/cluster-agent';
+import { type ClusterDescription, NoResponse } from '@app/cluster-agent';
 import type { RingMember } from '@app/contracts';
 import type { Environment } from '@app/environment';
 import type { Role } from '@app/host';
@@ -25,6 +25,8 @@ export interface ResizePorts {
   readonly startWorkers: () => Promise<void>;
   /** Resolves once the worker has exited. */
   readonly stopWorker: (number: number) => Promise<unknown>;
+  /** Called if an operator has cancelled the membership change. */
+  readonly onCancelled: () => void;
   readonly log: Pick<Logger, 'info' | 'warn'>;
   readonly signal: AbortSignal;
   /** Default: the system clock. */
@@ -34,6 +36,8 @@ export interface ResizePorts {
 type StoreRegistration = NonNullable<ResizePorts['registrations']['store']>;
 
 const POLL_MS = 1_000;
+/** A start can take minutes, but a worker that cannot start must not block the change forever. */
+const START_TIMEOUT_MS = 10 * 60_000;
 const HINTS_TIMEOUT_MS = 30_000;
 const get = (at: string) => ({ method: 'GET', path: at, timeoutMs: 5_000 }) as const;
 const namesUpTo = (count: number, first: Environment): string[] =>
@@ -49,9 +53,12 @@ export async function resize(ports: ResizePorts): Promise<void> {
   if (store !== undefined) await register(ports, store, surplus);
   await ports.startWorkers();
   if (store === undefined) return;
-  if (!(await changeMembers(ports, store)))
+  if (!(await changeMembers(ports, store))) {
+    ports.onCancelled();
     return log.warn({ workers: count }, 'the change of workers was cancelled; it begins again when this host restarts');
-  for (const worker of surplus) await untilHintsDelivered(ports, store, worker);
+  }
+  // Unlike `surplus`, this omits the workers that were found to be revoked, which no longer run.
+  for (const worker of furtherWorkersOf(store.first)) if (worker.number > count) await untilHintsDelivered(ports, store, worker);
   for (const { number } of surplus) await ports.stopWorker(number);
   // The rows go first, because a host without further workers starts no supervisor that could delete them later.
   deleteUnusedRows(store, count);
@@ -126,12 +133,20 @@ async function untilHintsDelivered(
   store: StoreRegistration,
   { identity }: FurtherWorker,
 ): Promise<void> {
-  const isDelivered = (): Promise<boolean> =>
-    store.call<MembersState>(get('members'), identity.name).then(
-      ({ waiting }) => waiting.hints === 0,
+  const read = (): Promise<MembersState> => store.call(get('members'), identity.name);
+  const hasStarted = (): Promise<boolean> =>
+    read().then(
       () => true,
+      (error: unknown) => !(error instanceof NoResponse),
     );
-  await waitUntil(isDelivered, { intervalMs: POLL_MS, timeoutMs: HINTS_TIMEOUT_MS, onTimeout: () => {}, signal, clock });
+  const isDelivered = (): Promise<boolean> =>
+    read().then(
+      ({ waiting }) => waiting.hints === 0,
+      () => false,
+    );
+  const polling = { intervalMs: POLL_MS, onTimeout: () => {}, signal, clock };
+  await waitUntil(hasStarted, { ...polling, timeoutMs: START_TIMEOUT_MS });
+  await waitUntil(isDelivered, { ...polling, timeoutMs: HINTS_TIMEOUT_MS });
 }
 
 /** Deletes the rows of former workers, including directories that they had set aside. */

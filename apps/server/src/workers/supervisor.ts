@@ -52,6 +52,7 @@ class Supervisor implements WorkerOwner {
   readonly #workers = new Map<number, WorkerProcess>();
   readonly #stopping = new AbortController();
   #isResizing = false;
+  #isResizeCancelled = false;
 
   constructor(
     private readonly first: WorkerStart,
@@ -83,6 +84,7 @@ class Supervisor implements WorkerOwner {
 
   onListening(worker: WorkerProcess): void {
     this.#announceSiblings();
+    this.#announceCancellation();
     // The first worker listens only if this host is not a copy of a running host. A copy would revoke the original's workers.
     if (worker.number === 1 && !this.#isResizing) this.#resize();
   }
@@ -91,10 +93,13 @@ class Supervisor implements WorkerOwner {
     for (const worker of this.workersIn('gateway')) if (worker !== sender && worker.isListening) worker.send(message);
   }
 
-  /** The host exits if its first worker fails before it listens, or exits with code 2, which means that a restart would not help. */
-  onExit({ number, hasListened }: WorkerProcess, code: number): boolean {
+  /**
+   * The host exits if its first worker fails before it listens, or exits with code 2, which means that a restart would not help. A
+   * worker that has hung is always restarted.
+   */
+  onExit({ number, hasListened, hasHung }: WorkerProcess, code: number): boolean {
     this.#announceSiblings();
-    if (number > 1 || (hasListened && code !== 2)) return true;
+    if (number > 1 || hasHung || (hasListened && code !== 2)) return true;
     this.stop('SIGTERM', code);
     return false;
   }
@@ -103,6 +108,11 @@ class Supervisor implements WorkerOwner {
     const workers = this.workersIn('gateway');
     const pids = workers.flatMap(({ pid }) => pid ?? []);
     for (const worker of workers) worker.send({ type: 'siblings', pids });
+  }
+
+  /** The first worker reports the cancellation to `triptych status`, and must learn of it again after a restart. */
+  #announceCancellation(): void {
+    if (this.#isResizeCancelled) this.#workers.get(1)!.send({ type: 'resize-cancelled' });
   }
 
   async #startWorkers(): Promise<void> {
@@ -133,6 +143,10 @@ class Supervisor implements WorkerOwner {
       stopWorker: async (number) => {
         await this.#workers.get(number)?.stop('SIGINT');
         this.#workers.delete(number);
+      },
+      onCancelled: () => {
+        this.#isResizeCancelled = true;
+        this.#announceCancellation();
       },
       log: this.log,
       signal,

@@ -3,7 +3,8 @@ import { type ChildProcess, fork } from 'node:child_process';
 import type { Logger } from 'pino';
 import type { RoleVariables } from '@app/host';
 import { WORKER_VARIABLE, type WorkerMessage, type WorkerMessages, type WorkerTerms } from '@app/runtime';
-import { backoffMs, type Cancel, repeat, systemClock, systemRandom } from '@app/time';
+import { backoffMs, type Cancel, type Clock, repeat, systemClock, systemRandom } from '@app/time';
+import { ticksIfAsleep } from './process-state.js';
 
 /** The first message to a worker. */
 export interface WorkerStart extends RoleVariables {
@@ -22,6 +23,12 @@ export interface WorkerOwner {
   onExit(worker: WorkerProcess, code: number): boolean;
 }
 
+interface WorkerPorts {
+  readonly clock: Clock;
+  readonly fork: typeof fork;
+  readonly ticksIfAsleep: typeof ticksIfAsleep;
+}
+
 const RESTART_MS = [250, 30_000] as const;
 /** A worker that ran for this long restarts without delay. */
 const STEADY_MS = 60_000;
@@ -30,11 +37,18 @@ const STEADY_MS = 60_000;
  * whole host kills no worker.
  */
 const PING = { everyMs: 10_000, missedMax: 6 };
+/**
+ * Recovery blocks the event loop of a starting worker for as long as the table requires. Until the worker listens, a ping
+ * therefore counts as missed only if the process has also been asleep, and has used no CPU time since the previous ping.
+ */
+const STARTING_MISSED_MAX = 60;
 const REPLY_TIMEOUT_MS = 3_000;
 
 export class WorkerProcess {
   isListening = false;
   hasListened = false;
+  /** Whether the latest process was killed because it did not respond. */
+  hasHung = false;
   #child: ChildProcess | undefined;
   #isStopping = false;
   #failures = 0;
@@ -47,6 +61,7 @@ export class WorkerProcess {
     readonly number: number,
     readonly start: WorkerStart,
     private readonly owner: WorkerOwner,
+    private readonly ports: WorkerPorts = { clock: systemClock, fork, ticksIfAsleep },
   ) {
     this.#fork();
   }
@@ -70,7 +85,7 @@ export class WorkerProcess {
         this.#replies.delete(id);
         resolve(text);
       };
-      const cancel = systemClock.after(REPLY_TIMEOUT_MS, settle);
+      const cancel = this.ports.clock.after(REPLY_TIMEOUT_MS, settle);
       this.#replies.set(id, settle);
       this.send({ type: 'ask', id, question });
     });
@@ -93,8 +108,8 @@ export class WorkerProcess {
     const { owner } = this;
     const env = { ...process.env, [WORKER_VARIABLE]: JSON.stringify(owner.termsFor(this)) };
     // The structured clone keeps the variables that are undefined, which the worker must delete from its environment.
-    const child = (this.#child = fork(owner.program, [], { env, serialization: 'advanced' }));
-    const startedMs = systemClock.monotonicMs();
+    const child = (this.#child = this.ports.fork(owner.program, [], { env, serialization: 'advanced' }));
+    const startedMs = this.ports.clock.monotonicMs();
     child.on('message', (message: WorkerMessage | { readonly type: 'listening' }) => {
       if (message.type === 'listening') this.#onListening();
       else if (message.type === 'reply') this.#replies.get(message.id)?.(message.text);
@@ -107,30 +122,44 @@ export class WorkerProcess {
       if (this.#isStopping) return this.#end(code ?? (signal === 'SIGTERM' || signal === 'SIGINT' ? 0 : 1));
       this.#cancelTimer();
       if (!owner.onExit(this, code ?? 1)) return;
-      this.#failures = systemClock.monotonicMs() - startedMs > STEADY_MS ? 1 : this.#failures + 1;
+      this.#failures = this.ports.clock.monotonicMs() - startedMs > STEADY_MS ? 1 : this.#failures + 1;
       const restartInMs = Math.round(backoffMs(this.#failures, ...RESTART_MS, systemRandom.fraction()));
       owner.log.error({ worker: this.number, code, signal, restartInMs }, 'a worker has exited');
-      this.#cancelTimer = systemClock.after(restartInMs, () => this.#fork());
+      this.#cancelTimer = this.ports.clock.after(restartInMs, () => this.#fork());
     });
     this.send(this.start);
+    this.hasHung = false;
+    let ticks: number | null = null;
+    this.#killIfHung(STARTING_MISSED_MAX, () => {
+      const before = ticks;
+      ticks = child.pid === undefined ? null : this.ports.ticksIfAsleep(child.pid);
+      return ticks === null || ticks !== before;
+    });
   }
 
   #onListening(): void {
     if (this.isListening) return;
     this.isListening = this.hasListened = true;
+    this.#cancelTimer();
+    this.#killIfHung(PING.missedMax);
+    this.owner.onListening(this);
+  }
+
+  /** @param isWorking whether a missed ping is excused */
+  #killIfHung(missedMax: number, isWorking = (): boolean => false): void {
+    const child = this.#child;
     let missed = 0;
     const ping = async (): Promise<void> => {
-      const child = this.#child;
-      missed = (await this.ask('ping')) === undefined ? missed + 1 : 0;
-      if (missed < PING.missedMax) return;
+      missed = (await this.ask('ping')) === undefined && !isWorking() ? missed + 1 : 0;
+      if (missed < missedMax || child !== this.#child) return;
       this.owner.log.error({ worker: this.number }, 'killing an unresponsive worker');
+      this.hasHung = true;
       child?.kill('SIGKILL');
     };
     this.#cancelTimer = repeat(
-      systemClock,
+      this.ports.clock,
       () => PING.everyMs,
       () => void ping(),
     );
-    this.owner.onListening(this);
   }
 }

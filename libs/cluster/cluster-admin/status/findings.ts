@@ -25,7 +25,7 @@ export function findingsOf(survey: Survey): Finding[] {
   // The finding about a host's first process covers the workers that are down with it.
   const isListed = ({ name, workerOf }: ProcessRecord): boolean => workerOf === undefined || responds(name) || responds(workerOf);
   return [
-    ...workerChangesOf(survey),
+    ...workerFindings(survey),
     ...processes.filter(isListed).flatMap((process) => processFinding(survey, process, everyone.has(process.name), voters) ?? []),
     // One finding covers both processes of a host.
     ...neverStarted
@@ -43,16 +43,25 @@ export function findingsOf(survey: Survey): Finding[] {
   ];
 }
 
-/** Lists the hosts that do not have their configured number of workers yet. */
-export function workerChangesOf(survey: Survey): Finding[] {
+/** Lists the hosts that are still changing their number of workers. */
+export const workerChangesOf = (survey: Survey): Finding[] =>
+  workerFindings(survey).filter(({ process }) => survey.stores.get(process)?.isResizeCancelled !== true);
+
+/** Lists the hosts that do not have their configured number of workers. */
+function workerFindings(survey: Survey): Finding[] {
   const { members = [] } = membershipOf(survey) ?? {};
   return hostsIn(members).flatMap(({ node }) => {
     const count = 1 + workersIn(members, node).length;
-    const { workers = count } = survey.stores.get(node) ?? {};
-    const detail = `${node} is changing from ${count} to ${counted(workers, 'worker')}`;
-    return workers === count
-      ? []
-      : { process: node, detail, remedy: `if this takes long, the log of ${node} says what it is waiting for` };
+    const { workers = count, isResizeCancelled } = survey.stores.get(node) ?? {};
+    if (workers === count) return [];
+    const change = `from ${count} to ${counted(workers, 'worker')}`;
+    const [detail, remedy] = isResizeCancelled
+      ? [
+          `the change of ${node} ${change} was cancelled`,
+          `it begins again when ${node} restarts, unless you pass --workers ${count}`,
+        ]
+      : [`${node} is changing ${change}`, `if this takes long, the log of ${node} says what it is waiting for`];
+    return { process: node, detail, remedy };
   });
 }
 

@@ -4,6 +4,7 @@ import { ringOf, type Survival, type Token } from '@app/store';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ProcessRecord } from '../cluster-file.js';
+import { workerChangesOf } from './findings.js';
 import { lastBackupLine, lastBackupOf, productionLines } from './process-table.js';
 import type { Survey } from './survey.js';
 import { stopVerdict, survivalVerdict, verdictLines } from './verdicts.js';
@@ -311,6 +312,17 @@ describe('a host with several workers', () => {
     });
     expect(detailsOf(configured(3))).toEqual([]);
     expect(detailsOf(configured(1))).toEqual(['a1 is changing from 3 to 1 worker']);
+  });
+
+  it('has no change to wait for once that change is cancelled, and a finding that says so', () => {
+    const survey = surveyOf(world);
+    const reporting = (isResizeCancelled: boolean): Survey => ({
+      ...survey,
+      stores: new Map(survey.stores).set('a1', { ...survey.stores.get('a1')!, workers: 1, isResizeCancelled }),
+    });
+    expect(workerChangesOf(reporting(false))).toHaveLength(1);
+    expect(workerChangesOf(reporting(true))).toEqual([]);
+    expect(detailsOf(reporting(true))).toEqual(['the change of a1 from 3 to 1 worker was cancelled']);
   });
 
   it('stops, and is lost, as a whole', () => {

@@ -1,0 +1,18 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { ticksIfAsleep } from './process-state.js';
+
+const ticksOf = (name: string, state: string): number | null =>
+  ticksIfAsleep(7, () => `7 (${name}) ${state} 1 7 7 0 -1 4194304 900 0 3 0 120 30 4 5 20 0 11 0 5000\n`);
+
+it('a process has ticks only while it is asleep or stopped, whatever its name', () =>
+  fc.assert(
+    fc.property(fc.oneof(fc.string(), fc.constant('a) R (b')), (name) => {
+      expect(['S', 'T', 'R', 'D', 'Z'].map((state) => ticksOf(name, state))).toEqual([150, 150, null, null, null]);
+    }),
+  ));
+
+it('a process whose state cannot be read has no ticks', () => {
+  expect(ticksIfAsleep(-1)).toBeNull();
+  expect(ticksIfAsleep(7, () => '7 (node) S 1')).toBeNull();
+});
