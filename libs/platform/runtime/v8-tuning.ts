@@ -15,9 +15,15 @@ const INLINING = ['--max-inlined-bytecode-size=200', '--max-inlined-bytecode-siz
  */
 const HEAP_GROWTH = '--heap-growing-percent=200';
 
+/**
+ * Subscribers, streams and messages reach the same property access in many shapes. Above four shapes by default, V8 looks the
+ * property up in a shared hash table, which took 7% of the CPU time.
+ */
+const POLYMORPHISM = '--max-valid-polymorphic-map-count=10';
+
 /** Call this after startup: once a flag has changed, V8 no longer uses the precompiled code of Node's built-in modules. */
 export function tuneV8(): void {
-  for (const flag of [...INLINING, HEAP_GROWTH]) setFlagsFromString(flag);
+  for (const flag of [...INLINING, HEAP_GROWTH, POLYMORPHISM]) setFlagsFromString(flag);
 }
 
 /**
