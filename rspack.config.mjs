@@ -20,8 +20,8 @@ import { LAZY_IMPORTS } from './scripts/programs.mjs';
 
 export const root = path.dirname(fileURLToPath(import.meta.url));
 
-/** lmdb and msgpackr have native code. pino, jiti and the API documentation load their own files. */
-const OUTSIDE = new Set(['lmdb', 'msgpackr', 'pino', 'jiti', '@fastify/static', 'swagger-ui-dist']);
+/** lmdb and msgpackr have native code. pino, jiti and the API documentation load their own files. The benchmark's pg cannot be bundled. */
+const OUTSIDE = new Set(['lmdb', 'msgpackr', 'pino', 'jiti', '@fastify/static', 'swagger-ui-dist', 'pg']);
 /** Nest's Redis transport, upload checks and default HTTP adapter are unused, but every process would parse them at startup. */
 const UNUSED_BY_NEST = new Set(['ioredis', 'file-type', '@nestjs/platform-express']);
 const BUILTIN = new Set(builtinModules);

@@ -5,17 +5,20 @@ const SIZES = {
   seconds: [4, 0.3],
   rounds: [5, 1],
   /**
-   * Warm-up time per server, across all its workloads. Nine processes that share a load need almost a minute to compile their
+   * Warm-up time per server, across all its workloads. Processes that share a load need almost a minute to compile their
    * code, and use a fifth more CPU until then. In production, this happens only after a restart.
    */
   warmSeconds: [60, 0.3],
   /** Unmeasured load before each measurement, which flushes the previous server's data from the CPU caches. */
-  settleSeconds: [3, 0],
+  settleSeconds: [3, 0.1],
   inFlight: [64, 8],
   /** The number of lists that are read, and also the number that are added to. */
   users: [500, 20],
+  /** The larger number of users in the comparison with PostgreSQL, and its fixed rate. */
+  comparedUsers: [100_000, 100],
+  comparedPerSecond: [300, 50],
   nodesPerZone: [2, 1],
-  /** Zones in a cluster that is started for a single part. The shared cluster always has three. */
+  /** Zones in the clusters of the parts that need no failover. */
   ownZones: [3, 1],
   /** How long a replica is down. */
   awaySeconds: [60, 1],
@@ -59,6 +62,8 @@ export interface BenchOptions {
   readonly only: readonly string[] | null;
   readonly write: boolean;
   readonly json: string | null;
+  /** The root of another built clone. */
+  readonly against: string | null;
   readonly givenOptions: string;
 }
 
@@ -72,14 +77,14 @@ export function benchOptions(args: readonly string[]): BenchOptions {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
   const named = Object.fromEntries(NAMES.map((name) => [optionOf(name), text]));
-  const { values } = parseArgs({ args: [...args], options: { only: text, json: text, write: flag, small: flag, ...named } });
+  const { values } = parseArgs({
+    args: [...args],
+    options: { only: text, json: text, against: text, write: flag, small: flag, ...named },
+  });
   const besideWrite = Object.keys(values).find((name) => !['write', 'json', 'only'].includes(name));
   if (values.write === true && besideWrite !== undefined)
     throw new Error(`--write requires a full-size run: omit --${besideWrite}`);
   const only = values.only?.split(',') ?? null;
-  // The ratios of `load` are meaningful only alongside results from the same run.
-  if (values.write === true && only?.includes('load') === true)
-    throw new Error('--write can replace the results of load only in a complete run: omit --only');
   const given = values as Readonly<Record<string, string | undefined>>;
   const size = Object.fromEntries(NAMES.map((name) => [name, SIZES[name][values.small === true ? 1 : 0]])) as Record<
     SizeName,
@@ -97,6 +102,7 @@ export function benchOptions(args: readonly string[]): BenchOptions {
     only,
     write: values.write === true,
     json: values.json ?? null,
+    against: values.against ?? null,
     givenOptions: args.join(' '),
   };
 }

@@ -6,7 +6,7 @@ import { askStores, type StoreState, untilNone } from './cluster-state.js';
 import { failuresText, runLoad } from './load.js';
 import { type OpenLoopResult, runOpenLoop } from './open-loop.js';
 import { type Finding, prose } from './report.js';
-import { add } from './targets.js';
+import { add, startTriptych, type TriptychServer } from './targets.js';
 
 const REPLICA = 'b1';
 const CAUGHT_UP_WITHIN_MS = 120_000;
@@ -17,8 +17,17 @@ const SHARE_OF_PEAK = 1 / 2;
 const ROWS_COMPARED_MAX = 100;
 
 export async function catchUp(bench: Bench): Promise<Finding> {
+  const { programs, directory, size } = bench;
+  const server = await startTriptych({ programs, directory, name: 'catching up', nodesPerZone: size.nodesPerZone });
+  try {
+    return await measure(bench, server);
+  } finally {
+    await server.stop();
+  }
+}
+
+async function measure(bench: Bench, server: TriptychServer): Promise<Finding> {
   const { awaySeconds, addsPerSecond: wanted, inFlight, seconds, users, warmSeconds } = bench.size;
-  const { server } = await bench.triptych();
   const { cluster } = server;
   const next = add(server, users);
   await runLoad({ inFlight, seconds: warmSeconds, next });

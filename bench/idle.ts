@@ -3,7 +3,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Bench } from './bench.js';
 import { type Finding, prose } from './report.js';
-import { startHosts } from './serve.js';
+import { startHosts } from './hosts.js';
 import { sumOfCpu } from './system-counters.js';
 import { type Server, startTriptych } from './targets.js';
 import { timedCommand } from './timed-command.js';
@@ -20,7 +20,7 @@ async function idlePercent({ size: { quietSeconds } }: Bench, server: Server): P
 }
 
 export async function idleHosts(bench: Bench): Promise<Finding> {
-  const server = await startHosts(bench, 'idle', [[]]);
+  const server = await startHosts(bench, 'idle');
   let percent: number;
   try {
     percent = (await idlePercent(bench, server)) / server.urls.length;

@@ -12,7 +12,7 @@ import { generatedFilms } from './generated-films.js';
 import { failuresText, type LoadRequest } from './load.js';
 import { pairedRounds, ratiosByRound } from './paired-rounds.js';
 import { type Finding, type GoalFigure, median, prose } from './report.js';
-import { measureLoad } from './side-by-side.js';
+import { measureLoad } from './measure-load.js';
 import { anonymousBytes } from './system-counters.js';
 import { startTriptych, throughOneGateway, type TriptychServer } from './targets.js';
 

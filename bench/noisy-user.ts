@@ -13,7 +13,7 @@ import { failuresText, type LoadRequest } from './load.js';
 import type { NoisyPlan, NoisyResult } from './noisy-load.js';
 import { runOpenLoop } from './open-loop.js';
 import { type Finding, median, prose } from './report.js';
-import { measureLoad } from './side-by-side.js';
+import { measureLoad } from './measure-load.js';
 import { startHello, startTriptych, type Server } from './targets.js';
 import { halfAndHalfOf } from './users.js';
 

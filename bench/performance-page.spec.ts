@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { withAllResults, withSomeResults } from './performance-page.js';
-import { type Measurement, prose, summariesOf } from './report.js';
+import { prose, summaryText } from './report.js';
 
 const machine = 'Measured on 2 cores.';
 const page = `# Performance
@@ -43,17 +43,6 @@ it('a part that is new to the page is added after the others', () => {
 });
 
 it('the docs get the summaries, without the goals and the details', () => {
-  const round: Measurement = {
-    cpuUsPerRequest: 700.4,
-    cpuUsByRole: {},
-    requestsPerSecond: 1_787,
-    p50Ms: 33,
-    p99Ms: 70.54,
-    p999Ms: 80,
-    bytesOnWirePerRequest: 3_045,
-    requests: 100,
-    failures: [],
-  };
   const speed = {
     name: 'Speed',
     summary: prose`It takes ${7.6249} s for ${12_135.4} \`hints\`
@@ -61,15 +50,12 @@ it('the docs get the summaries, without the goals and the details', () => {
     how: 'The whole method.',
     goals: [{ what: 'speed', value: 3, atMost: 2, unit: '' as const }],
     table: [['detail'], [1]],
-    tookSeconds: 1,
   };
   const size = { ...speed, name: 'Size', summary: 'It is small.', summaryTable: [['MB'], [1.234]] };
-  expect(summariesOf({ rows: [{ name: 'mixed', rounds: [round] }], findings: [speed, size] })).toEqual([
-    '### CPU per request\n\n| Workload | CPU per request, µs | Requests per second | p99, ms |\n|---|---|---|---|\n| mixed | 700 | 1787 | 70.5 |',
+  expect([speed, size].map(summaryText)).toEqual([
     '### Speed\n\nIt takes 7.62 s for 12,135 `hints` on b1.',
     '### Size\n\nIt is small.\n\n| MB |\n|---|\n| 1.23 |',
   ]);
-  expect(summariesOf({ rows: [], findings: [] })).toEqual([]);
 });
 
 it('the page has at most 2,500 words, and no date, commit or missed goal', () => {

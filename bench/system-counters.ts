@@ -6,8 +6,8 @@ export const whyNoCounters = (): string | null =>
 /** /proc reports CPU time in hundredths of a second, regardless of the kernel's tick rate. */
 const TICKS_PER_SECOND = 100;
 
-/** Returns the total CPU time of a process (user and system, all threads), or 0 if it has exited. */
-export const cpuMicroseconds = (pid: number): number => cpuIn(readIfThere(`/proc/${pid}/stat`));
+/** Returns the total CPU time of a process (user and system, all threads, and its children that have exited), or 0 if it has exited. */
+export const cpuMicroseconds = (pid: number): number => cpuIn(readIfThere(`/proc/${pid}/stat`), true);
 
 /** Returns the id and the CPU time of each thread of a running process. */
 export const threadCpuMicroseconds = (pid: number): [number, number][] =>
@@ -18,10 +18,12 @@ export const childrenOf = (pid: number): number[] =>
     /^\d+$/.test(name) && readIfThere(`/proc/${name}/status`).includes(`\nPPid:\t${pid}\n`) ? Number(name) : [],
   );
 
-function cpuIn(stat: string): number {
+function cpuIn(stat: string, withChildren = false): number {
   // The second field is the program name in parentheses, and may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return stat === '' ? 0 : ((Number(fields[11]) + Number(fields[12])) * 1_000_000) / TICKS_PER_SECOND;
+  return stat === ''
+    ? 0
+    : (fields.slice(11, withChildren ? 15 : 13).reduce((sum, ticks) => sum + Number(ticks), 0) * 1_000_000) / TICKS_PER_SECOND;
 }
 
 export const sumOfCpu = (pids: readonly number[]): number => pids.reduce((sum, pid) => sum + cpuMicroseconds(pid), 0);
@@ -38,12 +40,6 @@ export function eachOf<T>(byRole: Readonly<Record<string, T>>, figure: (of: T, r
 export function anonymousBytes(pid: number): number {
   const kilobytes = /^RssAnon:\s+(\d+) kB/m.exec(readIfThere(`/proc/${pid}/status`))?.[1];
   return Number(kilobytes ?? 0) * 1_024;
-}
-
-/** Returns the bytes that all processes on the machine have sent over loopback, including IP and TCP headers. */
-export function loopbackBytes(): number {
-  const line = /^\s*lo:\s*(\d+)/m.exec(readFileSync('/proc/net/dev', 'utf8'));
-  return Number(line?.[1] ?? 0);
 }
 
 function readIfThere(file: string): string {

@@ -3,18 +3,14 @@
  * gateway. An unknown film would cost a third store call to look up its genre.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
 import type { Agent } from 'node:http';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TlsMode } from '@app/environment';
 import { startCluster, type ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 import { entriesIn } from '../libs/local-cluster/src/supervisor/entries.js';
-import { freePortBlock } from '../libs/local-cluster/src/plan/free-ports.js';
-import type { RunningCassandra } from '../test/support/cassandra.js';
 import { ended } from './end-with-bench.js';
 import { inParallel, send, type LoadRequest } from './load.js';
-import { startRedisGroup } from './redis-group.js';
 import type { PidsByRole } from './system-counters.js';
 
 export const SHORT_LIST = 20;
@@ -33,7 +29,6 @@ export interface Server {
 }
 
 export interface Load {
-  readonly name: string;
   readonly server: Server;
   readonly next: (index: number) => LoadRequest;
 }
@@ -58,7 +53,6 @@ export interface TriptychOptions {
   readonly auth?: boolean;
   /** Additional environment variables for the processes. */
   readonly more?: Readonly<Record<string, string>>;
-  readonly durability?: 'commit' | 'periodic';
 }
 
 /** Starts a local cluster. Requests bypass the round robin process and go directly to the gateways. */
@@ -68,12 +62,11 @@ export async function startTriptych({
   name,
   zones = 3,
   nodesPerZone,
-  durability = 'commit',
   tls = 'off',
   auth = false,
   more,
 }: TriptychOptions): Promise<TriptychServer> {
-  const environment = { ...process.env, TRIPTYCH_LOG_LEVEL: 'warn', TRIPTYCH_DURABILITY: durability, ...more };
+  const environment = { ...process.env, TRIPTYCH_LOG_LEVEL: 'warn', ...more };
   const dataDirectory = path.join(directory, name.replace(/\W+/g, '-').toLowerCase());
   const cluster = await startCluster({
     zones,
@@ -96,75 +89,13 @@ export async function startTriptych({
   };
 }
 
-/** Uses a single gateway, for comparison with systems that have one API process. The idle gateways are not measured. */
+/** Uses a single gateway. The idle gateways are not measured. */
 export const throughOneGateway = (server: TriptychServer): Server => ({
   ...server,
   name: `${server.name}, one gateway`,
   urls: server.urls.slice(0, 1),
   pids: () => ({ ...server.pids(), gateways: server.pids()['gateways']!.slice(0, 1) }),
 });
-
-/** @param gatewayCount 1 to 3, each in a different zone */
-export async function startMessagesAlone(
-  programs: string,
-  directory: string,
-  nodesPerZone: number,
-  gatewayCount = 3,
-): Promise<Server> {
-  const logs = path.join(directory, 'messages-alone');
-  mkdirSync(logs, { recursive: true });
-  const file = path.join(programs, 'bench', 'messages-alone.js');
-  const firstPort = await freePortBlock('127.0.0.1', 3 * nodesPerZone);
-  const stores: Program[] = [];
-  const gateways: Program[] = [];
-  const start = (role: 'stores' | 'gateways', zone: number, node: number): Promise<Program> =>
-    startProgram(file, role, ...[zone, node, nodesPerZone, firstPort].map(String), logs);
-  for (const zone of [0, 1, 2]) for (let node = 0; node < nodesPerZone; node++) stores.push(await start('stores', zone, node));
-  for (let zone = 0; zone < gatewayCount; zone++) gateways.push(await start('gateways', zone, 0));
-  return {
-    name: 'Messages and syncs only',
-    urls: gateways.map(({ url }) => url),
-    pids: () => ({ gateways: gateways.map(({ child }) => child.pid!), stores: stores.map(({ child }) => child.pid!) }),
-    stop: async () => void (await Promise.all([...gateways, ...stores].map(({ child }) => endProgram(child)))),
-  };
-}
-
-export async function startRedisPeer(programs: string, directory: string, appendFsync: 'always' | 'everysec'): Promise<Server> {
-  const home = path.join(directory, `redis-${appendFsync}`);
-  mkdirSync(home);
-  const group = await startRedisGroup(home, appendFsync);
-  const { child, url } = await startProgram(path.join(programs, 'bench', 'redis-app.js'), String(group.port)).catch(
-    async (error: unknown) => {
-      await group.stop();
-      throw error;
-    },
-  );
-  return {
-    name: `Fastify + Redis, WAIT 1, ${appendFsync}`,
-    urls: [url],
-    pids: () => ({ server: [child.pid!], redis: group.pids }),
-    async stop() {
-      await endProgram(child);
-      await group.stop();
-    },
-  };
-}
-
-export async function startCassandraApp(
-  programs: string,
-  { contactPoints, pids }: Pick<RunningCassandra, 'contactPoints' | 'pids'>,
-): Promise<Server> {
-  const { child, url } = await startProgram(
-    path.join(programs, 'bench', 'cassandra-app.js'),
-    ...contactPoints.map(({ host, port }) => `${host}:${port}`),
-  );
-  return {
-    name: 'Fastify + Cassandra',
-    urls: [url],
-    pids: () => ({ server: [child.pid!], cassandra: pids() }),
-    stop: () => endProgram(child),
-  };
-}
 
 /** The session token of each user's short list, or undefined if the server does not issue tokens. */
 export type Filled = readonly (string | undefined)[];
@@ -234,17 +165,13 @@ export const longList =
     url: `${urls[index % urls.length]}/v1/users/long-${index % longLists(users)}/favorites?limit=${LONG_LIST}`,
   });
 
-export const halfAndHalf =
-  (one: Load['next'], other: Load['next']): Load['next'] =>
-  (index) =>
-    index % 2 === 0 ? one(index >> 1) : other(index >> 1);
-
+/** A program that prints its port, and exits when standard input closes. */
 interface Program {
   readonly child: ChildProcess;
   readonly url: string;
 }
 
-async function startProgram(file: string, ...programArguments: string[]): Promise<Program> {
+export async function startProgram(file: string, ...programArguments: string[]): Promise<Program> {
   const child = spawn(process.execPath, [file, ...programArguments], { stdio: ['pipe', 'pipe', 'inherit'] });
   const port = await new Promise<string>((resolve, reject) => {
     child.stdout.once('data', (chunk: Buffer) => resolve(chunk.toString().trim()));
@@ -253,4 +180,4 @@ async function startProgram(file: string, ...programArguments: string[]): Promis
   return { child, url: `http://127.0.0.1:${port}` };
 }
 
-const endProgram = (child: ChildProcess): Promise<void> => ended(child, () => child.stdin!.end());
+export const endProgram = (child: ChildProcess): Promise<void> => ended(child, () => child.stdin!.end());

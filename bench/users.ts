@@ -6,7 +6,7 @@ import { askStores, type StoreState, untilNone } from './cluster-state.js';
 import { fillCluster } from './filled-stores.js';
 import { failuresText, type LoadRequest } from './load.js';
 import { type Finding, median, prose } from './report.js';
-import { measureLoad } from './side-by-side.js';
+import { measureLoad } from './measure-load.js';
 import { anonymousBytes, eachOf } from './system-counters.js';
 import { startTriptych, type TriptychServer } from './targets.js';
 

@@ -8,8 +8,8 @@ import { ControlGroup } from './control-group.js';
 import { failuresText } from './load.js';
 import { pairedRounds } from './paired-rounds.js';
 import { type Finding, type Measurement, median, prose } from './report.js';
-import { startHosts } from './serve.js';
-import { measureLoad } from './side-by-side.js';
+import { startHosts } from './hosts.js';
+import { measureLoad } from './measure-load.js';
 import { childrenOf, threadCpuMicroseconds } from './system-counters.js';
 import type { Server } from './targets.js';
 import { halfAndHalfOf } from './users.js';
@@ -29,7 +29,7 @@ export async function workers(bench: Bench): Promise<Finding> {
   try {
     for (const count of [1, WORKERS]) {
       bench.log(`starting hosts with ${count} workers`);
-      servers.push(await startHosts(bench, `workers-${count}`, [[]], count));
+      servers.push(await startHosts(bench, `workers-${count}`, count));
     }
     const hostsOf = (server: Server): number[][] => server.pids()['hosts']!.map((pid) => [pid, ...childrenOf(pid)]);
     const loadOf = (server: Server, count: number) => ({

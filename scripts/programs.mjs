@@ -32,11 +32,12 @@ export const PROGRAMS = {
   client: { client: BROWSER, offline: BROWSER },
   sim: { 'sim/run': 'test/simulation/run.ts' },
   examples: Object.fromEntries(EXAMPLES.map((file) => [`examples/${file.slice(0, -'.ts'.length)}`, `examples/${file}`])),
-  bench: Object.fromEntries(
-    ['run', 'hello', 'messages-alone', 'noisy-load', 'redis-app', 'cassandra-app', 'fill-store', 'load-checkpoint'].map(
-      (name) => [`bench/${name}`, `bench/${name}.ts`],
+  bench: {
+    ...Object.fromEntries(
+      ['run', 'hello', 'noisy-load', 'fill-store', 'load-checkpoint'].map((name) => [`bench/${name}`, `bench/${name}.ts`]),
     ),
-  ),
+    'bench/peer-app': 'bench/comparison/peer-app.ts',
+  },
 };
 
 /** Large optional dependencies are separate bundles. This maps the specifier in `await import(...)` to the bundle. */

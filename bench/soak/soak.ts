@@ -119,7 +119,7 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
   const backup = path.join(directory, 'soak', 'backup');
   const duration = (windows: number): string => `${Math.max(SHORTEST_BACKUP_INTERVAL_SECONDS, Math.ceil(windows * seconds))}s`;
   const schedule = [`--to=${backup}`, `--every=${duration(WINDOWS_PER_BACKUP)}`, `--keep=${duration(WINDOWS_OF_RETENTION)}`];
-  // The command checks the location at the lowest priority, so it can time out on a busy machine.
+  // The command checks the location from every host, which can time out on a busy machine.
   await untilNone('backup schedule is not set', SCHEDULE_WITHIN_MS, () =>
     hosts[0]!.triptych('backup', 'schedule', ...schedule).then(
       () => 0,

@@ -7,17 +7,19 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CLUSTER_FILE, readClusterFile } from '../../libs/cluster/cluster-admin/cluster-file.js';
 import { eventually, isAlive } from '../../libs/local-cluster/src/testing/condition.js';
+import { whyNoPostgres } from '../../bench/comparison/postgres-group.js';
+import { whyNoRedis } from '../../bench/comparison/redis-group.js';
 import type { BenchReport } from '../../bench/report.js';
 import { whyNoCounters } from '../../bench/system-counters.js';
+import { lacks } from '../support/capability.js';
 
-/** It takes half a minute on an idle machine. The rest is for busy ones. */
-const RUN_MAX_MS = 300_000;
+/** It takes two minutes on an idle machine. The rest is for busy ones. */
+const RUN_MAX_MS = 540_000;
 const program = path.resolve(import.meta.dirname, '../../dist/apps/bench/run.js');
 
-/** The parts that run here. `release` and `large-node` have test files of their own. */
-const PARTS = 'load,half-peak,catch-up,start,disk,users,batch,tls,noisy-user,backup,cassandra';
-
-const withoutRedis = (skipped: readonly string[]): boolean => skipped.some((line) => line.startsWith('Redis'));
+/** The parts that run here. `large-node` has a test file of its own. */
+const PARTS = 'postgres,load,catch-up,start,disk,users,batch,noisy-user,backup';
+const lacksPeers = lacks('postgres', whyNoPostgres()) || lacks('redis', whyNoRedis());
 
 /** The process id of the supervisor whose cluster directory is somewhere below this directory. */
 function supervisorBelow(directory: string): number | undefined {
@@ -42,49 +44,39 @@ describe.skipIf(missing !== null)('the bench', () => {
   }, RUN_MAX_MS + 10_000);
   afterAll(() => rmSync(directory, { recursive: true }));
 
-  it('measures every load against every server', () => {
-    const { rows, skipped, memoryMiB } = report;
-    expect(rows.map(({ name }) => name)).toEqual([
-      'Fastify hello',
-      ...['add, QUORUM', 'list of 20, QUORUM', 'list of 20, SESSION', 'list of 500, QUORUM', 'mixed'].map(
-        (load) => `Triptych: ${load}`,
-      ),
-      ...['three store nodes', 'three store nodes, periodic'].map((name) => `Triptych, ${name}, one gateway: mixed`),
-      'Messages and syncs only: mixed',
-      ...(withoutRedis(skipped) ? [] : ['always', 'everysec'].map((sync) => `Fastify + Redis, WAIT 1, ${sync}: mixed`)),
-    ]);
-    for (const { name, rounds } of rows) {
-      expect(rounds, name).toHaveLength(1);
-      const [{ cpuUsPerRequest, requestsPerSecond, p50Ms, bytesOnWirePerRequest, failures }] = rounds as [
-        (typeof rounds)[number],
-      ];
-      expect({ name, failures }).toEqual({ name, failures: [] });
-      for (const figure of [cpuUsPerRequest, requestsPerSecond, p50Ms, bytesOnWirePerRequest])
-        expect(figure, name).toBeGreaterThan(0);
+  it.skipIf(lacksPeers)('compares the three systems, and no request fails', () => {
+    const { summaryTable, table } = report.findings[0]!;
+    const [heads, ...rows] = summaryTable!;
+    expect(heads).toEqual(['', 'Triptych', 'Nest + PostgreSQL', 'Nest + Redis', 'Triptych relative to PostgreSQL']);
+    expect(rows).toHaveLength(6);
+    for (const [what, triptych, postgres, redis, ratio] of rows as [string, number, number, number, number][]) {
+      expect(Math.min(triptych, postgres, redis), what).toBeGreaterThan(0);
+      // A small run has one round.
+      expect(ratio, what).toBeCloseTo(triptych / postgres);
     }
-    expect(Object.values(memoryMiB['Triptych']!).every((size) => size > 10)).toBe(true);
+    expect(table.at(-1)).toEqual(['Failed requests', '0', '0', '0']);
   });
 
   it('has a figure for every goal, and marks those that are missed', () => {
     const { goals, findings, skipped } = report;
+    const isCompared = !skipped.includes('postgres');
     expect(findings.map(({ name }) => name)).toEqual([
-      'Latency at half of peak',
+      ...(isCompared ? ['Comparison with PostgreSQL'] : []),
+      'Kinds of request',
       'Catching up',
       'Startup',
       'Disk space',
       'Many users',
       'Batches',
-      'TLS between processes',
       'A noisy user',
       'Backup and restore',
-      'Comparison with Cassandra',
     ]);
     for (const { summary } of findings) expect(summary).not.toMatch(/NaN|undefined/);
-    expect(goals).toHaveLength(23);
+    expect(goals).toHaveLength(isCompared ? 17 : 13);
     for (const { what, value } of goals) {
       // The few refusals of a small run may take less than the hundredth of a second in which CPU time is counted.
       if (what.includes('rejected')) expect(value, what).toBeGreaterThanOrEqual(0);
-      else if (!withoutRedis(skipped) || !what.includes('Redis')) expect(value, what).toBeGreaterThan(0);
+      else expect(value, what).toBeGreaterThan(0);
     }
     for (const { what, atMost, value } of goals.filter(({ unit }) => unit === '')) {
       const measured = value === null ? 'not measured' : `${value.toFixed(2)}${value <= atMost ? '' : ', **missed**'}`;

@@ -6,6 +6,7 @@
 export type Capability =
   | 'loop'
   | 'chromium'
+  | 'postgres'
   | 'redis'
   | 'memcached'
   | 'release'

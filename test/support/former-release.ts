@@ -50,14 +50,6 @@ export async function buildAgainstRelease(commit: string, directory: string, sou
   return path.join(directory, 'dist', source.replace(/\.ts$/, '.js'));
 }
 
-/** Like `buildRelease`, but builds every program with the release's own script, which takes several times as long. */
-export async function buildWholeRelease(commit: string, directory: string): Promise<string> {
-  await extract(commit, directory, ['.']);
-  // Without `--now`, the script would first install the release's packages over the current ones.
-  await run(process.execPath, ['scripts/build.mjs', '--now'], { cwd: directory });
-  return path.join(directory, 'dist/apps');
-}
-
 async function bundle(directory: string, sources: readonly string[]): Promise<void> {
   await run(process.execPath, ['--input-type=module', '--eval', BUILD, ...sources], { cwd: directory });
 }

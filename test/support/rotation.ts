@@ -5,12 +5,7 @@
 
 /** The files of each turn. All turns take about the same time. */
 export const ROTATING_FILES: readonly (readonly string[])[] = [
-  [
-    'test/deploy/container.long-spec.ts',
-    'test/e2e/bench-release.long-spec.ts',
-    'test/e2e/oldest-versions.long-spec.ts',
-    'test/repository/nest-build.long-spec.ts',
-  ],
+  ['test/deploy/container.long-spec.ts', 'test/e2e/oldest-versions.long-spec.ts', 'test/repository/nest-build.long-spec.ts'],
   ['test/deploy/kubernetes.long-spec.ts', 'test/e2e/bench.long-spec.ts', 'test/e2e/book-shop.long-spec.ts'],
   [
     'test/e2e/because-you-liked.long-spec.ts',

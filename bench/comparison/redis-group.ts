@@ -1,18 +1,18 @@
-/** Runs one Redis primary and two replicas with append-only files, using Debian's redis-server on free loopback ports. */
+/** Runs one Redis primary and two replicas on free loopback ports. Each syncs its append-only file for every write. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { freePortBlock } from '../libs/local-cluster/src/plan/free-ports.js';
-import { ended, endWithBench } from './end-with-bench.js';
+import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
+import { ended, endWithBench } from '../end-with-bench.js';
 
 const HOST = '127.0.0.1';
 const READY_WITHIN_MS = 20_000;
 
 export interface RedisGroup {
   readonly port: number;
-  readonly pids: readonly number[];
+  readonly pids: () => number[];
   stop(): Promise<void>;
 }
 
@@ -21,11 +21,10 @@ export function whyNoRedis(): string | null {
   return spawnSync('redis-server', ['--version']).status === 0 ? null : 'redis-server is not installed';
 }
 
-/** @param appendFsync applies to all three servers: `always` syncs before each response, and `everysec` once per second */
-export async function startRedisGroup(directory: string, appendFsync: 'always' | 'everysec'): Promise<RedisGroup> {
+export async function startRedisGroup(directory: string): Promise<RedisGroup> {
   const first = await freePortBlock(HOST, 3);
   const servers = [0, 1, 2].map((index) =>
-    start(path.join(directory, `redis-${index}`), first + index, appendFsync, index === 0 ? null : first),
+    start(path.join(directory, `redis-${index}`), first + index, index === 0 ? null : first),
   );
   const stop = async (): Promise<void> => {
     await Promise.all(servers.map((server) => ended(server, () => server.kill('SIGTERM'))));
@@ -36,10 +35,10 @@ export async function startRedisGroup(directory: string, appendFsync: 'always' |
     await stop();
     throw error;
   }
-  return { port: first, pids: servers.map(({ pid }) => pid!), stop };
+  return { port: first, pids: () => servers.map(({ pid }) => pid!), stop };
 }
 
-function start(directory: string, port: number, appendFsync: string, master: number | null): ChildProcess {
+function start(directory: string, port: number, master: number | null): ChildProcess {
   mkdirSync(directory, { recursive: true });
   const settings = [
     '--port',
@@ -53,7 +52,7 @@ function start(directory: string, port: number, appendFsync: string, master: num
     '--appendonly',
     'yes',
     '--appendfsync',
-    appendFsync,
+    'always',
   ];
   const replica = master === null ? [] : ['--replicaof', `${HOST} ${master}`];
   // Start the first snapshot without waiting for more replicas. All other settings are Debian's defaults.

@@ -1,7 +1,4 @@
-/**
- * Compares the cost per request of two three-host clusters. In one, each host runs `triptych serve` as a single process. In the
- * other, each host runs one process per role.
- */
+/** Runs a production deployment on this machine: three hosts with `triptych serve`, and TLS between them. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,33 +6,22 @@ import { PORTS_PER_WORKER } from '@app/host';
 import { freePortBlock } from '../libs/local-cluster/src/plan/free-ports.js';
 import type { Bench } from './bench.js';
 import { ended, endWithBench } from './end-with-bench.js';
-import type { Finding } from './report.js';
 import type { Server } from './targets.js';
-import { compareClusters } from './two-clusters.js';
 
 const HOST = '127.0.0.1';
 const ZONES = ['a', 'b', 'c'];
 const READY_WITHIN_MS = 90_000;
 
-export const serve = (bench: Bench): Promise<Finding> =>
-  compareClusters(bench, {
-    name: 'One process per host',
-    difference: 'whether each of their three hosts runs its gateway and its store node in one process',
-    goal: { what: 'CPU per request with one process per host, relative to two', atMost: 0.95 },
-    column: 'processes per host',
-    sides: [
-      { label: 'two', start: () => startHosts(bench, 'two-processes', [['--role=store'], ['--role=gateway']]) },
-      { label: 'one', start: () => startHosts(bench, 'one-process', [[]]) },
-    ],
-  });
+export interface Hosts extends Server {
+  /** Runs a command on the first host, and returns its output. */
+  triptych(...args: string[]): string;
+}
 
-/** @param processes the flags of each process of a host */
 export async function startHosts(
-  { programs, directory }: Bench,
+  { programs, directory }: Pick<Bench, 'programs' | 'directory'>,
   name: string,
-  processes: readonly string[][],
   workers = 1,
-): Promise<Server> {
+): Promise<Hosts> {
   const env = { TRIPTYCH_LOG_LEVEL: 'error', ...process.env, TRIPTYCH_DRAIN_MS: '0' };
   const triptych = (...args: string[]): string =>
     execFileSync(process.execPath, [path.join(programs, 'cli', 'main.js'), ...args], { env, encoding: 'utf8', stdio: 'pipe' });
@@ -43,23 +29,21 @@ export async function startHosts(
   const firstPort = await freePortBlock(HOST, ZONES.length * workers * PORTS_PER_WORKER);
   const ports = ZONES.map((_, index) => firstPort + index * workers * PORTS_PER_WORKER);
   const children: ChildProcess[] = [];
-  const server: Server = {
+  const server: Hosts = {
     name,
+    triptych: (...args) => triptych(...args, data(ZONES[0]!)),
     urls: ports.map((port) => `http://${HOST}:${port}`),
     pids: () => ({ hosts: children.map(({ pid }) => pid!) }),
     stop: async () => void (await Promise.all(children.map((child) => ended(child, () => child.kill())))),
   };
   try {
     for (const [index, zone] of ZONES.entries()) {
-      const command = index === 0 ? ['init', '--no-auth'] : ['join', triptych('invite', data(ZONES[0]!))];
+      const command = index === 0 ? ['init', '--no-auth'] : ['join', server.triptych('invite')];
       triptych(...command, `--zone=${zone}`, `--advertise=${HOST}`, `--port=${ports[index]}`, `--workers=${workers}`, data(zone));
-      for (const flags of processes) {
-        const args = [path.join(programs, 'server', 'main.js'), data(zone), ...flags];
-        children.push(spawn(process.execPath, args, { env, stdio: 'inherit' }));
-        endWithBench(children.at(-1)!);
-      }
+      children.push(spawn(process.execPath, [path.join(programs, 'server', 'main.js'), data(zone)], { env, stdio: 'inherit' }));
+      endWithBench(children.at(-1)!);
     }
-    if (workers > 1) triptych('status', '--wait=5m', data(ZONES[0]!));
+    if (workers > 1) server.triptych('status', '--wait=5m');
     const deadlineMs = performance.now() + READY_WITHIN_MS;
     for (const url of server.urls) await untilReady(url, deadlineMs);
     return server;

@@ -1,0 +1,42 @@
+/**
+ * The favorites API as a Nest team would write it over PostgreSQL or Redis. It has no validation, deadlines, circuit breakers or
+ * metrics, all of which a Triptych gateway runs.
+ *
+ * The arguments are `postgres` or `redis`, and the port of the primary. The program prints its own port, and exits when standard
+ * input closes.
+ */
+import 'reflect-metadata';
+import { Controller, Get, Module, Param, Put, Query } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { FastifyAdapter } from '@nestjs/platform-fastify';
+import { readFilms } from '@app/films';
+import type { Favorite } from './peer-favorites.js';
+import { postgresFavorites } from './postgres-favorites.js';
+import { redisFavorites } from './redis-favorites.js';
+
+const [database, port] = process.argv.slice(2);
+const favorites = (database === 'postgres' ? postgresFavorites : redisFavorites)(Number(port));
+const genres = new Map(readFilms().map(({ id, genre }) => [id, genre]));
+
+@Controller('v1/users/:user/favorites')
+class FavoritesController {
+  @Put(':film')
+  async add(@Param('user') user: string, @Param('film') filmId: string): Promise<Favorite> {
+    const favorite = { filmId, addedAt: new Date().toISOString(), addedFrom: { zone: 'a', device: null } };
+    await favorites.add(user, favorite, genres.get(filmId) ?? null);
+    return favorite;
+  }
+
+  @Get()
+  async list(@Param('user') user: string, @Query('limit') limit: string): Promise<{ items: Favorite[]; nextCursor: null }> {
+    return { items: await favorites.list(user, Number(limit)), nextCursor: null };
+  }
+}
+
+@Module({ controllers: [FavoritesController] })
+class PeerModule {}
+
+const app = await NestFactory.create(PeerModule, new FastifyAdapter(), { logger: ['error'] });
+await app.listen(0, '127.0.0.1');
+process.stdout.write(`${new URL(await app.getUrl()).port}\n`);
+process.stdin.resume().on('end', () => process.exit(0));

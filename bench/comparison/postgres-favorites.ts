@@ -1,0 +1,62 @@
+/** Favorites in a PostgreSQL table, through a pool and prepared statements. Each request is one statement on the primary. */
+import pg from 'pg';
+import type { Favorite, PeerFavorites } from './peer-favorites.js';
+import { INITIAL, type Workload } from './workload.js';
+
+const FILL_LISTS_AT_ONCE = 2_000;
+const TABLE = `CREATE TABLE favorites (
+  user_id text, film_id text, added_at timestamptz NOT NULL, zone text, device text, genre text, PRIMARY KEY (user_id, film_id))`;
+const ADD = 'INSERT INTO favorites VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING';
+const LIST = 'SELECT film_id, added_at, zone, device FROM favorites WHERE user_id = $1 ORDER BY added_at LIMIT $2';
+const FILL = 'INSERT INTO favorites (user_id, film_id, added_at, device) SELECT unnest($1::text[]), unnest($2::text[]), $3, $4';
+
+interface Row {
+  readonly film_id: string;
+  readonly added_at: Date;
+  readonly zone: string | null;
+  readonly device: string | null;
+}
+
+/** The certificate is self-signed, and checking it would cost nothing on an open connection. */
+export const postgresOptions = (port: number): pg.ClientConfig => ({
+  host: '127.0.0.1',
+  port,
+  user: 'postgres',
+  ssl: { rejectUnauthorized: false },
+});
+
+export function postgresFavorites(port: number): PeerFavorites {
+  // The pool has its default size, 10, and keeps its connections and their prepared statements.
+  const pool = new pg.Pool({ ...postgresOptions(port), idleTimeoutMillis: 0 });
+  return {
+    async add(user, { filmId, addedAt, addedFrom: { zone, device } }, genre) {
+      await pool.query({ name: 'add', text: ADD, values: [user, filmId, addedAt, zone, device, genre] });
+    },
+    async list(user, limit): Promise<Favorite[]> {
+      const { rows } = await pool.query<Row>({ name: 'list', text: LIST, values: [user, limit] });
+      return rows.map(({ film_id: filmId, added_at: at, zone, device }) => ({
+        filmId,
+        addedAt: at.toISOString(),
+        addedFrom: { zone, device },
+      }));
+    },
+  };
+}
+
+export async function fillPostgres(port: number, workload: Workload): Promise<void> {
+  const client = new pg.Client(postgresOptions(port));
+  await client.connect();
+  try {
+    await client.query(TABLE);
+    const lists = [...workload.lists()];
+    for (let first = 0; first < lists.length; first += FILL_LISTS_AT_ONCE) {
+      const some = lists.slice(first, first + FILL_LISTS_AT_ONCE);
+      const users = some.flatMap(([user, films]) => films.map(() => user));
+      await client.query(FILL, [users, some.flatMap(([, films]) => films), INITIAL.addedAt, INITIAL.device]);
+    }
+    await client.query('VACUUM ANALYZE favorites');
+    await client.query('CHECKPOINT');
+  } finally {
+    await client.end();
+  }
+}

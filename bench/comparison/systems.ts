@@ -1,0 +1,83 @@
+/** Starts each compared system with the lists of a workload: three API processes, and three copies of the data. */
+import { createReadStream, globSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { finished } from 'node:stream/promises';
+import { LIVE_FILE } from '../../libs/store/src/adapters/lmdb-table.js';
+import type { Bench } from '../bench.js';
+import { startHosts } from '../hosts.js';
+import { endProgram, type Server, startProgram } from '../targets.js';
+import { fillPostgres } from './postgres-favorites.js';
+import { startPostgresGroup } from './postgres-group.js';
+import { fillRedis } from './redis-favorites.js';
+import { startRedisGroup } from './redis-group.js';
+import { INITIAL, type Workload } from './workload.js';
+
+export interface FilledServer extends Server {
+  /**
+   * Reads the data back into the page cache, from which a virtual machine may evict it while other systems have their turn.
+   * PostgreSQL and Redis keep their data in their own memory.
+   */
+  loadIntoMemory?(): Promise<void>;
+}
+
+export async function startFilledHosts(
+  place: Pick<Bench, 'programs' | 'directory'>,
+  name: string,
+  workload: Workload,
+): Promise<FilledServer> {
+  const hosts = await startHosts(place, name);
+  try {
+    const [catalog, lists] = ['films.json', 'lists.csv'].map((file) => path.join(place.directory, file));
+    writeFileSync(catalog!, JSON.stringify(workload.films));
+    hosts.triptych('catalog', 'import', catalog!);
+    const { addedAt, device } = INITIAL;
+    const lines = [...workload.lists()].flatMap(([user, films]) => films.map((film) => `${user},${film},${addedAt},${device}\n`));
+    writeFileSync(lists!, `user,film,date,device\n${lines.join('')}`);
+    hosts.triptych('import', lists!);
+    const tables = globSync(path.join(place.directory, name, '*/store', LIVE_FILE));
+    return {
+      ...hosts,
+      async loadIntoMemory() {
+        for (const table of tables) await finished(createReadStream(table, { highWaterMark: 2 ** 20 }).resume());
+      },
+    };
+  } catch (error) {
+    await hosts.stop();
+    throw error;
+  }
+}
+
+export async function startPostgres({ programs }: Bench, workload: Workload): Promise<Server> {
+  const group = await startPostgresGroup();
+  return withApplications(programs, 'postgres', group, () => fillPostgres(group.port, workload));
+}
+
+export async function startRedis({ programs, directory }: Bench, workload: Workload): Promise<Server> {
+  const group = await startRedisGroup(directory);
+  return withApplications(programs, 'redis', group, () => fillRedis(group.port, workload));
+}
+
+async function withApplications(
+  programs: string,
+  database: 'postgres' | 'redis',
+  group: Pick<Server, 'stop'> & { readonly port: number; readonly pids: () => number[] },
+  fill: () => Promise<void>,
+): Promise<Server> {
+  try {
+    await fill();
+    const file = path.join(programs, 'bench', 'peer-app.js');
+    const applications = await Promise.all([1, 2, 3].map(() => startProgram(file, database, String(group.port))));
+    return {
+      name: database === 'postgres' ? 'Nest + PostgreSQL' : 'Nest + Redis',
+      urls: applications.map(({ url }) => url),
+      pids: () => ({ applications: applications.map(({ child }) => child.pid!), database: group.pids() }),
+      async stop() {
+        await Promise.all(applications.map(({ child }) => endProgram(child)));
+        await group.stop();
+      },
+    };
+  } catch (error) {
+    await group.stop();
+    throw error;
+  }
+}
