@@ -14,7 +14,7 @@ const SIZES = {
   inFlight: [64, 8],
   /** The number of lists that are read, and also the number that are added to. */
   users: [500, 20],
-  /** The larger number of users in the comparison with PostgreSQL, and its fixed rate. */
+  /** The larger user count and the fixed request rate of the comparison with PostgreSQL. */
   comparedUsers: [100_000, 100],
   comparedPerSecond: [300, 50],
   nodesPerZone: [2, 1],

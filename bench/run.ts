@@ -2,7 +2,7 @@
  * `npm run bench` measures the cost and latency of requests. Each part has its own file, and starts the servers that it needs.
  * docs/reference/benchmarks.md describes the options.
  *
- * A part that lacks a server, such as PostgreSQL, is skipped. It fails instead if TRIPTYCH_REQUIRE names the server.
+ * A part is skipped if a server that it needs, such as PostgreSQL, is not installed. It fails instead if TRIPTYCH_REQUIRE names the server.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
@@ -97,7 +97,7 @@ async function main(): Promise<void> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-bench-'));
   const bench: Bench = { size, root, programs, against: against && path.resolve(against, 'dist/apps'), directory, log };
   const beganMs = performance.now();
-  // Each child process adds a listener that ends it.
+  // Every child process has an exit listener that stops it.
   process.setMaxListeners(0);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));

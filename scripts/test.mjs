@@ -91,7 +91,7 @@ export function tally(report, exitCode) {
 
 export function failuresOf(report) {
   if (report === null) return [];
-  // A message may include a command's output on further lines. The stack trace is omitted.
+  // A message may include a command's output on additional lines. The stack trace is omitted.
   const why = (message = '') =>
     stripVTControlCharacters(message)
       .split(/\n\s*at /, 1)[0]
@@ -170,7 +170,7 @@ const SLOW_UNIT_TESTS = [
 /** Long tests that are purely computational, so load cannot change their result. */
 const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
 
-/** A background lane can be starved for minutes. A stuck test there ends with the timeout of its stage. */
+/** A background lane can be starved for minutes. The stage's timeout still stops a stuck test. */
 const NO_TIMEOUTS = ['--testTimeout=0', '--hookTimeout=0'];
 
 /**

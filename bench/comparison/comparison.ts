@@ -1,6 +1,6 @@
 /**
- * Compares three Triptych hosts with what a Nest team would otherwise run: three Nest processes over PostgreSQL or Redis. The systems take
- * turns, and a ratio is the median of the rounds, so drift in the machine's speed cancels out.
+ * Compares three Triptych hosts with what a Nest team would otherwise run: three Nest processes backed by PostgreSQL or Redis. The systems
+ * take turns, and each ratio is the median over the rounds, so drift in the machine's speed cancels out.
  */
 import { lacks } from '../../test/support/capability.js';
 import type { Bench } from '../bench.js';
@@ -48,7 +48,7 @@ export async function comparison(bench: Bench): Promise<Finding | null> {
       const workload = new Workload(2 * users + comparedUsers);
       const server = await start(workload);
       log(`${server.name} holds ${workload.userCount} lists`);
-      // The lists of the few writers grow long, so other users read.
+      // With few users, the lists that receive adds grow long, so reads go to a separate set of users.
       const [writers, readers] = [0, users].map((first) => ({ first, count: users }));
       const many = { first: 2 * users, count: comparedUsers };
       const { urls } = server;

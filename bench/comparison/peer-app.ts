@@ -1,5 +1,5 @@
 /**
- * The favorites API as a Nest team would write it over PostgreSQL or Redis. It has no validation, deadlines, circuit breakers or
+ * The favorites API as a Nest team would write it for PostgreSQL or Redis. It has no validation, deadlines, circuit breakers or
  * metrics, all of which a Triptych gateway runs.
  *
  * The arguments are `postgres` or `redis`, and the port of the primary. The program prints its own port, and exits when standard

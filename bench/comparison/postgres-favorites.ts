@@ -17,7 +17,7 @@ interface Row {
   readonly device: string | null;
 }
 
-/** The certificate is self-signed, and checking it would cost nothing on an open connection. */
+/** The certificate is self-signed, so it is not verified. Verification would add no cost to an open connection. */
 export const postgresOptions = (port: number): pg.ClientConfig => ({
   host: '127.0.0.1',
   port,

@@ -16,7 +16,7 @@ import { postgresOptions } from './postgres-favorites.js';
 
 const HOST = '127.0.0.1';
 const READY = { intervalMs: 100, timeoutMs: 60_000 };
-/** PostgreSQL does not run as root, so root runs it as `nobody`. */
+/** PostgreSQL does not run as root, so a benchmark that runs as root starts it as `nobody`. */
 const OWNER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : null;
 /** The table fits in the buffers, and no checkpoint is forced during a measurement. All other settings are the defaults. */
 const SETTINGS = `
@@ -34,7 +34,7 @@ export interface PostgresGroup {
   stop(): Promise<void>;
 }
 
-/** Debian keeps the server's programs out of the PATH. */
+/** Debian installs the server's programs outside the PATH. */
 function programOf(name: string): string {
   const versions = existsSync('/usr/lib/postgresql') ? readdirSync('/usr/lib/postgresql') : [];
   const files = versions.toSorted((a, b) => Number(b) - Number(a)).map((version) => `/usr/lib/postgresql/${version}/bin/${name}`);

@@ -34,7 +34,7 @@ export interface StoreNodeState extends CommonState {
   readonly replicationFactor: number;
   /** The number of workers that the node's host is configured to run. */
   readonly workers?: number;
-  /** Whether an operator has cancelled the change to that number since the host started. Only its first worker reports this. */
+  /** Whether an operator has cancelled the change to that number since the host started. Only the first worker reports this. */
   readonly isResizeCancelled?: boolean;
   readonly faults: 'on' | 'off';
   /** What recovery found at startup, including how the previous run ended. */

@@ -16,8 +16,8 @@ const INLINING = ['--max-inlined-bytecode-size=200', '--max-inlined-bytecode-siz
 const HEAP_GROWTH = '--heap-growing-percent=200';
 
 /**
- * Subscribers, streams and messages reach the same property access in many shapes. Above four shapes by default, V8 looks the
- * property up in a shared hash table, which took 7% of the CPU time.
+ * A single property access sees subscribers, streams and messages of many shapes. By default, an access with more than four shapes
+ * becomes megamorphic, and V8 looks the property up in a shared hash table. Those lookups took 7% of the CPU time.
  */
 const POLYMORPHISM = '--max-valid-polymorphic-map-count=10';
 

@@ -46,7 +46,7 @@ export class BackupProcess {
 
   /**
    * Checks that this node can use the schedule's location, and resolves as `run` does. The check runs at the node's own priority,
-   * because a saturated host would give it too little CPU time to finish.
+   * because at the lowest priority it would time out on a saturated host.
    */
   probe(
     schedule: BackupSchedule,

@@ -1,9 +1,9 @@
-/** Reads from Linux whether a process is working, without the help of that process. */
+/** Reads from Linux's /proc whether a process is active, which works even if the process does not respond. */
 import { readFileSync } from 'node:fs';
 
 /**
  * Returns the CPU time of all threads of a process, in clock ticks, if its main thread is asleep or stopped. Returns null if that
- * thread is running or waits for a core or a disk, or if its state is unknown.
+ * thread is running or waiting for a core or a disk, or if its state is unknown.
  */
 export function ticksIfAsleep(pid: number, read = (file: string): string => readFileSync(file, 'utf8')): number | null {
   try {

@@ -24,7 +24,7 @@ class Host {
   outcome: 'done' | 'cancelled' = 'done';
   /** What the first worker reports instead of the truth, once for each entry. */
   staleViews: object[] = [];
-  /** The responses of the further workers: a number of hints, or null for no response. The last entry is repeated. */
+  /** The responses of the additional workers: a number of hints, or null for no response. The last entry is repeated. */
   hints: (number | null)[] = [0];
   workerCalls = 0;
   cancellations = 0;

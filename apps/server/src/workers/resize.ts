@@ -57,7 +57,7 @@ export async function resize(ports: ResizePorts): Promise<void> {
     ports.onCancelled();
     return log.warn({ workers: count }, 'the change of workers was cancelled; it begins again when this host restarts');
   }
-  // Unlike `surplus`, this omits the workers that were found to be revoked, which no longer run.
+  // Unlike `surplus`, this omits revoked workers, which are no longer running.
   for (const worker of furtherWorkersOf(store.first)) if (worker.number > count) await untilHintsDelivered(ports, store, worker);
   for (const { number } of surplus) await ports.stopWorker(number);
   // The rows go first, because a host without further workers starts no supervisor that could delete them later.

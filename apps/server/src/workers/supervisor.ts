@@ -110,7 +110,7 @@ class Supervisor implements WorkerOwner {
     for (const worker of workers) worker.send({ type: 'siblings', pids });
   }
 
-  /** The first worker reports the cancellation to `triptych status`, and must learn of it again after a restart. */
+  /** The first worker reports the cancellation to `triptych status`, so it must be notified again after it restarts. */
   #announceCancellation(): void {
     if (this.#isResizeCancelled) this.#workers.get(1)!.send({ type: 'resize-cancelled' });
   }

@@ -38,7 +38,7 @@ const STEADY_MS = 60_000;
  */
 const PING = { everyMs: 10_000, missedMax: 6 };
 /**
- * Recovery blocks the event loop of a starting worker for as long as the table requires. Until the worker listens, a ping
+ * Recovery blocks the event loop of a starting worker for a time that depends on the table. Until the worker listens, a ping
  * therefore counts as missed only if the process has also been asleep, and has used no CPU time since the previous ping.
  */
 const STARTING_MISSED_MAX = 60;
@@ -145,7 +145,7 @@ export class WorkerProcess {
     this.owner.onListening(this);
   }
 
-  /** @param isWorking whether a missed ping is excused */
+  /** @param isWorking returns true if a missed ping should be ignored */
   #killIfHung(missedMax: number, isWorking = (): boolean => false): void {
     const child = this.#child;
     let missed = 0;

@@ -58,7 +58,7 @@ function workerFindings(survey: Survey): Finding[] {
     const [detail, remedy] = isResizeCancelled
       ? [
           `the change of ${node} ${change} was cancelled`,
-          `it begins again when ${node} restarts, unless you pass --workers ${count}`,
+          `the change begins again when ${node} restarts, unless you pass --workers ${count}`,
         ]
       : [`${node} is changing ${change}`, `if this takes long, the log of ${node} says what it is waiting for`];
     return { process: node, detail, remedy };
