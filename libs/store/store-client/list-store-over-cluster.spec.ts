@@ -103,7 +103,7 @@ describe('over production nodes', () => {
     expect(session.cluster.clock.monotonicMs() - beganMs).toBeLessThan(20 * 10);
   });
 
-  it('a client finds the rows of stores that were put back to an earlier epoch', { timeout: 30_000 }, () => {
+  it('a client finds the rows of stores that were put back to an earlier epoch', () => {
     const cluster = new TestCluster({ seed: 7, nodesPerZone: 2 });
     const { store } = clientOf(cluster);
     const row = Array.from({ length: 100 }, (_, i) => `user-${i}`).find((user) =>

@@ -144,7 +144,7 @@ describe('[M15] a membership change while devices read and write', () => {
     }
   });
 
-  it('a node leaves, is replaced, gains weight, or is drained: films stay added or removed', { timeout: 30_000 }, () => {
+  it('a node leaves, is replaced, gains weight, or is drained: films stay added or removed', () => {
     const cluster = testCluster({ seed: 12, nodesPerZone: 2 });
     const devices = new Devices(cluster, 2);
     const during = (change: MemberChange): void => {
@@ -335,7 +335,7 @@ describe('[M16] during a membership change, a quorum is one of the old set and o
 });
 
 describe('[M17] an epoch never forks, and no proposer can block it', () => {
-  it('whenever the proposer dies, the others continue, with its change or without it', { timeout: 30_000 }, () => {
+  it('whenever the proposer dies, the others continue, with its change or without it', () => {
     const outcomes = new Set<string>();
     for (let step = 1; step <= 25; step += 2) {
       const cluster = testCluster({ seed: 20 + step });
@@ -368,7 +368,7 @@ describe('[M17] an epoch never forks, and no proposer can block it', () => {
     expect(outcomes).toEqual(new Set(['never came about', 'was carried on with']));
   });
 
-  it('of two administrators at once, one is told that the other came first', { timeout: 30_000 }, () => {
+  it('of two administrators at once, one is told that the other came first', () => {
     for (let seed = 1; seed <= 4; seed++) {
       const cluster = testCluster({ seed, nodesPerZone: 2 });
       cluster.advance(2_000);
@@ -611,7 +611,7 @@ describe('[M18] one change at a time', () => {
 });
 
 describe('[M19] an outage by itself moves nothing', () => {
-  it('a node that is away for a quarter of an hour stays a member, and nobody takes over its rows', { timeout: 30_000 }, () => {
+  it('a node that is away for a quarter of an hour stays a member, and nobody takes over its rows', () => {
     const cluster = testCluster({ seed: 51, nodesPerZone: 2 });
     const devices = new Devices(cluster, 51);
     for (let i = 0; i < 30; i++) devices.step();

@@ -203,7 +203,7 @@ describe('[A5] what it costs', () => {
     expect(sum(cluster, ({ equalRounds }) => equalRounds)).toBe(sum(cluster, (stats) => stats.rounds));
   });
 
-  it('the bytes sent are in proportion to the number of rows that differ, among 2,000', { timeout: 30_000 }, () => {
+  it('the bytes sent are in proportion to the number of rows that differ, among 2,000', () => {
     const cluster = clusterWithoutHints({ zones: ['a', 'b'], replicationFactor: 2 });
     const rows = Array.from({ length: 2_000 }, (_, number) => rowOf(number));
     rows.forEach((row, number) => {
