@@ -58,7 +58,8 @@ export async function resize(ports: ResizePorts): Promise<void> {
     return log.warn({ workers: count }, 'the change of workers was cancelled; it begins again when this host restarts');
   }
   // Unlike `surplus`, this omits revoked workers, which are no longer running.
-  for (const worker of furtherWorkersOf(store.first)) if (worker.number > count) await untilHintsDelivered(ports, store, worker);
+  const leaving = furtherWorkersOf(store.first).filter(({ number }) => number > count);
+  await Promise.all(leaving.map((worker) => untilHintsDelivered(ports, store, worker)));
   for (const { number } of surplus) await ports.stopWorker(number);
   // The rows go first, because a host without further workers starts no supervisor that could delete them later.
   deleteUnusedRows(store, count);
