@@ -9,7 +9,7 @@ const SIZES = {
    * code, and use a fifth more CPU until then. In production, this happens only after a restart.
    */
   warmSeconds: [60, 0.3],
-  /** Unmeasured load before each measurement, which flushes the previous server's data from the CPU caches. */
+  /** Unmeasured load at the start of a server's turn, which flushes the previous server's data from the CPU caches. */
   settleSeconds: [3, 0.1],
   inFlight: [64, 8],
   /** The number of lists that are read, and also the number that are added to. */

@@ -108,7 +108,7 @@ function findingOf({ size }: Bench, systems: readonly System[]): Finding {
   return {
     name: 'Comparison with PostgreSQL',
     summary: prose`Three \`triptych serve\` hosts run against three Nest processes over a PostgreSQL ${postgresVersion()} primary with two
-      standbys, or over three Redis servers. The fixed rate is spread over ${comparedUsers} users. The ratios are medians of ${rounds} rounds.`,
+      standbys${names.includes('Nest + Redis') ? ', or over three Redis servers' : ''}. The fixed rate is spread over ${comparedUsers} users. The ratios are medians of ${rounds} rounds.`,
     summaryTable: [
       ['', ...names, 'Triptych relative to PostgreSQL'],
       ...figures.map((figure) => [

@@ -3,6 +3,7 @@
  * and all connections use TLS, as in Triptych.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { appendFileSync, chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -51,8 +52,14 @@ export async function startPostgresGroup(): Promise<PostgresGroup> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-postgres-'));
   process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   const own = (file: string): void => void (OWNER && chownSync(file, OWNER.uid, OWNER.gid));
+  const writeSecret = (name: string, text: string): void => {
+    writeFileSync(path.join(directory, name), text, { mode: 0o600 });
+    own(path.join(directory, name));
+  };
   own(directory);
-  const options = { cwd: directory, env: { PATH: process.env['PATH'], HOME: directory }, ...OWNER };
+  // The clients in this process and in its children read the variable.
+  const password = (process.env['PGPASSWORD'] = randomUUID());
+  const options = { cwd: directory, env: { PATH: process.env['PATH'], HOME: directory, PGPASSWORD: password }, ...OWNER };
   const port = await freePortBlock(HOST, 3);
   const servers: ChildProcess[] = [];
   const start = (data: string): void => {
@@ -65,13 +72,13 @@ export async function startPostgresGroup(): Promise<PostgresGroup> {
     await Promise.all(servers.map((server) => ended(server, () => server.kill('SIGQUIT'))));
   };
   try {
-    execFileSync(programOf('initdb'), ['-D', 'primary', '-U', 'postgres', '--auth=trust', '--locale=C', '--no-sync'], options);
+    writeSecret('password', password);
+    const access = ['-U', 'postgres', '--auth=scram-sha-256', '--pwfile=password'];
+    execFileSync(programOf('initdb'), ['-D', 'primary', ...access, '--locale=C', '--no-sync'], options);
     appendFileSync(path.join(directory, 'primary/postgresql.conf'), SETTINGS);
     const { certificate, key } = newCredential(Date.now());
-    for (const [name, text] of Object.entries({ 'server.crt': certificate, 'server.key': key })) {
-      writeFileSync(path.join(directory, 'primary', name), text, { mode: 0o600 });
-      own(path.join(directory, 'primary', name));
-    }
+    writeSecret('primary/server.crt', certificate);
+    writeSecret('primary/server.key', key);
     start('primary');
     await untilStandbys(port, 0);
     for (const standby of ['standby1', 'standby2']) {
