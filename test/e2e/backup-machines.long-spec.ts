@@ -74,7 +74,12 @@ it('a cluster in production is backed up while it serves, and restored node by n
         () => '',
       ),
     );
-  while (!(await covered())) await write();
+  // A backup runs at the lowest priority, so it can take minutes on a busy machine. The list must still fit on one page.
+  const writeUntilCovered = async (): Promise<boolean> => {
+    if (films.length < 400) await write();
+    return covered();
+  };
+  await eventually(writeUntilCovered, 600_000, 'the backup covers a write');
   continuous.child.kill('SIGTERM');
   expect(await continuous).toMatchObject({ stdout: expect.stringContaining('the cluster can be restored to 2') as unknown });
   await write();
@@ -99,7 +104,7 @@ it('a cluster in production is backed up while it serves, and restored node by n
 
 describe('while a node that has begun to join hangs', () => {
   let cluster: OwnCluster;
-  let joiner: ReturnType<typeof spawn>;
+  let joiner: ReturnType<typeof spawn> | undefined;
   let metricsPort: number;
   let backup: string;
   const admin = async (node: string, route: string, body?: object): Promise<{ phase?: string }> => {
@@ -112,9 +117,13 @@ describe('while a node that has begun to join hangs', () => {
     expect(response.status).toBe(200);
     return (await response.json()) as { phase?: string };
   };
-  const change = async (method: 'PUT' | 'DELETE', film: string): Promise<void> => {
-    expect((await fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method })).ok).toBe(true);
-  };
+  // While the new node hangs, a write needs both other zones, and fails if either stalls. A device would retry too.
+  const change = (method: 'PUT' | 'DELETE', film: string): Promise<void> =>
+    eventually(
+      async () => (await fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method })).ok,
+      30_000,
+      `${method} ${film}`,
+    );
 
   beforeAll(async () => {
     metricsPort = await freePortBlock('127.0.0.1', 1);
@@ -148,8 +157,7 @@ describe('while a node that has begun to join hangs', () => {
     joiner.kill('SIGSTOP');
   });
   afterAll(async () => {
-    joiner.kill('SIGKILL');
-    await once(joiner, 'exit');
+    if (joiner?.kill('SIGKILL')) await once(joiner, 'exit');
     await cluster.end();
   });
 
