@@ -11,7 +11,7 @@ import { serviceContext, zoneId } from '@app/contracts';
 import { checkHistory } from '@app/history';
 import { catalogRows, editCatalog, type Film, readFilms } from '@app/films';
 import type { ListStore } from '@app/list-store';
-import { connectListStore, whenReady } from '@app/store-client';
+import { connectListStore, defaultListStorePolicy, whenReady } from '@app/store-client';
 import { SeededRandom, systemClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import supertest from 'supertest';
@@ -182,8 +182,18 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
   /** Zone c must run the former release. Its node is the coordinator for zone c, and otherwise a replica. */
   async function writeBatchesBesideFormerNode(zone: string): Promise<void> {
     const seeds = plan.processes.filter(({ role }) => role === 'store');
-    const connection = connectListStore({ seeds, clusterId: identity.clusterId, nodeName: 'test', zone: zoneId(`zone-${zone}`) });
-    const context = () => serviceContext('test', systemClock.monotonicMs() + 10_000);
+    const timeoutMs = 10_000;
+    // Without hedging, the zone's own node coordinates every call, however slow it is.
+    const patient = { hedgeAfterMs: timeoutMs, doubtAfterMs: timeoutMs };
+    const { read, commit } = defaultListStorePolicy;
+    const connection = connectListStore({
+      seeds,
+      clusterId: identity.clusterId,
+      nodeName: 'test',
+      zone: zoneId(`zone-${zone}`),
+      policy: { ...defaultListStorePolicy, read: { ...read, ...patient }, commit: { ...commit, ...patient } },
+    });
+    const context = () => serviceContext('test', systemClock.monotonicMs() + timeoutMs);
     const row = { table: 'favorites', row: `batches-${zone}`, level: 'ALL' } as const;
     const films = Array.from({ length: 250 }, (_, index) => `film-${250 - index}`);
     const { store } = connection;
