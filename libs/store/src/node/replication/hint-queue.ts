@@ -37,6 +37,8 @@ interface TargetSize {
 
 const COUNTED_AT_ONCE = 512;
 
+const rangeAfter = (countedTo: Uint8Array) => hintRange(null, countedTo.length === 0 ? null : countedTo);
+
 export class HintQueue {
   readonly #sizes = new Map<NodeId, TargetSize>();
   /** Records that are being written. Each entry lists any other callers that are waiting for the same record. */
@@ -76,12 +78,33 @@ export class HintQueue {
     return hlc;
   }
 
+  /** Returns the targets of the hints that `countSome` has not reached yet. Reads one record for each. */
+  uncountedTargets(): NodeId[] {
+    if (this.#countedTo === null) return [];
+    const targets: NodeId[] = [];
+    const visitFirst = (recordKey: Uint8Array): boolean => {
+      targets.push(targetOf(recordKey));
+      return false;
+    };
+    let range = rangeAfter(this.#countedTo);
+    try {
+      for (let at = 0; ; at++) {
+        this.engine.scan(range, visitFirst);
+        if (at === targets.length) break;
+        range = { ...range, start: hintRange(targets[at]!, null).end };
+      }
+    } catch {
+      // The engine reports closed or unreadable storage itself.
+    }
+    return targets;
+  }
+
   /**
    * Counts the next page of hints left by earlier runs. Returns true once all are counted. No hint may be removed before then.
    */
   countSome(): boolean {
     if (this.#countedTo === null) return true;
-    const range = hintRange(null, this.#countedTo.length === 0 ? null : this.#countedTo);
+    const range = rangeAfter(this.#countedTo);
     let visited = 0;
     this.engine.scan(range, (recordKey, value) => {
       this.#count(targetOf(recordKey), 1, recordKey.length + (value?.length ?? 0));

@@ -19,7 +19,6 @@ const hints = (cluster: TestCluster, name: string): HintStats => cluster.node(na
 
 /** Runs until no hint is waiting. */
 function delivered(cluster: TestCluster, holder = 'a1', withinMs = 30_000): void {
-  cluster.advance(10); // a node that has just started has counted its hints by now
   expect(cluster.clock.runUntil(() => hints(cluster, holder).waitingCount === 0, withinMs)).toBe(true);
 }
 
@@ -400,6 +399,24 @@ describe('[H5] hints are bounded in bytes', () => {
     holder.clock.advance(100);
     expect(holder.handoff.stats().targets[OWNER]).toMatchObject({ stored: 0, dropped: 19, waitingCount: stored, waitingBytes });
     expect(holder.handoff.stats().targets[nodeId('b1')]).toMatchObject({ stored: 1, dropped: 0 });
+  });
+
+  it('reports waiting hints for every target while it is still counting those of an earlier run', () => {
+    const holder = new Holder();
+    const others = ['b1', 'c1-w2', 'd1'].map(nodeId);
+    for (const target of others) holder.storeHint(deltaOf(1), target);
+    holder.storeHints(2_000);
+    holder.handoff.stop();
+    holder.disk.crash();
+    holder.open();
+    for (let turn = 0; turn < 6; turn++) {
+      const { waitingCount, targets } = holder.handoff.stats();
+      expect(others.map((target) => targets[target]?.waitingCount)).toEqual([1, 1, 1]);
+      expect(targets[OWNER]!.waitingCount).toBeGreaterThan(0);
+      expect(waitingCount).toBe(3 + targets[OWNER]!.waitingCount);
+      holder.clock.step();
+    }
+    expect(holder.handoff.stats().waitingCount).toBe(2_003);
   });
 
   it('counts the hints of an earlier run page by page, and new ones once', () => {

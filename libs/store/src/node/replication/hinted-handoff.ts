@@ -58,6 +58,7 @@ export interface HintCounts {
   readonly stored: number;
   readonly replayed: number;
   readonly dropped: number;
+  /** A lower bound while a starting node counts its hints, but 0 only if none is waiting: `ok-to-stop` and removals rely on that. */
   readonly waitingCount: number;
   readonly waitingBytes: number;
   /** Age of the oldest waiting hint, subject to clock skew. 0 if there is none. */
@@ -196,8 +197,11 @@ export class HintedHandoff {
   stats(): HintStats {
     const all = { stored: 0, replayed: 0, dropped: 0, waitingCount: 0, waitingBytes: 0, oldestAgeMs: 0 };
     const targets: Record<NodeId, HintCounts> = {};
-    for (const { node, stored, replayed, dropped } of this.#targets.values()) {
-      const { count, bytes } = this.#queue.waiting(node);
+    const uncounted = this.#queue.uncountedTargets();
+    for (const node of new Set([...this.#targets.keys(), ...this.#queue.targets, ...uncounted])) {
+      const { stored = 0, replayed = 0, dropped = 0 } = this.#targets.get(node) ?? {};
+      const { count: counted, bytes } = this.#queue.waiting(node);
+      const count = counted + Number(uncounted.includes(node));
       const oldestHlc = count === 0 ? null : this.#queue.oldestHlc(node);
       const oldestAgeMs = oldestHlc === null ? 0 : Math.max(0, this.ports.clock.wallMs() - physicalMs(oldestHlc));
       targets[node] = { stored, replayed, dropped, waitingCount: count, waitingBytes: bytes, oldestAgeMs };
