@@ -1,5 +1,6 @@
-import { TriptychError } from '@app/contracts';
+import { serviceContext, TriptychError } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
+import { KEY_IDS_ROW } from '@app/migration';
 import { SeededRandom, SimClock } from '@app/time';
 import type { Subscription } from 'rxjs';
 import { describe, expect, it, vi } from 'vitest';
@@ -30,7 +31,14 @@ function scene() {
     }
     return [...reported].sort();
   };
-  return { store, start, kill, reportedWithin, writes: vi.spyOn(store, 'write') };
+  const recordCount = (): number | undefined => {
+    let count: number | undefined;
+    store
+      .list({ ...KEY_IDS_ROW, limit: 500, level: 'QUORUM' }, serviceContext('test', Infinity))
+      .subscribe(({ items }) => (count = items.length));
+    return count;
+  };
+  return { store, start, kill, reportedWithin, recordCount, writes: vi.spyOn(store, 'write') };
 }
 
 describe('the secret check', () => {
@@ -93,6 +101,24 @@ describe('the secret check', () => {
     start('a', 'k1');
     start('b', 'k2');
     expect(reportedWithin(20)).toHaveLength(2);
+  });
+
+  it('reads eight records and writes none, however many gateways there are', () => {
+    const { start, reportedWithin, recordCount, writes } = scene();
+    for (let number = 0; number < 210; number++) start(`gateway-${number}`, 'k1');
+    writes.mockClear();
+    expect([reportedWithin(6), recordCount(), writes.mock.calls.length]).toEqual([[], 8, 0]);
+  });
+
+  it('reports another key at the gateways without a record too, and then removes their records again', () => {
+    const { start, kill, reportedWithin, recordCount } = scene();
+    for (let number = 0; number < 12; number++) start(`gateway-${number}`, 'k1');
+    reportedWithin(10);
+    start('odd', 'k2');
+    expect(reportedWithin(10)).toHaveLength(2 * 12);
+    kill('odd');
+    reportedWithin(30);
+    expect([reportedWithin(10), recordCount()]).toEqual([[], 8]);
   });
 
   it('still works after a thousand gateways have come and gone', () => {

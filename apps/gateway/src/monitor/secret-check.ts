@@ -10,6 +10,9 @@
  * its own record for as long as it sees an incompatible one. A gateway reports an incompatible record only after seeing it
  * change, because a change proves that the record's owner is running. An incompatible record that does not change is removed.
  * Compatible gateways write nothing after their first start, and no clocks are compared.
+ *
+ * Every gateway reads the whole row, so the row must not grow with the cluster. While a gateway sees no incompatible record, it
+ * therefore keeps no record of its own if a few older records have the same key ids.
  */
 import type { ProcessProblem } from '@app/metrics';
 import { pause } from '@app/circuit';
@@ -42,9 +45,10 @@ const CALL_TIMEOUT_MS = 1_000;
 /** If an incompatible record has not changed for this long, its gateway is assumed to have stopped. */
 const SILENT_MS = 15_000;
 const PAGE = 500;
+const SAME_RECORDS_KEPT = 8;
 /**
- * Maximum number of records. Records accumulate because gateways in containers get a new name at each start. The oldest records
- * are removed first, and a gateway that is still running then writes its record again.
+ * Maximum number of records. Records accumulate because gateways in containers get a new name at each start. Each check removes
+ * at most the oldest record, because all gateways would remove the same ones.
  */
 const RECORDS_KEPT = 200;
 
@@ -100,11 +104,14 @@ export class SecretCheck {
     const nowMs = clock.monotonicMs();
     const own = items.find(({ item }) => item === gateway);
     const others = items.filter((item) => item !== own);
-    const obsolete = others.slice(0, Math.max(0, others.length - RECORDS_KEPT)).map(({ item }) => item);
+    const obsolete = others.length > RECORDS_KEPT ? [others[0]!.item] : [];
     const before = this.#mismatches;
     this.#mismatches = new Map();
-    for (const other of others) {
+    let olderSame = 0;
+    const ownAt = own === undefined ? items.length : items.indexOf(own);
+    for (const [at, other] of others.entries()) {
       const record = recordIn(other);
+      if (at < ownAt && record?.keyIds.join() === keyIds.join()) olderSame++;
       if (record === null || (keyIds.includes(record.keyIds[0]!) && record.keyIds.includes(keyIds[0]!))) continue;
       const last = before.get(other.item);
       const mismatch = last?.nonce === record.nonce ? last : { ...record, sinceMs: nowMs, isRunning: last !== undefined };
@@ -112,7 +119,9 @@ export class SecretCheck {
       else this.#mismatches.set(other.item, mismatch);
     }
     const isRecorded = own !== undefined && recordIn(own)?.keyIds.join() === keyIds.join();
-    this.#isSettled = isRecorded && this.#mismatches.size === 0;
+    const isRedundant = olderSame >= SAME_RECORDS_KEPT;
+    this.#isSettled = (isRecorded || isRedundant) && this.#mismatches.size === 0;
+    if (this.#isSettled && isRedundant && own !== undefined) obsolete.push(gateway);
     const value = Buffer.from(JSON.stringify({ keyIds, nonce: random.fraction() }));
     const removals = obsolete.map((item) => this.#write(item, { kind: 'remove' }));
     return concat(this.#isSettled ? EMPTY : this.#write(gateway, { kind: 'add', value }), ...removals);
