@@ -3,7 +3,7 @@ import type { ListStore, WriteRequest } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SeededRandom, SimClock, SkewedClock } from '@app/time';
 import { firstValueFrom, lastValueFrom, throwError } from 'rxjs';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { changeSettings } from './change-settings.js';
 import type { SettingTexts } from './check-settings.js';
 import { describeHistory, describeSettings } from './describe-settings.js';
@@ -41,6 +41,21 @@ it('rejects a drain if all regions share the settings, but allows its undo', asy
 });
 
 describe('a process that follows the settings', () => {
+  it('reads them every two seconds while the replicas have too many listeners, and then watches again', async () => {
+    const watch = vi.spyOn(store, 'watch');
+    watch.mockReturnValue(throwError(() => new TriptychError('WATCH_LIMIT', 'too many listeners')));
+    await change({ 'user-limit': '7' });
+    follow();
+    expect(settings.current.userLimit).toBe(7);
+    await change({ 'user-limit': '8' });
+    clock.advance(2_250);
+    expect([settings.current.userLimit, watch.mock.calls.length]).toEqual([8, 2]);
+    watch.mockRestore();
+    clock.advance(2_250);
+    await change({ 'user-limit': '9' });
+    expect(settings.current.userLimit).toBe(9);
+  });
+
   it('uses its own until it has read them, and then each change at once', async () => {
     settings = new LiveSettings({ requestTimeoutMs: 2_000, userLimit: 50, addressLimit: Infinity });
     expect([settings.version, settings.current.userLimit]).toEqual([null, 50]);

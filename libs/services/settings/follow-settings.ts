@@ -21,7 +21,7 @@ import {
   tap,
 } from 'rxjs';
 import { pause } from '@app/circuit';
-import { type CallContext, type Item, type RowKey, serviceContext } from '@app/contracts';
+import { type CallContext, type Item, type RowKey, serviceContext, TriptychError } from '@app/contracts';
 import type { ListReply, ListStore } from '@app/list-store';
 import { type Clock, pollTimers } from '@app/time';
 import type { LiveSettings } from './live-settings.js';
@@ -35,6 +35,8 @@ export interface FollowSettingsPorts {
 
 const READ_TIMEOUT_MS = 1_000;
 const RETRY_MS = 250;
+/** A replica serves a limited number of listeners for each row. In a very large cluster, the other gateways must poll. */
+const UNWATCHED_PAUSE_MS = 2_000;
 const PAGE = 500;
 
 /** Subscribe once at startup. Never completes or fails: while the store is unreachable, the last known settings apply. */
@@ -47,6 +49,10 @@ export function followSettings(settings: LiveSettings, { store, clock }: FollowS
   ).pipe(
     concatMap(({ seen }) => store.watch({ ...SETTINGS_ROW, atLeast: seen }, context(Infinity))),
     tap((event) => settings.take(event)),
+    catchError((error: unknown) => {
+      if (!(error instanceof TriptychError && error.code === 'WATCH_LIMIT')) throw error;
+      return concat(readSettings(settings, { store, clock }), pause(clock, UNWATCHED_PAUSE_MS));
+    }),
     takeUntil(new Observable<void>((idle) => clock.activity?.onIdle(() => idle.next()))),
   );
   return defer(() => (clock.activity?.isIdle ? readSettings(settings, { store, clock }) : follow$)).pipe(
