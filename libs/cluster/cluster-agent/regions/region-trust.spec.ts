@@ -3,11 +3,16 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { secretOf } from '@app/admin-api';
 import { newAuthority } from '@app/certificates';
-import { expect, it } from 'vitest';
-import { type AdminCall, AdminClient } from '../admin-client.js';
+import { SimClock } from '@app/time';
+import { describe, expect, it } from 'vitest';
+import { type AdminCall, AdminClient, NoResponse } from '../admin-client.js';
+import type { AgentOptions } from '../agent-options.js';
+import { ClusterState } from '../cluster-state.js';
 import { storesIn } from '../principals.js';
 import { acceptedSecrets } from '../process-keys.js';
+import { change } from '../state-keys.js';
 import { agentCluster, type TestProcess } from '../testing/agent-cluster.js';
+import { RegionTrust } from './region-trust.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
@@ -113,5 +118,47 @@ it.each(['..', '../store', 'films-us'])('the cluster id %s cannot be trusted', a
   const stores = [{ name: 'a1', key: 'k', host: '127.0.0.1', adminPort: us.agent.options.address.adminPort }];
   await expect(call(us, 'POST', 'regions/trust', { name: 'eu', clusterId, stores })).rejects.toMatchObject({
     code: 'REQUEST_INVALID',
+  });
+});
+
+describe('a linked region of three hosts with 16 workers each', () => {
+  const stores = ['a', 'b', 'c'].flatMap((host) =>
+    Array.from({ length: 16 }, (_, at) => ({ name: `${host}1-w${at}`, key: `${host}${at}`, host, adminPort: 3002 + 6 * at })),
+  );
+
+  /** Returns a function that announces the keys of the named node, and resolves to the addresses that it has called. */
+  function announcerOf(name: string, downHosts: readonly string[] = []): () => Promise<string[]> {
+    const clock = new SimClock();
+    const state = new ClusterState({}, clock);
+    state.set(change('region/films-eu', { name: 'eu', isLinked: true }));
+    state.set(change('region-keys/films-eu', { stores, removed: [], authorities: [], secrets: [] }));
+    const called: string[] = [];
+    const client = {
+      async call({ host, port }: { readonly host: string; readonly port: number }) {
+        called.push(`${host}:${port}`);
+        if (downHosts.includes(host)) throw new NoResponse(`${host} is down`, 'unsent');
+      },
+    };
+    const log = { info() {}, warn() {}, error() {} };
+    const agent = { options: { name } as AgentOptions, state, clock, log, write: async () => {} };
+    const regions = new RegionTrust(agent, client as unknown as AdminClient);
+    return async () => {
+      expect(await regions.announce()).toEqual([]);
+      return called.splice(0);
+    };
+  }
+
+  it('is reached while one host is up, and the node that responded is called first afterwards', async () => {
+    for (const { name } of stores) {
+      const announce = announcerOf(name, ['a', 'b']);
+      const responder = (await announce()).at(-1);
+      expect(await announce()).toEqual([responder]);
+    }
+  });
+
+  it("shares the calls of this region's nodes among its own", async () => {
+    const called = (await Promise.all(stores.map(({ name }) => announcerOf(name)()))).flat();
+    const counts = [...Map.groupBy(called, (address) => address).values()].map(({ length }) => length);
+    expect(Math.max(...counts)).toBeLessThanOrEqual(5);
   });
 });

@@ -8,6 +8,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import path from 'node:path';
+import { crc32 } from 'node:zlib';
 import { type Observable, Subject } from 'rxjs';
 import { z } from 'zod';
 import { certificateUri } from '@app/contracts';
@@ -60,12 +61,15 @@ export class RegionTrust {
   /** When each region was last polled, by cluster id. Infinity during a poll. */
   readonly #polledAtMs = new Map<string, number>();
   readonly #failing = new Set<string>();
-  #turn = 0;
+  /** Each node begins at a different store node, so that no node is polled by a whole region. */
+  #turn: number;
 
   constructor(
     private readonly agent: Agent,
     private readonly client: AdminClient,
-  ) {}
+  ) {
+    this.#turn = crc32(agent.options.name);
+  }
 
   /** Polls the regions that are due. Call it about once a second. */
   tick(): void {
@@ -121,18 +125,24 @@ export class RegionTrust {
     this.#polledAtMs.set(region.clusterId, this.agent.clock.monotonicMs());
   }
 
-  /** Calls the store node that responded last, and then others. */
+  /** Calls the store node that responded last, and then others. It prefers other hosts, because a host's workers fail together. */
   async #call({ keys: { stores } }: OtherRegion, call: AdminCall): Promise<unknown> {
-    const first = this.#turn;
-    for (let attempt = 1; ; attempt++) {
-      const { host, adminPort: port, key } = stores[(first + attempt - 1) % stores.length]!;
+    const first = this.#turn % stores.length;
+    const inTurn = [...stores.slice(first), ...stores.slice(0, first)];
+    const oneOfEachHost = [...Map.groupBy(inTurn, ({ host }) => host).values()].map(([store]) => store!);
+    let failure: unknown;
+    for (const store of [...new Set([...oneOfEachHost, ...inTurn])].slice(0, ATTEMPTS)) {
+      const { host, adminPort: port, key } = store;
       try {
-        return await this.client.call({ host, port, isTrusted: (shown) => shown === key }, call);
+        const response = await this.client.call({ host, port, isTrusted: (shown) => shown === key }, call);
+        if (store !== inTurn[0]) this.#turn = stores.indexOf(store);
+        return response;
       } catch (error) {
-        this.#turn = first + attempt;
-        if (attempt >= Math.min(ATTEMPTS, stores.length)) throw error;
+        this.#turn = stores.indexOf(store) + 1;
+        failure = error;
       }
     }
+    throw failure;
   }
 
   #needsCertificate(region: OtherRegion): boolean {
