@@ -285,7 +285,7 @@ export class StateSync {
     this.#busy.add(place);
     try {
       await this.#exchange(source, this.options.address, TIMEOUT_MS, patience).catch(async (error: unknown) => {
-        if (!isStranger(error) || !this.options.seeds.some((seed) => placeOf(seed) === place)) throw error;
+        if (!isStranger(error) || !this.#mayEnrollAt(place)) throw error;
         await this.#enroll(source);
         await this.#exchange(source, this.options.address, TIMEOUT_MS, patience);
       });
@@ -331,6 +331,12 @@ export class StateSync {
       patience: isStarting ? 1 : this.#patience,
     } as const;
     return (await this.client.call<ClaimReply>({ ...source, isTrusted: this.#isStoreKey }, call)).conflict;
+  }
+
+  /** A seed would record a further worker as a host of its own. It learns of the worker from the other store nodes instead. */
+  #mayEnrollAt(place: string): boolean {
+    const { name, seeds } = this.options;
+    return this.state.get(`process/${name}`)?.workerOf === undefined && seeds.some((seed) => placeOf(seed) === place);
   }
 
   async #enroll(seed: Address): Promise<void> {

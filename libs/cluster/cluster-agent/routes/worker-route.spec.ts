@@ -1,6 +1,9 @@
+import path from 'node:path';
 import { expect, it } from 'vitest';
+import { fingerprintOf, newCredential } from '@app/certificates';
+import { createAgentDirectory } from '../agent-directory.js';
 import { change } from '../state-keys.js';
-import { agentCluster, type TestProcess } from '../testing/agent-cluster.js';
+import { agentCluster, freePort, type TestProcess } from '../testing/agent-cluster.js';
 import type { RegisteredWorkers } from './worker-route.js';
 
 const key = (letter: string) => letter.repeat(43);
@@ -34,4 +37,23 @@ it('needs a majority of the hosts for a change, however many workers are down', 
   await b.stop();
   expect(await register(a, key('v'))).toEqual(['a1-w2']);
   await expect(register(a)).rejects.toMatchObject({ code: 'STORE_QUORUM_UNAVAILABLE' });
+});
+
+it('keeps a worker with its host if a seed has lost its directory, and does not know the worker', async () => {
+  const cluster = agentCluster();
+  const a = await cluster.init();
+  const credential = newCredential(Date.now());
+  await register(a, fingerprintOf(credential.certificate));
+  const directory = path.join(cluster.root, 'worker');
+  const identity = { clusterId: 'films', name: 'a1-w2', role: 'store', credential } as const;
+  createAgentDirectory(directory, identity, a.agent.state.entriesFor('store'));
+
+  const address = { host: '127.0.0.1', port: 1, adminPort: await freePort() };
+  const seeds = [{ host: address.host, port: address.adminPort }];
+  await cluster.start(path.join(cluster.root, 'empty'), { clusterId: 'films', name: 'b1', role: 'store', address, seeds });
+  const worker = await cluster.start(directory, { seeds });
+  const hasMetSeed = () =>
+    worker.agent.state.get('process/b1') !== undefined || cluster.warnings.join().includes(`:${address.adminPort}`);
+  await cluster.eventually(() => expect([worker.agent.hasSynced, hasMetSeed()]).toEqual([true, true]));
+  expect(workersIn(worker)).toEqual(['a1-w2']);
 });
