@@ -13,8 +13,14 @@ export interface WorkerTerms {
 export type CallerCounts = readonly (readonly [caller: string, count: number])[];
 
 export interface WorkerMessages {
-  /** From the supervisor. The worker responds with a `reply` that has the same id. */
-  readonly ask: { readonly id: number; readonly question: 'ping' | `${'store' | 'gateway'} ${'metrics' | 'obstacle'}` };
+  /**
+   * From the supervisor. The worker responds with a `reply` that has the same id. The reply to `store members` is a JSON array of
+   * the names of the members, including those that are joining or leaving.
+   */
+  readonly ask: {
+    readonly id: number;
+    readonly question: 'ping' | 'store members' | `${'store' | 'gateway'} ${'metrics' | 'obstacle'}`;
+  };
   readonly reply: { readonly id: number; readonly text: string | null };
   /** From the supervisor, whenever a worker starts to listen or exits. */
   readonly siblings: { readonly pids: readonly number[] };

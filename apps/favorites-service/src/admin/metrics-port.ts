@@ -1,4 +1,5 @@
 import { serveRoleMetrics } from '@app/metrics';
+import { respondTo, workerChannel } from '@app/runtime';
 import { freeBytesIn } from '@app/store/adapters';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
@@ -24,16 +25,27 @@ export class MetricsPort implements OnApplicationShutdown {
     const { metrics: address } = configuration;
     if (address === undefined) return;
     transport.onListening(() => {
-      this.#close = serveRoleMetrics('store', address, {
+      const close = serveRoleMetrics('store', address, {
         metrics: () => this.#metrics(),
         obstacle: () => health.notReadyReason(),
         log,
       });
+      const channel = workerChannel();
+      const cancel = channel && respondTo(channel, 'store members', () => this.#memberNames());
+      this.#close = () => {
+        cancel?.();
+        close();
+      };
     });
   }
 
   onApplicationShutdown(): void {
     this.#close?.();
+  }
+
+  #memberNames(): string {
+    const { members = [], next } = this.running.node.members.membership ?? {};
+    return JSON.stringify([...members, ...(next ?? [])].map(({ node }) => node));
   }
 
   #metrics(): string {

@@ -3,7 +3,11 @@ import { MetricsText } from '@app/metrics';
 import { hostMetrics } from './host-metrics.js';
 
 const workersThatReply = (...replies: (string | null | undefined)[]) =>
-  replies.map((reply, at) => ({ number: at + 1, ask: async () => reply }));
+  replies.map((reply, at) => ({
+    number: at + 1,
+    start: { store: { TRIPTYCH_NODE_ID: `a1-w${at + 1}` }, application: undefined },
+    ask: async (question: string) => (question === 'store members' ? undefined : reply),
+  }));
 
 it('labels the samples of each worker, keeps each metric together, and skips a worker that does not respond', async () => {
   const page = (open: number) =>
@@ -35,4 +39,14 @@ it.each([
   ['gateway', ['it is shutting down', undefined], 'worker 1: it is shutting down'],
 ] as const)('a %s whose workers report %j has the obstacle %j', async (role, replies, obstacle) => {
   expect(await hostMetrics(role, () => workersThatReply(...replies)).obstacle()).toBe(obstacle);
+});
+
+it.each([
+  [['a1-w1'], [null, 'it has not joined', undefined], null],
+  [['a1-w1', 'a1-w3'], [null, 'it was removed', 'it is syncing'], 'worker 3: it is syncing'],
+  [['b1'], ['it has not joined', null], 'worker 1: it has not joined'],
+])('a store with the members %j ignores its other workers, which report %j', async (members, replies, obstacle) => {
+  const [first, ...others] = workersThatReply(...replies);
+  const ask = async (question: string) => (question === 'store members' ? JSON.stringify(members) : first!.ask(question));
+  expect(await hostMetrics('store', () => [{ ...first!, ask }, ...others]).obstacle()).toBe(obstacle);
 });

@@ -3,7 +3,7 @@ import type { Role } from '@app/host';
 import type { MetricsPorts } from '@app/metrics';
 import type { WorkerProcess } from './worker-process.js';
 
-type Worker = Pick<WorkerProcess, 'number' | 'ask'>;
+type Worker = Pick<WorkerProcess, 'number' | 'start' | 'ask'>;
 
 export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<MetricsPorts, 'log'> {
   const askAll = (what: 'metrics' | 'obstacle'): Promise<{ number: number; text: string | null | undefined }[]> =>
@@ -17,13 +17,25 @@ export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<
     },
     /** Any gateway can serve any request, whereas each store node holds rows that the host's other workers lack. */
     async obstacle() {
-      const replies = await askAll('obstacle');
+      const [all, spares] = await Promise.all([askAll('obstacle'), role === 'store' ? sparesAmong(workers()) : undefined]);
+      const replies = all.filter(({ number }) => !spares?.includes(number));
       const unready = replies.filter(({ text }) => text !== null);
       const [first] = unready;
       if (first === undefined || (role === 'gateway' && unready.length < replies.length)) return null;
       return `worker ${first.number}: ${first.text ?? 'it does not respond'}`;
     },
   };
+}
+
+/**
+ * Returns the numbers of the further workers that are not members. A new worker can wait for hours while other hosts change their
+ * workers. If it counted, a change on all hosts would leave an orchestrator with hardly any host to send requests to.
+ */
+async function sparesAmong(workers: readonly Worker[]): Promise<number[]> {
+  const reply = await workers.find(({ number }) => number === 1)?.ask('store members');
+  if (!reply) return [];
+  const members = JSON.parse(reply) as (string | undefined)[];
+  return workers.flatMap(({ number, start }) => (number === 1 || members.includes(start.store?.TRIPTYCH_NODE_ID) ? [] : number));
 }
 
 /** Adds the label `worker` to every sample. The samples of a metric stay together, as the Prometheus text format requires. */
