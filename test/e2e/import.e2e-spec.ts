@@ -9,6 +9,7 @@ import { triptych } from '../../apps/cli/src/testing/triptych.js';
 import { NO_REDIS, startRedis } from '../../libs/data-tools/import/testing/redis-server.js';
 import { lacks } from '../support/capability.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { patientRequest } from '../support/patient-requests.js';
 
 describe('import', () => {
   let cluster: LocalCluster;
@@ -98,14 +99,14 @@ describe('import', () => {
     };
     const json = async (...args: string[]): Promise<unknown> => JSON.parse((await run(...args, '--json')).join('\n'));
     const titles = async (): Promise<string> => {
-      const { body } = await cluster.at('a').get('/v1/users/fay/favorites?include=film');
+      const { body } = await patientRequest(() => cluster.at('a').get('/v1/users/fay/favorites?include=film'));
       return JSON.stringify(body.items.map(({ film }: { film: { title: string } | null }) => film && film.title));
     };
 
     expect(await json('catalog', 'samples')).toMatchObject({ total: expect.toSatisfy((total) => total > 3_000) });
     const films = file('films.csv', 'Title;Year;Genres;Shelf\nAlien;1979;Horror|Sci-Fi;007\nRan;1985;Drama;\n');
     expect(await json('catalog', 'import', films, '--replace')).toMatchObject({ added: 1, changed: 1, total: 2 });
-    const { body } = await cluster.at('a').get('/v1/films/alien-1979');
+    const { body } = await patientRequest(() => cluster.at('a').get('/v1/films/alien-1979'));
     expect(body).toMatchObject({ genre: 'Horror', custom: { Shelf: '007' } });
 
     const list = file(

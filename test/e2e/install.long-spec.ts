@@ -9,6 +9,7 @@ import { lacksNode20, NODE_20 } from '../support/node-20.js';
 import { compileAsUser, installFromGit, installPackage, type InstalledPackage } from '../support/installed-package.js';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
+import { patientFetch } from '../support/patient-requests.js';
 
 const INSTALL_MS = 60_000;
 const START_MS = 90_000;
@@ -169,18 +170,14 @@ it('runs a cluster that a program uses through two zones, with a service and an 
     await installed.compile('two-zones.ts');
     expect(await installed.run('node', 'two-zones.js', ...gateways)).toBe('inception-2010\n');
     expect((await fetch(`${gateways[0]}/docs/swagger-ui.css`)).status).toBe(200);
-    const next = await Promise.all(['ann', 'nobody'].map((user) => fetch(`${gateways[1]}/v1/users/${user}/next-film`)));
+    const next = await Promise.all(['ann', 'nobody'].map((user) => patientFetch(`${gateways[1]}/v1/users/${user}/next-film`)));
     expect(next.map(({ status }) => status)).toEqual([200, 404]);
     expect(await next[0]!.json()).toMatchObject({ filmId: 'inception-2010' });
-    expect(await (await fetch(`${gateways[1]}/v1/users/ann/top-films`)).json()).toMatchObject({
-      films: [{ title: 'Inception' }],
-      degraded: false,
-    });
+    // A page leaves out the parts that miss its deadline.
+    const page = (url: string) => expect.poll(async () => (await fetch(url)).json(), { timeout: START_MS });
+    await page(`${gateways[1]}/v1/users/ann/top-films`).toMatchObject({ films: [{ title: 'Inception' }], degraded: false });
     expect(await (await fetch(`${gateways[0]}/docs/json`)).text()).toContain('/v1/users/{userId}/next-film');
-    const home = (await (await fetch(`${gateways[0]}/v1/users/ann/home`)).json()) as {
-      readonly rows: readonly { readonly title: string }[];
-    };
-    expect(home.rows.map(({ title }) => title)).toEqual(['For the holidays']);
+    await page(`${gateways[0]}/v1/users/ann/home`).toMatchObject({ rows: [{ title: 'For the holidays' }] });
   } finally {
     service?.kill();
     // Like Ctrl-C in a terminal.

@@ -15,8 +15,9 @@ import { decodeClientReply, encodeClientRequest, schemaHash } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient } from '@app/wire';
 import { lastValueFrom, map } from 'rxjs';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { patientFetch } from '../support/patient-requests.js';
 import { sharedCluster } from '../support/shared-cluster.js';
 
 const COORDINATOR = 'a1';
@@ -123,13 +124,16 @@ async function* usersOf(node: string): AsyncGenerator<User> {
   for (let i = 0; ; i++) {
     const name = `late-${i}`;
     const read = { table: 'favorites', row: name, items: [FILM], level: 'ALL' };
-    const replicas = await call<GetReply>(node, PATTERNS.get, read).then(
-      ({ achieved }) => achieved.replicas as readonly NodeId[] as readonly string[],
-      (error: { code?: string }) => {
-        if (error.code === 'STORE_NOT_REPLICA') return null;
-        throw error;
-      },
-    );
+    const readReplicas = () =>
+      call<GetReply>(node, PATTERNS.get, read).then(
+        ({ achieved }) => achieved.replicas as readonly NodeId[] as readonly string[],
+        (error: { code?: string }) => {
+          if (error.code === 'STORE_NOT_REPLICA') return null;
+          throw error;
+        },
+      );
+    // After a fault, the node may not have reconnected to all replicas of this row yet.
+    const replicas = await vi.waitFor(readReplicas, 30_000);
     if (replicas !== null) yield { name, others: replicas.filter((replica) => replica !== node) };
   }
 }
@@ -249,7 +253,7 @@ interface Answer {
 async function ask(zone: string, method: string, user: string, token: string | null = null, level = 'quorum'): Promise<Answer> {
   const list = `${cluster.gateway(zone)}/v1/users/${user}/favorites`;
   const headers = { consistency: level, ...(token !== null && { 'retry-token': token }) };
-  const response = await fetch(method === 'GET' ? list : `${list}/${FILM}`, { method, headers });
+  const response = await patientFetch(method === 'GET' ? list : `${list}/${FILM}`, { method, headers });
   const text = await response.text();
   return {
     status: response.status,

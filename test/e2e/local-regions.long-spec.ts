@@ -9,6 +9,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../support/chromium.js';
 import { eventually } from '../support/local-cluster.js';
+import { patientFetch } from '../support/patient-requests.js';
 
 const PROGRAM = path.resolve('dist/apps/cli/main.js');
 const WITHIN_MS = 60_000;
@@ -38,7 +39,7 @@ const triptych = async (...args: string[]): Promise<string> =>
   (await promisify(execFile)(process.execPath, [PROGRAM, ...args, '--data', directory])).stdout;
 const list = (region: 1 | 2): string => `${printed('Round robin', region)}/v1/users/ann/favorites`;
 const add = async (region: 1 | 2, film: string) =>
-  expect((await fetch(`${list(region)}/${film}`, { method: 'PUT' })).ok).toBe(true);
+  expect((await patientFetch(`${list(region)}/${film}`, { method: 'PUT' })).ok).toBe(true);
 const shows = (region: 1 | 2, film: string): Promise<void> =>
   eventually(async () => (await (await fetch(list(region))).text()).includes(film), WITHIN_MS, `region-${region} shows ${film}`);
 

@@ -11,6 +11,8 @@ const USERS = 8;
 const FILMS = 40;
 const ATTEMPTS = 3;
 const PAUSE_MS = 300;
+/** How long after its start an operation ignores a gateway that sheds load, which these few devices cannot cause. */
+const SHED_PATIENCE_MS = 5_000;
 
 let cluster: LocalCluster;
 beforeAll(async () => {
@@ -68,7 +70,8 @@ class Devices {
     this.operations++;
     let token: string | null = null;
     let last = '';
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const patientUntilMs = performance.now() + SHED_PATIENCE_MS;
+    for (let attempt = 0; attempt < ATTEMPTS;) {
       if (attempt > 0) await delay(attempt * PAUSE_MS);
       const through = 'abc'[('abc'.indexOf(zone) + attempt) % 3]!;
       const response = await fetch(`${cluster.gateway(through)}/v1/users/${user}/${path}`, {
@@ -83,6 +86,8 @@ class Devices {
       if (response.ok) return text;
       token = response.headers.get('retry-token') ?? token;
       last = `${method} ${path} through ${through}: ${response.status} ${text}`;
+      if (text.includes('GATEWAY_OVERLOADED') && performance.now() < patientUntilMs) await delay(PAUSE_MS);
+      else attempt++;
     }
     this.failures.push(last);
     return null;

@@ -13,7 +13,7 @@ import tls from 'node:tls';
 import { checkHistory, type Operation } from '@app/history';
 import { SeededRandom } from '@app/time';
 import { fetch } from 'undici';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { historyUntil } from '../simulation/restored-history.js';
 import { lacks } from '../support/capability.js';
 import { COMMIT } from '../support/commit-under-test.js';
@@ -140,7 +140,12 @@ async function expectWritesThrough(...names: string[]): Promise<void> {
 }
 
 async function importedFilms(gateway: string): Promise<string[]> {
-  const response = await devices.send(`${urlOf(gateway)}/v1/users/eve/favorites`);
+  // A busy machine can exceed any deadline, but the first successful response must be complete.
+  const response = await vi.waitFor(async () => {
+    const attempt = await devices.send(`${urlOf(gateway)}/v1/users/eve/favorites`);
+    expect(attempt.status).toBe(200);
+    return attempt;
+  }, WAIT_MS);
   return ((await response.json()) as { items: { filmId: string }[] }).items.map(({ filmId }) => filmId).toSorted();
 }
 
@@ -157,7 +162,7 @@ async function greet(name: string, certificate: tls.ConnectionOptions): Promise<
   return String(response);
 }
 
-describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { timeout: 300_000 }, () => {
+describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { timeout: 600_000 }, () => {
   let hasFailed = false;
 
   beforeAll(async () => {

@@ -6,6 +6,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../support/local-cluster.js';
 import { OwnCluster } from '../support/own-cluster.js';
+import { patientFetch } from '../support/patient-requests.js';
 
 let cluster: OwnCluster;
 beforeAll(async () => {
@@ -19,13 +20,13 @@ const copy = (from: string, to: string): void =>
 it('gateways and store nodes run with environment variables alone, and copies of their stopped directories are a backup', async () => {
   await cluster.start();
   for (const film of ['heat', 'ran'])
-    expect((await fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method: 'PUT' })).status).toBe(200);
+    expect((await patientFetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method: 'PUT' })).status).toBe(200);
   expect(await cluster.films(1)).toEqual(['heat', 'ran']);
   await cluster.stop();
 
   copy('data', 'backup');
   await cluster.start();
-  expect((await fetch(`${cluster.gateway(2)}/v1/users/ann/favorites/heat`, { method: 'DELETE' })).status).toBe(204);
+  expect((await patientFetch(`${cluster.gateway(2)}/v1/users/ann/favorites/heat`, { method: 'DELETE' })).status).toBe(204);
   await cluster.stop();
 
   rmSync(cluster.in('data'), { recursive: true });

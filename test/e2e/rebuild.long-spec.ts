@@ -97,7 +97,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))('a store process that h
       const seeds = plan.processes.filter(({ role }) => role === 'store');
       const connection = connectListStore({ seeds, clusterId: identity.clusterId, nodeName: 'test', zone: zoneId('zone-b') });
       try {
-        await whenReady(connection);
+        await whenReady(connection, TIMEOUT_MS);
         const context = () => serviceContext('test', systemClock.monotonicMs() + 10_000);
         for (const { table, row, items } of LISTS)
           for (let from = 0; from < items.length; from += 50) {

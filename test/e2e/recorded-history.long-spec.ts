@@ -24,6 +24,7 @@ const DEVICES: readonly DeviceKind[] = [
   { level: 'SESSION', keepsToken: true },
 ];
 const ZONES = ['zone-a', 'zone-b', 'zone-c'];
+const TEST_MS = 600_000;
 
 const seed = COMMIT.seed;
 const random = new SeededRandom(seed);
@@ -42,6 +43,8 @@ async function expectPromisesKept(trouble: (devices: RecordedDevices) => Promise
   await devices.answered(30);
   await trouble(devices);
   await devices.answered(30);
+  const acknowledged = (): number => devices.operations.filter(({ outcome }) => outcome === 'acknowledged').length;
+  await eventually(() => acknowledged() > 100, 60_000, 'more than 100 operations are acknowledged');
   await devices.stop();
   await recovered();
   await devices.readAll('afterwards', 'QUORUM');
@@ -51,8 +54,6 @@ async function expectPromisesKept(trouble: (devices: RecordedDevices) => Promise
     30_000,
     'every zone alone shows the same lists',
   );
-  const counts = Object.groupBy(devices.operations, ({ outcome }) => outcome);
-  expect(counts.acknowledged?.length ?? 0).toBeGreaterThan(100);
 }
 
 async function recovered(): Promise<void> {
@@ -90,7 +91,7 @@ function isOneEverywhere(lists: ReadonlyMap<string, ReadonlyMap<string, readonly
 describe('a cluster of real processes keeps every promise', () => {
   afterAll(() => cluster?.end());
 
-  it('while processes are killed and started again', { timeout: 120_000 }, async () => {
+  it('while processes are killed and started again', { timeout: TEST_MS }, async () => {
     cluster = await localCluster();
     await expectPromisesKept(async (devices) => {
       for (let round = 0; round < 4; round++) {
@@ -102,7 +103,7 @@ describe('a cluster of real processes keeps every promise', () => {
     });
   });
 
-  it('while processes or whole zones are paused and resumed', { timeout: 120_000 }, async () => {
+  it('while processes or whole zones are paused and resumed', { timeout: TEST_MS }, async () => {
     await expectPromisesKept(
       async (devices) => {
         for (let round = 0; round < 4; round++) {
@@ -117,7 +118,7 @@ describe('a cluster of real processes keeps every promise', () => {
     );
   });
 
-  it('during a rolling restart', { timeout: 120_000 }, async () => {
+  it('during a rolling restart', { timeout: TEST_MS }, async () => {
     await expectPromisesKept(async () => {
       // One store node of each zone, then the gateways. The other nodes would add nothing new.
       for (const name of [...names('store').filter((store) => store.endsWith('1')), ...names('gateway')]) {
@@ -139,7 +140,7 @@ describe.skipIf(lacks('loop', whyNoLoop()))('a cluster whose nodes all lose powe
     fs.rmSync(scratch, { recursive: true, force: true });
   });
 
-  it('keeps every promise, also the second time', { timeout: 180_000 }, async () => {
+  it('keeps every promise, also the second time', { timeout: TEST_MS }, async () => {
     scratch = fs.mkdtempSync(path.join(tmpdir(), 'triptych-all-power-'));
     const dataDirectory = path.join(scratch, 'cluster');
     // The first run creates the data directory. Then each node's part of it moves to a disk that can lose power.

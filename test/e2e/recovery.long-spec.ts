@@ -105,7 +105,7 @@ it('nodes that were restored to different times reject each other, and serve the
     await expect.poll(() => processes.logged(name, 'handshake failed'), SOON).toContainEqual(rejection);
     await expect.poll(() => processes.health(name), SOON).toMatch(/^503 .*different restore point/);
   }
-  expect(await processes.health('c1')).toContain(`theirs: cluster own at ${at}`);
+  await expect.poll(() => processes.health('c1'), SOON).toContain(`theirs: cluster own at ${at}`);
   expect((await stateOf('a1')).restorePoint).toBe(`cluster own at ${at}`);
 
   await processes.stop('c1');

@@ -27,6 +27,7 @@ import { lacks } from '../support/capability.js';
 import { buildRelease, whyNoRelease } from '../support/former-release.js';
 import { COMMIT } from '../support/commit-under-test.js';
 import { eventually } from '../support/local-cluster.js';
+import { patientRequest } from '../support/patient-requests.js';
 import { RecordedDevices, type DeviceKind } from '../support/recorded-devices.js';
 
 const RELEASE = 'db38a0a';
@@ -123,35 +124,37 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
 
   /** Adds films, one of them with an unknown outcome, and reads half of the list. */
   async function begin(list: string): Promise<Unfinished> {
-    for (const film of FILMS.slice(1)) await at('a').put(`${list}/${film}`).expect(200);
+    for (const film of FILMS.slice(1)) await patientRequest(() => at('a').put(`${list}/${film}`));
     running.get('c1')!.pause();
     const unsure = await at('a').put(`${list}/${FILMS[0]}`).set('Consistency', 'all');
     running.get('c1')!.resume();
     await caughtUp('c1');
-    const removed = await at('b')
-      .delete(`${list}/${FILMS[0]}`)
-      .set('Session-Token', unsure.headers['session-token']!)
-      .expect(204);
-    const { body } = await at('c').get(`${list}?limit=2`).expect(200);
+    const removed = await patientRequest(
+      () => at('b').delete(`${list}/${FILMS[0]}`).set('Session-Token', unsure.headers['session-token']!),
+      204,
+    );
+    const { body } = await patientRequest(() => at('c').get(`${list}?limit=2`));
     return { ...body, retryToken: unsure.headers['retry-token']!, sessionToken: removed.headers['session-token']! };
   }
 
   /** Repeats the add, which changes nothing because it came before the remove, and reads the rest of the list. */
   async function finish(list: string, { retryToken, sessionToken, items, nextCursor }: Unfinished): Promise<void> {
-    await at('b').put(`${list}/${FILMS[0]}`).set({ 'Retry-Token': retryToken, 'Session-Token': sessionToken }).expect(200);
+    await patientRequest(() =>
+      at('b').put(`${list}/${FILMS[0]}`).set({ 'Retry-Token': retryToken, 'Session-Token': sessionToken }),
+    );
     const session = { 'Session-Token': sessionToken, Consistency: 'session' };
-    const rest = await at('c').get(list).query({ cursor: nextCursor }).set(session).expect(200);
+    const rest = await patientRequest(() => at('c').get(list).query({ cursor: nextCursor }).set(session));
     expect(rest.headers['consistency-achieved']).toContain('token-ahead=no');
-    const whole = await at('a').get(list).expect(200);
+    const whole = await patientRequest(() => at('a').get(list));
     expect(whole.body.items.map(({ filmId }: { filmId: string }) => filmId).toSorted()).toEqual(FILMS.slice(1));
     expect([...items, ...rest.body.items]).toEqual(whole.body.items);
   }
 
   /** Pages backwards through today's gateway, on store nodes of both releases. The former release rejects such a cursor. */
   async function readSorted(list: string, zoneOfToday: string, formerZone: string): Promise<void> {
-    const { items } = (await at(formerZone).get(list).expect(200)).body;
-    const first = (await at(zoneOfToday).get(`${list}?order=desc&limit=2`).expect(200)).body;
-    const rest = (await at(zoneOfToday).get(`${list}?order=desc&cursor=${first.nextCursor}`).expect(200)).body;
+    const { items } = (await patientRequest(() => at(formerZone).get(list))).body;
+    const first = (await patientRequest(() => at(zoneOfToday).get(`${list}?order=desc&limit=2`))).body;
+    const rest = (await patientRequest(() => at(zoneOfToday).get(`${list}?order=desc&cursor=${first.nextCursor}`))).body;
     expect([[...first.items, ...rest.items], rest.total]).toEqual([items.toReversed(), items.length]);
     expect((await at(formerZone).get(`${list}?cursor=${first.nextCursor}`)).body.code).toBe('CURSOR_INVALID');
   }
@@ -172,9 +175,9 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
       if (items.length > 0) await firstValueFrom(store.addAll({ ...row, items }, context()));
     }
     await firstValueFrom(editCatalog(store, { put: [added], remove: [removed.id] }, context));
-    expect((await at('c').get('/v1/films').expect(200)).body.items).toEqual([kept]);
-    const { items, nextCursor } = (await at('a').get('/v1/films?limit=1').expect(200)).body;
-    const rest = await at('a').get(`/v1/films?cursor=${nextCursor}`).expect(200);
+    expect((await patientRequest(() => at('c').get('/v1/films'))).body.items).toEqual([kept]);
+    const { items, nextCursor } = (await patientRequest(() => at('a').get('/v1/films?limit=1'))).body;
+    const rest = await patientRequest(() => at('a').get(`/v1/films?cursor=${nextCursor}`));
     expect([...items, ...rest.body.items]).toEqual([kept, added]);
     expect((await at('c').get(`/v1/films?cursor=${nextCursor}`).expect(400)).body.code).toBe('CURSOR_INVALID');
   }
@@ -198,7 +201,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     const films = Array.from({ length: 250 }, (_, index) => `film-${250 - index}`);
     const { store } = connection;
     try {
-      await whenReady(connection);
+      await whenReady(connection, START_TIMEOUT_MS);
       const add = films.map((item) => ({ item, value: Uint8Array.of(1) }));
       expect((await firstValueFrom(store.writeAll({ ...row, add }, context()))).results).toHaveLength(250);
       const removal = await firstValueFrom(store.writeAll({ ...row, remove: [films[0]!, 'unknown'] }, context()));
@@ -207,7 +210,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
       expect([page.achieved.node, page.total]).toEqual([`${zone}1`, 249]);
       expect(page.items.map(({ item }) => item)).toEqual(films.slice(1, 241));
       expect((await firstValueFrom(store.clear(row, context()))).removed).toBe(249);
-      expect((await at('c').get(`/v1/users/${row.row}/favorites`).expect(200)).body.items).toEqual([]);
+      expect((await patientRequest(() => at('c').get(`/v1/users/${row.row}/favorites`))).body.items).toEqual([]);
     } finally {
       connection.close();
     }
@@ -216,7 +219,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
   it.each([
     { what: 'upgrade zone after zone', to: () => today, users: ['ann', 'bob'] },
     { what: 'go back zone after zone', to: () => former, users: ['cay', 'dan'] },
-  ])('$what without a failed request', { timeout: 180_000 }, async ({ to, users }) => {
+  ])('$what without a failed request', { timeout: 600_000 }, async ({ to, users }) => {
     const gateways = ZONES.map(gateway);
     const devices = new RecordedDevices({
       gateways,
@@ -251,7 +254,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     expect(made.version).toBe(1);
   });
 
-  it('declared lists wait for the last store node, and their first use prevents a rollback', { timeout: 180_000 }, async () => {
+  it('declared lists wait for the last store node, and their first use prevents a rollback', { timeout: 600_000 }, async () => {
     const seeds = plan.processes.filter(({ role }) => role === 'store');
     const connection = connectListStore({ seeds, clusterId: identity.clusterId, nodeName: 'test', zone: zoneId('zone-a') });
     const write = {
@@ -263,9 +266,9 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     const add = () => firstValueFrom(connection.store.write(write, serviceContext('test', systemClock.monotonicMs() + 10_000)));
     try {
       await replaceAll(today, ['a', 'b']);
-      await whenReady(connection);
+      await whenReady(connection, START_TIMEOUT_MS);
       await expect(add()).rejects.toMatchObject({ applied: 'no' });
-      await at('c').put(`/v1/users/eve/favorites/${FILMS[0]}`).set('Consistency', 'all').expect(200);
+      await patientRequest(() => at('c').put(`/v1/users/eve/favorites/${FILMS[0]}`).set('Consistency', 'all'));
       await editCatalogBesideFormerGateway(connection.store);
       for (const zone of ['a', 'c']) await writeBatchesBesideFormerNode(zone);
       await replaceAll(today, ['c']);

@@ -13,6 +13,7 @@ import { isEs2018 } from '../repository/chromium-68.js';
 import { lacks } from '../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../support/chromium.js';
 import { eventually } from '../support/local-cluster.js';
+import { patientFetch } from '../support/patient-requests.js';
 
 const PROGRAM = path.resolve('dist/apps/cli/main.js');
 const START_TIMEOUT_MS = 240_000;
@@ -121,12 +122,12 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
     await cards(otherTv, 'My list').nth(1).waitFor();
     expect(await titles(otherTv, 'My list')).toEqual(['the-dark-knight-2008', 'inception-2010']);
     const [gateway] = gateways.filter((_, index) => index !== 'abc'.indexOf(zone.at(-1)!));
-    const list = (await (await fetch(`${gateway}/v1/users/ann/favorites`)).json()) as { items: { filmId: string }[] };
+    const list = (await (await patientFetch(`${gateway}/v1/users/ann/favorites`)).json()) as { items: { filmId: string }[] };
     expect(list.items.map(({ filmId }) => filmId)).toEqual(['the-dark-knight-2008', 'inception-2010']);
     expect(pageErrors).toEqual([]);
     // Another device fills the list for the picture.
     const more = ['the-matrix-1999', 'fargo-1996', 'grease-1978', 'toy-story-3-2010', 'the-godfather-1972'];
-    for (const film of more) await fetch(`${gateway}/v1/users/ann/favorites/${film}`, { method: 'PUT' });
+    for (const film of more) await patientFetch(`${gateway}/v1/users/ann/favorites/${film}`, { method: 'PUT' });
     await cards(tv, 'My list').nth(6).waitFor();
     await picture();
   });

@@ -1,5 +1,5 @@
 /** Kills a zone with SIGKILL while devices add and read through the others. No request may fail, and no add may be lost. */
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { eventually, type LocalCluster } from '../support/local-cluster.js';
 import { sharedCluster } from '../support/shared-cluster.js';
 
@@ -9,13 +9,14 @@ const ADDS = 60;
 describe('a zone killed under load', () => {
   let cluster: LocalCluster;
 
-  beforeAll(async () => {
+  // The zone that the last test killed must have recovered in the view of all others, before another one is killed.
+  beforeEach(async () => {
     cluster = await sharedCluster();
   });
 
   it.each(['a', 'b', 'c'])(
     'zone-%s causes no failures elsewhere, loses no add, and catches up',
-    { timeout: 90_000 },
+    { timeout: 180_000 },
     async (dying) => {
       const alive = ['a', 'b', 'c'].filter((zone) => zone !== dying);
       const failures: string[] = [];

@@ -18,6 +18,7 @@ import { blockingSession } from '../support/blocking-session.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../support/cassandra.js';
 import { concurrently, eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { patientRequest } from '../support/patient-requests.js';
 import { RecordedDevices } from '../support/recorded-devices.js';
 
 /** Enough for several lists in each part of the table. */
@@ -199,7 +200,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('migrate, between Cassandra an
       // A write in flight may have reached only one store.
       await eventually(async () => (await begin('check', '--report', report).ended) === 0, SOON_MS, 'all are equal');
       // Batches and clears from just before a cutover are in the store that serves after it.
-      const change = (body: object) => cluster.at('a').post('/v1/users/cy/favorites').send(body).expect(200);
+      const change = (body: object) => patientRequest(() => cluster.at('a').post('/v1/users/cy/favorites').send(body));
       const many = Array.from({ length: 250 }, (_, at) => `film-${999 - at}`);
       await change({ add: ['cleared'] });
       await change({ clear: true });

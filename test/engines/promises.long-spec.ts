@@ -10,7 +10,7 @@ import type { ListStore } from '@app/list-store';
 import { connectListStore, whenReady } from '@app/store-client';
 import { systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { openCqlSession } from '../../libs/engines/cassandra-driver/driver.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra } from '../support/cassandra.js';
@@ -104,21 +104,16 @@ const context = (timeoutMs = 5_000): CallContext => ({
 });
 const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
 const listOf = (row: string) => ({ table: 'favorites', row }) as const;
-const write = (store: ListStore, row: string, item: string, operation: Operation = ADD) =>
-  lastValueFrom(store.write({ ...listOf(row), item, operation, level: 'QUORUM' }, context()));
+const write = (store: ListStore, row: string, item: string, operation: Operation = ADD, level: 'QUORUM' | 'ALL' = 'QUORUM') =>
+  lastValueFrom(store.write({ ...listOf(row), item, operation, level }, context()));
 const films = async (store: ListStore, row: string, level: 'QUORUM' | 'ALL' = 'QUORUM') =>
   (await lastValueFrom(store.list({ ...listOf(row), limit: 500, level }, context()))).items.map(({ item }) => item);
 
+/** Returns the first result of a call that does not fail. Nodes that have just started can exceed any deadline. */
+const patiently = <Result>(call: () => Promise<Result>): Promise<Result> => vi.waitFor(call, 120_000);
+
 async function untilReadable(store: ListStore, started: 'last' | 'others'): Promise<void> {
-  await eventually(
-    () =>
-      films(store, 'nobody', started === 'last' ? 'ALL' : 'QUORUM').then(
-        () => true,
-        () => false,
-      ),
-    120_000,
-    'enough nodes answer',
-  );
+  await patiently(() => films(store, 'nobody', started === 'last' ? 'ALL' : 'QUORUM'));
 }
 
 describe.each([
@@ -133,12 +128,12 @@ describe.each([
   afterAll(async () => engine?.end());
 
   it.skipIf(isMissing)('lists are read and written while a zone is dead', async () => {
-    await write(engine.store, 'ann', 'kept');
-    await write(engine.store, 'ann', 'removed');
+    // The next test needs the last node to have these films.
+    for (const film of ['kept', 'removed']) await patiently(() => write(engine.store, 'ann', film, ADD, 'ALL'));
     await engine.kill('last');
-    await write(engine.store, 'ann', 'added');
-    await write(engine.store, 'ann', 'removed', { kind: 'remove' });
-    expect(await films(engine.store, 'ann')).toEqual(['kept', 'added']);
+    await patiently(() => write(engine.store, 'ann', 'added'));
+    await patiently(() => write(engine.store, 'ann', 'removed', { kind: 'remove' }));
+    expect(await patiently(() => films(engine.store, 'ann'))).toEqual(['kept', 'added']);
   });
 
   it.skipIf(isMissing)(
@@ -146,7 +141,7 @@ describe.each([
     async () => {
       await engine.forgetRemovals();
       await engine.start('last');
-      expect((await films(engine.store, 'ann', 'ALL')).includes('removed')).toBe(isCassandra);
+      expect((await patiently(() => films(engine.store, 'ann', 'ALL'))).includes('removed')).toBe(isCassandra);
     },
   );
 
@@ -170,7 +165,7 @@ describe.each([
       await concurrently(
         acknowledged,
         8,
-        async (film) => void ((await films(engine.store, `user-${film}`)).length === 0 && lost.push(film)),
+        async (film) => void ((await patiently(() => films(engine.store, `user-${film}`))).length === 0 && lost.push(film)),
       );
       console.log(
         `${isCassandra ? 'Cassandra' : 'the own engine'}: ${lost.length} of ${acknowledged.length} acknowledged adds lost`,

@@ -130,10 +130,15 @@ describe.skipIf(lacks('prometheus', NO_PROMETHEUS))('a cluster watched by Promet
     await vi.waitFor(() => expect([requests().length, spansOf('store.commit').length > 0]).toEqual([1, true]), WITHIN_MS);
     const [request] = requests();
     // More than one if the first coordinator was late.
-    const commits = spansOf('store.commit');
-    expect([request!.parent, ...commits.map(({ parent }) => parent)]).toEqual([device, ...commits.map(() => request!.spanId)]);
-    const replicas = spansOf('store.peer').filter(({ parent }) => commits.some(({ spanId }) => spanId === parent));
-    expect(new Set([...commits, ...replicas].map(({ instance }) => instance))).toEqual(new Set(['a1', 'b1', 'c1']));
+    const commits = () => spansOf('store.commit');
+    const replicas = () => spansOf('store.peer').filter(({ parent }) => commits().some(({ spanId }) => spanId === parent));
+    // Each process exports its spans on its own schedule.
+    const instances = () => new Set([...commits(), ...replicas()].map(({ instance }) => instance));
+    await expect.poll(instances, { timeout: WITHIN_MS }).toEqual(new Set(['a1', 'b1', 'c1']));
+    expect([request!.parent, ...commits().map(({ parent }) => parent)]).toEqual([
+      device,
+      ...commits().map(() => request!.spanId),
+    ]);
   });
 
   it('raises no alert in an ordinary run, and one when a zone is lost, which says what to start', async () => {
@@ -150,13 +155,15 @@ describe.skipIf(lacks('prometheus', NO_PROMETHEUS))('a cluster watched by Promet
     expect(groups.flatMap(({ rules }) => rules).filter(({ health }) => health !== 'ok')).toEqual([]);
 
     await cluster.kill('zone-b');
-    await eventually(async () => (await firing()).length > 0, WITHIN_MS, 'an alert');
-    expect(await firing()).toMatchObject([
-      {
-        labels: { alertname: 'FavoritesAtRisk', severity: 'page' },
-        annotations: { description: 'Start b1, gateway-b. Do not stop any other process until this alert clears.' },
-      },
-    ]);
+    // After a scrape has timed out, the description names that process too, until the next scrape.
+    await expect
+      .poll(firing, { timeout: WITHIN_MS })
+      .toMatchObject([
+        {
+          labels: { alertname: 'FavoritesAtRisk', severity: 'page' },
+          annotations: { description: 'Start b1, gateway-b. Do not stop any other process until this alert clears.' },
+        },
+      ]);
   });
 
   it('shows data in every panel', async () => {

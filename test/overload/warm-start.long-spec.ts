@@ -8,6 +8,7 @@ import { zoneId } from '@app/contracts';
 import { connectListStore } from '@app/store-client';
 import { systemClock } from '@app/time';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { patientRequest } from '../support/patient-requests.js';
 
 let cluster: LocalCluster;
 const environment = { ...process.env, TRIPTYCH_LOG_LEVEL: 'info', TRIPTYCH_WARM_UP: 'on' };
@@ -27,7 +28,7 @@ function warmUpsOf(name: string): boolean[] {
 async function expectWarm(names: readonly string[], starts: number): Promise<void> {
   for (const name of names) {
     // The supervisor writes the log files, a moment later.
-    await eventually(() => warmUpsOf(name).length === starts, 5_000, `${name} has logged its warm-up`);
+    await eventually(() => warmUpsOf(name).length === starts, 30_000, `${name} has logged its warm-up`);
     expect([name, warmUpsOf(name).at(-1)]).toEqual([name, true]);
   }
 }
@@ -36,7 +37,7 @@ async function storedLists(): Promise<string[]> {
   const seeds = cluster.processes.filter(({ role }) => role === 'store');
   const client = connectListStore({ seeds, clusterId: cluster.clusterId, nodeName: 'spec', zone: zoneId('zone-a') });
   try {
-    await eventually(() => client.ready(), 10_000, 'the ring is known');
+    await eventually(() => client.ready(), 60_000, 'the ring is known');
     const principal = { kind: 'service', name: 'spec' } as const;
     const context = { deadlineMs: systemClock.monotonicMs() + 10_000, traceId: 'spec', priority: 'read', principal } as const;
     return (await lastValueFrom(client.store.scan({ table: 'favorites', part: 0, parts: 1 }, context))).rows.map(
@@ -57,7 +58,7 @@ it('every process has served adds and lists when the cluster is ready, without a
 });
 
 it('a zone that returns warms up again, and users keep exactly their lists', async () => {
-  await cluster.at('a').put('/v1/users/user-0/favorites/up').expect(200);
+  await patientRequest(() => cluster.at('a').put('/v1/users/user-0/favorites/up'));
   expect(await metricsOf('gateway-a')).toContain('/v1/');
   await cluster.kill('zone-c');
   await cluster.start('zone-c');

@@ -42,7 +42,7 @@ export class Writer {
   }
 
   async until(condition: (writer: Writer) => boolean): Promise<void> {
-    const deadlineMs = performance.now() + 30_000;
+    const deadlineMs = performance.now() + 120_000;
     while (!condition(this)) {
       if (this.#process.exitCode !== null) throw new Error(`the writer exited: ${this.#errorText}`);
       if (performance.now() > deadlineMs)

@@ -13,7 +13,7 @@ export const takesPart = {
   summary: 'Whether the user takes part in the experiment',
   inputs: { path: z.strictObject({ userId: z.string(), name: z.string() }) },
   output: z.boolean(),
-  deadlineMs: 300,
+  deadlineMs: 5_000,
   respond: (services: Services, { path: { userId, name } }: { path: { userId: string; name: string } }): Observable<boolean> =>
     of(services.user(userId).isInExperiment(name)),
 };

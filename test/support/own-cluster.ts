@@ -12,6 +12,7 @@ import { promisify } from 'node:util';
 import type { StoreNodeState } from '@app/admin-api';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from './local-cluster.js';
+import { patientFetch } from './patient-requests.js';
 
 const HOST = '127.0.0.1';
 const ZONES = ['a', 'b', 'c'];
@@ -120,7 +121,7 @@ export class OwnCluster {
 
   /** Returns a user's films, or the response status if it is not 200. */
   async films(index: number, user = 'ann'): Promise<string[] | number> {
-    const response = await fetch(`${this.gateway(index)}/v1/users/${user}/favorites?limit=500`);
+    const response = await patientFetch(`${this.gateway(index)}/v1/users/${user}/favorites?limit=500`);
     return response.status === 200
       ? ((await response.json()) as { items: { filmId: string }[] }).items.map(({ filmId }) => filmId)
       : response.status;

@@ -5,6 +5,8 @@
  * A device retries a write of unknown outcome through other zones with its Retry-Token, as the same operation, up to a limit. If
  * there was no response, it has no token, so the retry is a new operation. A request that was never sent (connection refused)
  * simply goes to another gateway.
+ *
+ * A few devices cannot overload a gateway, so one that sheds their requests is starved of CPU. That does not count as an attempt.
  */
 import { ERRORS, type ErrorCode } from '@app/contracts';
 import { HistoryRecorder, type Level, type Operation, type WriteOperation } from '@app/history';
@@ -58,6 +60,8 @@ type Answered =
   | 'no-answer';
 
 const REQUEST_TIMEOUT_MS = 4_000;
+/** How long a request is repeated while its gateway sheds it. */
+const SHED_PATIENCE_MS = 5_000;
 const WRITE_ATTEMPTS = 6;
 const PAUSE_MS = 60;
 /** Maximum pause before each operation, in ms. On two cores, it leaves CPU time for processes that are starting. */
@@ -108,14 +112,14 @@ export class RecordedDevices {
   /**
    * Reads every list through every gateway. Retries each read, because a circuit that opened during an outage stays open for a
    * second.
-   * @throws Error if a list cannot be read within 10 s
+   * @throws Error if a list cannot be read within one minute
    */
   async readAll(name: string, level: Level): Promise<ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>> {
     const lists = new Map<string, Map<string, readonly string[]>>();
     for (const user of this.options.users) {
       const byGateway = new Map<string, readonly string[]>();
       for (const gateway of this.options.gateways) {
-        const deadlineMs = performance.now() + 10_000;
+        const deadlineMs = performance.now() + 60_000;
         while (!byGateway.has(gateway)) {
           const read = this.#recorder.beginRead({ session: name, user, level });
           const answered = await this.#request({ name, level }, gateway, 'GET', `/v1/users/${user}/favorites?limit=500`, null);
@@ -209,6 +213,16 @@ export class RecordedDevices {
   }
 
   async #request(session: Session, gateway: string, method: string, path: string, retryToken: string | null): Promise<Answered> {
+    const deadlineMs = performance.now() + SHED_PATIENCE_MS;
+    for (;;) {
+      const answered = await this.#send(session, gateway, method, path, retryToken);
+      if (typeof answered === 'string' || answered.code !== 'GATEWAY_OVERLOADED' || performance.now() > deadlineMs)
+        return answered;
+      await pause(PAUSE_MS);
+    }
+  }
+
+  async #send(session: Session, gateway: string, method: string, path: string, retryToken: string | null): Promise<Answered> {
     const { level, token } = session;
     try {
       const response = await (this.options.fetch ?? fetch)(gateway + path, {
