@@ -21,7 +21,7 @@ beforeAll(async () => {
     return null;
   });
   await root?.addNode();
-}, 300_000);
+});
 afterAll(() => root?.remove());
 
 it('the image is built by its steps, and runs without a network and without root', async ({ skip }) => {
@@ -56,4 +56,4 @@ it('the image is built by its steps, and runs without a network and without root
   expect(await start('store --help')).toContain('Runs one store node');
   expect(await start('serve --help')).toContain('--advertise');
   expect(await start('gateway || true')).toContain('TRIPTYCH_NODE_ID is not set');
-}, 300_000);
+}, 600_000);

@@ -13,7 +13,7 @@ import { lacks } from '../support/capability.js';
 import { Dialer } from '../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../support/hosts/host-network.js';
 import { startKubernetesApi, whyNoKubernetes, type KubernetesApi } from '../support/kubernetes-api.js';
-import { eventually } from '../support/local-cluster.js';
+import { eventually, untilServed } from '../support/local-cluster.js';
 import { environmentOf } from '../support/own-cluster.js';
 
 const NAMESPACE = 'films';
@@ -204,7 +204,7 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
 
   it.skipIf(lacks('namespaces', whyNoNamespaces()))(
     'starts a cluster with TLS, access control and metrics, which serves reads once all its volumes are full',
-    { timeout: 180_000 },
+    { timeout: 360_000 },
     async () => {
       const network = await HostNetwork.create(mkdtempSync(path.join(directory, 'pods-')));
       onTestFinished(() => network.destroy());
@@ -234,13 +234,13 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
       const readiness = () => Promise.all([{ isReady }, ...pods].map((pod) => pod.isReady()));
       // While the other two accept writes, the disruption budget must count the read-only pod as unavailable.
       await fillDisk();
-      expect((await send('PUT', '/alien-1979')).ok).toBe(true);
+      expect((await untilServed(() => send('PUT', '/alien-1979'))).ok).toBe(true);
       await expect.poll(readiness, { timeout: 30_000 }).toEqual([false, true, true]);
       for (const pod of pods) await pod.fillDisk();
       const isFull = async () => (await send('PUT', '/heat-1995'), (await get('metrics', '/health/ready')).status === 503);
       await eventually(isFull, 30_000, 'the last node is read-only');
       await expect.poll(readiness, { timeout: 30_000 }).toEqual([true, true, true]);
-      expect(await (await send('GET')).text()).toContain('alien-1979');
+      expect(await (await untilServed(() => send('GET'))).text()).toContain('alien-1979');
     },
   );
 

@@ -80,7 +80,7 @@ it('lets the console write to a list', async () => {
 it('lets the drill load it', async () => {
   const { code, output } = await run('cli/main.js', 'drill', '--peak', '--users', '5', '--list-size', '2');
   expect([code, output]).toEqual([0, expect.stringMatching(/^peak: [1-9]\d* operations per second/m)]);
-}, 60_000);
+});
 
 describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
   it('shows the list with the printed address, and says what is missing without it', async () => {

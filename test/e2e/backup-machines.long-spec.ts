@@ -11,7 +11,7 @@ import { pipeline } from 'node:stream';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
-import { eventually } from '../support/local-cluster.js';
+import { eventually, untilServed } from '../support/local-cluster.js';
 import { OwnCluster, runMachinesProgram, type Variables } from '../support/own-cluster.js';
 
 const CLUSTER_IDS = ['before', 'after'] as const;
@@ -47,7 +47,9 @@ it('a cluster in production is backed up while it serves, and restored node by n
   const backup = after.in('backup');
   const key = path.join(after.directory, 'films.key');
   const put = async (cluster: OwnCluster, film: string, headers: Record<string, string> = {}): Promise<string> => {
-    const response = await fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method: 'PUT', headers });
+    const response = await untilServed(() =>
+      fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method: 'PUT', headers }),
+    );
     expect(response.status).toBe(200);
     return response.headers.get('session-token')!;
   };
@@ -98,8 +100,11 @@ it('a cluster in production is backed up while it serves, and restored node by n
   // Devices continue with the tokens that they have.
   await put(after, 'new', { 'session-token': token });
   expect(await after.films(2)).toEqual([...films, 'new']);
+  // The gateways are ready before the last node has compared its rows.
   for (const index of [0, 1, 2])
-    expect(await after.state(index)).toMatchObject({ store: { damagedRows: 0, slotSync: { waitingSlots: 0 } } });
+    await expect
+      .poll(() => after.state(index), { timeout: 60_000 })
+      .toMatchObject({ store: { damagedRows: 0, slotSync: { waitingSlots: 0 } } });
 });
 
 describe('while a node that has begun to join hangs', () => {

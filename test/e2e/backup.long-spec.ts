@@ -6,7 +6,7 @@ import { afterAll, expect, it } from 'vitest';
 import type { ScheduleReport } from '@app/cluster-agent';
 import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { triptych } from '../../apps/cli/src/testing/triptych.js';
-import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { eventually, localCluster, type LocalCluster, untilServed } from '../support/local-cluster.js';
 
 const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
 const backup = path.join(scratch, 'backup');
@@ -42,11 +42,18 @@ class Writer {
     );
   }
 
+  /** Waits until more than ten films that were sent after `sinceMs` are acknowledged. */
+  async writtenSince(sinceMs: number): Promise<void> {
+    await eventually(() => (this.films.at(-11)?.sentMs ?? 0) > sinceMs, 60_000, 'more than ten films are acknowledged');
+  }
+
   async #write(): Promise<void> {
     for (let i = 0; !this.#isOver; i++) {
       const film = `film-${String(i).padStart(4, '0')}`;
       const sentMs = performance.now();
-      const { status, headers } = await cluster!.at('abc'[i % 3]!).put(`/v1/users/${this.user}/favorites/${film}`);
+      const { status, headers } = await untilServed(() =>
+        cluster!.at('abc'[i % 3]!).put(`/v1/users/${this.user}/favorites/${film}`),
+      );
       expect(status).toBe(200);
       this.token = headers['session-token'] as string;
       this.films.push({ film, sentMs, acknowledgedMs: performance.now() });
@@ -66,7 +73,8 @@ const backUp = (): Promise<string[]> => run('backup', '--to', backup);
 const savedErasures = (): string => path.join(scratch, 'erasures.json');
 
 async function expectErased(): Promise<void> {
-  const { body } = await cluster!.at('a').get('/v1/users/cy/export').expect(200);
+  const { status, body } = await untilServed(() => cluster!.at('a').get('/v1/users/cy/export'));
+  expect(status).toBe(200);
   expect(body).toMatchObject({ erasedAt: expect.any(String), favorites: [] });
 }
 
@@ -103,7 +111,7 @@ async function followSchedule(films: number): Promise<void> {
         const { lastRun } = JSON.parse(lines.join('\n')) as ScheduleReport;
         return lastRun?.node === node && lastRun.failure === null;
       },
-      60_000,
+      300_000,
       `${node} completes a backup`,
     );
   await run('backup', 'schedule', '--to', to, '--every', '5s', '--key-file', key);
@@ -116,17 +124,20 @@ async function followSchedule(films: number): Promise<void> {
 
 it(
   'after the loss of all data, lists are as they were at the last backup or at any second before, in a cluster with fewer nodes',
-  { timeout: 240_000 },
+  // A backup runs at the lowest priority, so it can take minutes on a busy machine.
+  { timeout: 900_000 },
   async () => {
     cluster = await localCluster();
-    await cluster.at('a').put('/v1/users/cy/favorites/erased-later').expect(200);
+    expect((await untilServed(() => cluster!.at('a').put('/v1/users/cy/favorites/erased-later'))).status).toBe(200);
     const writers = ['ann', 'bob'].map((user) => new Writer(user));
     const [ann] = writers as [Writer];
     await ann.writtenFor(500);
+    for (const writer of writers) await writer.writtenSince(0);
     await backUp();
     await ann.writtenFor(2_500);
     const then = { wallMs: Date.now(), monotonicMs: performance.now() };
     await ann.writtenFor(2_500);
+    for (const writer of writers) await writer.writtenSince(then.monotonicMs + 1_000);
     for (const writer of writers) await writer.stop();
     await cluster.at('a').delete('/v1/users/bob/favorites/film-0000').expect(204);
     await undoRemovals('bob');
@@ -150,12 +161,10 @@ it(
     await cluster.at('c').put('/v1/users/ann/favorites/new').set('Session-Token', ann.token).expect(200);
     expect(await cluster.films('a', 'ann')).toEqual([...lists[0]!, 'new']);
     for (const store of cluster.processes.filter(({ role }) => role === 'store')) {
-      const state = await adminCall<{ store: object }>(`${cluster.dataDirectory}/admin.token`, store, {
-        method: 'GET',
-        path: 'state',
-        timeoutMs: 5_000,
-      });
-      expect(state.store).toMatchObject({ damagedRows: 0, slotSync: { waitingSlots: 0 } });
+      const state = () =>
+        adminCall<object>(`${cluster!.dataDirectory}/admin.token`, store, { method: 'GET', path: 'state', timeoutMs: 5_000 });
+      // The gateways are ready before the last node has compared its rows.
+      await expect.poll(state, { timeout: 60_000 }).toMatchObject({ store: { damagedRows: 0, slotSync: { waitingSlots: 0 } } });
     }
     await followSchedule(lists[0]!.length + 1 + lists[1]!.length);
     await cluster.end();

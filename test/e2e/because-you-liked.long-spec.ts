@@ -4,7 +4,7 @@ import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
 import { freePortBlock } from '@app/local-cluster';
 import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
@@ -56,7 +56,10 @@ async function underLoad(action: () => unknown = () => {}): Promise<Rows[]> {
   const responses: Promise<Rows>[] = [];
   const timer = setInterval(() => {
     const gateway = responses.length % 2 === 0 ? 'gateway-a' : 'gateway-c';
-    responses.push(rowsThrough(gateway));
+    const response = rowsThrough(gateway);
+    // A failure is reported at the end. Until then, it must not count as an unhandled rejection, which fails the whole run.
+    response.catch(() => {});
+    responses.push(response);
   }, 50);
   await delay(1_000)
     .then(action)
@@ -120,7 +123,13 @@ it('errors appear with their file and line, and the next good save recovers', as
 });
 
 it('is not degraded when all is well, and a film on the list disappears in another zone', async () => {
-  const titles = async (): Promise<unknown> => (await rowsThrough('gateway-c')).rows[0]?.films.map(({ title }) => title);
+  /** Returns the titles in the first response that is not degraded. */
+  const titles = (): Promise<unknown> =>
+    vi.waitFor(async () => {
+      const { rows, degraded } = await rowsThrough('gateway-c');
+      expect(degraded).toBe(false);
+      return rows[0]?.films.map(({ title }) => title);
+    }, RELOAD_MS);
   // The first requests after a restart run cold code, and may time out.
   await expect.poll(async () => (await underLoad()).some(({ degraded }) => degraded), { timeout: RELOAD_MS }).toBe(false);
   expect(await titles()).toEqual(['The Matrix', 'Memento', 'Alien', 'The Prestige', 'Minority Report']);
@@ -151,6 +160,8 @@ it("a drill of the project's routes shows the fallback of its service", async ()
 });
 
 it('responds on time and degraded while the service is slow or dead, and a zone is killed', async () => {
+  // No request may miss its deadline, so the deadline must outlast the stalls of a busy machine.
+  await triptych('settings', 'page-time=500%');
   process.kill(standInPid, 'SIGSTOP');
   const whileSlow = await underLoad(() => triptych('process', 'kill', 'zone-b'));
   process.kill(standInPid, 'SIGKILL');

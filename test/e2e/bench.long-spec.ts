@@ -14,7 +14,7 @@ import { whyNoCounters } from '../../bench/system-counters.js';
 import { lacks } from '../support/capability.js';
 
 /** It takes two minutes on an idle machine. The rest is for busy ones. */
-const RUN_MAX_MS = 540_000;
+const RUN_MAX_MS = 900_000;
 const program = path.resolve(import.meta.dirname, '../../dist/apps/bench/run.js');
 
 /** The parts that run here. `large-node` has a test file of its own. */

@@ -19,6 +19,7 @@ import {
   installProject,
   packedTarball,
 } from '../support/installed-package.js';
+import { untilServed } from '../support/local-cluster.js';
 import { lacksNode20, NODE_20 } from '../support/node-20.js';
 
 const ZONES = ['a', 'b', 'c'] as const;
@@ -237,7 +238,8 @@ describe('the book shop', { timeout: 400_000 }, () => {
       const add = () => as('ann', from, 'b').put(`/v1/users/smith/shelf/from-${from}`);
       // The first requests run cold code, and may time out.
       await expect.poll(async () => (await add()).status, POLL).toBe(200);
-      const { headers } = await add().expect(200);
+      const { status, headers } = await untilServed(add);
+      expect(status).toBe(200);
       const read = () => as('ann', to, 'c').get('/v1/users/smith/shelf').set('Session-Token', headers['session-token']!);
       await expect.poll(async () => (await read()).text, POLL).toContain(`"itemId":"from-${from}"`);
       await as('bob', from, 'b').get('/v1/users/smith/shelf').expect(403);
@@ -252,9 +254,11 @@ describe('the book shop', { timeout: 400_000 }, () => {
     await operate('rotate', 'ca');
     await operate('rotate', 'token-secret');
     expect(certificate()).not.toBe(before);
-    const { headers } = await as('ann', 'gateway', 'b').put('/v1/users/ann/wishes/emma').expect(200);
-    const read = as('ann', 'shop', 'a').get('/v1/users/ann/wishes').set('Session-Token', headers['session-token']!);
-    await read.expect(200, { items: [{ itemId: 'emma' }], nextCursor: null });
+    const added = await untilServed(() => as('ann', 'gateway', 'b').put('/v1/users/ann/wishes/emma'));
+    expect(added.status).toBe(200);
+    const read = () => as('ann', 'shop', 'a').get('/v1/users/ann/wishes').set('Session-Token', added.headers['session-token']!);
+    const { status, body } = await untilServed(read);
+    expect([status, body]).toEqual([200, { items: [{ itemId: 'emma' }], nextCursor: null }]);
   });
 
   it('keeps the guarantees as a gateway while a zone is frozen', async () => {

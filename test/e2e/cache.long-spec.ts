@@ -72,7 +72,7 @@ describe.skipIf(lacksMemcached())('a cluster with a cache in each zone', { timeo
     expect(await triptych('process', 'kill', 'cache-b')).toBe('cache-b  killed\n');
     await untilEveryGateway(nodeIs(0, addressOf('b')));
     await untilZoneBSays('hit; detail=other-zone');
-    const status = await triptych('status');
+    const status = await triptych('status', '--wait', '1m');
     expect(status).toMatch(/^cache in zone-c: hit rate [\d.]+% in \d+ recent lookups?, 1 of 1 node up$/m);
     expect(status).toContain(`0 of 1 node up\n  ${addressOf('b')} is down for gateway-a, gateway-b, gateway-c: `);
     expect(status).toContain('verdict: survives the loss of any zone');

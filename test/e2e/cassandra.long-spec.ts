@@ -12,6 +12,7 @@ import { defer, firstValueFrom, lastValueFrom, of } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { openCqlSession } from '../../libs/engines/cassandra-driver/driver.js';
 import { cassandraSource } from '../../libs/data-tools/import/sources/cassandra-source.js';
+import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { type BlockingSession, blockingSession } from '../support/blocking-session.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../support/cassandra.js';
@@ -62,6 +63,8 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
     });
     try {
       expect(cluster.processes.map(({ role }) => role).sort()).toEqual(['gateway', 'gateway', 'round-robin']);
+      // Cassandra and the gateways have just started, and one request below writes 500 films.
+      await runOn(cluster.dataDirectory, ['settings', 'request-timeout=10s']);
       const film = '/v1/users/ann/favorites/heat-1995';
       const added = await cluster.at('a').put(film).expect(200).expect('Consistency-Achieved', 'quorum; fallback=no');
       expect(added.headers['served-by']).toBe('zone=zone-a; gateway=gateway-a; node=127.0.0.1');

@@ -291,6 +291,8 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
     ['cut off', (zone: string) => wire().inject(zone, 'cut'), (zone: string) => wire().heal(zone)],
     ['paused', (zone: string) => cluster.pause(zone), (zone: string) => cluster.resume(zone)],
   ])('adds films and follows the list while its zone is %s', async (what, harm, undo) => {
+    // A gateway is ready before the store nodes of the other zones reach its zone again.
+    await sharedCluster();
     await eventually(
       async () => (await Promise.all(gateways.map(isReady))).every(Boolean),
       30_000,

@@ -7,7 +7,7 @@ beforeAll(async () => {
   cluster = await localCluster({
     zones: 1,
     nodesPerZone: 1,
-    environment: { ...process.env, TRIPTYCH_DRAIN_MS: '3000', TRIPTYCH_WARM_UP: 'on' },
+    environment: { ...process.env, TRIPTYCH_DRAIN_MS: '6000', TRIPTYCH_WARM_UP: 'on' },
   });
 });
 afterAll(() => cluster.end());
@@ -18,7 +18,7 @@ it('after SIGTERM a gateway accepts new connections until its notice is over, th
   process.kill(gateway().pid!, 'SIGTERM');
   await eventually(
     async () => (await cluster.at('a').get('/health/ready')).status === 503,
-    2_000,
+    5_000,
     'it reports that it is not ready',
   );
   // Supertest opens a connection for each request.

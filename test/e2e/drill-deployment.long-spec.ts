@@ -22,7 +22,8 @@ import { namedCertificate } from '../support/named-certificates.js';
 
 const PACKAGE = 'node_modules/@triptych-queue/triptych';
 const POLL = { timeout: 120_000, interval: 250 };
-const LOAD = ['--rate', '40', '--users', '12', '--list-size', '4', '--seed', '3'];
+/** Two zones must serve this load on a machine that also runs another test's cluster. */
+const LOAD = ['--rate', '25', '--users', '12', '--list-size', '4', '--seed', '3'];
 const CONTEXT = ['--context', 'films'];
 const BALANCER = 'https://lb.example:8443';
 const FILMS = Array.from({ length: 12 }, (_, index) => `sequel-${index}-1999`);

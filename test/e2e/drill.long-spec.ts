@@ -128,7 +128,9 @@ describe('a capacity search', () => {
 describe('a drill', () => {
   it('takes a zone away, brings it back, and ends with a verdict and a report', async () => {
     const script = scriptOf('brief', 10, { atS: 3, forS: 3, fault: { kind: 'kill', target: 'zone-b' } });
-    const { said, code } = drill('--data', cluster.dataDirectory, '--script', script, '--slo', goals(), ...LIGHT);
+    // With the default patience of 150 ms, a device gives up on zones that are merely slow.
+    const flags = ['--script', script, '--slo', goals(), '--patience', '3000', ...LIGHT];
+    const { said, code } = drill('--data', cluster.dataDirectory, ...flags);
     // If the load generator was delayed on a busy machine, the drill exits with 3, "not measured". It still checks the guarantees.
     expect([0, 3], said()).toContain(await code);
     const report = JSON.parse(readFileSync(path.join(scratch, 'brief.json'), 'utf8')) as {

@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { eventually, localCluster } from '../support/local-cluster.js';
+import { eventually, localCluster, untilServed } from '../support/local-cluster.js';
 
 const root = path.resolve(import.meta.dirname, '../..');
 
@@ -30,7 +30,7 @@ it('the gateway shows the rows of a Nest microservice, and earlier ones when it 
     nodesPerZone: 1,
     environment: { ...process.env, TRIPTYCH_SERVICES: `rows=127.0.0.1:${port}` },
   });
-  const home = async () => (await fetch(`${cluster.gateway('a')}/v1/users/ann/home`)).json() as Promise<any>;
+  const home = async () => (await untilServed(() => fetch(`${cluster.gateway('a')}/v1/users/ann/home`))).json() as Promise<any>;
   const service = spawn(process.execPath, ['dist/apps/examples/rows-service.js'], {
     cwd: root,
     env: { ...process.env, TRIPTYCH_DATA: cluster.dataDirectory, PORT: String(port) },

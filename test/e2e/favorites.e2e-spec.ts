@@ -1,6 +1,6 @@
 /** The main use case with real processes: add through one zone, read through another. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { concurrently, eventually, type LocalCluster } from '../support/local-cluster.js';
+import { concurrently, eventually, type LocalCluster, untilServed } from '../support/local-cluster.js';
 import { restartSharedCluster, sharedCluster } from '../support/shared-cluster.js';
 
 const ZONES = ['a', 'b', 'c'];
@@ -35,7 +35,7 @@ describe('a cluster of three zones', () => {
       // A gateway that has just started may refuse some of so many requests, so a device retries.
       await eventually(
         async () => (await cluster.at(zone).put(`/v1/users/crowd/favorites/${film}`)).status === 200,
-        10_000,
+        60_000,
         `${film} is added`,
       );
     });
@@ -70,7 +70,10 @@ describe('a cluster of three zones', () => {
     for (const level of ['one', 'quorum', 'all']) {
       for (const zone of ZONES) {
         const film = `${level}-${zone}`;
-        const added = await cluster.at(zone).put(`/v1/users/levels/favorites/${film}`).set('Consistency', level).expect(200);
+        const add = () => cluster.at(zone).put(`/v1/users/levels/favorites/${film}`).set('Consistency', level);
+        // A write to all replicas fails if one of them stalls.
+        const added = await untilServed(add, () => level === 'all');
+        expect(added.status).toBe(200);
         expect(added.headers['consistency-achieved']).toMatch(new RegExp(level, 'i'));
       }
     }
@@ -84,7 +87,7 @@ describe('a cluster of three zones', () => {
     expect(zonesSeen.size).toBeGreaterThanOrEqual(3);
   });
 
-  it('keeps everything across a restart', async () => {
+  it('keeps everything across a restart', { timeout: 300_000 }, async () => {
     const before = await cluster.films('a', 'crowd');
     cluster = await restartSharedCluster();
     for (const zone of ZONES) expect(await cluster.films(zone, 'crowd')).toEqual(before);

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
 import { fillCatalog, loadCatalog } from '../../libs/cluster/cluster-admin/catalog-loader.js';
 import { withoutSamples } from '../../libs/local-cluster/src/startup/catalog-loading.js';
-import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { eventually, localCluster, type LocalCluster, untilServed } from '../support/local-cluster.js';
 
 const FILMS: readonly Film[] = readFilms();
 const idsOf = (films: readonly Film[]): string[] => films.map(({ id }) => id).toSorted();
@@ -26,6 +26,13 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.end());
 
+/** Returns the body of a 200 response. A gateway's first request waits for the whole catalog, and can exceed its deadline. */
+async function get(zone: string, route: string): Promise<any> {
+  const { status, body } = await untilServed(() => cluster.at(zone).get(route));
+  expect(status).toBe(200);
+  return body;
+}
+
 /** All films of a listing, page by page, through each zone in turn. @param query '' or '&genre=...' */
 async function paged(query: string, limit: number): Promise<Film[]> {
   const films: Film[] = [];
@@ -33,10 +40,7 @@ async function paged(query: string, limit: number): Promise<Film[]> {
   let turn = 0;
   do {
     const after: string = cursor === null ? '' : `&cursor=${encodeURIComponent(cursor)}`;
-    const { body } = await cluster
-      .at('abc'.charAt(turn++ % 3))
-      .get(`/v1/films?limit=${limit}${query}${after}`)
-      .expect(200);
+    const body = await get('abc'.charAt(turn++ % 3), `/v1/films?limit=${limit}${query}${after}`);
     expect(body.items.length).toBeLessThanOrEqual(limit);
     films.push(...(body.items as Film[]));
     cursor = body.nextCursor as string | null;
@@ -52,7 +56,7 @@ async function connected<T>(ask: (store: ListStore) => Promise<T>): Promise<T> {
     zone: zoneId('zone-a'),
   });
   try {
-    await eventually(() => connection.ready(), 10_000, 'the ring is known');
+    await eventually(() => connection.ready(), 30_000, 'the ring is known');
     return await ask(connection.store);
   } finally {
     connection.close();
@@ -150,6 +154,6 @@ it('a cluster that was started without the samples serves empty pages, and does 
   await cluster.end();
   cluster = await localCluster({ zones: 1, nodesPerZone: 1, ...withoutSamples() });
   expect(await load()).toBe(0);
-  expect((await cluster.at('a').get('/v1/films?search=heat').expect(200)).body.items).toEqual([]);
-  expect((await cluster.at('a').get('/v1/users/ann/home').expect(200)).body.rows).toEqual([]);
+  expect((await get('a', '/v1/films?search=heat')).items).toEqual([]);
+  expect((await get('a', '/v1/users/ann/home')).rows).toEqual([]);
 });

@@ -12,7 +12,7 @@ import { PATTERNS } from '@app/contracts';
 import type { ListStoreState } from '@app/store-client';
 import type { CallInFlight } from '@app/wire';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { eventually, type LocalCluster, untilServed } from '../support/local-cluster.js';
 import { sharedCluster } from '../support/shared-cluster.js';
 
 /** Marks the requests of this test in every process that works for them. */
@@ -150,7 +150,9 @@ it('a gateway that resumes after a freeze does not run a write that was abandone
   expect((await cancels()).gateway, 'no call was made and cancelled').toBe(sent.gateway);
   const headers = { consistency: 'all', 'if-match': '*' };
   await heal();
-  expect((await fetch(cluster.gateway('a') + url, { method: 'DELETE', headers })).status, 'no replica has the film').toBe(412);
+  // A stalled replica causes a 503. After a 504, the removal may have been applied, so a repeat would prove nothing.
+  const remove = () => fetch(cluster.gateway('a') + url, { method: 'DELETE', headers });
+  expect((await untilServed(remove, ({ status }) => status === 503)).status, 'no replica has the film').toBe(412);
 });
 
 describe('a request whose deadline passes', () => {

@@ -60,7 +60,7 @@ it('the first node of a new cluster is live but not ready, and all become ready 
 it('a node that goes down and comes back is logged once each way, and the others stay ready', async () => {
   const about = (name: string, message: string) => processes.logged(name, message).filter(({ peer }) => peer === 'c1');
   const counts = (message: string) => ['a1', 'gateway-a'].map((name) => about(name, message).length);
-  await expect.poll(() => counts('peer is up'), SOON).toEqual(counts('peer is down'));
+  await vi.waitFor(() => expect(counts('peer is up')).toEqual(counts('peer is down')), SOON);
   const oneMore = counts('peer is down').map((count) => count + 1);
   await processes.stop('c1');
   await expect.poll(() => counts('peer is down'), SOON).toEqual(oneMore);

@@ -10,7 +10,7 @@ import { readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
 import { fillCatalog } from '../../libs/cluster/cluster-admin/catalog-loader.js';
-import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { eventually, localCluster, type LocalCluster, untilServed } from '../support/local-cluster.js';
 
 const DEADLINE_MS = 300;
 /** Enough for six rows of 25. */
@@ -32,7 +32,8 @@ beforeAll(async () => {
   ).toBe(FILMS.length);
   connection.close();
   // A read at quorum waits until the gateway has the whole catalog.
-  for (const zone of ['a', 'b', 'c']) await cluster.at(zone).get('/v1/films?limit=1').expect(200);
+  for (const zone of ['a', 'b', 'c'])
+    expect((await untilServed(() => cluster.at(zone).get('/v1/films?limit=1'))).status).toBe(200);
 });
 afterAll(() => cluster.end());
 

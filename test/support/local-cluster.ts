@@ -15,7 +15,10 @@ export interface LocalCluster extends ClusterHandle {
   gateway(zone: string): string;
   readonly roundRobin: string;
   at(zone: string): ReturnType<typeof supertest>;
-  /** Returns the film ids of a list, read through a zone's gateway. */
+  /**
+   * Returns the film ids of a list, read through a zone's gateway. A read is repeated if the gateway sheds it, and at the level
+   * `all`, which fails if any replica stalls. Any other failure throws, so that a test notices an unavailable quorum.
+   */
   films(zone: string, user: string, level?: string): Promise<string[]>;
   /** Stops all processes and deletes the data, unless `keepData` is set. */
   end(options?: { keepData?: boolean }): Promise<void>;
@@ -64,10 +67,11 @@ function withExtras(cluster: ClusterHandle, regions: readonly ClusterHandle[]): 
       let cursor: string | null = null;
       do {
         const query: string = cursor === null ? '' : `&cursor=${encodeURIComponent(cursor)}`;
-        const { body } = await at(zone)
-          .get(`/v1/users/${user}/favorites?limit=500${query}`)
-          .set('Consistency', level)
-          .expect(200);
+        const { status, body, text } = await untilServed(
+          () => at(zone).get(`/v1/users/${user}/favorites?limit=500${query}`).set('Consistency', level),
+          (response) => level === 'all' || response.body.code === 'GATEWAY_OVERLOADED',
+        );
+        if (status !== 200) throw new Error(`gateway-${zone} responded to a read of ${user} at ${level} with ${status}: ${text}`);
         films.push(...(body.items as { filmId: string }[]).map(({ filmId }) => filmId));
         cursor = body.nextCursor as string | null;
       } while (cursor !== null);
@@ -85,6 +89,23 @@ function withExtras(cluster: ClusterHandle, regions: readonly ClusterHandle[]): 
       return typeof value === 'function' ? value.bind(target) : value;
     },
   });
+}
+
+/**
+ * Repeats a request for up to 30 s while it fails with 503 or 504, as a device would, and returns the last response. A busy machine
+ * causes both, above all in processes that have just started. Do not use it where the test is about availability.
+ * @param mayRepeat limits the failures that are repeated
+ */
+export async function untilServed<Response extends { readonly status: number }>(
+  send: () => PromiseLike<Response>,
+  mayRepeat: (response: Response) => boolean = () => true,
+): Promise<Response> {
+  const deadlineMs = performance.now() + 30_000;
+  for (;;) {
+    const response = await send();
+    if (![503, 504].includes(response.status) || !mayRepeat(response) || performance.now() > deadlineMs) return response;
+    await new Promise((resolve) => setTimeout(resolve, 100));
+  }
 }
 
 /**
