@@ -196,7 +196,7 @@ export class RowTree {
     let putRight = 0;
     for (const [leaf, sum] of sums) {
       // Skip a leaf in which a row was just found damaged. The next refresh recomputes it.
-      if (this.#stale.has(leaf) || Buffer.compare(sum, this.#tree.leaf(leaf)) === 0) continue;
+      if (this.#stale.has(leaf) || sameBytes(sum, this.#tree.leaf(leaf))) continue;
       this.#tree.overwriteLeaf(leaf, sum);
       putRight++;
     }
