@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import path from 'node:path';
+import { text } from 'node:stream/consumers';
 import { ended, endWithBench } from './end-with-bench.js';
 import type { TriptychServer } from './targets.js';
 
@@ -7,10 +8,10 @@ import type { TriptychServer } from './targets.js';
 export async function timedCommand(programs: string, { cluster }: TriptychServer, words: readonly string[]): Promise<number> {
   const beganMs = performance.now();
   const child = spawn(process.execPath, [path.join(programs, 'cli', 'main.js'), ...words, '--data', cluster.dataDirectory], {
-    stdio: ['ignore', 'ignore', 'inherit'],
+    stdio: ['ignore', 'pipe', 'inherit'],
   });
   endWithBench(child);
-  await ended(child, () => {});
-  if (child.exitCode !== 0) throw new Error(`triptych ${words[0]} exited with ${child.exitCode ?? child.signalCode}`);
+  const [output] = await Promise.all([text(child.stdout), ended(child, () => {})]);
+  if (child.exitCode !== 0) throw new Error(`triptych ${words[0]} exited with ${child.exitCode ?? child.signalCode}:\n${output}`);
   return (performance.now() - beganMs) / 1_000;
 }
