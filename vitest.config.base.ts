@@ -21,5 +21,6 @@ export const testConfig = (test: ViteUserConfig['test']): ViteUserConfig =>
     plugins: [plainExports],
     resolve: { tsconfigPaths: true },
     oxc: { decorator: { legacy: true, emitDecoratorMetadata: true } },
-    test: { globals: true, ...test },
+    // See `disableFastApiCalls` for the flag.
+    test: { globals: true, execArgv: ['--no-turbo-fast-api-calls'], ...test },
   });

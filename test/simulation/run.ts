@@ -14,6 +14,7 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { isMainThread } from 'node:worker_threads';
+import { disableFastApiCalls } from '@app/runtime';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
@@ -168,5 +169,7 @@ class Progress {
   }
 }
 
-if (isMainThread) await main(parseOptions());
-else serveSeeds();
+if (isMainThread) {
+  disableFastApiCalls();
+  await main(parseOptions());
+} else serveSeeds();

@@ -1,8 +1,11 @@
 import path from 'node:path';
+import { disableFastApiCalls } from '@app/runtime';
 import { streamOutput } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { lowerPriority } from './lower-priority.js';
 import { runCommand } from './program.js';
+
+disableFastApiCalls();
 
 // Ignore write errors, because the reader of a pipe may have exited, as with `| head`. A command that must not lose output, such
 // as `export`, adds its own listener.

@@ -6,6 +6,7 @@ import { MetricsText, processMetrics, type ProcessNames, serveMetrics } from '@a
 import { SummarizedLog, createLogger } from '@app/logging';
 import { answerHelp, usageOfProcess } from '@app/terminal';
 import { ConfigurationError, PROCESS_VARIABLES, roundRobinConfiguration } from '@app/environment';
+import { disableFastApiCalls } from '@app/runtime';
 import { systemClock } from '@app/time';
 import { createRoundRobin } from './round-robin-server.js';
 import { warmUpRoundRobin } from './round-robin-warm-up.js';
@@ -22,6 +23,7 @@ function metricsOf(names: ProcessNames): string {
 }
 
 answerHelp(usageOfProcess('Forwards requests to the gateways in turn.', PROCESS_VARIABLES.roundRobin));
+disableFastApiCalls();
 try {
   const { nodeId, clusterId, host, httpPort, gateways, corsOrigins, logLevel, metrics, warmsUp } = roundRobinConfiguration(
     process.env,

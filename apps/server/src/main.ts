@@ -8,7 +8,7 @@ import { runStoreNode } from '@app/favorites-service';
 import { AppModule, runGateway } from '@app/gateway';
 import { workerCount } from '@app/environment';
 import { openHost, readServeFlags, rolesOfVariables } from '@app/host';
-import { releaseIn, respondTo, type WorkerChannel, workerChannel } from '@app/runtime';
+import { disableFastApiCalls, releaseIn, respondTo, type WorkerChannel, workerChannel } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { runServer } from './run-server.js';
 import { needsSupervisor, superviseWorkers } from './workers/supervisor.js';
@@ -79,6 +79,7 @@ function run({ store, gateway, application }: WorkerStart): unknown {
   return Module.runMain(application);
 }
 
+disableFastApiCalls();
 const channel = workerChannel();
 const start = await (channel === null ? prepare() : startOfWorker(channel));
 if (start !== null) await run(start);

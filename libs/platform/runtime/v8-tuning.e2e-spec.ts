@@ -5,10 +5,11 @@ import { expect, it } from 'vitest';
 const MODULE = `(await import(${JSON.stringify(new URL('./v8-tuning.ts', import.meta.url))}))`;
 const TUNED = `${MODULE}.tuneV8()`;
 
+const run = (program: string, flags: readonly string[]) =>
+  spawnSync(process.execPath, [...flags, '--no-warnings', '--input-type=module', '-e', program], { encoding: 'utf8' });
+
 function outputOf(program: string, flags: readonly string[]): string {
-  const { stdout, stderr } = spawnSync(process.execPath, [...flags, '--no-warnings', '--input-type=module', '-e', program], {
-    encoding: 'utf8',
-  });
+  const { stdout, stderr } = run(program, flags);
   expect(stderr).toBe('');
   return stdout;
 }
@@ -51,4 +52,24 @@ it('without pretenuring, a new object is young even if all earlier objects of it
   const flags = ['--allow-natives-syntax', '--expose-gc', '--max-semi-space-size=1'];
   const isYoung = (beginning: string): boolean => outputOf(`${beginning}; ${program}`, flags).trim() === 'true';
   expect([isYoung(''), isYoung(`${MODULE}.disablePretenuring()`)]).toEqual([false, true]);
+});
+
+it('a process survives a garbage collection that deoptimizes a function during a call into Node', () => {
+  // The optimized function depends on the shape of an object that is then collected, while Node flattens a long string.
+  const program = `
+    const lengthOf = (text, object) => (object === null ? 0 : object.x) + Buffer.byteLength(text);
+    function optimize() {
+      const object = Object.assign(Object.create({}), { x: 1 });
+      %PrepareFunctionForOptimization(lengthOf);
+      for (let i = 0; i < 1000; i++) lengthOf('abc', i % 2 ? object : null);
+      %OptimizeFunctionOnNextCall(lengthOf);
+      lengthOf('abc', object);
+    }
+    optimize();
+    for (let i = 0; i < 20; i++) lengthOf('x'.repeat(2e7), null);
+    console.log('survived');`;
+  const flags = ['--allow-natives-syntax', '--gc-global', '--retain-maps-for-n-gc=0', '--no-concurrent-recompilation'];
+  const survives = (beginning: string): boolean => run(`${beginning}; ${program}`, flags).stdout.includes('survived\n');
+  // Once a newer Node survives without the flag, `disableFastApiCalls` can be deleted.
+  expect(['', `${MODULE}.disableFastApiCalls()`, TUNED].map(survives)).toEqual([false, true, true]);
 });

@@ -24,6 +24,16 @@ const POLYMORPHISM = '--max-valid-polymorphic-map-count=10';
 /** Call this after startup: once a flag has changed, V8 no longer uses the precompiled code of Node's built-in modules. */
 export function tuneV8(): void {
   for (const flag of [...INLINING, HEAP_GROWTH, POLYMORPHISM]) setFlagsFromString(flag);
+  disableFastApiCalls();
+}
+
+/**
+ * Prevents an abort of Node 26.10: "Lazy deopt after a fast API call with return value is unsupported". It occurs if a function
+ * such as `Buffer.compare` or `Buffer.byteLength` causes a garbage collection that invalidates its optimized caller. Code that
+ * is already optimized remains affected, so a program should call this as soon as its modules are loaded.
+ */
+export function disableFastApiCalls(): void {
+  setFlagsFromString('--no-turbo-fast-api-calls');
 }
 
 /**
