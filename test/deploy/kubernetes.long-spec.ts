@@ -13,7 +13,8 @@ import { lacks } from '../support/capability.js';
 import { Dialer } from '../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../support/hosts/host-network.js';
 import { startKubernetesApi, whyNoKubernetes, type KubernetesApi } from '../support/kubernetes-api.js';
-import { eventually, untilServed } from '../support/local-cluster.js';
+import { eventually } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 import { environmentOf } from '../support/own-cluster.js';
 
 const NAMESPACE = 'films';

@@ -11,7 +11,8 @@ import { pipeline } from 'node:stream';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
-import { eventually, untilServed } from '../support/local-cluster.js';
+import { eventually } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 import { OwnCluster, runMachinesProgram, type Variables } from '../support/own-cluster.js';
 
 const CLUSTER_IDS = ['before', 'after'] as const;

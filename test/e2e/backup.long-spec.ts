@@ -6,7 +6,8 @@ import { afterAll, expect, it } from 'vitest';
 import type { ScheduleReport } from '@app/cluster-agent';
 import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { triptych } from '../../apps/cli/src/testing/triptych.js';
-import { eventually, localCluster, type LocalCluster, untilServed } from '../support/local-cluster.js';
+import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 
 const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
 const backup = path.join(scratch, 'backup');

@@ -19,7 +19,7 @@ import {
   installProject,
   packedTarball,
 } from '../support/installed-package.js';
-import { untilServed } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 import { lacksNode20, NODE_20 } from '../support/node-20.js';
 
 const ZONES = ['a', 'b', 'c'] as const;

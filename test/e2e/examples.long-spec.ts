@@ -4,7 +4,8 @@ import { createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { eventually, localCluster, untilServed } from '../support/local-cluster.js';
+import { eventually, localCluster } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 
 const root = path.resolve(import.meta.dirname, '../..');
 

@@ -5,7 +5,8 @@ import { adminToken, type Current, type StoreNodeState } from '@app/admin-api';
 import { ZoneFaults } from '../../libs/local-cluster/console-server/zone-faults.js';
 import { notServingReason } from '../../libs/cluster/cluster-admin/process-health.js';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
-import { eventually, type LocalCluster, untilServed } from '../support/local-cluster.js';
+import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 import { sharedCluster } from '../support/shared-cluster.js';
 
 const ZONES = ['a', 'b', 'c'] as const;

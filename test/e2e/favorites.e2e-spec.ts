@@ -1,6 +1,7 @@
 /** The main use case with real processes: add through one zone, read through another. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { concurrently, eventually, type LocalCluster, untilServed } from '../support/local-cluster.js';
+import { concurrently, eventually, type LocalCluster } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 import { restartSharedCluster, sharedCluster } from '../support/shared-cluster.js';
 
 const ZONES = ['a', 'b', 'c'];

@@ -9,7 +9,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
 import { fillCatalog, loadCatalog } from '../../libs/cluster/cluster-admin/catalog-loader.js';
 import { withoutSamples } from '../../libs/local-cluster/src/startup/catalog-loading.js';
-import { eventually, localCluster, type LocalCluster, untilServed } from '../support/local-cluster.js';
+import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 
 const FILMS: readonly Film[] = readFilms();
 const idsOf = (films: readonly Film[]): string[] => films.map(({ id }) => id).toSorted();

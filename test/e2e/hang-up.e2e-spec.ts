@@ -12,7 +12,8 @@ import { PATTERNS } from '@app/contracts';
 import type { ListStoreState } from '@app/store-client';
 import type { CallInFlight } from '@app/wire';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, type LocalCluster, untilServed } from '../support/local-cluster.js';
+import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 import { sharedCluster } from '../support/shared-cluster.js';
 
 /** Marks the requests of this test in every process that works for them. */

@@ -10,7 +10,8 @@ import { readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { plainOutput } from '@app/terminal';
 import { fillCatalog } from '../../libs/cluster/cluster-admin/catalog-loader.js';
-import { eventually, localCluster, type LocalCluster, untilServed } from '../support/local-cluster.js';
+import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { untilServed } from '../support/patient-requests.js';
 
 const DEADLINE_MS = 300;
 /** Enough for six rows of 25. */

@@ -7,6 +7,7 @@ import { entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';
 import type { ClusterOptions } from '../../libs/local-cluster/src/cluster-options.js';
 import { startCluster, type ClusterHandle } from '../../libs/local-cluster/src/local-cluster.js';
 import { type RegionOptions, startRegions } from '../../libs/local-cluster/src/regions/local-regions.js';
+import { untilServed } from './patient-requests.js';
 
 export { concurrently } from '@app/runtime';
 
@@ -89,23 +90,6 @@ function withExtras(cluster: ClusterHandle, regions: readonly ClusterHandle[]): 
       return typeof value === 'function' ? value.bind(target) : value;
     },
   });
-}
-
-/**
- * Repeats a request for up to 30 s while it fails with 503 or 504, as a device would, and returns the last response. A busy machine
- * causes both, above all in processes that have just started. Do not use it where the test is about availability.
- * @param mayRepeat limits the failures that are repeated
- */
-export async function untilServed<Response extends { readonly status: number }>(
-  send: () => PromiseLike<Response>,
-  mayRepeat: (response: Response) => boolean = () => true,
-): Promise<Response> {
-  const deadlineMs = performance.now() + 30_000;
-  for (;;) {
-    const response = await send();
-    if (![503, 504].includes(response.status) || !mayRepeat(response) || performance.now() > deadlineMs) return response;
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
 }
 
 /**

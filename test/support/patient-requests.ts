@@ -8,17 +8,32 @@ import type supertest from 'supertest';
 const PATIENCE_MS = 30_000;
 const PAUSE_MS = 100;
 
-/** Repeats `send` after a 503 or a 504, with the latest retry token. Returns the last response if they do not end. */
-async function untilDefinite<Reply extends { readonly status: number }>(
+/**
+ * Repeats a request after a 503 or a 504. Returns the last response if they do not end.
+ * @param mayRepeat limits the failures that are repeated
+ */
+export async function untilServed<Reply extends { readonly status: number }>(
+  send: () => PromiseLike<Reply>,
+  mayRepeat: (reply: Reply) => boolean = () => true,
+): Promise<Reply> {
+  const deadlineMs = performance.now() + PATIENCE_MS;
+  for (; ; await delay(PAUSE_MS)) {
+    const reply = await send();
+    if (![503, 504].includes(reply.status) || !mayRepeat(reply) || performance.now() > deadlineMs) return reply;
+  }
+}
+
+/** Like `untilServed`, but passes the latest retry token to each attempt. */
+function untilDefinite<Reply extends { readonly status: number }>(
   send: (retryToken: string | null) => PromiseLike<Reply>,
   retryTokenOf: (reply: Reply) => string | null | undefined,
 ): Promise<Reply> {
-  const deadlineMs = performance.now() + PATIENCE_MS;
-  for (let retryToken: string | null = null; ; await delay(PAUSE_MS)) {
-    const reply: Reply = await send(retryToken);
-    if (![503, 504].includes(reply.status) || performance.now() > deadlineMs) return reply;
+  let retryToken: string | null = null;
+  return untilServed(async () => {
+    const reply = await send(retryToken);
     retryToken = retryTokenOf(reply) ?? retryToken;
-  }
+    return reply;
+  });
 }
 
 export function patientFetch(
