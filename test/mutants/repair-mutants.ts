@@ -104,7 +104,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     name: 'tree-keeps-the-old-hash',
     breaks: 'C9: the tree that is updated write by write equals one built from the records',
     file: 'libs/store/src/node/repair/row-tree.ts',
-    find: '      this.#toggle(leaf, key, before);\n',
+    find: '    this.#toggle(leaf, key, before);\n',
     replace: '',
     foundBy: TREE_SPEC,
   },

@@ -7,11 +7,11 @@ const SUMMARY_SPEC = 'libs/store/src/node/summary/row-summary.spec.ts';
 export const SUMMARY_MUTANTS: readonly Mutant[] = [
   {
     name: 'stale-stored-tree',
-    breaks: 'A7: the stored tree includes the latest changes',
+    breaks: 'A7: the stored tree includes the leaves that had to be recomputed',
     file: 'libs/store/src/node/repair/row-tree.ts',
     find: '    this.#refresh();\n    return this.#tree;',
     replace: '    return this.#tree;',
-    foundBy: SEEDS,
+    foundBy: 'libs/store/src/node/repair/row-tree.spec.ts',
   },
   {
     name: 'stale-stored-counts',

@@ -199,6 +199,17 @@ describe('[A4] the tree over the rows of a node', () => {
     expectSame(held.tree, held.rebuilt(), [user(1), user(2)]);
   });
 
+  it('[A7] recomputes the leaf of a row that was damaged before it returns the leaves to be stored', () => {
+    const held = new Held();
+    held.apply(user(1), writer().add('x'));
+    held.settle();
+    held.rows.markDamaged(user(1));
+    held.settle();
+    held.rows.clearDamage(user(1), () => {});
+    held.settle();
+    expect(held.tree.leaves().differingLeaves(held.rebuilt().leaves())).toEqual([]);
+  });
+
   it('finds a lost header while it is being built', () => {
     const held = new Held();
     held.apply(user(2), writer(2).add('x'));

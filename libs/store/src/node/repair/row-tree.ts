@@ -1,13 +1,13 @@
 /**
- * Maintains the Merkle tree over this node's rows. Each durable change XORs the row's old hash out and its new hash in. Hashing
- * is deferred until the tree is next read, so many writes to one row cost only one update (row model, C9). Rows that are damaged
- * or were never written are excluded.
+ * Maintains the Merkle tree over this node's rows. Each durable change XORs the row's old hash out and its new hash in (row
+ * model, C9). Deferring this would combine the writes to one row, but would keep all their headers in memory and then hash them in
+ * one long pause. Rows that are damaged or were never written are excluded.
  *
  * The tree is kept in memory, and row-summary.ts loads or builds it after startup. The node takes no part in anti-entropy until
  * then.
  *
  * When a row is found damaged, its old hash may have been lost along with its header, so the row's leaf is recomputed from the
- * records. The recomputation is also deferred until the tree is next read. It never runs inside an engine callback, where the
+ * records. The recomputation is deferred until the tree is next read. It never runs inside an engine callback, where the
  * records can be ahead of the changes reported so far.
  */
 import type { RowKey } from '@app/contracts';
@@ -18,13 +18,10 @@ import { EMPTY_HASH, firstTokenOf, LEAF_COUNT, leafOf, MerkleTree, rowHash, slot
 import { tokenOf } from '../../core/ring/token.js';
 import { EMPTY_HEADER, HASH_BYTES, sameBytes, xorInto, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
-import { rowId } from '../rows/row-records.js';
 import { isEmpty, type RowStore } from '../rows/row-store.js';
 
 /** The approximate number of rows that one call of `recheck` reads. */
 const RECHECK_ROWS = 256;
-/** Maximum number of changed rows waiting to be hashed. */
-const CHANGES_MAX = 512;
 
 export interface LeafPage {
   readonly rows: LeafRow[];
@@ -35,10 +32,6 @@ export class RowTree {
   #tree = new MerkleTree();
   #isReady = false;
   readonly #stale = new Set<number>();
-  readonly #changes = new Map<
-    string,
-    { readonly key: RowKey; readonly leaf: number; readonly before: RowHeader; after: RowHeader }
-  >();
   /** Caches hashes by header, because the `after` header of one write is the `before` header of the next. */
   readonly #hashes = new WeakMap<RowHeader, Uint8Array>();
 
@@ -65,8 +58,6 @@ export class RowTree {
 
   /** Adopts a tree built from the records. Returns the number of leaves that differed but were not marked stale. */
   replaceWith(built: RowTree): number {
-    this.#hashChanges();
-    built.#hashChanges();
     for (const leaf of built.#stale) this.#stale.add(leaf);
     const wrong = this.#isReady ? this.#tree.differingLeaves(built.#tree).filter((leaf) => !this.#stale.has(leaf)) : [];
     this.load(built.#tree);
@@ -86,13 +77,8 @@ export class RowTree {
 
   changed(key: RowKey, before: RowHeader, after: RowHeader, leaf = leafOf(tokenOf(key.table, key.row))): void {
     if (!this.#isReady) return;
-    const id = rowId(key);
-    const change = this.#changes.get(id);
-    if (change !== undefined) change.after = after;
-    // New rows arrive in bulk during a sync, and deferring their hashes would only keep their headers in memory.
-    else if (isEmpty(before) && hasHash(after)) this.added(key, leaf, this.hasher.digest(after));
-    else this.#changes.set(id, { key, leaf, before, after });
-    if (this.#changes.size >= CHANGES_MAX) this.#hashChanges();
+    this.#toggle(leaf, key, before);
+    this.#toggle(leaf, key, after);
   }
 
   rereadLeafOf(key: RowKey): void {
@@ -214,16 +200,7 @@ export class RowTree {
     return { rows: rows.map(({ leaf, key }) => ({ leaf, key, header: this.rows.header(key, false) })), upTo };
   }
 
-  #hashChanges(): void {
-    for (const { key, leaf, before, after } of this.#changes.values()) {
-      this.#toggle(leaf, key, before);
-      this.#toggle(leaf, key, after);
-    }
-    this.#changes.clear();
-  }
-
   #refresh(): void {
-    this.#hashChanges();
     for (const leaf of this.#stale) {
       const keys: RowKey[] = [];
       const hash = new Uint8Array(HASH_BYTES);

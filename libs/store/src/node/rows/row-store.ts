@@ -42,10 +42,10 @@ import { RowBatch, type RowBatchPorts } from './row-batch.js';
 import { RowDrafts, writeRefused, type Draft, type DraftChange, type ItemGains, type Settle } from './row-drafts.js';
 import { RowDifferences } from './row-differences.js';
 import { FirstPageCache } from './first-page-cache.js';
+import { HeaderCache } from './header-cache.js';
 import { isCorruption, keysOf, rowDamaged, rowId, RowRecords, unlessCorrupt, type Page, type Place } from './row-records.js';
 import { StoredRow } from './stored-row.js';
 
-const CACHED_HEADERS = 10_000;
 /** Maximum number of writes in flight. Further writes are rejected, so that a hung disk cannot exhaust memory. */
 const WRITES_MAX = 8_192;
 
@@ -58,9 +58,7 @@ interface RowChange extends Pick<DraftChange, 'items' | 'onDurable'> {
 export class RowStore {
   readonly #records: RowRecords;
   readonly #drafts: RowDrafts;
-  readonly #headers = new Map<string, RowHeader>();
-  /** Resumes where the last eviction stopped. A new iterator would first have to skip all previously deleted entries. */
-  #oldestHeaders: Iterator<string> | null = null;
+  readonly #headers = new HeaderCache();
   readonly #recent = new RecentDeltas();
   readonly #pages = new FirstPageCache();
   readonly #differences: RowDifferences;
@@ -83,8 +81,8 @@ export class RowStore {
     this.#batchPorts = { hasher, siblingRuleOf, inlineRowBytes };
     this.#drafts = new RowDrafts(engine, durabilityOf, (key, before, after, { gains, isCold }) => {
       const id = rowId(key);
-      if (isCold !== true || this.#headers.has(id)) {
-        this.#cacheHeader(id, after);
+      if (isCold !== true || this.#headers.get(id) !== undefined) {
+        this.#headers.set(id, after);
         this.#records.written(after);
       }
       onChange(key, before, after, gains);
@@ -110,7 +108,7 @@ export class RowStore {
     if (cached !== undefined) return cached;
     try {
       const header = this.#records.header(names);
-      if (isCached) this.#cacheHeader(id, header);
+      if (isCached) this.#headers.set(id, header);
       if (header.isDamaged) this.onDamage(key, false);
       return header;
     } catch (error) {
@@ -507,14 +505,6 @@ export class RowStore {
     }
   }
 
-  #cacheHeader(id: string, header: RowHeader): void {
-    // The damage mark may not be on disk yet, so move this header to the end of the eviction order.
-    if (header.isDamaged) this.#headers.delete(id);
-    this.#headers.set(id, header);
-    if (this.#headers.size > CACHED_HEADERS)
-      this.#headers.delete((this.#oldestHeaders ??= this.#headers.keys()).next().value as string);
-  }
-
   /**
    * Marks the row damaged. Any of the row's keys may be corrupt, so this method deletes all of the row's records. It then
    * rewrites the intact items, the items in flight and the order index. The mark takes effect immediately. If the node crashes
@@ -537,7 +527,7 @@ export class RowStore {
     for (const [item, versions] of items) batch.changeItem(item, NO_VERSIONS, versions);
     const header = batch.finish(knowledgeOfIntact([...items.values()].flat()), true);
     this.#recent.forget(id);
-    this.#cacheHeader(id, header);
+    this.#headers.set(id, header);
     draft.header = header; // already in effect, so the write below reports no change
     draft.damageCount++;
     this.#drafts.write(

@@ -1,0 +1,62 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { EMPTY_HEADER, type RowHeader } from '../../core/row/row-header.js';
+import { HeaderCache } from './header-cache.js';
+
+const header = (isDamaged = false): RowHeader => ({ ...EMPTY_HEADER, isDamaged });
+
+function fullCache() {
+  const cache = new HeaderCache({ lasting: 3, brief: 2, remembered: 100 });
+  for (const id of ['a', 'b', 'c']) cache.set(id, header());
+  let others = 0;
+  const passTime = () => {
+    for (let count = 0; count < 4; count++) cache.set(`other-${others++}`, header());
+  };
+  return { cache, passTime, held: (...ids: string[]) => ids.filter((id) => cache.get(id) !== undefined) };
+}
+
+it('returns the latest header of a row or none, and always the one that was just set', () => {
+  const steps = fc.array(fc.record({ row: fc.nat(11), isDamaged: fc.nat(7).map((n) => n === 0) }), {
+    maxLength: 200,
+    size: 'max',
+  });
+  fc.assert(
+    fc.property(steps, (changes) => {
+      const cache = new HeaderCache({ lasting: 3, brief: 2, remembered: 5 });
+      const latest = new Map<string, RowHeader>();
+      for (const { row, isDamaged } of changes) {
+        const id = String(row);
+        latest.set(id, header(isDamaged));
+        cache.set(id, latest.get(id)!);
+        const held = [...latest.keys()].filter((each) => cache.get(each) !== undefined);
+        if (!held.includes(id) || held.length > 7 || held.some((each) => cache.get(each) !== latest.get(each))) return false;
+      }
+      return true;
+    }),
+  );
+});
+
+it('rows that are used once do not evict others, however often their request changes them', () => {
+  const { cache, passTime, held } = fullCache();
+  cache.set('once', header());
+  cache.set('once', header());
+  passTime();
+  expect(held('a', 'b', 'c', 'once')).toEqual(['a', 'b', 'c']);
+});
+
+it('a row that returns replaces the oldest row', () => {
+  const { cache, passTime, held } = fullCache();
+  for (let visit = 0; visit < 2; visit++) {
+    cache.set('again', header());
+    passTime();
+  }
+  expect(held('a', 'b', 'c', 'again')).toEqual(['b', 'c', 'again']);
+});
+
+it('a damaged row is kept at once, and evicted last', () => {
+  const { cache, passTime, held } = fullCache();
+  cache.set('a', header(true));
+  cache.set('damaged', header(true));
+  passTime();
+  expect(held('a', 'b', 'c', 'damaged')).toEqual(['a', 'c', 'damaged']);
+});

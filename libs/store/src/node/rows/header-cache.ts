@@ -1,0 +1,60 @@
+/**
+ * Caches durable row headers by row id. Any header may be dropped, and is then read again.
+ *
+ * Once the cache is full, a new row is kept only briefly, which is enough for the request that needs it. It gets a lasting place if
+ * it returns soon after that (2Q; Johnson and Shasha, 1994). With many users, most rows do not return. If their headers were cached,
+ * they would reach V8's old generation, which lengthens every young collection and causes more full ones.
+ */
+import type { RowHeader } from '../../core/row/row-header.js';
+
+export interface HeaderCacheLimits {
+  readonly lasting: number;
+  /** A header is kept briefly until this many others have arrived, and at most until twice as many have. */
+  readonly brief: number;
+  /** The number of rows whose return is noticed. */
+  readonly remembered: number;
+}
+
+const LIMITS: HeaderCacheLimits = { lasting: 10_000, brief: 96, remembered: 2_000 };
+
+/** A row is in at most one of the three maps, so no outdated header can remain. */
+export class HeaderCache {
+  readonly #lasting = new Map<string, RowHeader>();
+  /** Resumes where the last eviction stopped. A new iterator would first have to skip all previously deleted entries. */
+  #oldest: Iterator<string> | null = null;
+  #newer = new Map<string, RowHeader>();
+  #older = new Map<string, RowHeader>();
+  #remembered = new Set<string>();
+
+  constructor(private readonly limits = LIMITS) {}
+
+  get(id: string): RowHeader | undefined {
+    return this.#lasting.get(id) ?? this.#newer.get(id) ?? this.#older.get(id);
+  }
+
+  set(id: string, header: RowHeader): void {
+    if (header.isDamaged) {
+      // The damage mark may not be on disk yet, so move this header to the end of the eviction order.
+      for (const headers of [this.#lasting, this.#newer, this.#older]) headers.delete(id);
+      this.#keep(id, header);
+    } else if (this.#newer.has(id)) this.#newer.set(id, header);
+    else if (this.#older.has(id)) this.#older.set(id, header);
+    else if (this.#lasting.size < this.limits.lasting || this.#lasting.has(id) || this.#remembered.delete(id))
+      this.#keep(id, header);
+    else this.#keepBriefly(id, header);
+  }
+
+  #keep(id: string, header: RowHeader): void {
+    this.#lasting.set(id, header);
+    if (this.#lasting.size > this.limits.lasting)
+      this.#lasting.delete((this.#oldest ??= this.#lasting.keys()).next().value as string);
+  }
+
+  /** Replaces full collections instead of clearing them, because a cleared collection keeps its later entries alive for V8. */
+  #keepBriefly(id: string, header: RowHeader): void {
+    if (this.#remembered.size === this.limits.remembered) this.#remembered = new Set();
+    this.#remembered.add(id);
+    if (this.#newer.size === this.limits.brief) [this.#older, this.#newer] = [this.#newer, new Map()];
+    this.#newer.set(id, header);
+  }
+}
