@@ -27,6 +27,18 @@ function withLists(seed: number, settings: TestClusterOptions['settings'] = {}):
 }
 
 describe('[M23] rows in slots that now belong to another node', () => {
+  it('are dropped even if their headers do not stay cached', () => {
+    const cluster = withLists(1);
+    const { rows } = cluster.node('b1');
+    const header = rows.header.bind(rows);
+    vi.spyOn(rows, 'header').mockImplementation((...args) => ({ ...header(...args) }));
+    const before = rowsAt(cluster, 'b1');
+    cluster.addNode('b');
+    cluster.advance(30_000);
+    expect(heldBy(cluster, 'b1')).not.toEqual(before);
+    expect(rowsAt(cluster, 'b1')).toEqual(heldBy(cluster, 'b1'));
+  });
+
   it('are dropped with records, index and tree once a quorum of their owners has them; the others stay', () => {
     const cluster = withLists(1);
     const before = rowsAt(cluster, 'b1');

@@ -11,9 +11,9 @@ import type { Cancel } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { firstTokenOfSlot, SLOT_COUNT, slotOf } from '../../core/ring/token-allocator.js';
 import { tokenOf } from '../../core/ring/token.js';
-import { coversKnowledge } from '../../core/row/causal-map.js';
+import { coversKnowledge, sameKnowledge } from '../../core/row/causal-map.js';
 import { decodeKnowledge, encodeDifference, encodeKnowledge } from '../../core/row/row-difference.js';
-import type { RowHeader } from '../../core/row/row-header.js';
+import { type RowHeader, sameBytes } from '../../core/row/row-header.js';
 import { backgroundCall, type AskPeer, type RowPeerPorts } from '../ask-peer.js';
 import { isEmpty } from '../rows/row-store.js';
 import type { ClusterView } from './cluster-view.js';
@@ -148,7 +148,7 @@ export class RowRelease {
         });
       }
       // In the meantime, the row may have been written to or assigned back to this node.
-      if (covered < needed || view.epoch !== epoch || !this.#isForeign(key) || rows.header(key) !== header) return done();
+      if (covered < needed || view.epoch !== epoch || !this.#isForeign(key) || !isSame(rows.header(key), header)) return done();
       rows.drop(key, (error) => {
         if (error === undefined) {
           this.#counts.releasedRows++;
@@ -195,3 +195,7 @@ export class RowRelease {
     });
   }
 }
+
+/** Compares by value, because a header that has left the cache is decoded again. */
+const isSame = (a: RowHeader, b: RowHeader): boolean =>
+  a.isDamaged === b.isDamaged && sameKnowledge(a, b) && sameBytes(a.versionsHash, b.versionsHash);

@@ -1,6 +1,6 @@
 /**
  * Maintains the Merkle tree over this node's rows. Each durable change XORs the row's old hash out and its new hash in (row
- * model, C9). Deferring this would combine the writes to one row, but would keep all their headers in memory and then hash them in
+ * model, C9). Deferred hashing would combine the writes to a row, but would keep every changed header in memory and then hash them in
  * one long pause. Rows that are damaged or were never written are excluded.
  *
  * The tree is kept in memory, and row-summary.ts loads or builds it after startup. The node takes no part in anti-entropy until

@@ -60,3 +60,13 @@ it('a damaged row is kept at once, and evicted last', () => {
   passTime();
   expect(held('a', 'b', 'c', 'damaged')).toEqual(['a', 'c', 'damaged']);
 });
+
+it('soon holds thousands of rows that are read in a cycle, as watched rows are', () => {
+  const cache = new HeaderCache();
+  const missesOf = (name: string, count: number): number => {
+    const ids = Array.from({ length: count }, (_, index) => `${name}-${index}`);
+    return ids.filter((id) => cache.get(id) === undefined && (cache.set(id, EMPTY_HEADER), true)).length;
+  };
+  missesOf('earlier', 12_345);
+  expect([1, 2, 3, 4].map(() => missesOf('watched', 8_000)).at(-1)).toBe(0);
+});

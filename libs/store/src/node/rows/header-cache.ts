@@ -1,21 +1,21 @@
 /**
  * Caches durable row headers by row id. Any header may be dropped, and is then read again.
  *
- * Once the cache is full, a new row is kept only briefly, which is enough for the request that needs it. It gets a lasting place if
- * it returns soon after that (2Q; Johnson and Shasha, 1994). With many users, most rows do not return. If their headers were cached,
- * they would reach V8's old generation, which lengthens every young collection and causes more full ones.
+ * Once the cache is full, a new row is kept only briefly, which is enough for the request that needs it. The row is promoted if it
+ * is accessed again soon (2Q; Johnson and Shasha, 1994). With many users, most rows are not. If their headers were cached, they would
+ * reach V8's old generation, which lengthens every young collection and causes more full ones.
  */
 import type { RowHeader } from '../../core/row/row-header.js';
 
 export interface HeaderCacheLimits {
   readonly lasting: number;
-  /** A header is kept briefly until this many others have arrived, and at most until twice as many have. */
+  /** A new header is evicted after between `brief` and twice `brief` further insertions. */
   readonly brief: number;
-  /** The number of rows whose return is noticed. */
+  /** The maximum number of row ids that are remembered for promotion. Rows that are read in a longer cycle are never promoted. */
   readonly remembered: number;
 }
 
-const LIMITS: HeaderCacheLimits = { lasting: 10_000, brief: 96, remembered: 2_000 };
+const LIMITS: HeaderCacheLimits = { lasting: 10_000, brief: 96, remembered: 10_000 };
 
 /** A row is in at most one of the three maps, so no outdated header can remain. */
 export class HeaderCache {
@@ -50,7 +50,7 @@ export class HeaderCache {
       this.#lasting.delete((this.#oldest ??= this.#lasting.keys()).next().value as string);
   }
 
-  /** Replaces full collections instead of clearing them, because a cleared collection keeps its later entries alive for V8. */
+  /** Full collections are replaced, because V8 links a cleared collection's old table to its new one, which keeps entries alive. */
   #keepBriefly(id: string, header: RowHeader): void {
     if (this.#remembered.size === this.limits.remembered) this.#remembered = new Set();
     this.#remembered.add(id);
