@@ -78,11 +78,13 @@ export class HintQueue {
     return hlc;
   }
 
-  /** Returns the targets of the hints that `countSome` has not reached yet. Reads one record for each. */
+  /** Returns the targets of the hints that `countSome` has not reached yet. Reads one record per target. */
   uncountedTargets(): NodeId[] {
     if (this.#countedTo === null) return [];
     const targets: NodeId[] = [];
-    const visitFirst = (recordKey: Uint8Array): boolean => {
+    const visitFirst = (recordKey: Uint8Array, value: Uint8Array | null): boolean => {
+      // The key of a damaged record may be corrupt, so the scan must not resume from it.
+      if (value === null) return true;
       targets.push(targetOf(recordKey));
       return false;
     };

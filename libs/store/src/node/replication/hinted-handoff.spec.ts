@@ -13,6 +13,7 @@ import type { HintsRequestBody, PeerReply } from '../../ports/transport.js';
 import { SimDisk } from '../../testing/sim-disk.js';
 import { addOf, favorites, type Pending } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
+import { HintQueue } from './hint-queue.js';
 import { HINT_SETTINGS, HintedHandoff, type HintSettings, type HintStats } from './hinted-handoff.js';
 
 const hints = (cluster: TestCluster, name: string): HintStats => cluster.node(name).stats().hints;
@@ -399,6 +400,17 @@ describe('[H5] hints are bounded in bytes', () => {
     holder.clock.advance(100);
     expect(holder.handoff.stats().targets[OWNER]).toMatchObject({ stored: 0, dropped: 19, waitingCount: stored, waitingBytes });
     expect(holder.handoff.stats().targets[nodeId('b1')]).toMatchObject({ stored: 1, dropped: 0 });
+  });
+
+  it('skips a hint with a damaged key when it looks for uncounted targets', () => {
+    const { engine, tables } = new Holder().engine;
+    const key = Buffer.from(hintKey(nodeId('b1'), deltaOf(1)));
+    key[key.indexOf('b1') + 2] = 0x80;
+    tables.live!.apply([{ key, value: new Uint8Array(8) }]);
+    let scans = 0;
+    const scan = engine.scan.bind(engine);
+    engine.scan = (...args) => void (++scans < 100 && scan(...args));
+    expect(new HintQueue(engine, HINT_SETTINGS).uncountedTargets()).toEqual([]);
   });
 
   it('reports waiting hints for every target while it is still counting those of an earlier run', () => {

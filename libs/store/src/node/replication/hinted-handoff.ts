@@ -58,7 +58,10 @@ export interface HintCounts {
   readonly stored: number;
   readonly replayed: number;
   readonly dropped: number;
-  /** A lower bound while a starting node counts its hints, but 0 only if none is waiting: `ok-to-stop` and removals rely on that. */
+  /**
+   * A lower bound while a starting node counts its hints. It is 0 only if no hint is waiting, which `ok-to-stop` and member
+   * removal rely on.
+   */
   readonly waitingCount: number;
   readonly waitingBytes: number;
   /** Age of the oldest waiting hint, subject to clock skew. 0 if there is none. */
