@@ -56,6 +56,13 @@ describe('a process that follows the settings', () => {
     expect(settings.current.userLimit).toBe(9);
   });
 
+  it('reads them if a watch fails for another reason, as when one replica is down and the others are full', async () => {
+    vi.spyOn(store, 'watch').mockReturnValue(throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no replica')));
+    await change({ 'user-limit': '7' });
+    follow();
+    expect(settings.current.userLimit).toBe(7);
+  });
+
   it('uses its own until it has read them, and then each change at once', async () => {
     settings = new LiveSettings({ requestTimeoutMs: 2_000, userLimit: 50, addressLimit: Infinity });
     expect([settings.version, settings.current.userLimit]).toEqual([null, 50]);

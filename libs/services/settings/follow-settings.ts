@@ -42,17 +42,21 @@ const PAGE = 500;
 /** Subscribe once at startup. Never completes or fails: while the store is unreachable, the last known settings apply. */
 export function followSettings(settings: LiveSettings, { store, clock }: FollowSettingsPorts): Observable<never> {
   const context = (deadlineMs: number): CallContext => serviceContext('settings', deadlineMs);
+  // Any error may hide the limit: if one replica is down and the others are full, a watch reports that no quorum is available.
+  const readInstead = (error: unknown): Observable<never> => {
+    const isFull = error instanceof TriptychError && error.code === 'WATCH_LIMIT';
+    return concat(
+      readSettings(settings, { store, clock }),
+      isFull ? pause(clock, UNWATCHED_PAUSE_MS).pipe(ignoreElements()) : EMPTY,
+    );
+  };
   const follow$ = defer(() =>
     // The watched replica may have missed changes. Read at quorum first, if possible, and require the replica to catch up with
     // that result.
     store.list({ ...SETTINGS_ROW, limit: 1, level: 'QUORUM', fallback: 'ONE' }, context(clock.monotonicMs() + READ_TIMEOUT_MS)),
   ).pipe(
-    concatMap(({ seen }) => store.watch({ ...SETTINGS_ROW, atLeast: seen }, context(Infinity))),
+    concatMap(({ seen }) => store.watch({ ...SETTINGS_ROW, atLeast: seen }, context(Infinity)).pipe(catchError(readInstead))),
     tap((event) => settings.take(event)),
-    catchError((error: unknown) => {
-      if (!(error instanceof TriptychError && error.code === 'WATCH_LIMIT')) throw error;
-      return concat(readSettings(settings, { store, clock }), pause(clock, UNWATCHED_PAUSE_MS));
-    }),
     takeUntil(new Observable<void>((idle) => clock.activity?.onIdle(() => idle.next()))),
   );
   return defer(() => (clock.activity?.isIdle ? readSettings(settings, { store, clock }) : follow$)).pipe(
