@@ -333,10 +333,14 @@ export class StateSync {
     return (await this.client.call<ClaimReply>({ ...source, isTrusted: this.#isStoreKey }, call)).conflict;
   }
 
-  /** A seed would record a further worker as a host of its own. It learns of the worker from the other store nodes instead. */
+  /**
+   * A seed would record an additional store worker as a host of its own, which would count toward majorities. The seed learns of
+   * the worker from the other store nodes instead. A gateway worker must enroll, because it may know none of today's store nodes.
+   */
   #mayEnrollAt(place: string): boolean {
-    const { name, seeds } = this.options;
-    return this.state.get(`process/${name}`)?.workerOf === undefined && seeds.some((seed) => placeOf(seed) === place);
+    const { name, role, seeds } = this.options;
+    const isStoreWorker = role === 'store' && this.state.get(`process/${name}`)?.workerOf !== undefined;
+    return !isStoreWorker && seeds.some((seed) => placeOf(seed) === place);
   }
 
   async #enroll(seed: Address): Promise<void> {

@@ -156,7 +156,7 @@ describe('a linked region of three hosts with 16 workers each', () => {
     }
   });
 
-  it("shares the calls of this region's nodes among its own", async () => {
+  it('receives calls spread across its store nodes', async () => {
     const called = (await Promise.all(stores.map(({ name }) => announcerOf(name)()))).flat();
     const counts = [...Map.groupBy(called, (address) => address).values()].map(({ length }) => length);
     expect(Math.max(...counts)).toBeLessThanOrEqual(5);

@@ -125,7 +125,7 @@ export class RegionTrust {
     this.#polledAtMs.set(region.clusterId, this.agent.clock.monotonicMs());
   }
 
-  /** Calls the store node that responded last, and then others. It prefers other hosts, because a host's workers fail together. */
+  /** Calls the store node that responded last, and then others. Retries prefer other hosts, because a host's workers fail together. */
   async #call({ keys: { stores } }: OtherRegion, call: AdminCall): Promise<unknown> {
     const first = this.#turn % stores.length;
     const inTurn = [...stores.slice(first), ...stores.slice(0, first)];
@@ -138,10 +138,11 @@ export class RegionTrust {
         if (store !== inTurn[0]) this.#turn = stores.indexOf(store);
         return response;
       } catch (error) {
-        this.#turn = stores.indexOf(store) + 1;
         failure = error;
       }
     }
+    // Advance by one only, so that the nodes of this region remain spread out after a link failure.
+    this.#turn = first + 1;
     throw failure;
   }
 
