@@ -9,10 +9,10 @@
  * An incompatible record may belong to a gateway that is no longer running. To show that it is running, a gateway keeps rewriting
  * its own record for as long as it sees an incompatible one. A gateway reports an incompatible record only after seeing it
  * change, because a change proves that the record's owner is running. An incompatible record that does not change is removed.
- * Compatible gateways write nothing after their first start, and no clocks are compared.
+ * Compatible gateways stop writing once the row has settled, and no clocks are compared.
  *
- * Every gateway reads the whole row, so the row must not grow with the cluster. While a gateway sees no incompatible record, it
- * therefore keeps no record of its own if a few older records have the same key ids.
+ * Every gateway reads the whole row, so the row must not grow with the cluster. A gateway therefore keeps no record of its own
+ * if eight older records have the same key ids and no record is incompatible.
  */
 import type { ProcessProblem } from '@app/metrics';
 import { pause } from '@app/circuit';
@@ -47,7 +47,7 @@ const SILENT_MS = 15_000;
 const PAGE = 500;
 const SAME_RECORDS_KEPT = 8;
 /**
- * Maximum number of records. Records accumulate because gateways in containers get a new name at each start. Each check removes
+ * Above this number, the oldest record is removed. Records accumulate because gateways in containers get a new name at each start. Each check removes
  * at most the oldest record, because all gateways would remove the same ones.
  */
 const RECORDS_KEPT = 200;

@@ -28,8 +28,8 @@ export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<
 }
 
 /**
- * Returns the numbers of the further workers that are not members. A new worker can wait for hours while other hosts change their
- * workers. If it counted, a change on all hosts would leave an orchestrator with hardly any host to send requests to.
+ * Returns the numbers of the additional workers that are not members. A new worker can wait for hours while other hosts change their
+ * workers. If such workers affected readiness, resizing all hosts at once would make almost every host unready.
  */
 async function sparesAmong(workers: readonly Worker[]): Promise<number[]> {
   const reply = await workers.find(({ number }) => number === 1)?.ask('store members');
