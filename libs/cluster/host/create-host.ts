@@ -1,7 +1,7 @@
 /** Creates the data directory of a host, for `triptych init` and `triptych join`. */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
-import { availableParallelism, totalmem } from 'node:os';
+import { totalmem } from 'node:os';
 import path from 'node:path';
 import { newCredential } from '@app/certificates';
 import {
@@ -24,6 +24,7 @@ import {
 } from '@app/environment';
 import { replaceFile } from '@app/files';
 import { CommandError, UsageError } from '@app/terminal';
+import { availableCores } from './available-cores.js';
 import { filesOf, portsOf, ROLES } from './host-directory.js';
 import { createSettings, saveWorkers } from './settings-file.js';
 
@@ -43,7 +44,7 @@ export interface CreatedHost extends ProvisionedHost {
 /** Returns one worker for each core that this process may use, as far as its memory allows. Both respect a container's limits. */
 export function defaultWorkers(
   { host }: HostAddress,
-  cores: number = availableParallelism(),
+  cores: number = availableCores(),
   memoryBytes: number = Math.min(totalmem(), process.constrainedMemory() || Infinity),
 ): number {
   // Hosts with a loopback address share the cores and the ports of one machine.
