@@ -1,6 +1,8 @@
 import { nodeId } from '@app/contracts';
 import { expect, it } from 'vitest';
-import { changeLines } from './status-report.js';
+import type { MembersState } from './membership/read-members.js';
+import { changeLines, detailLines } from './status-report.js';
+import type { Survey } from './status/survey.js';
 
 const history = [{ epoch: 2, what: 'b2 joins', by: 'ann', beganAtMs: 0, outcome: 'under-way', endedAtMs: null }] as const;
 const change = {
@@ -25,4 +27,24 @@ it('status says that a change reduces fault tolerance, and for how long', () => 
 it('status names only the change if the node runs an older release, and says nothing without one', () => {
   expect(changeLines({ next: [], history })).toEqual(['in progress: b2 joins']);
   expect(changeLines({ next: null, history, change: null })).toEqual([]);
+});
+
+it('status counts hosts, and combines the imbalances of their workers', () => {
+  const members = ['a1', 'a1-w2', 'b1', 'b1-w2', 'c1'].map((node) => ({
+    node,
+    weight: 1,
+    ...(node.includes('-') && { workerOf: node.slice(0, 2) }),
+  }));
+  const imbalances = [
+    { node: 'a1', share: 0.16, deviation: 0.3 },
+    { node: 'a1-w2', share: 0.17, deviation: 0.36 },
+    { node: 'b1-w2', share: 0.1, deviation: -0.06 },
+  ];
+  const survey = { record: { processes: [] }, stores: new Map(), gateways: new Map() } as unknown as Survey;
+  const state = { epoch: 3, survive: 'zone', members, next: null, imbalances } as unknown as MembersState;
+  expect(detailLines(survey, state).map((line) => line.split(' than')[0])).toEqual([
+    'epoch 3, 3 members, created with --survive zone',
+    'a1 holds 33% of all copies, 33% more',
+    'b1-w2 holds 10% of all copies, 6% less',
+  ]);
 });

@@ -1,5 +1,5 @@
 /** Formats what `triptych status` and `triptych members history` show. */
-import type { HistoryEntry } from '@app/store';
+import { type HistoryEntry, hostsIn, workersIn } from '@app/store';
 import { counted, tableOf } from '@app/terminal';
 import type { MembersState } from './membership/read-members.js';
 import { featuresOf } from './process-health.js';
@@ -45,13 +45,25 @@ export function detailLines({ record, stores, gateways }: Survey, members: Membe
 function memberLines(state: MembersState): string[] {
   const percent = (part: number): string => `${Math.abs(Math.round(100 * part))}%`;
   return [
-    `epoch ${state.epoch}, ${counted(state.members.length, 'member')}, created with --survive ${state.survive}`,
+    `epoch ${state.epoch}, ${counted(hostsIn(state.members).length, 'member')}, created with --survive ${state.survive}`,
     ...changeLines(state),
-    ...state.imbalances.map(({ node, share, deviation }) => {
+    ...imbalancesOfHosts(state).map(({ node, share, deviation }) => {
       const difference = `${percent(deviation)} ${deviation > 0 ? 'more' : 'less'} than its weight implies`;
       return `${node} holds ${percent(share)} of all copies, ${difference}, so that copies stay in separate zones`;
     }),
   ];
+}
+
+/** Combines the workers of each host. If only some of them are out of balance, they are reported individually. */
+function imbalancesOfHosts({ members, imbalances }: MembersState): MembersState['imbalances'] {
+  return hostsIn(members).flatMap(({ node }) => {
+    const names = [node, ...workersIn(members, node).map((worker) => worker.node)];
+    const own = imbalances.filter((one) => names.some((name) => name === one.node));
+    if (own.length < names.length) return own;
+    const sum = (field: 'share' | 'deviation'): number => own.reduce((total, one) => total + one[field], 0);
+    // The workers of a host have equal weights.
+    return { node, share: sum('share'), deviation: sum('deviation') / own.length };
+  });
 }
 
 /** Describes the membership change in progress, if there is one. */
