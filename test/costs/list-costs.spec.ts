@@ -84,8 +84,9 @@ describe('[T7] listing 50 films of a row with 100,000 adds and removes behind it
   });
 
   it('also when the headers have to be read from disk', () => {
-    for (let other = 0; other < 10_000; other++)
-      counted.cluster.node('a1').rows.header({ table: 'favorites', row: `other-${other}` });
+    // A row enters a full cache only when it is read again.
+    for (let read = 0; read < 2 * 11_000; read++)
+      counted.cluster.node('a1').rows.header({ table: 'favorites', row: `other-${read % 11_000}` });
     const [old, fresh] = [list(counted, 'old'), list(counted, 'fresh')];
     expect(fresh.recordsRead).toBe(51 + 1);
     expectAtMost(old, fresh);
