@@ -661,8 +661,11 @@ describe('[R3] a damaged row', () => {
     const { rows } = cluster.node('b1');
     for (let second = 0; second < 9; second++) {
       cluster.advance(1_000);
-      // More rows than the node caches headers for.
-      for (let row = 0; row < 10_001; row++) rows.header({ table: 'favorites', row: `nobody-${row}` });
+      const cached = rows.header({ table: 'favorites', row: 'ann' });
+      // More rows than the node caches headers for. A row enters a full cache only when it is read again a little later.
+      for (let row = 0; row < 11_500; row++)
+        for (const each of [row, row - 200]) rows.header({ table: 'favorites', row: `nobody-${second}-${each}` });
+      expect(rows.header({ table: 'favorites', row: 'ann' })).not.toBe(cached);
       expect(rows.header({ table: 'favorites', row: 'ann' }).isDamaged).toBe(true);
     }
     cluster.advance(2_000);
