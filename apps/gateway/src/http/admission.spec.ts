@@ -214,7 +214,11 @@ describe('an overloaded gateway', () => {
     const asked = Array.from({ length: 20 }, () => device(QUESTION, `Deadline-Ms: ${patienceMs}\r\nContent-Length: 0\r\n`));
     await until(() => state().inFlight === 20);
     gateway.clock.advance(50);
-    await until(() => asked.every((answer) => status(answer) === 504) && state().inFlight === 0);
+    await until(() => {
+      // An admitted request may have set its timer only after the clock advanced.
+      gateway.clock.advance(0);
+      return asked.every((answer) => status(answer) === 504) && state().inFlight === 0;
+    });
     expect(state().limit).toBe(limit);
   });
 
