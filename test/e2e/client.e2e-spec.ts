@@ -286,6 +286,25 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
     await context.close();
   });
 
+  it('keeps every change that two windows make offline at the same time', async () => {
+    const context = await browser.newContext();
+    await context.route('**/v1/**', (route) => route.abort('internetdisconnected'));
+    const windows = [await context.newPage(), await context.newPage()];
+    for (const window of windows) await window.goto(`${page.url()}offline`);
+    await Promise.all(
+      windows.map((window, at) =>
+        window.evaluate(`(async () => { for (let n = 0; n < 100; n++) await client.favorites.add('film-${at}-' + n); })()`),
+      ),
+    );
+    for (const window of windows)
+      await eventually(
+        async () => (await window.evaluate('client.queue.status.changes.length')) === 200,
+        CALL_MS,
+        'the queue has every change',
+      );
+    await context.close();
+  });
+
   it.each([
     ['killed', (zone: string) => cluster.kill(zone), (zone: string) => cluster.start(zone)],
     ['cut off', (zone: string) => wire().inject(zone, 'cut'), (zone: string) => wire().heal(zone)],

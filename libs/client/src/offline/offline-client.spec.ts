@@ -361,6 +361,25 @@ describe('the storage', () => {
     },
   );
 
+  it("loses nothing if a window gets the lock before it sees the other window's write", async () => {
+    const world = new World();
+    const copies = [new Map<string, string>(), new Map<string, string>()];
+    const windows = copies.map((own, at) => {
+      const setItem = (key: string, value: string) => {
+        own.set(key, value);
+        world.clock.after(300, () => void copies[1 - at]!.set(key, value));
+      };
+      const window = new Device(world, {
+        hasLocks: true,
+        queueStorage: { getItem: (key) => own.get(key), setItem, removeItem() {} },
+      });
+      window.setOnline(false);
+      return window;
+    });
+    for (const [at, film] of ['w', 'x', 'y', 'z'].entries()) await world.settle(windows[at % 2]!.client.favorites.add(film));
+    expect(windows[1]!.client.queue.status.changes.map(({ filmId }) => filmId)).toEqual(['w', 'x', 'y', 'z']);
+  });
+
   it('keeps the queues of different people apart', async () => {
     const { world, tv, list } = await offline({ user: 'me', account: 'ann' });
     await tv.client.favorites.add('x');

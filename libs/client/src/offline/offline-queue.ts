@@ -64,6 +64,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   let told = new Set<string>();
   let count = 0;
 
+  const newId = (): string => `${window}.${++count}`;
   const tell = (call: () => void): void => void (signal.aborted || callSafely(clock, call));
   const notify = (): void => [...listeners].forEach((listener) => listeners.has(listener) && tell(listener));
   const report = (error: ClientError): void => tell(() => onError && onError(error));
@@ -104,6 +105,8 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
       notify();
       tellConflicts();
     },
+    newId,
+    pause: (durationMs) => new Promise((resolve) => clock.after(durationMs, resolve)),
     makeRoom: () => deleteCopies((known) => known.unsave()),
     report,
   });
@@ -143,7 +146,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     const { followed } = known;
     if (followed && !listStamps.has(followed)) listStamps.set(followed, listStampOf(followed));
     const seen = isMark(list) ? known.marks[list].get(idOf(asked)) : known.entryOf(idOf(asked));
-    const change = changeOf({ ...asked, id: `${window}.${++count}`, madeAt: offline.now() });
+    const change = changeOf({ ...asked, id: newId(), madeAt: offline.now() });
     const listBase = followed && listStamps.get(followed)!;
     const entry: Entry = {
       ...change,

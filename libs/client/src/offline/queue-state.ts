@@ -23,6 +23,8 @@ export interface AnyConflict extends Omit<Conflict, 'change' | 'theirs'> {
 }
 
 export interface QueueState {
+  /** Identifies the write that stored this state. Empty if there was none. */
+  readonly revision: string;
   readonly changes: readonly Entry[];
   readonly conflicts: readonly AnyConflict[];
   readonly resumable: Resumable | null;
@@ -34,7 +36,15 @@ export interface QueueState {
   readonly lists: readonly string[];
 }
 
-export const EMPTY: QueueState = { changes: [], conflicts: [], resumable: null, sender: null, erasedAt: null, lists: [] };
+export const EMPTY: QueueState = {
+  revision: '',
+  changes: [],
+  conflicts: [],
+  resumable: null,
+  sender: null,
+  erasedAt: null,
+  lists: [],
+};
 
 export const textOf = (state: QueueState): string => JSON.stringify({ format: FORMAT, ...state });
 
@@ -55,6 +65,7 @@ export function readQueue(text: string | null | undefined): { readonly state: Qu
     ids.every((id, at) => Object(changes[at]).id === id);
   return {
     state: {
+      revision: typeof stored.revision === 'string' ? stored.revision : '',
       changes,
       conflicts,
       resumable: canResume ? stored.resumable : null,

@@ -1,10 +1,18 @@
 /**
  * Keeps the queue in storage that other windows share. An edit is a pure function, which is applied to the latest stored state
  * under a lock. It shows in `state` immediately. Edits that arrive together are saved with one write.
+ *
+ * The lock alone is not enough. Chromium keeps a copy of `localStorage` in each process, so a window can get the lock before it
+ * sees the previous holder's write. A window that replaces a revision of the queue therefore holds a second lock for a few
+ * seconds, named after that revision. A window that reads a locked revision knows that its copy is stale, and reads again.
  */
 import { ClientError } from '../client-error.js';
 import type { OfflinePorts } from './ports.js';
 import { EMPTY, type QueueState, readQueue, textOf } from './queue-state.js';
+
+/** How long a write may take to become visible in the other windows. */
+const PROPAGATION_MS = 5_000;
+const READ_AGAIN_MS = 5;
 
 export type Edit = (state: QueueState) => QueueState;
 
@@ -24,6 +32,9 @@ export interface QueueStore {
 
 export interface QueueStoreHooks {
   changed(): void;
+  /** Returns an id that no window has used before. */
+  newId(): string;
+  pause(durationMs: number): Promise<void>;
   /** Frees some storage, if possible. */
   makeRoom(): Promise<unknown>;
   report(error: ClientError): void;
@@ -35,7 +46,7 @@ interface Unsaved {
   readonly settle: (error: ClientError | null) => void;
 }
 
-export function openQueueStore({ storage, lock }: OfflinePorts, key: string, hooks: QueueStoreHooks): QueueStore {
+export function openQueueStore({ storage, lock, isLocked }: OfflinePorts, key: string, hooks: QueueStoreHooks): QueueStore {
   let stored = EMPTY;
   let state = EMPTY;
   let unsaved: Unsaved[] = [];
@@ -52,14 +63,19 @@ export function openQueueStore({ storage, lock }: OfflinePorts, key: string, hoo
   /** Saves `edits`, which is filled only once the stored state has been read. */
   const write = async (edits: Unsaved[]): Promise<void> => {
     const text = await storage.getItem(key);
-    take(edits);
     const read = readQueue(text);
+    const replaced = `${key}@${read.state.revision}`;
+    if (await isLocked(replaced)) return hooks.pause(READ_AGAIN_MS).then(() => write(edits));
+    take(edits);
     stored = read.state;
-    const edited = applied(edits);
-    if (edited === stored && !read.isDamaged) return;
+    const result = applied(edits);
+    if (result === stored && !read.isDamaged) return;
+    const edited = { ...result, revision: hooks.newId() };
     const put = async (at: string, value: string): Promise<unknown> => storage.setItem(at, value);
     await put(key, textOf(edited)).catch(() => hooks.makeRoom().then(() => put(key, textOf(edited))));
     stored = edited;
+    if (lock)
+      await new Promise<void>((isHeld) => void lock(replaced, () => (isHeld(), hooks.pause(PROPAGATION_MS))).catch(isHeld));
     if (!read.isDamaged) return;
     await put(`${key}.damaged`, String(text)).catch(() => {});
     hooks.report(new ClientError('STORAGE_FAILED', `the stored queue was damaged, and changes may be lost: see ${key}.damaged`));

@@ -25,12 +25,13 @@ export class World {
 
   readonly lock: NonNullable<OfflinePorts['lock']> = (name, task) => {
     const result = (this.#locks.get(name) ?? Promise.resolve()).then(task);
-    this.#locks.set(
-      name,
-      result.catch(() => {}),
-    );
+    const release = (): void => void (this.#locks.get(name) === released && this.#locks.delete(name));
+    const released: Promise<void> = result.then(release, release);
+    this.#locks.set(name, released);
     return result;
   };
+
+  readonly isLocked: OfflinePorts['isLocked'] = (name) => this.#locks.has(name);
 
   /** Returns a different number for each window, from which the window derives its id. */
   draw(): number {
@@ -181,7 +182,7 @@ export class Device {
     const now = (): string => '2099-01-01T00:00:00.000Z';
     this.client = offlineClientOver(
       parts,
-      { storage: options.queueStorage ?? storage, lock, onStored: () => () => {}, now },
+      { storage: options.queueStorage ?? storage, lock, isLocked: world.isLocked, onStored: () => () => {}, now },
       options,
     );
     this.client.favorites.follow(({ items }) => (this.shown = items.map(({ filmId }) => filmId).join('')));
