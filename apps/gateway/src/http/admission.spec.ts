@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { PROBLEM_JSON } from '@app/http';
 import { gatewayAdmission, gatewayLimit } from '@app/circuit';
-import { NEVER } from 'rxjs';
+import { defer, NEVER } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { defineEndpoint, type Endpoint } from '../endpoints/endpoint.js';
@@ -12,6 +12,7 @@ import { EVENT_STREAM_POLICY } from '../events/event-stream.js';
 
 let gateway: TestGateway;
 let port: number;
+let questionsBegun = 0;
 const devices: Socket[] = [];
 afterEach(async () => {
   for (const device of devices.splice(0)) device.destroy();
@@ -32,6 +33,7 @@ const NARROW: GatewayAdmissionPolicy = {
 async function open(policy: Partial<GatewayAdmissionPolicy> = {}, endpoints?: readonly Endpoint[]): Promise<void> {
   gateway = await testGateway({ admission: { ...NARROW, ...policy }, endpoints });
   gateway.store.delayMs = 1_000;
+  questionsBegun = 0;
   port = Number(new URL(await listening()).port);
 }
 const listening = async (): Promise<string> => {
@@ -62,7 +64,7 @@ const question = defineEndpoint({
   inputs: {},
   output: z.strictObject({}),
   deadlineMs: 50,
-  respond: () => NEVER,
+  respond: () => defer(() => (questionsBegun++, NEVER)),
 });
 const state = () => gateway.admission.state();
 const waiting = () => Object.values(state().lines).map((of) => of.waiting);
@@ -212,14 +214,11 @@ describe('an overloaded gateway', () => {
     await open({ queue: { ...NARROW.queue, limit: { ...gatewayLimit, initial: 20, min: 1, max: 20 } } }, [question]);
     gateway.clock.advance(gatewayLimit.windowMs);
     const asked = Array.from({ length: 20 }, () => device(QUESTION, `Deadline-Ms: ${patienceMs}\r\nContent-Length: 0\r\n`));
-    await until(() => state().inFlight === 20);
+    // A POST that has a permit, but whose handler has not begun by its deadline, is refused with 503 instead.
+    await until(() => questionsBegun === 20);
     gateway.clock.advance(50);
-    await until(() => {
-      // An admitted request may have set its timer only after the clock advanced.
-      gateway.clock.advance(0);
-      return asked.every((answer) => status(answer) === 504) && state().inFlight === 0;
-    });
-    expect(state().limit).toBe(limit);
+    await until(() => asked.every((answer) => status(answer) > 0) && state().inFlight === 0);
+    expect([new Set(asked.map(status)), state().limit]).toEqual([new Set([504]), limit]);
   });
 
   it('does not adjust its limit to the start of event streams', async () => {
