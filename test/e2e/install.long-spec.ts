@@ -11,7 +11,8 @@ import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
 import { patientFetch } from '../support/patient-requests.js';
 
-const INSTALL_MS = 60_000;
+/** The number of packages determines the time to install, together with the speed of the registry. */
+const PACKAGES_MAX = 70;
 const START_MS = 90_000;
 const NAME = '@triptych-queue/triptych';
 const WITHOUT_NEST = ['client', 'client/offline', 'store', 'circuit', 'cache', 'services', 'gateway', 'gateway/testing'].map(
@@ -34,9 +35,10 @@ let installed: InstalledPackage;
 beforeAll(async () => void (installed = await installPackage()));
 afterAll(() => installed?.remove());
 
-it('installs fast, without telemetry or Nest, and leaves the Node of the project alone', async () => {
-  expect(installed.installMs).toBeLessThan(INSTALL_MS);
+it('installs few packages, without telemetry or Nest, and leaves the Node of the project alone', async () => {
   const packages = path.join(installed.project, 'node_modules');
+  const lock = JSON.parse(readFileSync(path.join(packages, '.package-lock.json'), 'utf8')) as { packages: object };
+  expect(Object.keys(lock.packages).length).toBeLessThanOrEqual(PACKAGES_MAX);
   expect(readdirSync(path.join(packages, '.bin'))).toContain('triptych');
   expect(
     ['.bin/node', 'node', '@scarf', '@nestjs', 'reflect-metadata'].filter((name) => existsSync(path.join(packages, name))),

@@ -3,7 +3,7 @@
  * Node.
  */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -15,7 +15,6 @@ const ROOT = path.resolve(import.meta.dirname, '../..');
 export interface InstalledPackage {
   /** The directory of the project. */
   readonly project: string;
-  readonly installMs: number;
   /** The environment in which its commands run. */
   readonly environment: NodeJS.ProcessEnv;
   /** Runs a command in the project and returns its output without colors. Rejects if the exit code is not 0. */
@@ -55,13 +54,11 @@ export async function installPackage(): Promise<InstalledPackage> {
     // The project refers to the tarball by a relative path, so the tarball must be copied with it.
     const copy = path.join(into, path.basename(tarball));
     await cp(tarball, copy);
-    const { project, installMs } = await installProject(into, 'module', [copy]);
-    writeFileSync(path.join(into, 'installed.json'), JSON.stringify({ name: path.basename(project), installMs }));
+    await installProject(into, 'module', [copy]);
   });
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-installed-'));
   await cp(original, directory, { recursive: true, verbatimSymlinks: true });
-  const { name, installMs } = JSON.parse(readFileSync(path.join(directory, 'installed.json'), 'utf8'));
-  return projectAt(directory, path.join(directory, name), installMs);
+  return projectAt(directory, globSync(path.join(directory, 'project-*'))[0]!);
 }
 
 /**
@@ -90,16 +87,14 @@ export async function installProject(
   const env = userEnvironment(directory);
   const project = mkdtempSync(path.join(directory, 'project-'));
   writeFileSync(path.join(project, 'package.json'), JSON.stringify({ type }));
-  const beganMs = performance.now();
   await runIn(project, env, 'npm', ['install', '--no-audit', '--no-fund', '--loglevel=error', ...packages]);
-  return projectAt(directory, project, performance.now() - beganMs);
+  return projectAt(directory, project);
 }
 
-function projectAt(directory: string, project: string, installMs: number): InstalledPackage {
+function projectAt(directory: string, project: string): InstalledPackage {
   const env = userEnvironment(directory);
   return {
     project,
-    installMs,
     environment: env,
     run: (command, ...words) => runIn(project, env, command, words),
     start: (more, command, ...words) =>
@@ -124,7 +119,7 @@ function projectAt(directory: string, project: string, installMs: number): Insta
         },
       );
     },
-    inside: (subdirectory) => projectAt(directory, path.join(project, subdirectory), installMs),
+    inside: (subdirectory) => projectAt(directory, path.join(project, subdirectory)),
     remove: () => rmSync(directory, { recursive: true, force: true }),
   };
 }
