@@ -45,3 +45,21 @@ it('takes the drain status from the gateway with the latest settings', async () 
   expect(regionLines(await statusWith(drained, { drained: false, settingsVersion: 3 }))).toEqual([]);
   expect(await statusWith(new Error('timed out'))).toMatchObject({ drained: null });
 });
+
+it('says which store nodes a failure belongs to while the others reach the linked region', async () => {
+  const storeWith = (problem: string | null) => {
+    const link = { name: 'us', clusterId: 'c2', watermarkMs: null, progress: 0, delayMs: null, outboxBytes: 0 };
+    return { regions: { ...STORE.regions, links: [{ ...link, reachable: problem === null, problem }] } };
+  };
+  const linesWith = async (a1: object, b1: object, c1: object) =>
+    regionLines(await requireRegions(clusterOf({ a0: { regions: new Error('timed out') }, a1, b1, c1 } as never))).filter(
+      (line) => /reach|ECONNREFUSED/.test(line),
+    );
+  const [up, down] = [storeWith(null), storeWith('ECONNREFUSED')];
+  expect(await linesWith(up, up, up)).toEqual(['link to us: reachable']);
+  expect(await linesWith(down, down, down)).toEqual(['link to us: unreachable', '  ECONNREFUSED']);
+  expect(await linesWith(down, up, down)).toEqual([
+    'link to us: reachable from some store nodes',
+    '  a1, c1 cannot reach us: ECONNREFUSED',
+  ]);
+});

@@ -20,6 +20,7 @@ export interface LinkView {
   readonly delayMs: number | null;
   /** The total size of all nodes' outboxes. */
   readonly outboxBytes: number;
+  /** Why the other region is unreachable. If only some store nodes cannot reach it, the text names them. */
   readonly problem: string | null;
 }
 
@@ -45,7 +46,8 @@ export const SLOW_POLL_TIMEOUT_MS = 10_000;
 
 /** Combines the responses of all store nodes. Returns null if none responds, or if their release has no regions. */
 export async function readRegions(cluster: AdminConnection): Promise<RegionsView | null> {
-  return combinedViews(await pollProcesses<RegionsView>(cluster, await runningProcesses(cluster, 'store'), 'regions'));
+  const stores = await runningProcesses(cluster, 'store');
+  return combinedViews(stores, await pollProcesses<RegionsView>(cluster, stores, 'regions'));
 }
 
 /** @throws CommandError with the cause, instead of returning null */
@@ -68,7 +70,7 @@ export async function requireRegions(cluster: AdminConnection): Promise<RegionsV
         else failure = `${store.name}: ${error.message}`;
         return null;
       });
-  const view = combinedViews(await Promise.all(running.map(ask)));
+  const view = combinedViews(running, await Promise.all(running.map(ask)));
   if (view !== null) return view;
   // A host that is waiting for the initial members also responds with 404. Unlike an older release, it reports no `store`.
   const reports = await pollProcesses<StoreReport>(cluster, withoutRoute, 'state', SLOW_POLL_TIMEOUT_MS);
@@ -97,30 +99,38 @@ export function regionStatusOf(view: RegionsView, gateways: Iterable<GatewayRepo
   return { ...view, drained: latest?.drained ?? null };
 }
 
-function combinedViews(responses: readonly (RegionsView | null)[]): RegionsView | null {
+/** @param responses one for each of the `stores` */
+function combinedViews(stores: readonly ProcessRecord[], responses: readonly (RegionsView | null)[]): RegionsView | null {
   const views = latestFirst(responses.filter((view) => view !== null));
   const [latest] = views;
   if (latest === undefined) return null;
-  const current = views.filter(({ epoch }) => epoch === latest.epoch).flatMap(({ links }) => links);
+  const current = responses.flatMap((view, at) =>
+    view?.epoch === latest.epoch ? view.links.map((link) => ({ ...link, node: stores[at]!.name })) : [],
+  );
   const byRegion = Map.groupBy(current, ({ clusterId }) => clusterId);
   return { ...latest, nowMs: Math.max(...views.map(({ nowMs }) => nowMs)), links: [...byRegion.values()].map(combined) };
 }
 
 /** Every node computes the region's watermark from its peers' reports, so the latest value is valid. */
-function combined(links: readonly LinkView[]): LinkView {
+function combined(links: readonly (LinkView & { readonly node: string })[]): LinkView {
   const highest = (field: 'watermarkMs' | 'delayMs' | 'progress'): number | null => {
     const values = links.flatMap((link) => link[field] ?? []);
     return values.length === 0 ? null : Math.max(...values);
   };
+  const { name, clusterId } = links[0]!;
+  const reachable = links.some((link) => link.reachable);
+  // Each node notices on its own that the other region has failed or returned, and a firewall may block only some nodes.
+  const failing = links.filter(({ problem }) => problem);
+  const subject = reachable ? `${failing.map(({ node }) => node).join(', ')} cannot reach ${name}: ` : '';
   return {
-    name: links[0]!.name,
-    clusterId: links[0]!.clusterId,
-    reachable: links.some(({ reachable }) => reachable),
+    name,
+    clusterId,
+    reachable,
     watermarkMs: highest('watermarkMs'),
     progress: highest('progress') ?? 0,
     delayMs: highest('delayMs'),
     outboxBytes: links.reduce((sum, { outboxBytes }) => sum + outboxBytes, 0),
-    problem: links.find(({ problem }) => problem)?.problem ?? null,
+    problem: failing[0] === undefined ? null : `${subject}${failing[0].problem}`,
   };
 }
 
@@ -139,9 +149,9 @@ export function regionLines({ name, state, links, nowMs, drained }: RegionsView 
   ];
 }
 
-function linkText({ reachable, delayMs, outboxBytes }: LinkView): string {
+function linkText({ reachable, problem, delayMs, outboxBytes }: LinkView): string {
   if (!reachable) return `unreachable${outboxBytes === 0 ? '' : `, ${Math.ceil(outboxBytes / 1024)} KiB waiting to be shipped`}`;
-  return `reachable${delayMs ? `, shipping delay ${Math.round(delayMs)} ms` : ''}`;
+  return `reachable${problem === null ? '' : ' from some store nodes'}${delayMs ? `, shipping delay ${Math.round(delayMs)} ms` : ''}`;
 }
 
 export function watermarkText(own: string, { name, watermarkMs, progress }: LinkView, nowMs: number): string {
