@@ -30,6 +30,8 @@ const GATEWAY_PUSH_INTERVAL_MS = 5_000;
 const COPY_REPORTED_MS = 3_600_000;
 /** A store node can receive the call that removes it. It must then replicate the removal and respond before it exits. */
 const EXIT_AFTER_REMOVAL_MS = 5_000;
+/** The first certificate normally arrives within a few seconds. */
+const FIRST_CERTIFICATE_LATE_MS = 30_000;
 const RENEWAL = { method: 'POST', path: 'cluster/certificate', timeoutMs: 3_000 } as const;
 
 export class ClusterAgent {
@@ -45,6 +47,7 @@ export class ClusterAgent {
   readonly #sync: StateSync;
   readonly #certificates: ManagedCertificates | null;
   readonly #running = new Subscription();
+  readonly #openedAtMs: number;
   #renewal: Promise<void> | null = null;
   #lastFailure = '';
   #recorded = 0;
@@ -78,6 +81,7 @@ export class ClusterAgent {
   ) {
     const { directory, clusterId, role, name, managesCertificates } = options;
     this.credential = credential;
+    this.#openedAtMs = clock.monotonicMs();
     // A process with seeds can enroll again, so it may start with an empty state if state.json is missing or damaged.
     this.state = openState(directory, clock, { mayStartEmpty: options.seeds.length > 0 });
     this.#client = new AdminClient(credential);
@@ -119,10 +123,26 @@ export class ClusterAgent {
     return isRemoved(this.state, this.key);
   }
 
+  /** Whether this process needs a certificate for the wire, and has not received its first one. */
+  get awaitsCertificate(): boolean {
+    return this.options.tls === 'required' && this.#certificates?.hasPlaceholder === true;
+  }
+
   /** Returns the conditions that need an operator. */
   problems(): { readonly kind: string; readonly detail: string }[] {
     const copy = this.#copy;
-    return copy === null || this.clock.wallMs() - copy.atMs > COPY_REPORTED_MS ? [] : [{ kind: 'copy', detail: copy.detail }];
+    const isLate = this.awaitsCertificate && this.clock.monotonicMs() - this.#openedAtMs > FIRST_CERTIFICATE_LATE_MS;
+    return [
+      ...(copy === null || this.clock.wallMs() - copy.atMs > COPY_REPORTED_MS ? [] : [{ kind: 'copy', detail: copy.detail }]),
+      ...(isLate
+        ? [
+            {
+              kind: 'certificate',
+              detail: `this process has not received its first certificate: ${this.#lastFailure || 'no CA is known'}`,
+            },
+          ]
+        : []),
+    ];
   }
 
   copyFound(detail: string): void {

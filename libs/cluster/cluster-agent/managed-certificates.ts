@@ -16,6 +16,8 @@ import { revokedNames } from './principals.js';
 export const CERTIFICATE_DAYS = 90;
 /** Renewal starts 60 days before expiry. It can fail for 30 days before the alert for expiring certificates fires. */
 const RENEWAL_MS = 60 * 24 * 60 * 60 * 1000;
+/** A placeholder is valid for one day, and is backdated by another. */
+const PLACEHOLDER_LIFETIME_MS = 2 * 24 * 60 * 60 * 1000;
 
 /** The contents of a TLS directory. */
 export interface IssuedCertificate extends CertifiedKey {
@@ -40,10 +42,12 @@ export class ManagedCertificates {
   readonly #changes$ = new Subject<void>();
   /** Emits after the files have changed. */
   readonly changes$: Observable<void> = this.#changes$.asObservable();
+  /** Whether the directory holds only the placeholder, which no other process trusts. */
+  hasPlaceholder: boolean;
   #own: X509Certificate;
   #signer: { readonly pem: string; readonly hasSigned: boolean } | null = null;
 
-  /** Ensures that the directory has usable files. A gateway starts with an untrusted certificate, until it reaches a store node. */
+  /** Ensures that the directory has usable files. A gateway starts with a placeholder certificate, until it reaches a store node. */
   constructor(
     private readonly directory: string,
     private readonly name: CertifiedName,
@@ -56,6 +60,7 @@ export class ManagedCertificates {
       writeTlsDirectory(directory, { ...certify(authority, name, clock.wallMs(), 1), trusted: authority.certificate });
     }
     this.#own = stored ?? certificateIn(directory)!;
+    this.hasPlaceholder = stored === null || isPlaceholder(stored, state);
   }
 
   /** Whether the certificate is near its expiry, is not valid yet, or was not signed by the current CA. */
@@ -75,10 +80,16 @@ export class ManagedCertificates {
       'revoked.txt': revoked.join(''),
       ...(renewed !== null && { 'tls.key': renewed.key, 'tls.crt': renewed.certificate }),
     });
-    if (renewed !== null) [this.#own, this.#signer] = [new X509Certificate(renewed.certificate), null];
+    if (renewed !== null)
+      [this.#own, this.#signer, this.hasPlaceholder] = [new X509Certificate(renewed.certificate), null, false];
     if (hasChanged) this.#changes$.next();
   }
 }
+
+/** The signer alone does not tell, because a process that has lost its state knows no CA, although its certificate is good. */
+const isPlaceholder = (certificate: X509Certificate, state: ClusterState): boolean =>
+  Date.parse(certificate.validTo) - Date.parse(certificate.validFrom) <= PLACEHOLDER_LIFETIME_MS &&
+  !state.get('authorities')?.some((authority) => certificate.checkIssued(new X509Certificate(authority.certificate)));
 
 /** Whether a certificate is due for renewal, or is not valid yet. */
 export function isNearExpiry(certificate: X509Certificate, nowMs: number): boolean {

@@ -21,6 +21,7 @@ import type { LocalNode } from '@app/store-client';
 import { systemClock, systemRandom } from '@app/time';
 import { LinkFaults, tcpNetwork, tlsNetwork, type TlsNetwork, type TlsState } from '@app/wire';
 import { LOCAL_NODE, LOG, type Log, ProcessName, TRACING } from '../tokens.js';
+import { afterFirstCertificate } from './first-certificate.js';
 import { FirstSettings } from './first-settings.js';
 import { cacheConfigurationOf, gatewayCache } from './gateway-cache.js';
 import type { StoreConnection } from './store-connection.js';
@@ -63,8 +64,9 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     agent?.tlsChanges$.subscribe(() => this.reloadTls());
     this.connections = new ConnectionLog(log, systemClock);
     this.cache = gatewayCache(options, log);
+    const network = this.#tls ?? tcpNetwork();
     const link = {
-      network: this.#tls ?? tcpNetwork(),
+      network: agent?.awaitsCertificate ? afterFirstCertificate(network, agent) : network,
       onConnection: this.connections.outgoing,
       ...(this.faults && { faults: this.faults }),
     };
