@@ -151,7 +151,7 @@ export class ClusterAgent {
 
   /** Returns the processes that have not been removed, sorted by name. */
   processes(): NamedProcess[] {
-    return processesIn(this.state);
+    return [...processesIn(this.state)];
   }
 
   /** Returns the current addresses of the store nodes' wire ports. */

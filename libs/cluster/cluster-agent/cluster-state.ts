@@ -34,8 +34,7 @@ type Prefix = 'process' | 'operator' | 'removed' | 'invitation' | 'audit' | 'reg
 
 export class ClusterState {
   #entries: Map<string, StateEntry>;
-  readonly #digests = new Map<ProcessRole, string>();
-  readonly #lists = new Map<Prefix, [string, never][]>();
+  readonly #derived = new Map<string, unknown>();
   readonly #changes$ = new Subject<void>();
   /** Emits synchronously after each change. */
   readonly changes$: Observable<void> = this.#changes$.asObservable();
@@ -61,14 +60,19 @@ export class ClusterState {
 
   /** Returns the entries under `PREFIX/`, sorted by the rest of their keys. */
   list<P extends Prefix>(prefix: P): [name: string, value: StateValues[`${P}/${string}`]][] {
-    const list =
-      this.#lists.get(prefix) ??
+    const list = this.derived(prefix, () =>
       [...this.#entries]
         .filter(([key, { value }]) => value !== null && key.startsWith(`${prefix}/`))
         .map(([key, { value }]): [string, never] => [key.slice(prefix.length + 1), value as never])
-        .sort(byKey);
-    this.#lists.set(prefix, list);
+        .sort(byKey),
+    );
     return [...list];
+  }
+
+  /** Returns the result of `compute`, which is cached under `name` until the state changes. */
+  derived<Value>(name: string, compute: () => Value): Value {
+    if (!this.#derived.has(name)) this.#derived.set(name, compute());
+    return this.#derived.get(name) as Value;
   }
 
   /** Applies changes to this copy, and returns their entries. */
@@ -91,8 +95,7 @@ export class ClusterState {
     prune(merged, this.clock.wallMs());
     if (merged.size === this.#entries.size && [...merged].every(([key, entry]) => this.#entries.get(key) === entry)) return;
     this.#entries = merged;
-    this.#digests.clear();
-    this.#lists.clear();
+    this.#derived.clear();
     this.save();
     this.#changes$.next();
   }
@@ -115,13 +118,11 @@ export class ClusterState {
 
   /** Returns a hash of `entriesFor(role)`. */
   digestFor(role: ProcessRole): string {
-    const digest =
-      this.#digests.get(role) ??
+    return this.derived(`digest for ${role}`, () =>
       createHash('sha256')
         .update(JSON.stringify(this.entriesFor(role)))
-        .digest('base64');
-    this.#digests.set(role, digest);
-    return digest;
+        .digest('base64'),
+    );
   }
 }
 

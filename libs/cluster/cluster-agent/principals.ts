@@ -11,12 +11,16 @@ export type StartedProcess = NamedProcess & { readonly address: ProcessAddress }
 export const isRemoved = (state: ClusterState, key: string): boolean => state.get(`removed/${key}`) !== undefined;
 
 /** Returns the processes that have not been removed, sorted by name. */
-export const processesIn = (state: ClusterState): NamedProcess[] =>
-  state.list('process').flatMap(([name, entry]) => (isRemoved(state, entry.key) ? [] : { name, ...entry }));
+export const processesIn = (state: ClusterState): readonly NamedProcess[] =>
+  state.derived('processes', () =>
+    state.list('process').flatMap(([name, entry]) => (isRemoved(state, entry.key) ? [] : { name, ...entry })),
+  );
 
 /** Returns the store nodes that have been started at least once. They need not be members. */
-export const storesIn = (state: ClusterState): StartedProcess[] =>
-  processesIn(state).filter((process): process is StartedProcess => process.role === 'store' && process.address !== null);
+export const storesIn = (state: ClusterState): readonly StartedProcess[] =>
+  state.derived('stores', () =>
+    processesIn(state).filter((process): process is StartedProcess => process.role === 'store' && process.address !== null),
+  );
 
 /** Returns the changes that revoke a process's key and delete its entry. */
 export const removalOf = ({ name, role, key }: NamedProcess): StateChanges => ({

@@ -20,11 +20,11 @@ function scene(nodes: number, gateways = 0) {
   for (let index = 0; index < nodes; index++) register(nameOf(index), 'store', index);
   for (let index = 0; index < gateways; index++) register(`gateway-${index}`, 'gateway', GATEWAY_PORT + index);
   const called: number[] = [];
-  const peers = { conduct: (_port: number): 'responds' | 'refuses' | 'hangs' => 'responds' };
+  const peers = { reply: {}, conduct: (_port: number): 'responds' | 'refuses' | 'hangs' => 'responds' };
   const call = ({ port }: AdminTarget, { timeoutMs, patience = 1 }: AdminCall): Promise<object> => {
     called.push(port);
     const conduct = peers.conduct(port);
-    if (conduct === 'responds') return Promise.resolve({});
+    if (conduct === 'responds') return Promise.resolve(peers.reply);
     if (conduct === 'refuses') return Promise.reject(new NoResponse('refused', 'unsent'));
     return new Promise((_, reject) =>
       clock.after(patience * timeoutMs, () => reject(new NoResponse('timed out', 'unsent', true))),
@@ -46,15 +46,26 @@ function scene(nodes: number, gateways = 0) {
 }
 
 describe.each([7, 48])('an agent among %i store nodes', (nodes) => {
+  const pullSeconds = nodes === 48 ? 5 : 1;
+
   it('needs connections to only six of them', async () => {
     expect(new Set(await scene(nodes).run(120)).size).toBe(6);
+  });
+
+  it('pulls every second while the state changes, and less often in a large cluster while it does not', async () => {
+    const { peers, run } = scene(nodes);
+    await run(1);
+    expect(await run(60)).toHaveLength(60 / pullSeconds);
+    peers.reply = { entries: {} };
+    expect(await run(60)).toHaveLength(60);
   });
 
   it('makes no more calls when they fail, and fewer when they are slow', async () => {
     const { peers, run } = scene(nodes);
     await run(1);
+    const usual = (await run(60)).length;
     peers.conduct = (port) => (port % 3 === 1 ? 'refuses' : 'responds');
-    expect((await run(60)).length).toBeLessThanOrEqual(60);
+    expect((await run(60)).length).toBeLessThanOrEqual(usual);
     peers.conduct = () => 'hangs';
     expect((await run(120)).length).toBeLessThan(100);
   });
@@ -63,7 +74,7 @@ describe.each([7, 48])('an agent among %i store nodes', (nodes) => {
     const { sync, peers, run } = scene(nodes);
     const isCutOffWith = async (reachable: number): Promise<boolean> => {
       peers.conduct = (port) => (port < reachable * nodes ? 'responds' : 'refuses');
-      await run(8);
+      await run(8 * pullSeconds);
       return sync.isCutOff;
     };
     await run(1);

@@ -1,6 +1,7 @@
 /**
  * Replicates the cluster state. Every second, each process pulls from the next of its neighbors (neighbors.ts), and reports its own
- * address in the same call. A store node also pushes its writes at once.
+ * address in the same call. A store node also pushes its writes at once, so in a large cluster it pulls less often while its
+ * pulls bring no changes.
  *
  * A new connection costs several times as much as a pull. A failure therefore never causes more calls: on a busy machine, their handshakes
  * would cause further failures.
@@ -82,6 +83,8 @@ export class StateSync {
   /** Emits the reason if this process turns out to be a copy of another one that is running. */
   readonly conflict$ = new ReplaySubject<string>(1);
   #turn = 0;
+  /** How many of the next calls of `pullFromNext` do nothing. */
+  #skipsLeft = 0;
   #spareTurn = 0;
   #gatewayTurn = 0;
   /** When this node last pushed the state to each gateway. */
@@ -121,10 +124,13 @@ export class StateSync {
 
   async pullFromNext(): Promise<void> {
     if (!this.hasSynced) return this.pullFromAny();
+    if (this.#skipsLeft-- > 0 && !this.clock.activity?.isIdle) return;
     const source = this.#nextSource();
     if (source === undefined) return;
+    const isStore = this.options.role === 'store';
+    if (isStore) this.#skipsLeft = Math.floor(this.#patience) - 1;
     await this.#pull(source).catch(() => {});
-    if (this.options.role !== 'store') return;
+    if (!isStore) return;
     const { neighbors } = this.#sources();
     this.isCutOff = 2 * neighbors.filter(this.#hasFailed).length > neighbors.length;
   }
@@ -307,7 +313,10 @@ export class StateSync {
     const call = { method: 'POST', path: 'cluster/sync', body, timeoutMs, patience } as const;
     try {
       const { entries, mustClaim } = await this.client.call<SyncReply>({ ...source, isTrusted: this.#isStoreKey }, call);
-      if (entries !== undefined) this.state.merge(entries);
+      if (entries !== undefined) {
+        this.state.merge(entries);
+        this.#skipsLeft = 0;
+      }
       // A claim that fails is requested again by the next response.
       const conflict = mustClaim ? await this.#claim(source, false).catch(() => null) : null;
       if (conflict !== null) this.conflict$.next(conflict);

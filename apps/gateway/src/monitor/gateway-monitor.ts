@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import type { SealSecret } from '@app/list-store';
 import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
 import type { Clock, Random } from '@app/time';
-import { certificateProblem } from '@app/wire';
+import { certificateProblem, slowdownFor } from '@app/wire';
 import type { RequestCounters } from '../admin/request-counters.js';
 import type { Admission } from '../http/admission.js';
 import type { ServiceLayer } from '../services/service-layer.js';
@@ -50,5 +50,6 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
       routes: counters.routes,
     });
   const onStop = (): void => checking.unsubscribe();
-  return new ProcessMonitor({ notReadyReason, problems, observations, connections, onStop }, log, clock);
+  const slowdown = (): number => slowdownFor(connections.connections.size);
+  return new ProcessMonitor({ notReadyReason, problems, observations, connections, slowdown, onStop }, log, clock);
 }
