@@ -1,11 +1,13 @@
 /** Measures what a cluster costs without load: three hosts, and a local cluster with many store nodes. */
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import type { DrillReport } from '../apps/drill/src/report/drill-report.js';
 import type { Bench } from './bench.js';
 import { type Finding, prose } from './report.js';
 import { startHosts } from './hosts.js';
 import { sumOfCpu } from './system-counters.js';
-import { type Server, startTriptych } from './targets.js';
+import { type Server, startTriptych, type TriptychServer } from './targets.js';
 import { timedCommand } from './timed-command.js';
 
 const DRILL_PER_SECOND = 20;
@@ -37,6 +39,21 @@ export async function idleHosts(bench: Bench): Promise<Finding> {
   };
 }
 
+/**
+ * Runs the zone-kill drill. A missed service goal is a result, because the restarted zone competes with the others for the cores.
+ * @throws Error unless the drill has checked the guarantees, and they held
+ */
+async function zoneKill({ programs, directory }: Bench, server: TriptychServer): Promise<DrillReport> {
+  const reports = path.join(directory, 'many-nodes-drill');
+  const file = path.join(reports, 'zone-kill.json');
+  // The drill requires that every node coordinates a request, so the users are equally active.
+  const options = [`--rate=${DRILL_PER_SECOND}`, '--skew=0', '--users=500', '--list-size=2', `--report=${reports}`];
+  const failure = await timedCommand(programs, server, ['drill', 'zone-kill', ...options]).catch((error: Error) => error);
+  const report = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as DrillReport) : null;
+  if (report?.answers.promises !== 'kept') throw failure;
+  return report;
+}
+
 export async function manyNodes(bench: Bench): Promise<Finding> {
   const { programs, directory, size, log } = bench;
   const [zones, nodesPerZone] = [size.manyZones, size.manyNodesPerZone];
@@ -58,17 +75,24 @@ export async function manyNodes(bench: Bench): Promise<Finding> {
     log(`ready after ${seconds.toFixed(0)} s and ${cpuSeconds.toFixed(0)} s of CPU time`);
     const percent = await idlePercent(bench, server);
     log(`idle on ${percent.toFixed(1)}% of a core`);
-    const reports = path.join(directory, 'many-nodes-drill');
-    // The command fails if the drill misses a goal.
-    await timedCommand(programs, server, ['drill', 'zone-kill', '--brief', `--rate=${DRILL_PER_SECOND}`, `--report=${reports}`]);
+    const { figures } = await zoneKill(bench, server);
+    const [failed, slowestMs] = [figures['device.failed']!, figures['device.slowestMs']!];
     return {
       name: 'Many store nodes',
-      summary: prose`A new cluster of ${nodes} store nodes and ${zones} gateways is ready after ${seconds} s, idles on ${percent}% of
-        a core, and passes the zone-kill drill at ${DRILL_PER_SECOND} requests per second.`,
+      summary: prose`A new cluster of ${nodes} store nodes and ${zones} gateways is ready after ${seconds} s, and idles on ${percent}% of
+        a core. In the zone-kill drill at ${DRILL_PER_SECOND} requests per second, the guarantees hold, and the slowest device operation takes
+        ${slowestMs} ms. Failed device operations: ${failed}.`,
       how: `The local cluster has ${zones} zones and uses TLS. Its idle CPU is measured for ${size.quietSeconds} s, after as long without requests.`,
       goals: [
         { what: `time until ${nodes} store nodes are ready`, value: seconds, atMost: 120, unit: 's' },
         { what: `CPU of ${nodes} idle store nodes and their gateways`, value: percent, atMost: 40, unit: '% of a core' },
+        {
+          what: `slowest device operation when a zone of ${nodes} store nodes is killed`,
+          value: slowestMs,
+          atMost: 300,
+          unit: 'ms',
+        },
+        { what: 'failed device operations in that drill', value: failed, atMost: 0, unit: '' },
       ],
       table: [
         ['ready after, s', 'CPU until then, s', 'idle, % of a core'],
