@@ -60,12 +60,13 @@ export function openQueueStore({ storage, lock, isLocked }: OfflinePorts, key: s
     edits.push(...unsaved);
   };
 
-  /** Saves `edits`, which is filled only once the stored state has been read. */
+  /** Saves `edits`, which is filled only once the stored state has been read. It stays empty if that state is stale. */
   const write = async (edits: Unsaved[]): Promise<void> => {
     const text = await storage.getItem(key);
     const read = readQueue(text);
-    const replaced = `${key}@${read.state.revision}`;
-    if (await isLocked(replaced)) return hooks.pause(READ_AGAIN_MS).then(() => write(edits));
+    // Earlier releases store no revision.
+    const replaced = `${key}@${read.state.revision || text}`;
+    if (await isLocked(replaced)) return;
     take(edits);
     stored = read.state;
     const result = applied(edits);
@@ -89,7 +90,12 @@ export function openQueueStore({ storage, lock, isLocked }: OfflinePorts, key: s
         () => null,
         (cause) => new ClientError('STORAGE_FAILED', `cannot save the offline queue: ${cause && cause.message}`),
       );
-      if (error && edits.length === 0) take(edits);
+      if (!error && edits.length === 0) {
+        // Pause without the lock, because a hidden window's timers can be a second late.
+        await hooks.pause(READ_AGAIN_MS);
+        continue;
+      }
+      if (edits.length === 0) take(edits);
       unsaved = [...edits.filter(({ isKept }) => error && isKept), ...unsaved.slice(edits.length)];
       state = applied(unsaved);
       edits.forEach(({ isKept, settle }) => settle(isKept ? null : error));
