@@ -75,8 +75,10 @@ export async function manyNodes(bench: Bench): Promise<Finding> {
     log(`ready after ${seconds.toFixed(0)} s and ${cpuSeconds.toFixed(0)} s of CPU time`);
     const percent = await idlePercent(bench, server);
     log(`idle on ${percent.toFixed(1)}% of a core`);
-    const { figures } = await zoneKill(bench, server);
-    const [failed, slowestMs] = [figures['device.failed']!, figures['device.slowestMs']!];
+    const { figures, bounds } = await zoneKill(bench, server);
+    // The drill's own figures exclude the times at which its load generator stalled.
+    const worst = (name: string): number => bounds[name]?.worst ?? figures[name]!;
+    const [failed, slowestMs] = [worst('device.failed'), worst('device.slowestMs')];
     return {
       name: 'Many store nodes',
       summary: prose`A new cluster of ${nodes} store nodes and ${zones} gateways is ready after ${seconds} s, and idles on ${percent}% of
@@ -92,7 +94,7 @@ export async function manyNodes(bench: Bench): Promise<Finding> {
           atMost: 300,
           unit: 'ms',
         },
-        { what: 'failed device operations in that drill', value: failed, atMost: 0, unit: '' },
+        { what: 'device failures in that drill', value: failed, atMost: 0, unit: 'operations' },
       ],
       table: [
         ['ready after, s', 'CPU until then, s', 'idle, % of a core'],

@@ -16,7 +16,7 @@ export interface GoalFigure {
   readonly value: number | null;
   readonly atMost: number;
   /** Empty for a ratio. */
-  readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes' | 'adds' | '% of a core';
+  readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes' | 'adds' | 'operations' | '% of a core';
 }
 
 /** The first row contains the headings. */
