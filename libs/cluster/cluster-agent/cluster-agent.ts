@@ -113,7 +113,10 @@ export class ClusterAgent {
     return this.#sync.hasSynced;
   }
 
-  /** Whether this store node has lost contact with a majority of the store nodes. It notices within a few seconds. */
+  /**
+   * Whether this store node has lost contact with a majority of the store nodes. It notices within a few seconds, or within about
+   * half a minute in a large cluster.
+   */
   get isCutOff(): boolean {
     return this.#sync.isCutOff;
   }
