@@ -40,13 +40,14 @@ export async function idleHosts(bench: Bench): Promise<Finding> {
 }
 
 /**
- * Runs the zone-kill drill. A missed service goal is a result, because the restarted zone competes with the others for the cores.
- * @throws Error unless the drill has checked the guarantees, and they held
+ * Runs the zone-kill drill. A missed service goal is reported instead of thrown, because the restarted zone competes with the
+ * other zones for CPU.
+ * @throws Error if a guarantee was violated, or if the drill did not check the guarantees
  */
 async function zoneKill({ programs, directory }: Bench, server: TriptychServer): Promise<DrillReport> {
   const reports = path.join(directory, 'many-nodes-drill');
   const file = path.join(reports, 'zone-kill.json');
-  // The drill requires that every node coordinates a request, so the users are equally active.
+  // The drill requires every node to coordinate a request, so `--skew=0` spreads the load evenly over the users.
   const options = [`--rate=${DRILL_PER_SECOND}`, '--skew=0', '--users=500', '--list-size=2', `--report=${reports}`];
   const failure = await timedCommand(programs, server, ['drill', 'zone-kill', ...options]).catch((error: Error) => error);
   const report = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as DrillReport) : null;
@@ -76,7 +77,7 @@ export async function manyNodes(bench: Bench): Promise<Finding> {
     const percent = await idlePercent(bench, server);
     log(`idle on ${percent.toFixed(1)}% of a core`);
     const { figures, bounds } = await zoneKill(bench, server);
-    // The drill's own figures exclude the times at which its load generator stalled.
+    // Prefer the worst-case bounds, because `figures` excludes the periods in which the drill's load generator stalled.
     const worst = (name: string): number => bounds[name]?.worst ?? figures[name]!;
     const [failed, slowestMs] = [worst('device.failed'), worst('device.slowestMs')];
     return {

@@ -11,7 +11,7 @@ import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
 import { patientFetch } from '../support/patient-requests.js';
 
-/** The number of packages determines the time to install, together with the speed of the registry. */
+/** The test limits the number of packages instead of the install time, which also depends on the speed of the registry. */
 const PACKAGES_MAX = 70;
 const START_MS = 90_000;
 const NAME = '@triptych-queue/triptych';

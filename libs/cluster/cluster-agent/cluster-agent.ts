@@ -126,7 +126,7 @@ export class ClusterAgent {
     return isRemoved(this.state, this.key);
   }
 
-  /** Whether this process needs a certificate for the wire, and has not received its first one. */
+  /** Whether this process requires TLS on its wire connections, and has not yet received its first certificate. */
   get awaitsCertificate(): boolean {
     return this.options.tls === 'required' && this.#certificates?.hasPlaceholder === true;
   }

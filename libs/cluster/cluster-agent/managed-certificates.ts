@@ -16,7 +16,7 @@ import { revokedNames } from './principals.js';
 export const CERTIFICATE_DAYS = 90;
 /** Renewal starts 60 days before expiry. It can fail for 30 days before the alert for expiring certificates fires. */
 const RENEWAL_MS = 60 * 24 * 60 * 60 * 1000;
-/** A placeholder is valid for one day, and is backdated by another. */
+/** A placeholder certificate is valid from one day before its creation until one day after. */
 const PLACEHOLDER_LIFETIME_MS = 2 * 24 * 60 * 60 * 1000;
 
 /** The contents of a TLS directory. */
@@ -42,7 +42,7 @@ export class ManagedCertificates {
   readonly #changes$ = new Subject<void>();
   /** Emits after the files have changed. */
   readonly changes$: Observable<void> = this.#changes$.asObservable();
-  /** Whether the directory holds only the placeholder, which no other process trusts. */
+  /** Whether the directory holds only the placeholder certificate, which no other process trusts. */
   hasPlaceholder: boolean;
   #own: X509Certificate;
   #signer: { readonly pem: string; readonly hasSigned: boolean } | null = null;
@@ -86,7 +86,10 @@ export class ManagedCertificates {
   }
 }
 
-/** The signer alone does not tell, because a process that has lost its state knows no CA, although its certificate is good. */
+/**
+ * Checks the lifetime as well as the issuer, because a process that has lost its state knows no CA, even though its
+ * certificate is valid.
+ */
 const isPlaceholder = (certificate: X509Certificate, state: ClusterState): boolean =>
   Date.parse(certificate.validTo) - Date.parse(certificate.validFrom) <= PLACEHOLDER_LIFETIME_MS &&
   !state.get('authorities')?.some((authority) => certificate.checkIssued(new X509Certificate(authority.certificate)));

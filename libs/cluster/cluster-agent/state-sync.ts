@@ -1,7 +1,7 @@
 /**
  * Replicates the cluster state. Every second, each process pulls from the next of its neighbors (neighbors.ts), and reports its own
- * address in the same call. A store node also pushes its writes at once, so in a large cluster it pulls less often while its
- * pulls bring no changes.
+ * address in the same call. A store node also pushes its writes at once, so in a large cluster it pulls less often as long as
+ * its pulls return no changes.
  *
  * A new connection costs several times as much as a pull. A failure therefore never causes more calls: on a busy machine, their handshakes
  * would cause further failures.
@@ -83,7 +83,7 @@ export class StateSync {
   /** Emits the reason if this process turns out to be a copy of another one that is running. */
   readonly conflict$ = new ReplaySubject<string>(1);
   #turn = 0;
-  /** How many of the next calls of `pullFromNext` do nothing. */
+  /** The number of upcoming `pullFromNext` calls to skip. */
   #skipsLeft = 0;
   #spareTurn = 0;
   #gatewayTurn = 0;

@@ -49,7 +49,7 @@ export interface ProcessStatus {
   readonly handshakeFailures: readonly HandshakeFailure[];
 }
 
-/** Shorter than the time that a circuit stays open, so that no open circuit is missed unless `slowdown` applies. */
+/** Shorter than the time that a circuit stays open, so that no open circuit is missed unless `slowdown` extends the interval. */
 const LOOK_EVERY_MS = 500;
 const IDLE_LOOK_EVERY_MS = 15_000;
 

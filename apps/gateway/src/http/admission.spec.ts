@@ -214,7 +214,7 @@ describe('an overloaded gateway', () => {
     await open({ queue: { ...NARROW.queue, limit: { ...gatewayLimit, initial: 20, min: 1, max: 20 } } }, [question]);
     gateway.clock.advance(gatewayLimit.windowMs);
     const asked = Array.from({ length: 20 }, () => device(QUESTION, `Deadline-Ms: ${patienceMs}\r\nContent-Length: 0\r\n`));
-    // A POST that has a permit, but whose handler has not begun by its deadline, is refused with 503 instead.
+    // Wait for the handlers. An admitted POST gets 503 instead of 504 if its deadline passes before its handler starts.
     await until(() => questionsBegun === 20);
     gateway.clock.advance(50);
     await until(() => asked.every((answer) => status(answer) > 0) && state().inFlight === 0);

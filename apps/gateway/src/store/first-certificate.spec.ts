@@ -15,7 +15,7 @@ import { ClusterConnection } from './cluster-connection.js';
 
 const [host, clusterId, log] = ['127.0.0.1', 'films', pino({ enabled: false })];
 
-/** A store node whose wire port is open, but whose admin port, which issues the certificates, is closed until `openAdminPort`. */
+/** Starts a store node with only its wire port open. The admin port, which issues certificates, opens with `openAdminPort`. */
 async function storeNode(mode: 'required' | 'optional' = 'required') {
   const cluster = agentCluster();
   const directories = cluster.directoriesOf('a');

@@ -1,11 +1,12 @@
 /**
- * Keeps a gateway from connecting until it has its first certificate. Every peer would reject the placeholder that it starts with,
- * and both ends would report the failed handshake as a problem. The agent reports a wait that lasts too long.
+ * Keeps a gateway from connecting until it has its first certificate. A gateway starts with a placeholder certificate. Every
+ * peer would reject the placeholder, and both ends would report the failed handshake as a problem. If the first certificate
+ * takes too long to arrive, the cluster agent reports a problem.
  */
 import type { ClusterAgent } from '@app/cluster-agent';
 import type { WireNetwork } from '@app/wire';
 
-/** While the agent waits, a connection fails like one to an unreachable peer, so its client retries as usual. */
+/** Until the certificate arrives, each connection fails as if the peer were unreachable, so the client retries as usual. */
 export function afterFirstCertificate(network: WireNetwork, agent: Pick<ClusterAgent, 'awaitsCertificate'>): WireNetwork {
   return {
     listen: (...args) => network.listen(...args),

@@ -23,7 +23,7 @@ export interface AnyConflict extends Omit<Conflict, 'change' | 'theirs'> {
 }
 
 export interface QueueState {
-  /** Identifies the write that stored this state. Empty if there was none. */
+  /** Identifies the write that stored this state. Empty if no revision has been stored. */
   readonly revision: string;
   readonly changes: readonly Entry[];
   readonly conflicts: readonly AnyConflict[];

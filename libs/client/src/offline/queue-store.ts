@@ -3,8 +3,9 @@
  * under a lock. It shows in `state` immediately. Edits that arrive together are saved with one write.
  *
  * The lock alone is not enough. Chromium keeps a copy of `localStorage` in each process, so a window can get the lock before it
- * sees the previous holder's write. A window that replaces a revision of the queue therefore holds a second lock for a few
- * seconds, named after that revision. A window that reads a locked revision knows that its copy is stale, and reads again.
+ * sees the previous holder's write. After a window overwrites a revision of the queue, it therefore holds a second lock,
+ * named after the old revision, for a few seconds. If another window reads a revision whose lock is held, that window's copy is
+ * stale, so it reads again.
  */
 import { ClientError } from '../client-error.js';
 import type { OfflinePorts } from './ports.js';
@@ -60,7 +61,7 @@ export function openQueueStore({ storage, lock, isLocked }: OfflinePorts, key: s
     edits.push(...unsaved);
   };
 
-  /** Saves `edits`, which is filled only once the stored state has been read. It stays empty if that state is stale. */
+  /** Reads the stored state, then fills `edits` with the unsaved edits and saves them. A stale read leaves `edits` empty. */
   const write = async (edits: Unsaved[]): Promise<void> => {
     const text = await storage.getItem(key);
     const read = readQueue(text);
@@ -91,7 +92,7 @@ export function openQueueStore({ storage, lock, isLocked }: OfflinePorts, key: s
         (cause) => new ClientError('STORAGE_FAILED', `cannot save the offline queue: ${cause && cause.message}`),
       );
       if (!error && edits.length === 0) {
-        // Pause without the lock, because a hidden window's timers can be a second late.
+        // Do not hold the lock during this pause, because timers in a hidden window can fire a second late.
         await hooks.pause(READ_AGAIN_MS);
         continue;
       }

@@ -99,7 +99,7 @@ export function regionStatusOf(view: RegionsView, gateways: Iterable<GatewayRepo
   return { ...view, drained: latest?.drained ?? null };
 }
 
-/** @param responses one for each of the `stores` */
+/** @param responses one response per store node, in the order of `stores` */
 function combinedViews(stores: readonly ProcessRecord[], responses: readonly (RegionsView | null)[]): RegionsView | null {
   const views = latestFirst(responses.filter((view) => view !== null));
   const [latest] = views;
