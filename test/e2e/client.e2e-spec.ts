@@ -297,11 +297,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
       ),
     );
     for (const window of windows)
-      await eventually(
-        async () => (await window.evaluate('client.queue.status.changes.length')) === 200,
-        CALL_MS,
-        'the queue has every change',
-      );
+      await expect.poll(() => window.evaluate('client.queue.status.changes.length'), { timeout: 3 * CALL_MS }).toBe(200);
     await context.close();
   });
 

@@ -10,7 +10,7 @@ export interface OfflinePorts {
   /** Runs a task while no other window runs one with the same name. Null if the platform has no locks. */
   readonly lock: (<Result>(name: string, task: () => Promise<Result>) => Promise<Result>) | null;
   /** Whether any window holds the lock with this name. */
-  isLocked(name: string): boolean | Promise<boolean>;
+  readonly isLocked: (name: string) => boolean | Promise<boolean>;
   /** Calls `listener` when another window writes the key, if the storage reports that. */
   onStored(key: string, listener: () => void): Cancel;
   /** The device's time, in ISO 8601. */
