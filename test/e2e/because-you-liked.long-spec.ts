@@ -11,6 +11,7 @@ import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
 import type { Rows } from '../../examples/because-you-liked/src/because-you-liked/because-you-liked.service.js';
 import { eventually, isAlive } from '../../libs/local-cluster/src/testing/condition.js';
 import { installPackage, type InstalledPackage } from '../support/installed-package.js';
+import { untilServed } from '../support/patient-requests.js';
 
 const START_MS = 90_000;
 const RELOAD_MS = 90_000;
@@ -32,10 +33,17 @@ function send(through: string, route: string, method = 'GET'): Promise<Response>
   return fetch(`http://127.0.0.1:${port}/v1/users/ann/${route}`, { method });
 }
 
+/** Repeats a request that a gateway sheds before the route runs, as it does while a busy machine stalls it. */
 async function rowsThrough(through: string): Promise<Rows> {
-  const response = await send(through, 'because-you-liked');
-  expect(response.status).toBe(200);
-  return (await response.json()) as Rows;
+  const { status, text } = await untilServed(
+    async () => {
+      const response = await send(through, 'because-you-liked');
+      return { status: response.status, text: await response.text() };
+    },
+    (reply) => reply.text.includes('GATEWAY_OVERLOADED'),
+  );
+  expect(status, text).toBe(200);
+  return JSON.parse(text) as Rows;
 }
 
 /** Runs `action`, and returns the first match in what the terminal shows from then on. */
