@@ -10,7 +10,7 @@ namespace: triptych
 images:
   - name: triptych
     newName: registry.example/triptych
-    newTag: 0.3.0
+    newTag: 0.4.0-pre
   # Used only with the component below.
   - name: own-gateway
     newName: registry.example/my-gateway
