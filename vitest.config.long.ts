@@ -6,17 +6,20 @@ import { testConfig } from './vitest.config.base.js';
 
 const { TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env;
 
+/** Only the whole suite leaves files out, so that a file that is run by name always runs. */
+const leftOut =
+  TRIPTYCH_ROTATE === '1' ? ['**/*.release-spec.ts', ...filesOfOtherTurns(Number(TRIPTYCH_TURN || COMMIT.count))] : [];
+
 /**
  * Small but slow files. Vitest starts small files last, so these would otherwise run alone while the other worker is idle.
  * drill-regions is not among them, because its clusters and those of drill-all together overload two cores.
  */
 const SLOW = /\/(drill-all|mutants|later-seeds)\.long-spec/;
 
-/** The long tests. Part of `npm run test:long`; they need the build. */
+/** The long tests of `npm run test:long`, and those that only `npm run test:release` runs. They need the build. */
 export default testConfig({
-  include: ['{apps,libs,test,bench}/**/*.long-spec.ts'],
-  // Only the whole suite rotates, so that a file that is run by name always runs.
-  exclude: [...defaultExclude, ...(TRIPTYCH_ROTATE === '1' ? filesOfOtherTurns(Number(TRIPTYCH_TURN || COMMIT.count)) : [])],
+  include: ['{apps,libs,test,bench}/**/*.{long,release}-spec.ts'],
+  exclude: [...defaultExclude, ...leftOut],
   // These tests start hundreds of processes. drain.e2e-spec.ts and test/overload cover the warm-up.
   env: { TRIPTYCH_WARM_UP: 'off' },
   globalSetup: ['test/support/run-directory.ts'],

@@ -14,12 +14,13 @@ import { SetupError } from './setup-error.mjs';
 import { environment, pinnedNode, root, setUp } from './setup.mjs';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
-/** Set by `npm run test:release`, which runs all rotating tests and more simulator seeds. */
+/** Set by `npm run test:release`, which adds the `*.release-spec.ts` files, all rotating tests and more simulator seeds. */
 const IS_RELEASE = process.env.TRIPTYCH_RELEASE_TESTS === '1';
 /** The long suite runs each property this many times as often as `npm test`. */
 const LONG_PROPERTY_FACTOR = 5;
 
-const SLOWEST_FILES_SHOWN = 10;
+/** The summary lists every file that took longer. */
+const SLOW_FILE_MS = 5_000;
 /** Gives a background stage about a tenth of a busy core, so that it neither delays tests with deadlines nor times out. */
 const BACKGROUND_NICENESS = 10;
 
@@ -152,6 +153,7 @@ const format = check('format', 'oxfmt', '--check');
 
 const END_TO_END = ['--config', 'vitest.config.e2e.ts'];
 const LONG = ['--config', 'vitest.config.long.ts'];
+const ROTATION = { TRIPTYCH_ROTATE: IS_RELEASE ? '0' : '1' };
 const excluding = (prefixes) => prefixes.map((prefix) => `--exclude=${prefix}*{,/**}`);
 /** The end-to-end tests of `npm test`: the main use case, and the loss of a zone. */
 const MAIN_JOB = ['test/e2e/favorites.e2e-spec.ts', 'test/e2e/zone-kill.e2e-spec.ts'];
@@ -189,7 +191,7 @@ const SUITES = {
       stages: [
         tests('slow unit tests', SLOW_UNIT_TESTS),
         tests('end-to-end tests', [...END_TO_END, ...excluding(MAIN_JOB)]),
-        tests('long tests with real processes', [...LONG, ...excluding(COMPUTING)], { TRIPTYCH_ROTATE: IS_RELEASE ? '0' : '1' }),
+        tests('long tests with real processes', [...LONG, ...excluding(COMPUTING)], ROTATION),
       ],
     },
     {
@@ -197,7 +199,7 @@ const SUITES = {
         tests('properties, more runs', [...NO_TIMEOUTS, ...PROPERTY_FILES], {
           TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR),
         }),
-        tests('planted bugs and simulations', [...LONG, ...NO_TIMEOUTS, ...COMPUTING]),
+        tests('planted bugs and simulations', [...LONG, ...NO_TIMEOUTS, ...COMPUTING], ROTATION),
       ],
       isBackground: true,
     },
@@ -251,7 +253,8 @@ async function main() {
 
   const slowest = results.flatMap(({ files }) => files).sort((a, b) => b.ms - a.ms);
   console.log(`\nThe suite took ${seconds(performance.now() - startMs)}. Slowest files:`);
-  for (const { file, ms } of slowest.slice(0, SLOWEST_FILES_SHOWN)) console.log(`${seconds(ms).padStart(9)}  ${file}`);
+  for (const { file, ms } of slowest.filter((result) => result.ms > SLOW_FILE_MS))
+    console.log(`${seconds(ms).padStart(9)}  ${file}`);
   const total = (key) => results.reduce((sum, result) => sum + result[key], 0);
   console.log(`\n${results.flatMap(({ lines }) => lines).join('\n')}\n${total('passed')} passed, ${total('failed')} failed`);
   process.exitCode = total('failed') === 0 ? 0 : 1;
