@@ -13,6 +13,7 @@ export default testConfig({
   fileParallelism: false,
   isolate: false,
   globalSetup: ['test/support/run-directory.ts'],
+  setupFiles: ['test/support/watch-requests.ts'],
   sequence: { sequencer: earlyFilesFirst((file) => !readFileSync(file, 'utf8').includes('sharedCluster')) },
   testTimeout: 120_000,
   hookTimeout: 120_000,

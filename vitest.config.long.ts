@@ -23,6 +23,7 @@ export default testConfig({
   // These tests start hundreds of processes. drain.e2e-spec.ts and test/overload cover the warm-up.
   env: { TRIPTYCH_WARM_UP: 'off' },
   globalSetup: ['test/support/run-directory.ts'],
+  setupFiles: ['test/support/watch-requests.ts'],
   // Most of these tests spend about half of their time waiting for their processes.
   maxWorkers: 2,
   sequence: { sequencer: earlyFilesFirst((file) => SLOW.test(file)) },

@@ -14,6 +14,7 @@ import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
 import { untilServed } from '../support/patient-requests.js';
 import { OwnCluster, runMachinesProgram, type Variables } from '../support/own-cluster.js';
+import { strictly } from '../support/strict-requests.js';
 
 const CLUSTER_IDS = ['before', 'after'] as const;
 let clusters: readonly [OwnCluster, OwnCluster];
@@ -47,10 +48,8 @@ it('a cluster in production is backed up while it serves, and restored node by n
   const [before, after] = clusters;
   const backup = after.in('backup');
   const key = path.join(after.directory, 'films.key');
-  const put = async (cluster: OwnCluster, film: string, headers: Record<string, string> = {}): Promise<string> => {
-    const response = await untilServed(() =>
-      fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method: 'PUT', headers }),
-    );
+  const put = async (cluster: OwnCluster, film: string, send = strictly, headers = {}): Promise<string> => {
+    const response = await send(() => fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method: 'PUT', headers }));
     expect(response.status).toBe(200);
     return response.headers.get('session-token')!;
   };
@@ -62,11 +61,11 @@ it('a cluster in production is backed up while it serves, and restored node by n
   await before.start();
   const films: string[] = [];
   let token = '';
-  const write = async (): Promise<void> => {
+  const write = async (send = strictly): Promise<void> => {
     films.push(`film-${films.length}`);
-    token = await put(before, films.at(-1)!);
+    token = await put(before, films.at(-1)!, send);
   };
-  await write();
+  await write(untilServed);
   // Requests continue while a continuous backup runs.
   const port = String(await freePortBlock('127.0.0.1', 1));
   const continuous = runMachinesProgram([...command, '--every', '5s'], { ...settings, TRIPTYCH_PORT_METRICS: port });
@@ -99,7 +98,7 @@ it('a cluster in production is backed up while it serves, and restored node by n
   await after.start();
   for (const index of [0, 1, 2]) expect(await after.films(index)).toEqual(films);
   // Devices continue with the tokens that they have.
-  await put(after, 'new', { 'session-token': token });
+  await put(after, 'new', untilServed, { 'session-token': token });
   expect(await after.films(2)).toEqual([...films, 'new']);
   // The gateways are ready before the last node has compared its rows.
   for (const index of [0, 1, 2])

@@ -2,12 +2,17 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, it } from 'vitest';
 import type { ScheduleReport } from '@app/cluster-agent';
 import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { triptych } from '../../apps/cli/src/testing/triptych.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
-import { untilServed } from '../support/patient-requests.js';
+import { patientRequest } from '../support/patient-requests.js';
+import { strictRequest } from '../support/strict-requests.js';
+
+/** Writers that saturated the machine would starve the backup, and the stalls would excuse their failures. */
+const PAUSE_MS = 20;
 
 const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
 const backup = path.join(scratch, 'backup');
@@ -17,7 +22,7 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-/** Adds one film after another for a user, and notes when each was sent and acknowledged. */
+/** Adds one film after another for a user, and notes when each was sent and acknowledged. No add may fail. */
 class Writer {
   readonly films: { readonly film: string; readonly sentMs: number; acknowledgedMs: number }[] = [];
   token = '';
@@ -26,6 +31,8 @@ class Writer {
 
   constructor(private readonly user: string) {
     this.#running = this.#write();
+    // The other methods report a failure.
+    this.#running.catch(() => {});
   }
 
   async stop(): Promise<void> {
@@ -36,28 +43,26 @@ class Writer {
   /** Waits until it has written for so long from now on. */
   async writtenFor(durationMs: number): Promise<void> {
     const untilMs = performance.now() + durationMs;
-    await eventually(
-      () => (this.films.at(-1)?.acknowledgedMs ?? 0) >= untilMs,
-      durationMs + 30_000,
-      'a later film is acknowledged',
-    );
+    await this.#until(() => (this.films.at(-1)?.acknowledgedMs ?? 0) >= untilMs, 'a later film is acknowledged');
   }
 
   /** Waits until more than ten films that were sent after `sinceMs` are acknowledged. */
   async writtenSince(sinceMs: number): Promise<void> {
-    await eventually(() => (this.films.at(-11)?.sentMs ?? 0) > sinceMs, 60_000, 'more than ten films are acknowledged');
+    await this.#until(() => (this.films.at(-11)?.sentMs ?? 0) > sinceMs, 'more than ten films are acknowledged');
+  }
+
+  #until(holds: () => boolean, what: string): Promise<void> {
+    return Promise.race([this.#running, eventually(holds, 60_000, what)]);
   }
 
   async #write(): Promise<void> {
     for (let i = 0; !this.#isOver; i++) {
       const film = `film-${String(i).padStart(4, '0')}`;
       const sentMs = performance.now();
-      const { status, headers } = await untilServed(() =>
-        cluster!.at('abc'[i % 3]!).put(`/v1/users/${this.user}/favorites/${film}`),
-      );
-      expect(status).toBe(200);
+      const { headers } = await strictRequest(() => cluster!.at('abc'[i % 3]!).put(`/v1/users/${this.user}/favorites/${film}`));
       this.token = headers['session-token'] as string;
       this.films.push({ film, sentMs, acknowledgedMs: performance.now() });
+      await delay(PAUSE_MS);
     }
   }
 }
@@ -74,8 +79,7 @@ const backUp = (): Promise<string[]> => run('backup', '--to', backup);
 const savedErasures = (): string => path.join(scratch, 'erasures.json');
 
 async function expectErased(): Promise<void> {
-  const { status, body } = await untilServed(() => cluster!.at('a').get('/v1/users/cy/export'));
-  expect(status).toBe(200);
+  const { body } = await patientRequest(() => cluster!.at('a').get('/v1/users/cy/export'));
   expect(body).toMatchObject({ erasedAt: expect.any(String), favorites: [] });
 }
 
@@ -124,12 +128,12 @@ async function followSchedule(films: number): Promise<void> {
 }
 
 it(
-  'after the loss of all data, lists are as they were at the last backup or at any second before, in a cluster with fewer nodes',
+  'a backup fails no add, and after the loss of all data, lists are as they were at the last backup or at any second before, in a cluster with fewer nodes',
   // A backup runs at the lowest priority, so it can take minutes on a busy machine.
   { timeout: 900_000 },
   async () => {
     cluster = await localCluster();
-    expect((await untilServed(() => cluster!.at('a').put('/v1/users/cy/favorites/erased-later'))).status).toBe(200);
+    for (const zone of 'abc') await patientRequest(() => cluster!.at(zone).put('/v1/users/cy/favorites/erased-later'));
     const writers = ['ann', 'bob'].map((user) => new Writer(user));
     const [ann] = writers as [Writer];
     await ann.writtenFor(500);

@@ -15,6 +15,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } 
 import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
 import { lacks } from '../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../support/chromium.js';
+import { expectNoFailures, type FailedRequest } from '../support/failed-requests.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const LIGHT = ['--rate', '60', '--users', '20', '--list-size', '5', '--seed', '3'];
@@ -75,6 +76,16 @@ function goals(): string {
   return file;
 }
 
+/** Returns the failed operations of the devices that fail over. A report has only the window in which each was due. */
+function failuresOf({ series, startedAt }: DrillReport): FailedRequest[] {
+  const { points, windowS } = series.find(({ population }) => population === 'devices that fail over')!;
+  return points.flatMap(({ s, failed }) => {
+    const fromMs = Date.parse(startedAt!) + 1_000 * s;
+    const failure = { fromMs, toMs: fromMs + 1_000 * windowS! + 1_000, what: `an operation that was due at ${s} s` };
+    return Array.from({ length: failed }, () => failure);
+  });
+}
+
 const state = (name: string): string => cluster.processes.find((one) => one.name === name)!.state;
 const faultsAt = async (name: string): Promise<unknown[]> => {
   const { adminPort } = cluster.processes.find((one) => one.name === name)!;
@@ -126,26 +137,23 @@ describe('a capacity search', () => {
 });
 
 describe('a drill', () => {
-  it('takes a zone away, brings it back, and ends with a verdict and a report', async () => {
+  it('takes a zone away without a failed operation, brings it back, and ends with a verdict and a report', async () => {
     const script = scriptOf('brief', 10, { atS: 3, forS: 3, fault: { kind: 'kill', target: 'zone-b' } });
-    // With the default patience of 150 ms, a device gives up on zones that are merely slow.
-    const flags = ['--script', script, '--slo', goals(), '--patience', '3000', ...LIGHT];
+    const flags = ['--script', script, '--slo', goals(), ...LIGHT];
     const { said, code } = drill('--data', cluster.dataDirectory, ...flags);
-    // If the load generator was delayed on a busy machine, the drill exits with 3, "not measured". It still checks the guarantees.
-    expect([0, 3], said()).toContain(await code);
-    const report = JSON.parse(readFileSync(path.join(scratch, 'brief.json'), 'utf8')) as {
-      outcome: string;
-      goals: { figure: string; passed: boolean }[];
-      violations: unknown[];
-      bands: { what: string }[];
-      figures: Record<string, number>;
-    };
+    // The drill exits with 1 if an operation failed, and with 3, "not measured", if its load generator was delayed.
+    expect([0, 1, 3], said()).toContain(await code);
+    const report = reportNamed('brief');
+    const failures = failuresOf(report);
+    await expectNoFailures(failures);
     const missed = report.goals.filter(({ passed }) => !passed).map(({ figure }) => figure);
+    const isExcused = failures.length > 0 || report.outcome === 'not measured';
     expect([missed, report.violations, report.bands[0]?.what]).toEqual([
-      report.outcome === 'not measured' ? missed.filter((figure) => figure === 'device.failed') : [],
+      isExcused ? missed.filter((figure) => figure === 'device.failed') : [],
       [],
       'zone-b is killed',
     ]);
+    if (failures.length === 0) expect([0, 3], said()).toContain(await code);
     expect(report.figures['operations']).toBeGreaterThan(300);
     expect(readFileSync(path.join(scratch, 'brief.html'), 'utf8')).toContain('</svg>');
     expect(['b1', 'gateway-b'].map(state)).toEqual(['running', 'running']);

@@ -8,7 +8,7 @@ import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
 import { bundleLibraries } from '../../scripts/library-bundle.mjs';
 import { eventually, localCluster } from '../support/local-cluster.js';
-import { patientRequest } from '../support/patient-requests.js';
+import { strictRequest } from '../support/strict-requests.js';
 
 const FILE = `
   import { z } from 'zod';
@@ -61,9 +61,9 @@ it('declared lists are served from the first request, can be drilled, and surviv
   await eventually(() => listener.events.length === 1, 60_000, 'the list arrives');
 
   await cluster.kill('zone-a');
-  await patientRequest(() => cluster.at('c').put(`${USER}/notes/alien`).send({ value: 'good' }));
-  expect((await patientRequest(() => cluster.at('b').get(`${USER}/notes/alien`))).body.value).toBe('good');
-  await patientRequest(() => cluster.at('c').delete(`${USER}/hidden/alien`), 204);
+  await strictRequest(() => cluster.at('c').put(`${USER}/notes/alien`).send({ value: 'good' }));
+  expect((await strictRequest(() => cluster.at('b').get(`${USER}/notes/alien`))).body.value).toBe('good');
+  await strictRequest(() => cluster.at('c').delete(`${USER}/hidden/alien`), 204);
   await eventually(() => listener.events.length === 2, 60_000, 'the removal arrives');
   expect(listener.events).toMatchObject([
     { event: 'list', data: { items: [{ itemId: 'alien', value: { reason: 'none' } }] } },

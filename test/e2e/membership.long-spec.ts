@@ -5,24 +5,26 @@ import { readMembers } from '@app/cluster-admin';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import type { MembersState } from '../../libs/cluster/cluster-admin/membership/read-members.js';
 import { pollProcesses, runningProcesses } from '../../libs/cluster/cluster-admin/poll-processes.js';
+import { expectNoFailures, type FailedRequest } from '../support/failed-requests.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { patientRequest } from '../support/patient-requests.js';
 
 const USERS = 8;
 const FILMS = 40;
-const ATTEMPTS = 3;
-const PAUSE_MS = 300;
-/** How long after its start an operation ignores a gateway that sheds load, which these few devices cannot cause. */
-const SHED_PATIENCE_MS = 5_000;
+/** Devices that saturated the machine would cause stalls, which would excuse their failures. */
+const PAUSE_MS = 100;
 
 let cluster: LocalCluster;
 beforeAll(async () => {
   cluster = await localCluster();
+  for (const zone of 'abc') await patientRequest(() => cluster.at(zone).put('/v1/users/first/favorites/film'));
 });
 afterAll(() => cluster.end());
 
 /** Devices that add, remove and read through all zones, and the films that must be in their lists as a result. */
 class Devices {
-  readonly failures: string[] = [];
+  readonly failures: FailedRequest[] = [];
+  readonly wrongReads: string[] = [];
   /** Maps `user film` to whether the film must be in the list. Absent while the outcome of a write is unknown. */
   readonly films = new Map<string, boolean>();
   operations = 0;
@@ -47,6 +49,7 @@ class Devices {
   async #device(number: number): Promise<void> {
     const user = `member-user-${number}`;
     for (let turn = 0; !this.#isOver; turn++) {
+      await delay(PAUSE_MS);
       const film = `film-${turn % FILMS}`;
       const name = `${user} ${film}`;
       const zone = 'abc'[turn % 3]!;
@@ -59,37 +62,21 @@ class Devices {
       const body = await this.#ask('GET', other, user, 'favorites?limit=500');
       if (body === null || !this.films.has(name)) continue;
       if (body.includes(`"${film}"`) !== isAdd)
-        this.failures.push(`GET through ${other}: ${name} is ${isAdd ? 'missing' : 'back'}`);
+        this.wrongReads.push(`GET through ${other}: ${name} is ${isAdd ? 'missing' : 'back'}`);
     }
   }
 
-  /**
-   * Makes up to three attempts, each through the next zone after a pause, with the retry token of a failed write. Returns null if all fail.
-   */
+  /** Returns the body of the response, or null if the request failed. No gateway stops, so a device has no reason to fail over. */
   async #ask(method: string, zone: string, user: string, path: string): Promise<string | null> {
     this.operations++;
-    let token: string | null = null;
-    let last = '';
-    const patientUntilMs = performance.now() + SHED_PATIENCE_MS;
-    for (let attempt = 0; attempt < ATTEMPTS;) {
-      if (attempt > 0) await delay(attempt * PAUSE_MS);
-      const through = 'abc'[('abc'.indexOf(zone) + attempt) % 3]!;
-      const response = await fetch(`${cluster.gateway(through)}/v1/users/${user}/${path}`, {
-        method,
-        ...(method === 'PUT' && { body: '{"position":"first"}' }),
-        headers: {
-          ...(method === 'PUT' && { 'content-type': 'application/json' }),
-          ...(token !== null && { 'retry-token': token }),
-        },
-      });
-      const text = await response.text();
-      if (response.ok) return text;
-      token = response.headers.get('retry-token') ?? token;
-      last = `${method} ${path} through ${through}: ${response.status} ${text}`;
-      if (text.includes('GATEWAY_OVERLOADED') && performance.now() < patientUntilMs) await delay(PAUSE_MS);
-      else attempt++;
-    }
-    this.failures.push(last);
+    const fromMs = Date.now();
+    const response = await fetch(`${cluster.gateway(zone)}/v1/users/${user}/${path}`, {
+      method,
+      ...(method === 'PUT' && { body: '{"position":"first"}', headers: { 'content-type': 'application/json' } }),
+    });
+    const text = await response.text();
+    if (response.ok) return text;
+    this.failures.push({ fromMs, toMs: Date.now(), what: `${method} ${path} through ${zone}: ${response.status} ${text}` });
     return null;
   }
 }
@@ -106,12 +93,13 @@ it('[M22] a node is added, another removed, a third replaced under load: nothing
     expect(await command('members', 'replace', 'c1')).toBe(0);
     expect(await command('members', 'weight', 'a2', '2')).toBe(0);
     await devices.asked(50);
+    await eventually(() => devices.operations - devices.failures.length > 200, 60_000, '200 operations have succeeded');
   } finally {
     await devices.end();
   }
 
-  expect(devices.failures).toEqual([]);
-  expect(devices.operations).toBeGreaterThan(200);
+  expect(devices.wrongReads).toEqual([]);
+  await expectNoFailures(devices.failures);
   for (let number = 0; number < USERS; number++) {
     const user = `member-user-${number}`;
     for (const zone of ['a', 'b', 'c']) {

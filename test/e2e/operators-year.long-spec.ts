@@ -13,17 +13,19 @@ import tls from 'node:tls';
 import { checkHistory, type Operation } from '@app/history';
 import { SeededRandom } from '@app/time';
 import { fetch } from 'undici';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { historyUntil } from '../simulation/restored-history.js';
 import { lacks } from '../support/capability.js';
 import { COMMIT } from '../support/commit-under-test.js';
 import { DeploymentGuide, scriptsUnder, STEPS } from '../support/deployment-guide.js';
+import { expectNoFailures } from '../support/failed-requests.js';
 import { Dialer } from '../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../support/hosts/host.js';
 import { RemoteDevices } from '../support/hosts/remote-devices.js';
 import { installPackage, type InstalledPackage } from '../support/installed-package.js';
 import { eventually } from '../support/local-cluster.js';
+import { patientCall } from '../support/patient-requests.js';
 
 const DATA = '--data /var/lib/triptych';
 const KEYS = 'https://id.example/.well-known/jwks.json';
@@ -141,7 +143,7 @@ async function expectWritesThrough(...names: string[]): Promise<void> {
 
 async function importedFilms(gateway: string): Promise<string[]> {
   // A busy machine can exceed any deadline, but the first successful response must be complete.
-  const response = await vi.waitFor(async () => {
+  const response = await patientCall(async () => {
     const attempt = await devices.send(`${urlOf(gateway)}/v1/users/eve/favorites`);
     expect(attempt.status).toBe(200);
     return attempt;
@@ -363,7 +365,7 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
       });
     }
     expect((await expectNodes('a2', 'b2', 'c1')).split(NEXT_RELEASE)).toHaveLength(1 + 6);
-    expect(devices.recorded.givenUp.slice(givenUp)).toEqual([]);
+    await expectNoFailures(devices.recorded.givenUp.slice(givenUp));
   });
 
   it('rotates all keys, without a restart or a failed operation', async () => {
@@ -374,7 +376,7 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))("an operator's year", { 
     expect(await greet('e.example', certificate)).toMatch(REJECTED_CERTIFICATE);
     await expectNodes('a2', 'b2', 'c1');
     await expectWritesThrough('d', 'e', 'f');
-    expect(devices.recorded.givenUp.slice(givenUp)).toEqual([]);
+    await expectNoFailures(devices.recorded.givenUp.slice(givenUp));
   });
 
   it('records who changed what', async () => {

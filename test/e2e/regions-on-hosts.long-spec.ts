@@ -15,6 +15,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';
 import { COMMIT } from '../support/commit-under-test.js';
 import { DeploymentGuide, type Values } from '../support/deployment-guide.js';
+import { expectNoFailures } from '../support/failed-requests.js';
 import { buildRelease, whyNoRelease } from '../support/former-release.js';
 import { Dialer } from '../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../support/hosts/host-network.js';
@@ -424,8 +425,9 @@ describe.skipIf(isSkipped)('two regions on production hosts', () => {
   it('has failed no operation of the devices, and lost none of their writes', async () => {
     await usDevices.recorded.readAll('at the end', 'QUORUM');
     for (const { recorded, rejections } of [usDevices, euDevices]) {
-      expect.soft([...recorded.givenUp, ...rejections]).toEqual([]);
+      expect.soft(rejections).toEqual([]);
       expect(checkHistory(recorded.operations)).toEqual([]);
     }
+    await expectNoFailures([...usDevices.recorded.givenUp, ...euDevices.recorded.givenUp]);
   });
 });

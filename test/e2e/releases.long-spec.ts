@@ -24,6 +24,7 @@ import { type Entries, entriesIn } from '../../libs/local-cluster/src/supervisor
 import { planOnPorts } from '../../libs/local-cluster/src/plan/plan-on-ports.js';
 import { SupervisedProcess } from '../../libs/local-cluster/src/supervisor/supervised-process.js';
 import { lacks } from '../support/capability.js';
+import { expectNoFailures } from '../support/failed-requests.js';
 import { buildRelease, whyNoRelease } from '../support/former-release.js';
 import { COMMIT } from '../support/commit-under-test.js';
 import { eventually } from '../support/local-cluster.js';
@@ -238,7 +239,7 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     await replaceAll(to(), ZONES.slice(1));
     await devices.answered(30);
     await devices.stop();
-    expect(devices.givenUp, `seed ${seed}`).toEqual([]);
+    await expectNoFailures(devices.givenUp);
     await devices.readAll('afterwards', 'QUORUM');
     expect(checkHistory(devices.operations), `seed ${seed}`).toEqual([]);
     await finish(list, unfinished);

@@ -4,14 +4,14 @@ import { PATTERNS } from '@app/contracts';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
-import { concurrently, eventually, type LocalCluster } from '../support/local-cluster.js';
-import { patientRequest } from '../support/patient-requests.js';
+import { expectNoFailures, type FailedRequest } from '../support/failed-requests.js';
+import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { patientRequest, untilServed } from '../support/patient-requests.js';
 import { sharedCluster } from '../support/shared-cluster.js';
+import { strictly, strictRequest } from '../support/strict-requests.js';
 
 const ZONES = ['a', 'b', 'c'];
 const USERS = Array.from({ length: 40 }, (_, number) => `user-${number}`);
-/** Keeps the requests below a gateway's concurrency limit. Beyond it, they are shed after a short wait. */
-const AT_ONCE = 8;
 
 let cluster: LocalCluster;
 let lines: string[] = [];
@@ -25,32 +25,43 @@ afterAll(async () => {
 
 const settings = (...words: string[]) => runOn(cluster.dataDirectory, ['settings', ...words], (line) => lines.push(line));
 const levelAt = async (zone: string): Promise<string> => {
-  const { headers } = await patientRequest(() => cluster.at(zone).get('/v1/users/sue/favorites'));
+  const { headers } = await strictRequest(() => cluster.at(zone).get('/v1/users/sue/favorites'));
   return headers['consistency-achieved']!.split(';')[0]!;
 };
 const takingPart = async (zone: string): Promise<string[]> => {
-  const answers = await concurrently(USERS, AT_ONCE, (user) =>
-    patientRequest(() => cluster.at(zone).get(`/v1/users/${user}/takes-part/new-rows`)),
+  const answers = await Promise.all(
+    USERS.map((user) => strictRequest(() => cluster.at(zone).get(`/v1/users/${user}/takes-part/new-rows`))),
   );
   return USERS.filter((_, at) => answers[at]!.body === true);
 };
 
 describe('settings at run time', () => {
   it('change levels and experiments in all zones within a second, and fail no request', async () => {
-    const failures: string[] = [];
+    const failures: FailedRequest[] = [];
     let isOver = false;
     let answered = 0;
     const devices = ZONES.map(async (zone) => {
       while (!isOver) {
+        const fromMs = Date.now();
         const { status, text } = await cluster
           .at(zone)
           [answered % 2 === 0 ? 'get' : 'put'](`/v1/users/sue/favorites${answered % 2 === 0 ? '' : '/heat-1995'}`);
-        if (status !== 200) failures.push(`${zone}: ${status} ${text}`);
+        if (status !== 200) failures.push({ fromMs, toMs: Date.now(), what: `${zone}: ${status} ${text}` });
         answered++;
       }
     });
+    const change = async (version: number, ...words: string[]): Promise<void> => {
+      const fromMs = Date.now();
+      await settings(...words);
+      const what = lines.at(-1)!;
+      const inEffect = new RegExp(
+        `^version ${version} of the settings is in effect on gateway-a, gateway-b, gateway-c after (\\S+) s$`,
+      );
+      expect(what).toMatch(inEffect);
+      if (!(Number(inEffect.exec(what)![1]) < 1)) failures.push({ fromMs, toMs: Date.now(), what });
+    };
     expect(await Promise.all(ZONES.map(levelAt))).toEqual(['quorum', 'quorum', 'quorum']);
-    await settings('read-level=one', 'experiment.new-rows=30%', '--reason', 'a first try');
+    await change(1, 'read-level=one', 'experiment.new-rows=30%', '--reason', 'a first try');
     // The command waits for the gateways, so nothing is awaited here.
     expect(await Promise.all(ZONES.map(levelAt))).toEqual(['one', 'one', 'one']);
     expect(lines.slice(0, 2)).toEqual(['read-level: unset -> one', 'experiment.new-rows: unset -> 30%']);
@@ -60,22 +71,13 @@ describe('settings at run time', () => {
     const few = await takingPart('a');
     expect(few.length).toBeGreaterThan(0);
     expect(await Promise.all(ZONES.map(takingPart))).toEqual([few, few, few]);
-    await settings('experiment.new-rows=70%');
-    const seconds = [lines[2]!, lines.at(-1)!].map((line, at) =>
-      Number(
-        new RegExp(`^version ${at + 1} of the settings is in effect on gateway-a, gateway-b, gateway-c after (\\S+) s$`).exec(
-          line,
-        )?.[1],
-      ),
-    );
-    // A busy machine can delay one of the changes.
-    expect(Math.min(...seconds), lines.join('\n')).toBeLessThan(1);
+    await change(2, 'experiment.new-rows=70%');
     const more = await takingPart('b');
     expect(more.length).toBeGreaterThan(few.length);
     expect(more).toEqual(expect.arrayContaining(few));
     isOver = true;
     await Promise.all(devices);
-    expect(failures).toEqual([]);
+    await expectNoFailures(failures);
     expect(answered).toBeGreaterThan(30);
   });
 
@@ -96,13 +98,12 @@ describe('settings at run time', () => {
   });
 
   it('limit the requests of each address, and lift the limit', async () => {
-    const statuses = (): Promise<number[]> =>
-      concurrently(
-        Array.from({ length: 20 }),
-        AT_ONCE,
-        async () => (await cluster.at('b').get('/v1/users/sue/favorites')).status,
+    const statuses = (send = strictly): Promise<number[]> =>
+      Promise.all(
+        Array.from({ length: 20 }, async () => (await send(() => cluster.at('b').get('/v1/users/sue/favorites'))).status),
       );
-    await eventually(async () => (await statuses()).every((status) => status === 200), 10_000, 'all zones answer again');
+    // The previous test may have opened circuits.
+    expect(new Set(await statuses(untilServed))).toEqual(new Set([200]));
     await settings('address-limit=2');
     expect(new Set(await statuses())).toEqual(new Set([200, 429]));
     await settings('--unset', 'address-limit');

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { COMMIT } from '../support/commit-under-test.js';
+import { expectNoFailures } from '../support/failed-requests.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { RecordedDevices } from '../support/recorded-devices.js';
 
@@ -110,5 +111,5 @@ it('TLS is turned on, the keys are rotated, and TLS is turned off while the clus
   expect(await tlsStates()).toEqual(Array(6).fill(null));
   await devices.answered(20);
   await devices.stop();
-  expect(devices.givenUp, `seed ${seed}`).toEqual([]);
+  await expectNoFailures(devices.givenUp);
 });

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster/cluster-admin/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { COMMIT } from '../support/commit-under-test.js';
+import { expectNoFailures } from '../support/failed-requests.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { RecordedDevices } from '../support/recorded-devices.js';
 
@@ -80,7 +81,7 @@ it('an upgrade and the way back lose nothing, and fail no request of a device th
 
   await devices.answered(20);
   await devices.stop();
-  expect(devices.givenUp, `seed ${seed}`).toEqual([]);
+  await expectNoFailures(devices.givenUp);
   await devices.readAll('afterwards', 'QUORUM');
   expect(checkHistory(devices.operations), `seed ${seed}`).toEqual([]);
 });

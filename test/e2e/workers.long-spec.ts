@@ -5,13 +5,16 @@ import path from 'node:path';
 import { fetch } from 'undici';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { lacks } from '../support/capability.js';
+import { counts, expectNoFailures, type FailedRequest } from '../support/failed-requests.js';
 import { Dialer } from '../support/hosts/dialer.js';
 import { HostNetwork, whyNoNamespaces } from '../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../support/hosts/host.js';
 import { installPackage, type InstalledPackage } from '../support/installed-package.js';
+import { patientCall } from '../support/patient-requests.js';
 
 const POLL = { timeout: 240_000, interval: 500 };
 const USERS = Array.from({ length: 60 }, (_, number) => `user-${number}`);
+const NO_RESPONSE = 'no response:';
 const DATA = ['--data', 'data'];
 
 let directory: string;
@@ -47,41 +50,47 @@ async function send(url: string, method = 'GET', headers = {}): Promise<{ status
   return { status: response.status, body: await response.text(), servedBy: response.headers.get('served-by') ?? '' };
 }
 
-async function addFilm(through: Host): Promise<boolean> {
+/** Adds a new film. Returns the failure, or null. */
+async function addFilm(through: Host): Promise<FailedRequest | null> {
   const [user, film] = [USERS[filmCount % USERS.length]!, `film-${filmCount++}`];
-  const { status } = await send(`http://${through.name}:3000/v1/users/${user}/favorites/${film}`, 'PUT').catch(() => ({
-    status: 0,
-  }));
-  if (status === 200) added.get(user)!.add(film);
-  return status === 200;
+  const fromMs = Date.now();
+  const { status, body } = await send(`http://${through.name}:3000/v1/users/${user}/favorites/${film}`, 'PUT').catch(
+    (error: Error) => ({ status: NO_RESPONSE, body: ((error.cause ?? error) as Error).message }),
+  );
+  if (status !== 200) return { fromMs, toMs: Date.now(), what: `${status} ${body}` };
+  added.get(user)!.add(film);
+  return null;
 }
 
-/** Adds films through the host for as long as `change` runs. */
-async function whileAdding(through: Host, change: () => Promise<unknown>): Promise<void> {
+/** Adds one film at a time through the host for as long as `change` runs. Returns the adds that failed. */
+async function whileAdding(through: Host, change: () => Promise<unknown>): Promise<FailedRequest[]> {
   let isChanging = true;
   const changed = change().finally(() => (isChanging = false));
   changed.catch(() => {});
-  let acknowledged = 0;
+  const outcomes: (FailedRequest | null)[] = [];
   await vi.waitFor(
     async () => {
-      if (await addFilm(through)) acknowledged++;
+      outcomes.push(await addFilm(through));
       expect(isChanging).toBe(false);
     },
     { timeout: 600_000, interval: 200 },
   );
   await changed;
-  expect(acknowledged).toBeGreaterThan(0);
+  expect(outcomes).toContain(null);
+  const failures = outcomes.filter((failure) => failure !== null);
+  console.log(`${failures.length} of ${outcomes.length} adds failed`, ...new Set(failures.map(({ what }) => what.slice(0, 200))));
+  return failures;
 }
 
 async function expectAllFilms(through: Host): Promise<void> {
   for (const [user, films] of added) {
     const url = `http://${through.name}:3000/v1/users/${user}/favorites?limit=500`;
     // A busy machine can exceed any deadline, but the first successful response must be complete.
-    const { items } = await vi.waitFor(async () => {
+    const { items } = await patientCall(async () => {
       const { status, body } = await send(url, 'GET', { consistency: 'all' });
       expect(status, body).toBe(200);
       return JSON.parse(body) as { items: { filmId: string }[] };
-    }, POLL);
+    }, POLL.timeout);
     expect(items.map(({ filmId }) => filmId)).toEqual(expect.arrayContaining([...films]));
   }
 }
@@ -142,7 +151,7 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))('hosts with several work
     await expectWorkers(b, { a1: 3, b1: 1, c1: 1 });
     expect(await triptych(b, 'members')).toMatch(/^node.*\na1 +a +a\.example:3001 +1 +member\nb1 .*\nc1 .*$/);
     await expect.poll(() => gatewaysBehind(a), POLL).toEqual(['gateway-a1', 'gateway-a1-w2', 'gateway-a1-w3']);
-    for (const _ of USERS) await expect.poll(() => addFilm(a), POLL).toBe(true);
+    for (const _ of USERS) await expect.poll(() => addFilm(a), POLL).toBeNull();
     await expectAllFilms(b);
   });
 
@@ -163,11 +172,15 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))('hosts with several work
   });
 
   it('restart a worker that crashes, while the others keep serving', async () => {
-    await whileAdding(a, async () => {
+    const failures = await whileAdding(a, async () => {
       await a.shell(`kill -KILL $(ss -ltnpH 'sport = 3007' | sed -E 's/.*pid=([0-9]+).*/\\1/')`);
       await expect.poll(() => servers.get(a)![0]!.output(), POLL).toMatch(/"worker":2,.*"SIGKILL".*a worker has exited/);
       await expectWorkers(b, { a1: 3, b1: 1, c1: 1 });
     });
+    // One add can be in flight on the worker that is killed. Its device would fail over.
+    const inFlight = failures.find(({ what }) => what.startsWith(NO_RESPONSE));
+    if (inFlight !== undefined) counts.failovers++;
+    await expectNoFailures(failures.filter((failure) => failure !== inFlight));
     await expect.poll(() => gatewaysBehind(a), POLL).toContain('gateway-a1-w2');
   });
 

@@ -17,6 +17,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { blockingSession } from '../support/blocking-session.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../support/cassandra.js';
+import { expectNoFailures } from '../support/failed-requests.js';
 import { concurrently, eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { patientRequest } from '../support/patient-requests.js';
 import { RecordedDevices } from '../support/recorded-devices.js';
@@ -222,7 +223,7 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('migrate, between Cassandra an
       await devices.stop();
       await devices.readAll('at the end', 'QUORUM');
       expect(await cluster.films('a', 'cy')).toEqual(many.toReversed());
-      expect(devices.givenUp).toEqual([]);
+      await expectNoFailures(devices.givenUp);
       expect(devices.operations.length).toBeGreaterThan(200);
       expect(checkHistory(devices.operations)).toEqual([]);
       for (const user of ['user-0', `user-${USERS / 2}`, `user-${USERS - 1}`])

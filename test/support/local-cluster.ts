@@ -8,6 +8,7 @@ import type { ClusterOptions } from '../../libs/local-cluster/src/cluster-option
 import { startCluster, type ClusterHandle } from '../../libs/local-cluster/src/local-cluster.js';
 import { type RegionOptions, startRegions } from '../../libs/local-cluster/src/regions/local-regions.js';
 import { untilServed } from './patient-requests.js';
+import { strictly } from './strict-requests.js';
 
 export { concurrently } from '@app/runtime';
 
@@ -17,8 +18,8 @@ export interface LocalCluster extends ClusterHandle {
   readonly roundRobin: string;
   at(zone: string): ReturnType<typeof supertest>;
   /**
-   * Returns the film ids of a list, read through a zone's gateway. A read is repeated if the gateway sheds it, and at the level
-   * `all`, which fails if any replica stalls. Any other failure throws, so that a test notices an unavailable quorum.
+   * Returns the film ids of a list, read through a zone's gateway. The read is strict (strict-requests.ts), except at the
+   * level `all`, which makes no claim of availability.
    */
   films(zone: string, user: string, level?: string): Promise<string[]>;
   /** Stops all processes and deletes the data, unless `keepData` is set. */
@@ -68,10 +69,9 @@ function withExtras(cluster: ClusterHandle, regions: readonly ClusterHandle[]): 
       let cursor: string | null = null;
       do {
         const query: string = cursor === null ? '' : `&cursor=${encodeURIComponent(cursor)}`;
-        const { status, body, text } = await untilServed(
-          () => at(zone).get(`/v1/users/${user}/favorites?limit=500${query}`).set('Consistency', level),
-          (response) => level === 'all' || response.body.code === 'GATEWAY_OVERLOADED',
-        );
+        const read = (): supertest.Test =>
+          at(zone).get(`/v1/users/${user}/favorites?limit=500${query}`).set('Consistency', level);
+        const { status, body, text } = await (level === 'all' ? untilServed(read) : strictly(read));
         if (status !== 200) throw new Error(`gateway-${zone} responded to a read of ${user} at ${level} with ${status}: ${text}`);
         films.push(...(body.items as { filmId: string }[]).map(({ filmId }) => filmId));
         cursor = body.nextCursor as string | null;

@@ -5,12 +5,11 @@
  * A device retries a write of unknown outcome through other zones with its Retry-Token, as the same operation, up to a limit. If
  * there was no response, it has no token, so the retry is a new operation. A request that was never sent (connection refused)
  * simply goes to another gateway.
- *
- * A few devices cannot overload a gateway, so one that sheds their requests is starved of CPU. That does not count as an attempt.
  */
 import { ERRORS, type ErrorCode } from '@app/contracts';
 import { HistoryRecorder, type Level, type Operation, type WriteOperation } from '@app/history';
 import type { SeededRandom } from '@app/time';
+import { counts, type FailedRequest } from './failed-requests.js';
 import { eventually } from './local-cluster.js';
 
 export interface DeviceKind {
@@ -45,6 +44,8 @@ interface Session {
   readonly level: Level;
   /** Undefined if the device does not keep session tokens. */
   token?: string | null;
+  /** What happened to each attempt of the current operation. */
+  attempts: string[];
 }
 
 type Answered =
@@ -60,8 +61,6 @@ type Answered =
   | 'no-answer';
 
 const REQUEST_TIMEOUT_MS = 4_000;
-/** How long a request is repeated while its gateway sheds it. */
-const SHED_PATIENCE_MS = 5_000;
 const WRITE_ATTEMPTS = 6;
 const PAUSE_MS = 60;
 /** Maximum pause before each operation, in ms. On two cores, it leaves CPU time for processes that are starting. */
@@ -69,7 +68,7 @@ const THINK_MS = 60;
 
 export class RecordedDevices {
   readonly #recorder = new HistoryRecorder(() => performance.now());
-  readonly #givenUp: Operation[] = [];
+  readonly #givenUp: FailedRequest[] = [];
   #isOver = false;
   #running: Promise<unknown> = Promise.resolve();
 
@@ -79,8 +78,8 @@ export class RecordedDevices {
     return this.#recorder.operations;
   }
 
-  /** Operations whose last attempt failed. */
-  get givenUp(): readonly Operation[] {
+  /** Operations whose last attempt failed, for `expectNoFailures`. */
+  get givenUp(): readonly FailedRequest[] {
     return this.#givenUp;
   }
 
@@ -88,7 +87,7 @@ export class RecordedDevices {
   start(): void {
     this.#running = Promise.all(
       this.options.devices.map(({ level, keepsToken }, number) =>
-        this.#device({ name: `device-${number}`, level, ...(keepsToken && { token: null }) }),
+        this.#device({ name: `device-${number}`, level, attempts: [], ...(keepsToken && { token: null }) }),
       ),
     );
   }
@@ -122,7 +121,13 @@ export class RecordedDevices {
         const deadlineMs = performance.now() + 60_000;
         while (!byGateway.has(gateway)) {
           const read = this.#recorder.beginRead({ session: name, user, level });
-          const answered = await this.#request({ name, level }, gateway, 'GET', `/v1/users/${user}/favorites?limit=500`, null);
+          const answered = await this.#request(
+            { name, level, attempts: [] },
+            gateway,
+            'GET',
+            `/v1/users/${user}/favorites?limit=500`,
+            null,
+          );
           if (typeof answered !== 'string' && answered.status === 200) {
             read.films = filmsOf(answered.body);
             this.#recorder.ended(read, 'acknowledged');
@@ -131,6 +136,7 @@ export class RecordedDevices {
             throw new Error(`${user} cannot be read through ${gateway}: ${JSON.stringify(answered)}`);
           else {
             this.#recorder.ended(read, 'refused');
+            counts.repeats++;
             await pause(PAUSE_MS);
           }
         }
@@ -147,8 +153,11 @@ export class RecordedDevices {
       const user = random.pick(users);
       const chance = random.fraction();
       const kind = chance < 0.75 ? 'add' : 'remove';
+      const fromMs = Date.now();
+      session.attempts = [];
       const last = await (chance < 0.45 ? this.#read(session, user) : this.#write(session, user, random.pick(films), kind));
-      if (last.outcome !== 'acknowledged') this.#givenUp.push(last);
+      counts.failovers += session.attempts.length - 1;
+      if (last.outcome !== 'acknowledged') this.#givenUp.push({ fromMs, toMs: Date.now(), what: session.attempts.join(', ') });
     }
   }
 
@@ -213,13 +222,11 @@ export class RecordedDevices {
   }
 
   async #request(session: Session, gateway: string, method: string, path: string, retryToken: string | null): Promise<Answered> {
-    const deadlineMs = performance.now() + SHED_PATIENCE_MS;
-    for (;;) {
-      const answered = await this.#send(session, gateway, method, path, retryToken);
-      if (typeof answered === 'string' || answered.code !== 'GATEWAY_OVERLOADED' || performance.now() > deadlineMs)
-        return answered;
-      await pause(PAUSE_MS);
-    }
+    const answered = await this.#send(session, gateway, method, path, retryToken);
+    session.attempts.push(
+      `${method} ${gateway}: ${typeof answered === 'string' ? answered : (answered.code ?? answered.status)}`,
+    );
+    return answered;
   }
 
   async #send(session: Session, gateway: string, method: string, path: string, retryToken: string | null): Promise<Answered> {

@@ -1,0 +1,97 @@
+/**
+ * The process of stall-witness.ts. On each tick, it sends its parent the stalls that it has found since the previous one.
+ * Its only argument is a directory on the disk to watch.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { open, rm } from 'node:fs/promises';
+import { getPriority } from 'node:os';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+
+const TICK_MS = 100;
+/** A gateway sheds reads while its event loop lags by this much. */
+const LATE_MS = 100;
+const SYNC_EVERY_MS = 250;
+/** A gateway sheds a request that has waited this long for the requests before it. */
+const SLOW_SYNC_MS = 250;
+/** A process is starved if it waits for a core for half of the time, as one of four busy processes on two cores does. */
+const STARVED = { ticks: 5, waitMs: 250 };
+
+/** Returns '' for a process that has exited, and on systems without /proc. */
+function read(file) {
+  try {
+    return readFileSync(`/proc/${file}`, 'latin1');
+  } catch {
+    return '';
+  }
+}
+
+/** Maps each known process to whether it is the parent or descends from it. */
+let family = new Map();
+
+function familyPids() {
+  const names = process.platform === 'linux' ? readdirSync('/proc').filter((name) => /^\d/.test(name)) : [];
+  const isOurs = (pid) =>
+    pid === process.ppid || (pid > 1 && (family.get(pid) ?? isOurs(Number(/^PPid:\s+(\d+)/m.exec(read(`${pid}/status`))?.[1]))));
+  family = new Map(names.map(Number).map((pid) => [pid, isOurs(pid)]));
+  return [...family.keys()].filter((pid) => family.get(pid));
+}
+
+/** A process that has lowered its priority, such as a backup, is meant to starve. */
+function hasYielded(pid) {
+  try {
+    return getPriority(pid) > getPriority();
+  } catch {
+    return true;
+  }
+}
+
+/** Returns the total time in ms that each of our processes has waited for a core, and each core for the hypervisor. */
+function waits() {
+  const ofProcesses = familyPids()
+    .filter((pid) => !hasYielded(pid))
+    .map((pid) => [pid, Number(read(`${pid}/schedstat`).split(' ')[1]) / 1e6]);
+  const ofCores = Array.from(read('stat').matchAll(/^(cpu\d+)(?: \d+){7} (\d+)/gm), ([, core, steal]) => [core, steal * 10]);
+  return new Map([...ofProcesses, ...ofCores]);
+}
+
+const stalls = [];
+/** Start of the sync in progress, or null. */
+let syncingSinceMs = null;
+
+function noteSlowSync() {
+  const toMs = Date.now();
+  if (syncingSinceMs !== null && toMs - syncingSinceMs >= SLOW_SYNC_MS)
+    stalls.push({ cause: 'disk', fromMs: syncingSinceMs, toMs });
+}
+
+async function watchDisk() {
+  const name = path.join(process.argv[2], `triptych-witness-${process.pid}`);
+  const file = await open(name, 'a');
+  await rm(name);
+  for (; ; await delay(SYNC_EVERY_MS)) {
+    syncingSinceMs = Date.now();
+    await file.write('.');
+    await file.datasync();
+    noteSlowSync();
+    syncingSinceMs = null;
+  }
+}
+
+async function watchCores() {
+  for (const samples = []; ; await delay(TICK_MS)) {
+    const sample = { atMs: Date.now(), waits: waits() };
+    const [oldest = sample, previous = sample] = [samples[0], samples.at(-1)];
+    if (sample.atMs - previous.atMs >= TICK_MS + LATE_MS)
+      stalls.push({ cause: 'timer', fromMs: previous.atMs, toMs: sample.atMs });
+    for (const [starved, waitMs] of sample.waits)
+      if (waitMs - oldest.waits.get(starved) >= STARVED.waitMs)
+        stalls.push({ cause: 'cpu', starved, fromMs: oldest.atMs, toMs: sample.atMs });
+    noteSlowSync();
+    process.send({ atMs: sample.atMs, stalls: stalls.splice(0) }, () => {});
+    if (samples.push(sample) > STARVED.ticks) samples.shift();
+  }
+}
+
+process.on('disconnect', () => process.exit());
+await Promise.all([watchDisk(), watchCores()]);

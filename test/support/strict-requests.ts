@@ -1,0 +1,16 @@
+/** Requests for tests that claim availability. A failure is repeated only if the machine stalled, and otherwise throws. */
+import type supertest from 'supertest';
+import { counts, expectNoFailures, type FailedRequest } from './failed-requests.js';
+import { type BeforeRepeat, repeatCall, repeatRequest, repeatTest, type Reply } from './repeated-requests.js';
+
+function onlyAfterStall(): BeforeRepeat {
+  counts.claims++;
+  return (failure: FailedRequest) => expectNoFailures([failure]);
+}
+
+export const strictly = <R extends Reply>(send: () => PromiseLike<R>): Promise<R> => repeatRequest(onlyAfterStall(), send);
+
+export const strictCall = <Result>(call: () => Promise<Result>): Promise<Result> => repeatCall(onlyAfterStall(), call);
+
+export const strictRequest = (request: () => supertest.Test, status = 200): Promise<supertest.Response> =>
+  repeatTest(onlyAfterStall(), request, status);
