@@ -4,9 +4,13 @@
  */
 import type { Rule } from '@app/history';
 
-/** Rules that plain seeds do not check against a history. abandoned-seeds.ts covers `late-write`. */
+/**
+ * Rules that plain seeds do not check against a history, or rarely reach. abandoned-seeds.ts covers `late-write`, and
+ * position-seeds.ts covers `position-ignored`.
+ */
 type NotInHistory =
   | 'late-write'
+  | 'position-ignored'
   | 'erased-came-back'
   | 'false-claim'
   | 'context-grew'

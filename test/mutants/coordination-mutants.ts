@@ -1,6 +1,7 @@
 /** Bugs in reads and writes, and in which replicas may vote. */
 import { COMMITS, COORDINATOR, COORDINATOR_SPEC, PREPARATION, REBUILD, REPAIR, WRITE, type Mutant } from './mutant.js';
 
+const POSITIONS_SPEC = 'libs/store/src/node/replication/positions.spec.ts';
 const SUPERSEDED = 'libs/store/src/core/row/superseded-dots.ts';
 const UNCERTAIN_SPEC = 'libs/store/src/node/replication/uncertain-writes.spec.ts';
 
@@ -116,8 +117,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'pending-not-superseded',
     breaks: 'F14: a write of unknown outcome does not take effect after the session has overridden it',
     file: PREPARATION,
-    find: 'const known = { held: versions, pending, ',
-    replace: 'const known = { held: versions, pending: { dots: [], delta: null }, ',
+    find: 'const known = { held, pending, ',
+    replace: 'const known = { held, pending: { dots: [], delta: null }, ',
     foundBy: COORDINATOR_SPEC,
   },
   {
@@ -256,8 +257,32 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'remove-by-the-draft',
     breaks: 'F4, F12: a remove names what a quorum shows, whatever its coordinator is still writing to disk',
     file: PREPARATION,
-    find: 'atQuorum?.dots ?? []);',
+    find: 'atQuorum?.versions ?? []);',
     replace: '[]);',
     foundBy: 'test/simulation/found-schedules.spec.ts',
+  },
+  {
+    name: 'placed-add-skips-the-read',
+    breaks: 'F25: an add with a placement reads its item first, even if the coordinator does not hold it',
+    file: COORDINATOR,
+    find: "typeof placement === 'object' || !mayBeSloppy(schema, level);",
+    replace: "typeof placement === 'object';",
+    foundBy: 'test/mutants/position-seeds.ts',
+  },
+  {
+    name: 'add-supersedes-a-place-without-a-read',
+    breaks: 'F25: an add does not undo a move that reached its coordinator before the item did',
+    file: COORDINATOR,
+    find: 'latest?.length === 0 &&',
+    replace: 'latest?.some(isCell) === false &&',
+    foundBy: POSITIONS_SPEC,
+  },
+  {
+    name: 'place-rests-on-the-draft',
+    breaks: 'F25: a position is also based on the versions that the read found',
+    file: PREPARATION,
+    find: 'const known = { held, pending,',
+    replace: "const known = { held: operation.kind === 'remove' ? held : versions, pending,",
+    foundBy: POSITIONS_SPEC,
   },
 ];

@@ -50,7 +50,12 @@ export class ClusterScene implements FaultScene, CheckedRun {
     [this.record, this.random, this.profile, this.cluster, this.#releases] = [record, random, profile, cluster, releases];
     ({ history: this.history, coverage: this.coverage, violations: this.violations } = record);
     this.idleUsers = Array.from({ length: profile.idleLists }, (_, index) => `idle-${index}`);
-    this.users = [...profile.lists.map(({ user }) => user), ...(profile.plainUsers ?? []), ...this.idleUsers];
+    this.users = [
+      ...profile.lists.map(({ user }) => user),
+      ...(profile.plainUsers ?? []),
+      ...(profile.placingUsers ?? []),
+      ...this.idleUsers,
+    ];
     this.films = profile.films;
     cluster.onStart = (name) => checkLoadedSummary(this, name);
     cluster.onEnd = (name) => {

@@ -225,6 +225,7 @@ export class Device {
       film,
       level,
       ...(this.world.profile.isSet && operation.kind === 'add' && { value: textOf(operation.value) }),
+      ...(operation.kind === 'add' && operation.placement !== undefined && { hasPlacement: true }),
     });
     if (earlier !== undefined) this.world.count('uncertain write overridden');
     this.#send(recorded, operation, this.#hasToken && this.#happens('omitsRetryToken') ? undefined : earlier?.write);
@@ -284,7 +285,8 @@ export class Device {
     const losesCommit = this.#happens('delaysCommit');
     const context = losesCommit ? { ...this.world.context(LOST_COMMIT_TIMEOUT_MS), traceId: LOSES_COMMITS } : this.#context();
     const call = gateway.store.write({ ...request, ...(pending && { pending }), ...this.#token(list.user) }, context).subscribe({
-      next: ({ achieved, seen }) => {
+      next: ({ achieved, seen, item }) => {
+        if (recorded.outcome === 'unknown') recorded.position = item?.position;
         if (isLast) this.#tokens.unfinished.delete(key);
         if (achieved.sloppy) this.world.count('write acknowledged by stand-ins');
         this.#finish(recorded, level, 'acknowledged', this.#updateToken(list.user, seen, achieved.tokenAhead));
@@ -293,6 +295,7 @@ export class Device {
       },
       error: (error: WriteFailure & TriptychError) => {
         this.world.count(`write failed: ${error.code}`);
+        recorded.position ??= error.pending?.result?.position;
         if (error.pending !== undefined && isLast) {
           const unfinished = { write: error.pending, operation: recorded };
           this.#tokens.unfinished.set(key, unfinished);
@@ -376,11 +379,15 @@ function remember<T>(recent: T[], next: T): void {
 
 const textOf = (value: Uint8Array): string => Buffer.from(value).toString();
 
-/** Returns the films and values of a response in the form that a history records. */
-export function shownOf(items: readonly (Item | null)[], { isSet }: SeedProfile): Pick<ReadOperation, 'films' | 'values'> {
+/** Returns the films, positions and values of a response in the form that a history records. */
+export function shownOf(
+  items: readonly (Item | null)[],
+  { isSet }: SeedProfile,
+): Pick<ReadOperation, 'films' | 'positions' | 'values'> {
   const found = items.filter((item) => item !== null);
   return {
     films: found.map(({ item }) => item),
+    positions: Object.fromEntries(found.map(({ item, position }) => [item, position])),
     ...(isSet && { values: Object.fromEntries(found.map(({ item, value }) => [item, textOf(value)])) }),
   };
 }

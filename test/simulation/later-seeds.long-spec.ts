@@ -16,6 +16,7 @@ it.each([
   { from: 3, count: 28, flags: ['--regions'] },
   { from: 1, count: 40, flags: ['--abandoned'] },
   { from: 1, count: 8, flags: ['--abandoned', '--regions'] },
+  { from: 1, count: 10, flags: ['--positions'] },
   { from: 1_001, count: LATER_SEEDS, flags: [] },
 ])(
   '$count seeds from $from keep their guarantees, with the flags $flags',

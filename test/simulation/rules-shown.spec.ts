@@ -26,7 +26,8 @@ const table = new Map(
 );
 
 describe('the rules of the row model', () => {
-  it('are F1 to F21', () => expect(RULES.toSorted()).toEqual(Array.from({ length: 21 }, (_, i) => `F${i + 1}`).toSorted()));
+  it('are F1 to F21 and F25', () =>
+    expect(RULES.toSorted()).toEqual([...Array.from({ length: 21 }, (_, i) => `F${i + 1}`), 'F25'].toSorted()));
   it.each(RULES)('%s is tested in the files that docs/internals/testing.md lists', (rule) => {
     const files = table.get(rule) ?? [];
     expect(files.length).toBeGreaterThan(0);

@@ -7,6 +7,7 @@
  *     --batches    makes devices also send batches and clears
  *     --erasures   adds users who erase their data, and ends every seed with a restore
  *     --abandoned  fails one zone at a time, and adds devices without tokens, whose abandoned writes must stay dead
+ *     --positions  adds devices that place new films, whose acknowledged positions must take effect
  *     --regions    simulates two or three linked regions, with batches and restores in some seeds
  *     --history    prints every operation of a failing seed
  *     --record     writes the results to the docs
@@ -18,10 +19,10 @@ import { disableFastApiCalls } from '@app/runtime';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
-import { ABANDONED, BATCHES, ERASURES, MANY_ADDS, REGIONS } from './simulation.js';
+import { ABANDONED, BATCHES, ERASURES, MANY_ADDS, POSITIONS, REGIONS } from './simulation.js';
 
 const USAGE =
-  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--regions] [--history] [--record]';
+  'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--batches] [--erasures] [--abandoned] [--positions] [--regions] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -34,6 +35,7 @@ interface Options {
   readonly withBatches: boolean;
   readonly withErasures: boolean;
   readonly withAbandoned: boolean;
+  readonly withPositions: boolean;
   readonly withRegions: boolean;
   readonly withHistory: boolean;
   readonly isRecorded: boolean;
@@ -53,6 +55,7 @@ function parseOptions(): Options {
         batches: { type: 'boolean', default: false },
         erasures: { type: 'boolean', default: false },
         abandoned: { type: 'boolean', default: false },
+        positions: { type: 'boolean', default: false },
         regions: { type: 'boolean', default: false },
         history: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
@@ -62,10 +65,12 @@ function parseOptions(): Options {
     if (![count, from, workerCount].every((value) => Number.isInteger(value) && value >= 1))
       throw new Error('--seeds, --from and --workers must be integers >= 1');
     if (values.backups && values['many-adds']) throw new Error('--backups and --many-adds cannot be combined');
-    if (values.regions && (values.backups || values['many-adds'] || values.batches || values.erasures))
+    if (values.regions && (values.backups || values['many-adds'] || values.batches || values.erasures || values.positions))
       throw new Error('--regions can be combined only with --abandoned');
     if (values.abandoned && (values.backups || values.erasures))
       throw new Error('--abandoned cannot be combined with --backups or --erasures');
+    if (values.positions && (values.backups || values.erasures))
+      throw new Error('--positions cannot be combined with --backups or --erasures');
     return {
       count,
       from,
@@ -75,6 +80,7 @@ function parseOptions(): Options {
       withBatches: values.batches,
       withErasures: values.erasures,
       withAbandoned: values.abandoned,
+      withPositions: values.positions,
       withRegions: values.regions,
       withHistory: values.history,
       isRecorded: values.record,
@@ -94,6 +100,7 @@ async function main({
   withBatches,
   withErasures,
   withAbandoned,
+  withPositions,
   withRegions,
   withHistory,
   isRecorded,
@@ -104,6 +111,7 @@ async function main({
     ...(withBatches && BATCHES),
     ...(withErasures && ERASURES),
     ...(withAbandoned && ABANDONED),
+    ...(withPositions && POSITIONS),
     ...(withRegions && REGIONS),
   };
   const flag =
@@ -111,6 +119,7 @@ async function main({
     (withBatches ? ' --batches' : '') +
     (withErasures ? ' --erasures' : '') +
     (withAbandoned ? ' --abandoned' : '') +
+    (withPositions ? ' --positions' : '') +
     (withRegions ? ' --regions' : '');
   const tally = new RunTally();
   const progress = new Progress(count);

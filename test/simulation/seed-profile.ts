@@ -52,6 +52,8 @@ export interface SeedProfile {
    * (plain-device.ts).
    */
   readonly plainUsers?: readonly string[];
+  /** Each of these additional users has a device that keeps placing new films (placing-device.ts). */
+  readonly placingUsers?: readonly string[];
   readonly repair: keyof typeof REPAIR;
   /**
    * Whether the cluster starts on an old release and goes through a rolling upgrade with occasional rollbacks. The old release

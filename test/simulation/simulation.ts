@@ -13,6 +13,7 @@ import { Device, type DeviceWorld } from './device.js';
 import { IDLE_FILM, REQUEST_TIMEOUT_MS } from './final-checks.js';
 import type { Gateway } from './gateway.js';
 import { Leavers } from './leavers.js';
+import { PlacingDevice } from './placing-device.js';
 import { PlainDevice } from './plain-device.js';
 import { simulateRegions } from './regions/region-simulation.js';
 import { ReleaseChanges } from './release-changes.js';
@@ -35,7 +36,15 @@ const ONE_FAULTY_ZONE = {
 export type SimulationOptions = Partial<
   Pick<
     SeedProfile,
-    'addsMany' | 'writesBatches' | 'hasBackups' | 'habits' | 'erases' | 'olderRelease' | 'plainUsers' | 'deviceCount'
+    | 'addsMany'
+    | 'writesBatches'
+    | 'hasBackups'
+    | 'habits'
+    | 'erases'
+    | 'olderRelease'
+    | 'plainUsers'
+    | 'placingUsers'
+    | 'deviceCount'
   > & { hasRegions: boolean }
 >;
 
@@ -50,6 +59,13 @@ export const ERASURES: SimulationOptions = { erases: true, hasBackups: true, old
 
 /** One zone is faulty at a time, and some devices ignore all tokens. Their abandoned writes must stay dead. */
 export const ABANDONED: SimulationOptions = { ...ONE_FAULTY_ZONE, hasBackups: false };
+
+/** Additional devices place new films, whose acknowledged positions must take effect. */
+export const POSITIONS: SimulationOptions = {
+  placingUsers: ['placing-1', 'placing-2', 'placing-3'],
+  deviceCount: 1,
+  hasBackups: false,
+};
 
 /** Two or three linked clusters (regions/region-simulation.ts). */
 export const REGIONS: SimulationOptions = { hasRegions: true };
@@ -145,6 +161,7 @@ class Simulation extends ClusterScene implements DeviceWorld {
     );
     for (const device of this.devices) device.scheduleNext();
     for (const user of this.profile.plainUsers ?? []) new PlainDevice(this, user).scheduleNext();
+    for (const user of this.profile.placingUsers ?? []) new PlacingDevice(this, user).placeNextFilm();
   }
 
   /** Reads the lists, which must match the restore point, and moves the original cluster's devices to this one. */

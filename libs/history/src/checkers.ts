@@ -12,6 +12,7 @@ import {
   removedCameBack,
   shownTwice,
 } from './list-rules.js';
+import { checkPositions } from './position-rules.js';
 import { checkRegisters } from './register-rules.js';
 import { checkSessions } from './session-rules.js';
 import type { Violation } from './violation.js';
@@ -36,6 +37,7 @@ export function checkHistory(history: readonly Operation[]): Violation[] {
       ...fromNowhere(answered, writesByFilm),
       ...checkSessions(operations),
       ...checkRegisters(operations),
+      ...checkPositions(operations),
       ...checkLateWrites(operations),
       ...linearizable(operations),
     ];

@@ -33,6 +33,10 @@ export interface WriteOperation extends OperationBase {
   readonly film: string;
   /** The value that an add sets in a last-write-wins table. Unique within the history. */
   readonly value?: string;
+  /** Whether an add names a place in the list. A move always does. */
+  readonly hasPlacement?: boolean;
+  /** The film's position after the write, if a response or a retry token reported it. */
+  position?: string | undefined;
   /**
    * For an abandoned write: the time at which its client gave up, plus the request timeout. If the outcome is unknown, the write
    * must not undo a write that begins later (late-writes.ts). Omit it if more than one zone was faulty, and clear it on a retry.
@@ -46,6 +50,8 @@ export interface ReadOperation extends OperationBase {
   films: readonly string[];
   /** The value of each film in the list, in tables where adds set values. */
   values?: Readonly<Record<string, string>>;
+  /** The position of each film in the list, if the recorder can see positions. */
+  positions?: Readonly<Record<string, string>>;
 }
 
 export type Operation = WriteOperation | ReadOperation;

@@ -7,6 +7,7 @@ import { Arrivals, type WatermarkSample } from './arrivals.js';
 import { addsLost, fromNowhere, quorumReadsOf, readsWentBack, removedCameBack, shownTwice } from './list-rules.js';
 import { isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';
 import { checkLateWrites } from './late-writes.js';
+import { checkPositions } from './position-rules.js';
 import { checkRegisters } from './register-rules.js';
 import { checkSessions } from './session-rules.js';
 import type { Violation } from './violation.js';
@@ -78,6 +79,7 @@ function checkRegion(
     }),
     ...readsWentBack({ reads, writesByFilm: byFilm([...arrivedAdds, ...settledRemoves]) }),
     ...checkRegisters(local),
+    ...checkPositions(local),
     ...checkLateWrites(local),
   ].map((violation) => ({ ...violation, what: `in ${region}: ${violation.what}` }));
 }

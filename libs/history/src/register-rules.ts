@@ -66,7 +66,7 @@ function overwrittenCameBack({ film, writes, reads }: Register): Violation[] {
   const violations: Violation[] = [];
   const known = knownFrom({ film, writes, reads });
   for (const newer of writes) {
-    if (newer.outcome !== 'acknowledged' || !isQuorum(newer)) continue;
+    if (newer.kind === 'move' || newer.outcome !== 'acknowledged' || !isQuorum(newer)) continue;
     for (const read of reads) {
       const value = shown(read, film);
       if (value === undefined || value === newer.value || read.startMs <= newer.endMs!) continue;

@@ -22,6 +22,8 @@ export type Rule =
   // Items that hold a value
   | 'overwritten-came-back'
   | 'not-a-register'
+  // Moves, and adds with a placement
+  | 'position-ignored'
   // Lists accessed only at LINEARIZABLE
   | 'not-linearizable'
   // The consistency that responses claim

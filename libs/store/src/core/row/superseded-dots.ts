@@ -38,7 +38,7 @@ export function withAbsentAdds(pending: PendingWrites, { recent }: SeenRow, item
 }
 
 export interface ItemKnowledge {
-  /** The item's latest versions at the coordinator, including those that are not durable yet. */
+  /** The item's latest versions at the coordinator, including those that are not durable yet, and those that the read found. */
   readonly held: readonly LiveDelta[];
   readonly pending: PendingWrites;
   /** The state returned by the read that preceded the write, or NOTHING_KNOWN if there was no read. */
@@ -50,13 +50,9 @@ export function supersededByCell({ held, pending, read }: ItemKnowledge): Dot[] 
   return dotsOf(held, [...pending.dots, ...(pending.delta?.supersedes ?? [])], read);
 }
 
-/**
- * Returns the dots superseded by a removal.
- * @param shown the live dots that the read found. They are listed even if the coordinator has since dropped them, because that
- *   change may not be durable yet (F4).
- */
-export function supersededByRemove(item: ItemKnowledge, shown: readonly Dot[]): Dot[] {
-  return withAll(supersededByCell(item), [...shown, ...item.pending.dots]);
+/** Returns the dots superseded by a removal. */
+export function supersededByRemove(item: ItemKnowledge): Dot[] {
+  return withAll(supersededByCell(item), item.pending.dots);
 }
 
 /**

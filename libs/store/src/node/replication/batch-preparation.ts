@@ -3,12 +3,12 @@
  * (delta-preparation.ts), so a batch needs no rules of its own in the row model, and replicas of any release can apply it.
  */
 import type { PrepareBatchRequest, PrepareRequest } from '@app/contracts';
-import { asItem, showItem, type RowKnowledge } from '../../core/row/causal-map.js';
+import type { RowKnowledge } from '../../core/row/causal-map.js';
 import { isCell, type LiveDelta } from '../../core/row/delta.js';
 import type { PreparedItem } from '../../core/row/prepared-batch.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { RowStore } from '../rows/row-store.js';
-import { listFull, type DeltaPreparation, type FoundItem } from './delta-preparation.js';
+import { foundItem, listFull, type DeltaPreparation, type FoundItem } from './delta-preparation.js';
 import { pendingOf, valueRejection, type Terms } from './request-terms.js';
 
 export interface BatchRead {
@@ -36,11 +36,7 @@ export class BatchPreparation {
     // The versions need to be read again only if the row has changed since the quorum read, or has a write in flight.
     const latest = rows.latestHeader(key) === read.row ? read.value : names.map((item) => rows.latestVersions(key, item));
     const isHeld = latest.map((versions) => versions.some(isCell));
-    const foundAt = (at: number): FoundItem => {
-      const versions = read.value[at]!;
-      const shown = showItem(versions, schema.siblings);
-      return { item: shown && asItem(shown), dots: versions.map(({ dot }) => dot), row: read.row };
-    };
+    const foundAt = (at: number): FoundItem => foundItem(read.value[at]!, read.row, schema);
     const newItems = names.filter((_, at) => at < add.length && !isHeld[at]);
     let room = single.roomFor(key, schema, newItems) + isHeld.slice(add.length).filter(Boolean).length;
     if (isAllOrNothing && newItems.length > Math.max(0, room)) throw listFull(schema);
@@ -56,7 +52,7 @@ export class BatchPreparation {
       const error = valueRejection(value) ?? (isHeld[at] || room-- > 0 ? null : listFull(schema));
       if (error !== null) return { outcome: { result: 'rejected', error }, delta: null };
       // If a removal of the item is being written here, add the item again, even if the other replicas still show it.
-      const found = isHeld[at] ? foundAt(at) : { item: null, dots: [], row: read.row };
+      const found = isHeld[at] ? foundAt(at) : { ...foundAt(at), item: null };
       // Append a new item in batch order, even if a concurrent add of it has arrived since the read.
       const placement = found.item === null ? 'last' : undefined;
       const write: PrepareRequest = { table, row, item, writtenAtMs, operation: { kind: 'add', value, placement } };

@@ -46,7 +46,7 @@ import {
   sparesOf,
 } from './coordinator-ports.js';
 import { Reads } from './reads.js';
-import { DeltaPreparation, readsItemFirst, type FoundItem } from './delta-preparation.js';
+import { DeltaPreparation, foundItem, readsItemFirst, type FoundItem } from './delta-preparation.js';
 import type { QuorumAnswer } from './quorum-read.js';
 import {
   check,
@@ -155,29 +155,24 @@ export class Coordinator {
       const reply = { achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item };
       call.answer(request.writtenBeforeMs === undefined ? reply : { ...reply, isLimited: true });
     };
-    // Adding a new item depends on no existing state, unless it is placed relative to another item, so the add is prepared
-    // without a read. There are three exceptions. A write that must be ordered after all earlier writes needs the read, and so
+    // An add of an item that this replica knows nothing about is prepared without a read, unless it needs one for its placement.
+    // There are three more exceptions. A write that must be ordered after all earlier writes needs the read, and so
     // does a session from another region (G3) or EACH_QUORUM (G6). The read also runs if too few replicas appear to be up,
     // so that the write is rejected now, before it has had any effect.
     const sessions = this.ports.sessions();
     const latest =
-      operation.kind === 'add' && !isRelative(operation.placement)
+      operation.kind === 'add' && (operation.placement === undefined || !readsForPlacement(operation.placement, terms))
         ? this.ports.rows.latestVersions(namesOf(request), request.item)
         : undefined;
-    const isNew = latest?.some(isCell) === false && !sessions.isForeign(seen) && !terms.everyRegion;
+    // A place without a cell counts too. The add would supersede it, and undo a move of an item that other replicas hold (F25).
+    const isNew = latest?.length === 0 && !sessions.isForeign(seen) && !terms.everyRegion;
     if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {
       return answer(null, { achieved: achievedBy(this.ports, level, [this.ports.self]), seen: sessions.adopted(terms) }, latest);
     }
-    const readValue = (): Omit<FoundItem, 'row'> => {
-      const { rows } = this.ports;
-      return {
-        item: rows.item(request, request.item),
-        dots: operation.kind === 'remove' ? rows.versions(request, request.item).map(({ dot }) => dot) : [],
-      };
-    };
+    const readValue = (): readonly LiveDelta[] => this.ports.rows.versions(request, request.item);
     // SESSION allows a read from a single replica, but the read behind a write needs a quorum.
     this.#reads.read(call, request, terms, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) =>
-      answer({ ...read.value, row: read.row }, this.#basisOf(terms, read)),
+      answer(foundItem(read.value, read.row, terms.schema), this.#basisOf(terms, read)),
     );
   }
 
@@ -261,4 +256,9 @@ export class Coordinator {
   }
 }
 
-const isRelative = (placement: Placement | undefined): boolean => typeof placement === 'object';
+/**
+ * Other replicas may hold an item that this one has missed. A second cell would lose to theirs, and its position would be ignored
+ * (F25). A sloppy write must succeed without a quorum, so it reads only to find a neighbour.
+ */
+const readsForPlacement = (placement: Placement, { schema, level }: Terms): boolean =>
+  typeof placement === 'object' || !mayBeSloppy(schema, level);

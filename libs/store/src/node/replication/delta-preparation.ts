@@ -4,7 +4,7 @@
  */
 import { TriptychError, type Item, type Placement, type PrepareRequest, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
-import type { Dot } from '../../core/causality/dot.js';
+import { sameDot, type Dot } from '../../core/causality/dot.js';
 import { physicalMs, readingAt, type HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { hasUnlistedRemovals } from '../../core/causality/seen-batch.js';
 import { asItem, NOTHING_KNOWN, showItem, type RowKnowledge, type ShownItem } from '../../core/row/causal-map.js';
@@ -28,9 +28,14 @@ import type { Terms } from './request-terms.js';
 
 export interface FoundItem {
   readonly item: Item | null;
-  readonly dots: readonly Dot[];
+  readonly versions: readonly LiveDelta[];
   /** The state of the row in which the item was found. */
   readonly row: RowKnowledge;
+}
+
+export function foundItem(versions: readonly LiveDelta[], row: RowKnowledge, { siblings }: TableSchema): FoundItem {
+  const shown = showItem(versions, siblings);
+  return { item: shown && asItem(shown), versions, row };
 }
 
 export interface PreparedWrite {
@@ -92,12 +97,11 @@ export class DeltaPreparation {
     const kept = operation.kind === 'add' && pending.dots.length === 0 && mayBeRemoved ? found : null;
     const isPending = pending.dots.length > 0 || kept !== null;
     const key = namesOf(request);
-    const { versions, removed } = affectedBy(request, latest ?? rows.latestVersions(key, item), atQuorum?.dots ?? []);
+    const { versions, held } = affectedBy(request, latest ?? rows.latestVersions(key, item), atQuorum?.versions ?? []);
     const header = rows.latestHeader(key);
     if (header.isDamaged) throw rowDamaged(request);
     const shown = showItem(versions, schema.siblings);
-    if (operation.kind === 'remove' && versions.length === 0 && removed.length === 0 && !isPending)
-      return { delta: null, item: null };
+    if (operation.kind === 'remove' && held.length === 0 && !isPending) return { delta: null, item: null };
     if (operation.kind === 'move' && shown === null)
       throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`, { item });
     if (operation.kind === 'add') {
@@ -108,9 +112,9 @@ export class DeltaPreparation {
     if (operation.kind === 'add' && shown === null) this.#promised.add(key, item, dot, schema.maxItemsPerRow - header.itemCount);
     const reading = hlc.next(clock.wallMs());
     let version: Version | null = null;
-    const known = { held: versions, pending, read: atQuorum?.row ?? NOTHING_KNOWN };
+    const known = { held, pending, read: atQuorum?.row ?? NOTHING_KNOWN };
     let dots: readonly Dot[];
-    if (operation.kind === 'remove') dots = supersededByRemove(known, removed);
+    if (operation.kind === 'remove') dots = supersededByRemove(known);
     else {
       const position = this.#place(request, operation.placement, shown, reading, dot);
       // An item that a quorum holds keeps its cell (the version with its value and timestamp). A move writes only a place, which
@@ -135,7 +139,7 @@ export class DeltaPreparation {
     const asked = hlc.observe(named, clock.wallMs()) ? named : reading;
     // A write's timestamp must also be later than those of the pending writes that it supersedes. Otherwise, a value that had
     // lost to a pending write would win again when this write arrives.
-    const superseded = [...versions.map((held) => held.hlc), ...(isPending ? [terms.seen.hlc, pending.delta?.hlc ?? 0] : [])];
+    const superseded = [...held.map((each) => each.hlc), ...(isPending ? [terms.seen.hlc, pending.delta?.hlc ?? 0] : [])];
     const date = readsItemFirst(terms)
       ? Math.max(asked, ...superseded.map((earlier) => Math.min(earlier + 1, Number.MAX_SAFE_INTEGER)))
       : asked;
@@ -176,11 +180,18 @@ export const readsItemFirst = ({ level, schema }: Terms): boolean => level === '
 export const listFull = ({ maxItemsPerRow: max }: TableSchema): TriptychError =>
   new TriptychError('LIST_FULL', `a list holds at most ${max} items`, { max });
 
-/** Hides the versions that a removal with `writtenBeforeMs` must keep. */
-function affectedBy({ operation, writtenBeforeMs }: PrepareRequest, versions: readonly LiveDelta[], removed: readonly Dot[]) {
-  if (operation.kind !== 'remove' || writtenBeforeMs === undefined) return { versions, removed };
-  const old = versions.filter(({ hlc }) => physicalMs(hlc) < writtenBeforeMs);
-  return { versions: old, removed: old.map(({ dot }) => dot) };
+/**
+ * Returns the item's latest `versions`, and as `held` also those that the read `found`. The coordinator may have dropped some of
+ * those since, but that change may never become durable (F4, F25). Hides the versions that a removal with `writtenBeforeMs` must
+ * keep.
+ */
+function affectedBy({ operation, writtenBeforeMs }: PrepareRequest, versions: readonly LiveDelta[], found: readonly LiveDelta[]) {
+  if (operation.kind === 'remove' && writtenBeforeMs !== undefined) {
+    const old = versions.filter(({ hlc }) => physicalMs(hlc) < writtenBeforeMs);
+    return { versions: old, held: old };
+  }
+  const dropped = found.filter(({ dot }) => !versions.some((version) => sameDot(version.dot, dot)));
+  return { versions, held: dropped.length === 0 ? versions : [...versions, ...dropped] };
 }
 
 function resultOf(delta: Delta, before: ShownItem | null): Item | null {

@@ -415,7 +415,7 @@ describe('[L4] LINEARIZABLE', () => {
   it('a write first reads its item at a quorum, even if it is new to the coordinator', () => {
     const cluster = testCluster();
     writeAt(cluster, prepared(cluster, 'x', 'a1'), ['a1', 'c1']);
-    const here = ended(cluster, cluster.prepare('ann', 'x', addOf({ placement: 'last' }), { via: 'b1' }));
+    const here = ended(cluster, cluster.prepare('ann', 'x', addOf(), { via: 'b1' }));
     expect(decodeDelta(here.delta!).supersedes).toEqual([]);
     const learned = ended(
       cluster,
