@@ -1,10 +1,25 @@
-import { TriptychError } from '@app/contracts';
+import { throwError } from 'rxjs';
+import { InvariantViolation, TriptychError } from '@app/contracts';
 
-/** Returns a TriptychError unchanged, and wraps any other error as the cause of a STORE_FAILED error. */
-export const asStoreError = (error: unknown): TriptychError =>
-  error instanceof TriptychError
-    ? error
-    : new TriptychError('STORE_FAILED', 'internal error in the store node', {}, { cause: error });
+/** A failed assertion must stop the node. Call this first wherever any error is tolerated. */
+export function rethrowViolation(error: unknown): void {
+  if (error instanceof InvariantViolation) throw error;
+}
+
+/** Raises a failed assertion as an uncaught error. Use this where no subscriber is left, because RxJS would discard a throw. */
+export function reportViolation(error: unknown): void {
+  if (error instanceof InvariantViolation) throwError(() => error).subscribe();
+}
+
+/**
+ * Returns a TriptychError unchanged, and wraps any other error as the cause of a STORE_FAILED error.
+ * @throws InvariantViolation if the error is one
+ */
+export function asStoreError(error: unknown): TriptychError {
+  if (error instanceof TriptychError) return error;
+  rethrowViolation(error);
+  return new TriptychError('STORE_FAILED', 'internal error in the store node', {}, { cause: error });
+}
 
 /** Runs a task and returns the TriptychError that it throws, or undefined on success. Rethrows any other error. */
 export function failureOf(task: () => void): TriptychError | undefined {

@@ -4,7 +4,7 @@
  * produce the same deliveries.
  */
 import { Observable, type Subscription } from 'rxjs';
-import { PATTERNS, TriptychError, type CallContext } from '@app/contracts';
+import { InvariantViolation, PATTERNS, TriptychError, type CallContext } from '@app/contracts';
 import type { SeededRandom, SimClock } from '@app/time';
 import type { RegionReply, RegionTransport } from '../ports/region-transport.js';
 import type { PeerReply, PeerRequest, PeerTransport } from '../ports/transport.js';
@@ -187,6 +187,11 @@ export class SimNetwork {
             });
           },
           error: (error: unknown) => {
+            // A real server stops its process, so the run ends too.
+            if (error instanceof InvariantViolation)
+              return void this.clock.after(0, () => {
+                throw error;
+              });
             if (this.#handlers.get(to) !== handler) return;
             this.#send({ from: to, to: from, kind: 'error', isReply: true }, () => {
               if (!isOver()) subscriber.error(error);

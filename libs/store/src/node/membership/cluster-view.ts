@@ -68,8 +68,10 @@ export class ClusterView {
 
   adopt(membership: Membership): void {
     assert(membership.replicationFactor === this.replicationFactor, 'the replication factor must not change');
+    assert(membership.epoch >= this.epoch, 'the view never returns to a lower epoch (F18)');
     this.#membership = membership;
     this.#rings = ringsOf(membership);
+    assert(this.#rings.length === (membership.next === null ? 1 : 2), 'exactly a joint epoch has two rings (F18)');
     this.#everyone = allMembers(membership).map(({ node }) => node);
     this.#peers = this.#everyone.filter((node) => node !== this.self);
     const own = allMembers(membership).find(({ node }) => node === this.self);

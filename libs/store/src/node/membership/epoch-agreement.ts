@@ -6,7 +6,7 @@
  * accepted a value but hears of no decision, it becomes the next proposer itself.
  */
 import type { Subscription } from 'rxjs';
-import type { NodeId } from '@app/contracts';
+import { assert, type NodeId } from '@app/contracts';
 import { backoffMs, type Cancel, type Clock, type Random } from '@app/time';
 import { Proposal, type Ballot, type VoteAnswer } from '../../core/membership/epoch-vote.js';
 import { electorates, allMembers } from '../../core/membership/membership.js';
@@ -137,6 +137,7 @@ class Attempt {
     const follows = { epoch: membership.epoch, hash };
     const isCurrent = (): boolean => !this.#isDone && proposal === this.#proposal && phase === this.#phase;
     const value = phase === 'accept' ? proposal.choice! : null;
+    assert(phase === 'promise' || value !== null, 'the second phase proposes a value');
     if (node === self) {
       const answer = (vote: VoteAnswer): void => {
         if (isCurrent()) this.#countVote(proposal, node, vote);
@@ -171,6 +172,7 @@ class Attempt {
   }
 
   #countVote(proposal: Proposal, node: NodeId, answer: VoteAnswer): void {
+    assert(proposal === this.#proposal && !this.#isDone, 'a vote counts only for the ballot that it was cast for');
     if (answer.kind === 'refused') this.#round = Math.max(this.#round, answer.promised?.round ?? 0);
     // A proposer must accept its own value before it asks others to. epoch-keeper.ts relies on this.
     if (node === this.ports.self && this.#phase === 'accept' && (answer.kind === 'refused' || answer.kind === 'elsewhere'))
@@ -191,6 +193,7 @@ class Attempt {
   }
 
   #decided(value: Uint8Array): void {
+    assert(this.#phase === 'accept', 'a value is decided only in the second phase');
     this.#dropAttempt();
     this.ports.keeper.adopt(value, (error) => {
       if (error === undefined) this.#end({ kind: 'decided', known: knownFrom(value) });

@@ -10,11 +10,12 @@
  * The node asks for the confirmations only after all attempts from before its restart have timed out (gossip.ts). Every node also
  * abstains until its disk has been checked.
  */
-import { TriptychError, type NodeId } from '@app/contracts';
+import { assert, TriptychError, type NodeId } from '@app/contracts';
 import {
   accept,
   decodeVote,
   encodeVote,
+  isAbove,
   NO_VOTE,
   promise,
   type Ballot,
@@ -29,6 +30,7 @@ import { nodeKey } from '../../core/row/row-keys.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { isPreferredFounding } from './preferred-founding.js';
 import { FORMAT_WITH_FEATURES, FORMAT_WITH_REGIONS, FORMAT_WITH_WORKERS } from '../storage/data-directory.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface KnownEpoch {
   readonly membership: Membership;
@@ -149,6 +151,7 @@ export class EpochKeeper {
     try {
       known = knownFrom(bytes);
     } catch (error) {
+      rethrowViolation(error);
       return settle(error as Error);
     }
     const { epoch } = known.membership;
@@ -174,6 +177,9 @@ export class EpochKeeper {
     if (this.#isInDoubt || !this.ports.isDirectoryKnown()) return answer({ kind: 'abstains' });
     const vote = decide(this.#vote);
     if (vote === null) return answer({ kind: 'refused', promised: this.#vote.promised });
+    assert(vote.promised !== null, 'a vote promises a ballot');
+    assert(this.#vote.promised === null || !isAbove(this.#vote.promised, vote.promised), 'a promised ballot never decreases');
+    assert(this.#vote.accepted === null || vote.accepted !== null, 'an accepted value is not forgotten within an epoch');
     this.#vote = vote;
     this.ports.engine.write([{ key: VOTE_KEY, value: encodeVote(follows.epoch, vote) }], (error) => {
       answer(error === undefined ? { kind: 'granted', vote } : { kind: 'abstains' });
@@ -196,6 +202,8 @@ export class EpochKeeper {
   #enter(known: KnownEpoch): void {
     const from = this.#known?.membership ?? null;
     const to = known.membership;
+    assert(this.#entering === null, 'a node enters one epoch at a time');
+    assert(to.epoch >= this.epoch, 'a node never returns to a lower epoch (F18)');
     this.#entering = known;
     const fail = (error: Error): void => {
       this.#entering = this.#next = null;
@@ -210,6 +218,7 @@ export class EpochKeeper {
     }
     this.ports.store({ key: MEMBERSHIP_KEY, value: known.bytes }, from, to, (error) => {
       if (error !== undefined) return fail(error);
+      assert(this.#entering === known, 'an epoch is adopted once, when its record is durable');
       this.#known = known;
       if (to.epoch !== from?.epoch) this.#vote = NO_VOTE;
       this.#withoutVote.clear();

@@ -6,7 +6,7 @@
  * Leftover rows are harmless: they are never read, and a slot that this node regains is always synced again.
  */
 import type { Subscription } from 'rxjs';
-import type { NodeId, RowKey } from '@app/contracts';
+import { assert, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { firstTokenOfSlot, SLOT_COUNT, slotOf } from '../../core/ring/token-allocator.js';
@@ -17,6 +17,7 @@ import { type RowHeader, sameBytes } from '../../core/row/row-header.js';
 import { backgroundCall, type AskPeer, type RowPeerPorts } from '../ask-peer.js';
 import { isEmpty } from '../rows/row-store.js';
 import type { ClusterView } from './cluster-view.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface RowReleasePorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'epoch' | 'membership' | 'ownSlots' | 'replicasOf' | 'replicationFactor'>;
@@ -86,7 +87,8 @@ export class RowRelease {
     let page: ForeignRows;
     try {
       page = this.#foreignRows(from);
-    } catch {
+    } catch (error) {
+      rethrowViolation(error);
       return this.#schedule(EVERY_MS, () => this.#releasePage()); // an unreadable table is handled elsewhere
     }
     const { keys, next } = page;
@@ -149,6 +151,7 @@ export class RowRelease {
       }
       // In the meantime, the row may have been written to or assigned back to this node.
       if (covered < needed || view.epoch !== epoch || !this.#isForeign(key) || !isSame(rows.header(key), header)) return done();
+      assert(covered <= view.replicationFactor, 'each owner counts once towards the release of a row');
       rows.drop(key, (error) => {
         if (error === undefined) {
           this.#counts.releasedRows++;
@@ -175,7 +178,8 @@ export class RowRelease {
           const theirs = decodeKnowledge(knowledge);
           isCovered = coversKnowledge(theirs, header);
           difference = isCovered ? null : this.ports.rows.difference(key, theirs);
-        } catch {
+        } catch (error) {
+          rethrowViolation(error);
           return settle(false, false); // damaged row or malformed reply
         }
         if (isCovered) return settle(true, rounds < roundsLeft);

@@ -6,6 +6,7 @@ import type { NodeId } from '@app/contracts';
 import { nodeKey } from '../../core/row/row-keys.js';
 import { decodeDirectory, encodeDirectory, type DirectoryClaim } from '../../core/sync/directory-claim.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
+import { rethrowViolation } from '../store-error.js';
 
 export class WitnessedDirectories {
   readonly #claims = new Map<NodeId, DirectoryClaim | null>();
@@ -58,7 +59,8 @@ export function readRecord<T>(engine: StorageEngine, key: Uint8Array, decode: (b
   try {
     const bytes = engine.get(key);
     return bytes === undefined ? null : decode(bytes);
-  } catch {
+  } catch (error) {
+    rethrowViolation(error);
     return null;
   }
 }

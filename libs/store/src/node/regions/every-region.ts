@@ -16,6 +16,7 @@ import type { RowStore } from '../rows/row-store.js';
 import type { LinkedRegion } from './linked-region.js';
 import type { RegionLinks } from './region-links.js';
 import type { RemoteRow, RowFetch } from './row-fetch.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface EveryRegionPorts {
   readonly links: RegionLinks;
@@ -98,6 +99,7 @@ function inEach<T>(
   const steps = regions.map((region, index) =>
     step(region, index).pipe(
       catchError((cause: Error) => {
+        rethrowViolation(cause);
         throw new TriptychError(code, `every region must respond: ${cause.message}`, { region: region.name }, { cause });
       }),
     ),

@@ -20,6 +20,7 @@ import type { Terms } from '../replication/request-terms.js';
 import type { RowStore } from '../rows/row-store.js';
 import type { RegionLinks } from './region-links.js';
 import type { RowFetch } from './row-fetch.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface ForeignSessionsPorts {
   readonly links: RegionLinks;
@@ -112,7 +113,10 @@ export class ForeignSessions {
     const fetches = regions.map((region) =>
       this.ports.fetch.fetch(region, key, until, { seen }).pipe(
         map(() => true),
-        catchError(() => of(false)),
+        catchError((error: unknown) => {
+          rethrowViolation(error);
+          return of(false);
+        }),
       ),
     );
     const fetching = forkJoin(fetches)

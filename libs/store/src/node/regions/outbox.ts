@@ -7,7 +7,7 @@
  * with client requests when the region recovers, and would duplicate the work of the pull round that starts at the same time.
  */
 import { Subscription } from 'rxjs';
-import type { NodeId, RowKey } from '@app/contracts';
+import { assert, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { encodeShipment } from '../../core/regions/shipment.js';
 import type { LinkedRegion } from './linked-region.js';
@@ -120,6 +120,7 @@ export class Outbox {
     const messages = Map.groupBy(this.#queue.splice(0, count), (entry) => this.#receiverOf(entry));
     let unsettled = messages.size;
     this.#batchesInFlight++;
+    assert(unsettled > 0 && this.#batchesInFlight <= BATCHES_IN_FLIGHT, 'a batch has a message, and waits for its turn');
     const settled = (): void => void (--unsettled === 0 && this.#batchesInFlight--);
     for (const [node, entries] of messages) {
       if (node !== undefined) this.#send(node, entries, settled);
@@ -159,6 +160,10 @@ export class Outbox {
   }
 
   #retry(failed: readonly Entry[]): void {
+    assert(
+      failed.every(({ failures }) => failures < ATTEMPTS),
+      'a dropped write is not shipped again',
+    );
     const entries = failed.filter((entry) => ++entry.failures < ATTEMPTS);
     this.#drop(failed.filter(({ failures }) => failures === ATTEMPTS));
     if (entries.length === 0) return;
@@ -178,6 +183,11 @@ export class Outbox {
   #remove({ bytes }: Entry): void {
     this.#counts.outboxWrites--;
     this.#counts.outboxBytes -= sizeOf(bytes);
+    assert(this.#counts.outboxWrites >= 0, 'a write leaves the outbox once');
+    assert(
+      (this.#counts.outboxWrites === 0) === (this.#counts.outboxBytes === 0),
+      'the outbox releases the memory that it counted',
+    );
   }
 }
 

@@ -9,7 +9,7 @@
  * Pulling never restores a vote. A node that lacks one waits for the sync from its own region (G8), which is also much closer.
  */
 import { catchError, concat, concatMap, defer, EMPTY, from, ignoreElements, of, Subscription, tap, type Observable } from 'rxjs';
-import { TriptychError, type NodeId } from '@app/contracts';
+import { assert, TriptychError, type NodeId } from '@app/contracts';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { SourceQuorums } from '../../core/regions/watermark.js';
 import { firstTokenOfSlot } from '../../core/ring/token-allocator.js';
@@ -108,6 +108,7 @@ export class PullRounds {
 
   #begin(ring: RegionRing): void {
     const { clock, view, roundTimes, rebuild } = this.ports;
+    assert(this.#round.closed, 'one pull round runs at a time for each region');
     const startMs = clock.wallMs();
     const { dropCount } = roundTimes;
     const wasIntact = rebuild.waitingCount === 0;

@@ -6,7 +6,7 @@
  * The receiver applies no limit to the length of a list, because the write has already been acknowledged.
  */
 import type { Observable } from 'rxjs';
-import type { CallContext, RowKey } from '@app/contracts';
+import { assert, type CallContext, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { decodeShipment, encodeWrite, type ShippedWrite } from '../../core/regions/shipment.js';
 import type { Delta } from '../../core/row/delta.js';
@@ -16,6 +16,7 @@ import type { LinkedRegion } from './linked-region.js';
 import { Outbox, type OutboxStats } from './outbox.js';
 import type { RegionAnswers } from './region-answers.js';
 import type { RegionLinks } from './region-links.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface ShippingPorts {
   readonly links: RegionLinks;
@@ -93,12 +94,19 @@ export class Shipping {
     const failed: number[] = [];
     let unsettled = writes.length + 1;
     const settled = (failedIndex?: number): void => {
+      assert(unsettled > 0, 'each shipped write is settled once');
       if (failedIndex !== undefined) failed.push(failedIndex);
       if (--unsettled === 0) settle(failed);
     };
     writes.forEach((write, index) => {
       if (answers.rowRejection(write.key) !== null) return settled(index);
-      commitShipped(write, context).subscribe({ complete: () => settled(), error: () => settled(index) });
+      commitShipped(write, context).subscribe({
+        complete: () => settled(),
+        error: (error: unknown) => {
+          rethrowViolation(error);
+          settled(index);
+        },
+      });
     });
     settled();
   }

@@ -9,7 +9,7 @@
  *
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.7.
  */
-import type { NodeId } from '@app/contracts';
+import { assert, type NodeId } from '@app/contracts';
 import { type Cancel, pollTimers, type Random, repeat } from '@app/time';
 import { decodeLeaves, encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { answerDiff } from '../../core/merkle/merkle-diff.js';
@@ -18,6 +18,7 @@ import type { PeerReplyBody, TreeRequestBody } from '../../ports/transport.js';
 import type { ClusterView } from '../membership/cluster-view.js';
 import { Pace } from './pace.js';
 import { TreeExchange, type ExchangeCounts, type ExchangeOutcome, type TreeExchangePorts } from './tree-exchange.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface AntiEntropySettings {
   /** Interval between rounds, with up to 20% jitter. */
@@ -169,6 +170,8 @@ export class AntiEntropy {
   }
 
   #compareWith(peer: Peer, slots: Uint8Array): void {
+    assert(this.#exchange === null, 'one tree exchange runs at a time');
+    assert(peer.node !== this.ports.view.self, 'a node does not compare its tree with itself');
     peer.lastRound = ++this.#counts.rounds;
     peer.isRequested = false;
     const { clock } = this.ports;
@@ -195,7 +198,8 @@ export class AntiEntropy {
         peer.isUnwritable,
         ended,
       );
-    } catch {
+    } catch (error) {
+      rethrowViolation(error);
       return ended('failed'); // an unreadable table is handled elsewhere
     }
     this.#exchange.start();

@@ -10,7 +10,7 @@
  * rejects the snapshot.
  */
 import type { Subscription } from 'rxjs';
-import { TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
+import { assert, TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
 import { coversKnowledge, sameKnowledge, type RowKnowledge } from '../../core/row/causal-map.js';
 import { decodeDifference, decodeKnowledge, encodeDifference, encodeKnowledge } from '../../core/row/row-difference.js';
 import type { PeerReply, RowRequestBody } from '../../ports/transport.js';
@@ -51,6 +51,7 @@ export class ReadRepair<T> {
   ) {}
 
   start(): void {
+    assert(this.peers.length > 0, 'a repair has a peer, or it would never end');
     const different = this.peers.filter((peer) => peer.knowledge === null);
     this.#left = different.length;
     if (this.#left === 0) this.#push();
@@ -81,10 +82,12 @@ export class ReadRepair<T> {
   }
 
   #pulled(): void {
+    assert(this.#left > 0, 'a repair pulls from each peer once');
     if (--this.#left === 0) this.#push();
   }
 
   #push(): void {
+    assert(this.#left === 0, 'a repair pushes only after it has pulled from every peer');
     try {
       if (this.rows.header(this.key).isDamaged)
         throw new TriptychError('STORE_ROW_DAMAGED', 'the row was found damaged during its repair');
@@ -115,6 +118,7 @@ export class ReadRepair<T> {
   }
 
   #pushed(isEqual: boolean): void {
+    assert(this.#left > 0, 'each peer acknowledges a repair once');
     if (!isEqual) this.#isEqual = false;
     if (--this.#left === 0) this.#end({ kind: 'repaired', value: this.#value, isEqual: this.#isEqual });
   }

@@ -3,7 +3,7 @@
  * used only for rows that a stream cannot carry, and for sources that run an earlier release. A large row arrives in parts, and
  * its context comes last, from one snapshot (row model, C7).
  */
-import type { RowKey } from '@app/contracts';
+import { assert, type RowKey } from '@app/contracts';
 import { decodeLeafRows, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import { coversKnowledge } from '../../core/row/causal-map.js';
 import { decodeDifference, decodeKnowledge, encodeKnowledge } from '../../core/row/row-difference.js';
@@ -86,6 +86,7 @@ export class RowPulls {
   }
 
   #pulled(isTaken: boolean): void {
+    assert(this.#pulling > 0, 'each pull of a row ends once');
     if (!isTaken) this.#hasFailed = true;
     this.#pulling--;
     // Continue in a new event loop turn to avoid recursion, because the next pull may also end synchronously.

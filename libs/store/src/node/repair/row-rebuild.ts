@@ -11,7 +11,7 @@
  * its quorum and not yet reached the other replicas (F9c). If the other replicas are permanently gone, an administrator can
  * accept what remains (docs/operate/recovery.md).
  */
-import type { NodeId, RowKey } from '@app/contracts';
+import { assert, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { decodeDifference, encodeKnowledge, type RowDifference } from '../../core/row/row-difference.js';
@@ -139,6 +139,7 @@ export class RowRebuild {
     fail: () => void,
     done: () => void,
   ): void {
+    assert(needed.votes >= 0, 'a rebuild ends once enough sources have voted');
     if (this.#isStopped) return fail();
     if (needed.votes === 0 || (needed.all && sources.length === 0)) return done();
     const source = sources.shift();

@@ -8,7 +8,7 @@
  *
  * A source that runs an earlier release ignores `canStream` and lists its row digests. Its rows are pulled one by one.
  */
-import type { NodeId, RowKey } from '@app/contracts';
+import { assert, type NodeId, type RowKey } from '@app/contracts';
 import { differingRanges } from '../../core/merkle/leaf-ranges.js';
 import { encodeSlots, slotMap } from '../../core/sync/unsynced-slots.js';
 import type { Pace } from './pace.js';
@@ -47,6 +47,7 @@ export class SlotPull {
     /** `damaged`: the step failed, possibly only because a source has a damaged row in these slots. */
     private readonly settle: (outcome: 'complete' | 'damaged' | 'failed') => void,
   ) {
+    assert(batch.slots.length > 0 && batch.needed >= 1, 'a sync has a slot and needs a source');
     this.#sources = [...batch.sources];
   }
 
@@ -101,6 +102,7 @@ export class SlotPull {
 
   #sourceTaken({ source, hasVoted, hasKept }: SourceSession): void {
     this.#sourcesTaken++;
+    assert(this.#sourcesTaken + this.#sources.length <= this.batch.sources.length, 'each source counts once towards a sync (F9)');
     if (hasVoted) this.#voters++;
     if (!hasKept) this.amnesicSources.push(source);
   }

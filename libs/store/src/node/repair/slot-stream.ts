@@ -5,7 +5,7 @@
  * those that are equal. An empty node therefore lists nothing and receives everything, and a node that is nearly complete
  * receives only the rows that differ. The next page is requested while earlier pages are still being written.
  */
-import type { RowKey } from '@app/contracts';
+import { assert, type RowKey } from '@app/contracts';
 import { encodeRanges, type LeafRange } from '../../core/merkle/leaf-ranges.js';
 import { encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { leafOf } from '../../core/merkle/merkle-tree.js';
@@ -74,11 +74,13 @@ export class SlotStream {
     session.received(byteCount);
     // Twice the size leaves room for the index entries, and for the ordinary writes that arrive meanwhile.
     ports.engine.deferCheckpoint(2 * byteCount);
+    assert(this.#unwrittenPages < PAGES_IN_FLIGHT, 'a stream waits for the disk before it asks for more');
     this.#unwrittenPages++;
     // If this node lacks a table, that table cannot be active yet, so the slot is complete without it.
     const known = rows.filter(({ key }) => ports.hasTable(key.table));
     const takenCount = ports.rows.takeStored(known, (error) => {
       if (error !== undefined) return session.end(false);
+      assert(this.#unwrittenPages > 0, 'each page of a stream is written once');
       this.#unwrittenPages--;
       if (!this.#isWaitingForDisk) return;
       this.#isWaitingForDisk = false;
@@ -100,6 +102,7 @@ export class SlotStream {
       if (held.push(key) === HELD_PER_WINDOW) end = leaf + 1;
     }
     const window = candidates.filter(({ start }) => start < end).map((range) => ({ ...range, end: Math.min(range.end, end) }));
+    assert(window.length > 0, 'each window of a stream makes progress');
     this.#ranges = this.#ranges
       .filter((range) => range.end > end)
       .map((range) => ({ ...range, start: Math.max(range.start, end) }));

@@ -21,7 +21,7 @@
  * merged rather than discarded, because an old replica state is still valid. The node must not reuse dots that it has forgotten,
  * so it switches to a fresh actor (F10).
  */
-import { REBUILD_BYTES_PER_SECOND_MAX, type NodeId, type RowKey } from '@app/contracts';
+import { assert, REBUILD_BYTES_PER_SECOND_MAX, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { slotOf, SLOT_COUNT } from '../../core/ring/token-allocator.js';
@@ -47,6 +47,7 @@ import { RequestLoad } from './request-load.js';
 import { SlotPull, type SlotPullPorts } from './slot-pull.js';
 import { SlotSource, type SlotSourcePorts } from './slot-source.js';
 import type { SyncCounts } from './source-session.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface SlotSyncSettings {
   /** The rate at which this node fetches rows, before compression. */
@@ -203,6 +204,7 @@ export class SlotSync {
       if (this.#slots[slot] === SYNCED) this.#unsyncedCount++;
       this.#slots[slot] = Math.max(this.#slots[slot]!, scope);
     }
+    assert(this.#unsyncedCount <= SLOT_COUNT, 'each unsynced slot is counted once');
     this.#copied.clear();
     if (isWorse(reason, this.#reason)) this.#reason = reason;
     this.ports.renewActor();
@@ -279,6 +281,7 @@ export class SlotSync {
       this.#pace,
       this.#counts,
       (outcome) => {
+        assert(this.#pull === pull, 'a sync that began before the latest loss or epoch does not count (F9)');
         this.#pull = null;
         for (const [node, canStream] of pull.canStream) this.#canStream.set(node, canStream);
         if (isEarly) {
@@ -321,11 +324,20 @@ export class SlotSync {
 
   #synced(slots: readonly number[], amnesicSources: readonly NodeId[]): void {
     const { self, replicationFactor } = this.ports.view;
+    assert(
+      this.ports.clock.monotonicMs() >= this.#notBeforeMs,
+      'a slot votes again only after the writes in flight have ended (F9)',
+    );
+    assert(
+      slots.every((slot) => this.#slots[slot] !== SYNCED),
+      'only unsynced slots are synced',
+    );
     const amnesic = this.#hasLost(slots) ? [self, ...amnesicSources] : amnesicSources;
     const mayLackWrites = amnesic.length >= replicasRequired('QUORUM', replicationFactor);
     if (mayLackWrites) this.possibleLoss.add(slots.length, amnesic);
     for (const slot of slots) this.#slots[slot] = SYNCED;
     this.#unsyncedCount -= slots.length;
+    assert(this.#unsyncedCount >= 0, 'each synced slot was counted as unsynced');
     this.#counts.syncedSlots += slots.length;
     // The node votes without waiting for this write. If the write is lost, the sync is merely repeated.
     this.ports.engine.write([this.#record(), ...(mayLackWrites ? [this.possibleLoss.record()] : [])], () => {
@@ -353,7 +365,8 @@ function loadUnsynced(engine: StorageEngine): UnsyncedSlots {
   try {
     const bytes = engine.get(RECORD_KEY);
     return bytes === undefined ? { slots: new Uint8Array(SLOT_COUNT), reason: 'joining' } : decodeUnsynced(bytes);
-  } catch {
+  } catch (error) {
+    rethrowViolation(error);
     return { slots: new Uint8Array(SLOT_COUNT).fill(UNSYNCED), reason: 'lost-disk' };
   }
 }

@@ -2,7 +2,7 @@
  * The part of a batch's PREPARE that follows its one read. Each item gets the delta that a single write would get
  * (delta-preparation.ts), so a batch needs no rules of its own in the row model, and replicas of any release can apply it.
  */
-import type { PrepareBatchRequest, PrepareRequest } from '@app/contracts';
+import { assert, type PrepareBatchRequest, type PrepareRequest } from '@app/contracts';
 import type { RowKnowledge } from '../../core/row/causal-map.js';
 import { isCell, type LiveDelta } from '../../core/row/delta.js';
 import type { PreparedItem } from '../../core/row/prepared-batch.js';
@@ -33,6 +33,7 @@ export class BatchPreparation {
     const { schema, seen } = terms;
     const key = namesOf(request);
     const names = [...add.map(({ item }) => item), ...remove];
+    assert(read.value.length === names.length, 'the read of a batch covers each of its items');
     // The versions need to be read again only if the row has changed since the quorum read, or has a write in flight.
     const latest = rows.latestHeader(key) === read.row ? read.value : names.map((item) => rows.latestVersions(key, item));
     const isHeld = latest.map((versions) => versions.some(isCell));

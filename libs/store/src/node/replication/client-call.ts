@@ -1,7 +1,7 @@
 /** One attempt at a client request on the coordinator. Delivers the response, and stops the current step if cancelled. */
 import type { Subscriber } from 'rxjs';
-import { TriptychError } from '@app/contracts';
-import { asStoreError } from '../store-error.js';
+import { InvariantViolation, TriptychError } from '@app/contracts';
+import { asStoreError, reportViolation } from '../store-error.js';
 
 export class ClientCall<T> {
   #isCancelled = false;
@@ -22,7 +22,12 @@ export class ClientCall<T> {
     this.subscriber.complete();
   }
 
+  /** A failed assertion is passed on unchanged, so that the server stops the node. */
   fail(thrown: unknown): void {
+    if (thrown instanceof InvariantViolation) {
+      if (this.#isCancelled || this.subscriber.closed) return reportViolation(thrown);
+      return this.subscriber.error(thrown);
+    }
     if (this.#isCancelled) return;
     const error = asStoreError(thrown);
     this.subscriber.error(this.mayBeApplied ? uncertain(error) : error);

@@ -1,5 +1,6 @@
 /** COMMIT, the second call of a write (coordinator.ts): replicates prepared deltas, and tracks the writes that are in flight. */
 import {
+  assert,
   ITEMS_AT_ONCE_MAX,
   TriptychError,
   type Achieved,
@@ -108,7 +109,9 @@ export class Commits {
       onTaken: isShipped ? () => shipping.ship(key, deltas) : undefined,
     };
     const write = new QuorumWrite(this.ports, plan, context, (settled) => {
-      writes.splice(writes.indexOf(write), 1);
+      const index = writes.indexOf(write);
+      assert(index >= 0, 'a write is tracked until it ends, so that damage can fail it (F9)');
+      writes.splice(index, 1);
       if (writes.length === 0) this.#writes.delete(id);
       if ('error' in settled) {
         call.fail(settled.error);
@@ -128,6 +131,7 @@ export class Commits {
     let [left, keptCount] = [owners.length, 0];
     for (const owner of owners) {
       this.ports.storeAsStandIn(owner, request, delta, request.delta, (isKept) => {
+        assert(left > 0, 'each hint of a write at ANY is settled once');
         if (isKept) keptCount++;
         if (--left > 0) return;
         if (keptCount === 0)

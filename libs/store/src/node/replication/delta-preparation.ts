@@ -2,7 +2,7 @@
  * The part of PREPARE that follows the read. Builds the complete delta for an add, move or remove from the local row and the item
  * as read at a quorum.
  */
-import { TriptychError, type Item, type Placement, type PrepareRequest, type RowKey } from '@app/contracts';
+import { assert, TriptychError, type Item, type Placement, type PrepareRequest, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { sameDot, type Dot } from '../../core/causality/dot.js';
 import { physicalMs, readingAt, type HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
@@ -83,6 +83,10 @@ export class DeltaPreparation {
     const { rows, minter, hlc, clock } = this.ports;
     const { schema } = terms;
     const { operation, item } = request;
+    assert(
+      atQuorum !== null || (operation.kind === 'add' && !readsItemFirst(terms)),
+      'only a plain add skips the read (F4, F20)',
+    );
     // A recent add has no date in the token, so a removal that is limited by date leaves it alone.
     const pending =
       request.writtenBeforeMs === undefined
@@ -122,6 +126,7 @@ export class DeltaPreparation {
       // rewrites the cell, but a move never does (F13).
       if (shown !== null && (operation.kind === 'move' || (found !== null && !isPending))) {
         version = { facet: 'place', position, bases: basesOfPlace(known) };
+        assert(version.bases.length > 0, 'a position is based on a cell (F13)');
         dots = supersededByPlace(known);
       } else {
         version = {
@@ -144,6 +149,8 @@ export class DeltaPreparation {
       ? Math.max(asked, ...superseded.map((earlier) => Math.min(earlier + 1, Number.MAX_SAFE_INTEGER)))
       : asked;
     const delta: Delta = { item, dot, hlc: date, supersedes: dots, version };
+    assert((version === null) === (operation.kind === 'remove'), 'a delta lacks a version exactly if it is a removal');
+    assert(operation.kind !== 'move' || version?.facet === 'place', 'a move writes no cell (F13)');
     return { delta, item: resultOf(delta, shown) };
   }
 

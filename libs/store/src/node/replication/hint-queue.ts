@@ -1,9 +1,10 @@
 /** Stores hints on disk in one size-limited queue per target. Only totals are kept in memory; records are read in pages. */
-import type { NodeId, RowKey } from '@app/contracts';
+import { assert, type NodeId, type RowKey } from '@app/contracts';
 import { decodeHint, encodeHint, hintKey, hintRange, hlcOf, targetOf, type Hint } from '../../core/hints/hint-record.js';
 import type { Delta } from '../../core/row/delta.js';
 import { MAX_VALUE_BYTES, type Mutation, type StorageEngine } from '../../ports/storage-engine.js';
 import { rowId } from '../rows/row-records.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface HintBudget {
   readonly maxBytes: number;
@@ -72,7 +73,8 @@ export class HintQueue {
         hlc = hlcOf(recordKey);
         return false;
       });
-    } catch {
+    } catch (error) {
+      rethrowViolation(error);
       // This only feeds a gauge, so ignore closed or unreadable storage.
     }
     return hlc;
@@ -95,7 +97,8 @@ export class HintQueue {
         if (at === targets.length) break;
         range = { ...range, start: hintRange(targets[at]!, null).end };
       }
-    } catch {
+    } catch (error) {
+      rethrowViolation(error);
       // The engine reports closed or unreadable storage itself.
     }
     return targets;
@@ -157,8 +160,10 @@ export class HintQueue {
     this.#pending.set(name, { hint, others });
     held.pendingBytes += byteCount;
     const written = (error?: Error): void => {
+      assert(this.#pending.has(name), 'a hint is pending until its write ends');
       this.#pending.delete(name);
       held.pendingBytes -= byteCount;
+      assert(held.pendingBytes >= 0, 'a hint releases only the room that it reserved');
       if (error !== undefined) {
         settle('dropped');
         for (const other of others) other('dropped');
@@ -187,6 +192,7 @@ export class HintQueue {
   }
 
   remove(target: NodeId, hints: readonly QueuedHint[], settle: (error?: Error) => void): void {
+    assert(this.#countedTo === null, 'no hint is removed before all are counted');
     this.engine.write(
       hints.map(({ recordKey }) => ({ key: recordKey, value: null })),
       (error) => {
@@ -201,7 +207,8 @@ export class HintQueue {
     try {
       const value = this.engine.get(recordKey);
       return value === undefined ? undefined : read(value);
-    } catch {
+    } catch (error) {
+      rethrowViolation(error);
       return null;
     }
   }
@@ -230,7 +237,8 @@ function read(value: Uint8Array | null): Hint | null {
   if (value === null) return null;
   try {
     return decodeHint(new Uint8Array(value));
-  } catch {
+  } catch (error) {
+    rethrowViolation(error);
     return null;
   }
 }

@@ -16,7 +16,7 @@
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.6.
  */
 import type { Subscription } from 'rxjs';
-import type { NodeId, RowKey } from '@app/contracts';
+import { assert, type NodeId, type RowKey } from '@app/contracts';
 import { backoffMs, type Cancel, type Clock, type Random } from '@app/time';
 import { sameDot } from '../../core/causality/dot.js';
 import { physicalMs } from '../../core/causality/hybrid-logical-clock.js';
@@ -29,6 +29,7 @@ import type { ClusterView } from '../membership/cluster-view.js';
 import type { RowStore } from '../rows/row-store.js';
 import { HintQueue, type HintBudget, type QueuedHint, type SentDelta } from './hint-queue.js';
 import { Pace } from '../repair/pace.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface HintSettings extends HintBudget {
   readonly maxInFlight: number;
@@ -168,6 +169,7 @@ export class HintedHandoff {
         try {
           if (!this.#isStopped && this.ports.engine.state === 'open') task();
         } catch (error) {
+          rethrowViolation(error);
           // An unreadable table fails the engine, which is handled elsewhere.
           if (this.ports.engine.state === 'open') throw error;
         }
@@ -237,7 +239,8 @@ export class HintedHandoff {
     if (engine.state !== 'open') return;
     try {
       if (!this.#queue.countSome()) return this.#schedule(0);
-    } catch {
+    } catch (error) {
+      rethrowViolation(error);
       return this.#schedule(RETRY_MAX_MS); // an unreadable table is handled elsewhere
     }
     for (const node of this.#queue.targets) {
@@ -254,6 +257,7 @@ export class HintedHandoff {
   }
 
   #readdress(target: TargetState): void {
+    assert(target.replay === null && !target.isRemoving, 'one task at a time removes the hints of a target');
     const { view, applyLocally } = this.ports;
     const page = this.#queue.page(target.node, null, PAGE_MAX_COUNT, MESSAGE_MAX_BYTES);
     const replicas = page.map(({ hint }) => (hint === null ? [] : view.replicasOf(hint.key)));
@@ -263,6 +267,7 @@ export class HintedHandoff {
     const readdressed: QueuedHint[] = [];
     let left = page.length;
     const settled = (queued: QueuedHint, isReaddressed: boolean): void => {
+      assert(left > 0 && target.isRemoving, 'each readdressed hint is settled once');
       if (isReaddressed) {
         target.readdressedTo.delete(nameOf(queued));
         readdressed.push(queued);
@@ -291,6 +296,7 @@ export class HintedHandoff {
       let unsettled = remaining.length;
       for (const node of remaining) {
         const stored = (isKept: boolean): void => {
+          assert(unsettled > 0, 'each new owner of a hint is settled once');
           if (isKept) readdressedTo.add(node);
           if (--unsettled === 0)
             settled(
@@ -305,6 +311,7 @@ export class HintedHandoff {
   }
 
   #replay(target: TargetState): void {
+    assert(target.replay === null && !target.isRemoving, 'one task at a time removes the hints of a target');
     const { clock, random } = this.ports;
     target.replay = new HintReplay(this.ports, this.#queue, target.node, this.settings.maxInFlight, this.#pace, target.after, {
       delivered: (count) => {
@@ -313,6 +320,7 @@ export class HintedHandoff {
       },
       damaged: () => this.#dropped(target, null),
       ended: (after) => {
+        assert(target.replay !== null, 'a replay of hints ends once');
         target.replay = null;
         target.after = after;
         if (after === null) return;
@@ -352,7 +360,8 @@ export class HintedHandoff {
 export function isObsoleteHint(rows: Pick<RowStore, 'header' | 'versions'>, key: RowKey, { item, dot }: Delta): boolean {
   try {
     return hasSeen(rows.header(key), dot) && !rows.versions(key, item).some((version) => sameDot(version.dot, dot));
-  } catch {
+  } catch (error) {
+    rethrowViolation(error);
     return false; // a damaged row proves nothing
   }
 }
@@ -398,7 +407,8 @@ class HintReplay {
     let page: QueuedHint[];
     try {
       page = this.queue.page(this.target, this.after, this.maxInFlight, MESSAGE_MAX_BYTES);
-    } catch {
+    } catch (error) {
+      rethrowViolation(error);
       return this.events.ended(this.after);
     }
     if (page.length === 0) return this.events.ended(null);

@@ -9,6 +9,7 @@ import type { Clock } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import type { MemberRequestBody, PeerReply, PeerReplyBody, PeerRequest, RoundReport } from '../../ports/transport.js';
 import { MEMBER_REQUESTS, type ClusterMembers } from '../membership/cluster-members.js';
+import { reportViolation } from '../store-error.js';
 import { isFenced } from './peer-calls.js';
 import { expiredWrite } from './quorum-write.js';
 import type { Answer, Replica } from './replica.js';
@@ -40,9 +41,14 @@ export class PeerAnswers {
       const refused = refusal();
       if (refused !== null) return subscriber.error(refused);
       if (request.kind === 'rounds') return answer({ kind: 'rounds', reports: this.roundReports() });
-      if (isInEpoch || !isAboutMembers(request)) return this.replica.handle(request, answer);
-      this.hlc.observe(request.hlc, this.clock.wallMs());
-      this.members.answer(request, answer);
+      try {
+        if (isInEpoch || !isAboutMembers(request)) return this.replica.handle(request, answer);
+        this.hlc.observe(request.hlc, this.clock.wallMs());
+        this.members.answer(request, answer);
+      } catch (error) {
+        if (subscriber.closed) reportViolation(error);
+        else subscriber.error(error);
+      }
     });
   }
 }

@@ -19,7 +19,7 @@
  * Source: Skrzypczak, Schintke, Schütt, Linearizable state machine replication of state-based CRDTs without logs (PODC 2019).
  */
 import type { Subscription } from 'rxjs';
-import { TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
+import { assert, TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel, TokenBucket } from '@app/time';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import { escalatedVotes } from '../../core/quorum/consistency-level.js';
@@ -139,6 +139,7 @@ export class QuorumRead<T> {
 
   /** Starts a round by capturing the local state, against which all other votes are compared. */
   #begin(): void {
+    assert(this.#repair === null, 'a round of a read does not begin during a repair');
     try {
       const row = this.ports.rows.header(this.key);
       if (row.isDamaged) throw rowDamaged(this.key);
@@ -166,6 +167,7 @@ export class QuorumRead<T> {
   }
 
   #ask(node: NodeId): void {
+    assert(node !== this.ports.self, 'a coordinator does not vote a second time as its own peer');
     if (this.#asked.has(node)) return;
     const subscription = this.ports.ask(node, this.key, { kind: 'digest' }, this.context, (reply) => {
       this.#asked.delete(node);
@@ -202,6 +204,7 @@ export class QuorumRead<T> {
   }
 
   #compare(): void {
+    assert(this.#repair === null, 'a read runs one repair at a time');
     const voters = [...this.#digests.keys()];
     const differs = (node: NodeId): boolean => !sameBytes(this.#digests.get(node)!, this.#digest);
     if (!voters.some(differs)) return this.#conclude(voters, this.#local);
@@ -255,11 +258,14 @@ export class QuorumRead<T> {
     const isSessionAhead = !row.context.covers(this.demand.seen);
     const votes = isSessionAhead ? escalatedVotes(this.#votes, this.demand.copies) : null;
     if (votes !== null) {
+      assert(votes > this.#votes, 'a read that misses its session asks more replicas (F19)');
       this.#isSessionAhead = true;
       this.#votes = votes;
       return this.#begin();
     }
     const replicas = [this.ports.self, ...voters];
+    assert(replicas.length >= this.#votes, 'a read responds only with enough votes');
+    assert(!row.isDamaged, 'a read does not show a damaged row (F8)');
     this.#end({
       answer: {
         value,

@@ -11,7 +11,7 @@
  * the outcome is unknown, and that replica spreads the write (write-relay.ts). The coordinator can therefore give up as soon as
  * too many replicas are silent: the caller has the delta and can commit it elsewhere.
  */
-import { TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
+import { assert, TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { NOBODY, type QuorumOutcome } from '../../core/quorum/vote-count.js';
 import { WriteQuorum } from '../../core/quorum/write-quorum.js';
@@ -97,6 +97,10 @@ export class QuorumWrite {
     context: CallContext,
     private readonly settle: (settled: Settled) => void,
   ) {
+    assert(
+      plan.deltas.length === 1 || (plan.deltas.length > 1 && plan.spares === null),
+      'a write has a delta, and only one if it is sloppy',
+    );
     this.#context = context;
     this.#quorum = new WriteQuorum([ports.self, ...plan.placement.others], plan.required, NOBODY, plan.placement.sets);
   }
@@ -189,6 +193,7 @@ export class QuorumWrite {
   }
 
   #storeOwnCopy(): void {
+    assert(this.#withheld === null, 'a coordinator stores no write that it withholds (F22)');
     const { self, rows, view } = this.ports;
     const { key, deltas } = this.plan;
     const stored = (error?: Error): void => this.#answered(self, error === undefined && !this.#isOwnCopyLost);
@@ -232,6 +237,14 @@ export class QuorumWrite {
 
   #end(settled: Settled): void {
     if (this.#isDone) return;
+    if ('replicas' in settled) {
+      assert(
+        settled.isSloppy ? this.plan.spares !== null : settled.replicas.length >= this.plan.required,
+        'only replicas count towards a strict quorum (F17)',
+      );
+      assert(this.#withheld === null, 'an acknowledged write has been sent to every replica');
+      assert(!this.#isOwnCopyLost, 'a write is not acknowledged after its local copy was damaged (F9)');
+    }
     this.#isDone = true;
     this.#cancelDeadline?.();
     this.#cancelStandIns?.();

@@ -2,7 +2,7 @@
  * Handles peer requests for the rows that this node replicates. Replies reflect only durable state, and a write is acknowledged
  * only once it is durable (row model, F12).
  */
-import { TriptychError, type RowKey } from '@app/contracts';
+import { assert, TriptychError, type RowKey } from '@app/contracts';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { decodeHint } from '../../core/hints/hint-record.js';
 import { decodeDelta, type Delta } from '../../core/row/delta.js';
@@ -146,6 +146,7 @@ export class Replica {
     });
     let unsettled = rows.size + 1;
     const settled = (places: readonly number[], error?: Error): void => {
+      assert(unsettled > 0, 'the hints for each row are settled once');
       if (error !== undefined) refused.push(...places);
       if (--unsettled === 0) settle(refused);
     };

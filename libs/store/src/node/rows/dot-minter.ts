@@ -10,7 +10,7 @@
  * An actor lasts only as long as this in-memory state. The node takes a fresh actor on every start and whenever a row may have
  * lost data. Keeping the actor across clean stops would require every counter to be durable before PREPARE responds.
  */
-import type { RowKey } from '@app/contracts';
+import { assert, type RowKey } from '@app/contracts';
 import { InFlightMap, type Random } from '@app/time';
 import { actorIdFrom, type ActorId, type Dot } from '../../core/causality/dot.js';
 import type { CausalContext } from '../../core/causality/causal-context.js';
@@ -34,6 +34,7 @@ export class DotMinter {
     if (this.#prepared.size >= PREPARED_ROWS_MAX) this.renewActor();
     const id = rowId(key);
     const counter = Math.max(context.highest(this.#actor), this.#prepared.get(id) ?? 0) + 1;
+    assert(!context.has({ actor: this.#actor, counter }), 'a new dot is not in the context of its row (F10)');
     this.#prepared.set(id, counter);
     return { actor: this.#actor, counter };
   }

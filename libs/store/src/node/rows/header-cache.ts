@@ -5,6 +5,7 @@
  * is accessed again soon (2Q; Johnson and Shasha, 1994). With many users, most rows are not. If their headers were cached, they would
  * reach V8's old generation, which lengthens every young collection and causes more full ones.
  */
+import { assert } from '@app/contracts';
 import type { RowHeader } from '../../core/row/row-header.js';
 
 export interface HeaderCacheLimits {
@@ -52,6 +53,7 @@ export class HeaderCache {
 
   /** Full collections are replaced, because V8 links a cleared collection's old table to its new one, which keeps entries alive. */
   #keepBriefly(id: string, header: RowHeader): void {
+    assert(!this.#lasting.has(id) && !header.isDamaged, 'a cached header has one copy, and a damage mark is not evicted early');
     if (this.#remembered.size === this.limits.remembered) this.#remembered = new Set();
     this.#remembered.add(id);
     if (this.#newer.size === this.limits.brief) [this.#older, this.#newer] = [this.#newer, new Map()];

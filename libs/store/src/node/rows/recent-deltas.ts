@@ -7,6 +7,7 @@
  * the garbage collector would copy each one twice. The cache has two generations. When the current generation is full, the
  * previous one is dropped.
  */
+import { assert } from '@app/contracts';
 import { dotText, type Dot } from '../../core/causality/dot.js';
 import { ByteReader } from '../../core/codec/byte-reader.js';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
@@ -77,7 +78,9 @@ export class RecentDeltas {
       const bytes = log.finish();
       for (let start = lastOf.get(rowId) ?? NO_EARLIER; start !== NO_EARLIER && count++ < maxCount;) {
         const reader = new ByteReader(bytes, start);
-        start = reader.varint();
+        const earlier = reader.varint();
+        assert(earlier < start, 'the recent deltas of a row link backwards');
+        start = earlier;
         yield decodeDelta(reader.bytes());
       }
     }

@@ -6,7 +6,7 @@
  * Once a row has been split into several records, it stays split even if it shrinks. Otherwise a row near the size limit would be
  * rewritten in full every time it crossed the limit.
  */
-import type { RowKey } from '@app/contracts';
+import { assert, type RowKey } from '@app/contracts';
 import { showItem, type RowKnowledge, type ShownItem, type SiblingRule } from '../../core/row/causal-map.js';
 import type { LiveDelta } from '../../core/row/delta.js';
 import type { InlineItems } from '../../core/row/inline-items.js';
@@ -55,6 +55,7 @@ export class RowBatch {
   }
 
   changeItem(item: string, held: readonly LiveDelta[], versions: readonly LiveDelta[]): void {
+    assert(!this.#records.has(item), 'a batch changes each item once, or its hash and count would be wrong (C9)');
     for (const version of held) if (!versions.includes(version)) this.#toggleHash(version);
     for (const version of versions) if (!held.includes(version)) this.#toggleHash(version);
     const before = showItem(held, this.#siblings);

@@ -2,7 +2,7 @@
  * Tracks rows with writes in flight. A draft is the state that a row will have after its latest write, so the next operation on
  * the row does not have to wait for the disk. A draft exists only while its row has a write in flight.
  */
-import { TriptychError, type RowKey } from '@app/contracts';
+import { assert, TriptychError, type RowKey } from '@app/contracts';
 import { InFlightMap } from '@app/time';
 import type { LiveDelta } from '../../core/row/delta.js';
 import type { InlineItems, RowItems } from '../../core/row/inline-items.js';
@@ -51,6 +51,7 @@ export class RowDrafts {
   }
 
   begin(key: RowKey, header: RowHeader, inline: InlineItems | null): Draft {
+    assert(this.get(key) === undefined, 'a row has at most one draft');
     const draft: Draft = { header, inline, items: new Map(), writesInFlight: 0, waiting: [], damageCount: 0 };
     this.#drafts.set(rowId(key), draft);
     return draft;
@@ -71,7 +72,11 @@ export class RowDrafts {
     const waiting: Settle[] = [];
     const { damageCount, header: before } = draft;
     let error: Error | undefined;
+    let isWritten = false;
     const written = (failure?: Error): void => {
+      assert(!isWritten, 'a row write ends once');
+      assert(draft.writesInFlight >= 1 && this.writesInFlight >= draft.writesInFlight, 'a row write is in flight until it ends');
+      isWritten = true;
       this.writesInFlight--;
       draft.writesInFlight--;
       error = failure ?? (draft.damageCount === damageCount ? undefined : rowDamaged(key));
@@ -83,6 +88,7 @@ export class RowDrafts {
     };
     const settled = (failure?: Error): void => {
       if (failure !== undefined) written(failure);
+      assert(isWritten, 'a row shows a write before the write is acknowledged (F21)');
       settle(error);
       for (const waiter of waiting) waiter(error);
     };

@@ -9,7 +9,7 @@
  * Each change to a row is one batch (row-batch.ts). If a record fails its checksum, its row is marked damaged: the context is
  * reduced to what the intact versions prove, and the row has no vote until it is rebuilt (F8, row-rebuild.ts).
  */
-import { TriptychError, type Item, type ItemChange, type RowKey } from '@app/contracts';
+import { assert, TriptychError, type Item, type ItemChange, type RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 
 import {
@@ -315,6 +315,7 @@ export class RowStore {
       if (merged !== held) items.set(item, merged);
     }
     const knowledge = mergeKnowledge(header, snapshot);
+    assert(coversKnowledge(knowledge, header), 'a merge forgets no operation');
     this.#writeChange(key, draft, { knowledge, held: latest, items, isDamaged: header.isDamaged }, settle);
   }
 
@@ -334,6 +335,7 @@ export class RowStore {
     let unsettled = rows.length + 1;
     let firstError: Error | undefined;
     const settled: Settle = (error) => {
+      assert(unsettled > 0, 'each streamed row is settled once');
       firstError ??= error;
       if (--unsettled === 0) settle(firstError);
     };
@@ -357,6 +359,7 @@ export class RowStore {
     const draft = this.#draft(key);
     const latest = this.#latestItems(key, draft); // may find damage, which starts a write
     if (draft.writesInFlight > 0) return settle(new TriptychError('STORE_FAILED', 'the row is being written to'));
+    assert(draft.items.size === 0, 'a draft without a write in flight holds no change');
     const gains = new Map<string, number>();
     const items = new Map<string, readonly LiveDelta[]>();
     for (const [item, versions] of latest) {
@@ -441,6 +444,7 @@ export class RowStore {
 
   #writeChange(key: RowKey, draft: Draft, change: RowChange, settle: Settle): void {
     const before = draft.header;
+    assert(before.isDamaged || !change.isDamaged, 'a row is marked damaged only together with a reduced context (F8)');
     if (change.items.size === 0 && change.isDamaged === before.isDamaged && sameKnowledge(change.knowledge, before)) {
       if (draft.writesInFlight > 0) return void draft.waiting.push(settle);
       this.#drafts.release(key, draft);

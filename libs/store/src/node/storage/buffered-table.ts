@@ -7,6 +7,7 @@
  * with the table. If the table rejects a flush, for example on a full disk, the buffer is kept so that acknowledged writes remain
  * readable.
  */
+import { assert } from '@app/contracts';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
 import { crc32 } from '../../core/codec/checksum.js';
 import type { Mutation } from '../../core/codec/log-record.js';
@@ -89,6 +90,7 @@ export class BufferedTable implements OrderedTable {
       if (this.#slots[slot] === null) this.#count++;
       this.#slots[slot] = { key: this.#copies.kept(key), value: value === null ? null : this.#copies.kept(value) };
     }
+    assert(2 * this.#count <= this.#slots.length, 'the write buffer is at most half full, so that every probe ends');
   }
 
   close(lsn: number | null, settled: Settled): void {

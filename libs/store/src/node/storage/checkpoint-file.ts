@@ -14,7 +14,7 @@
  * - LMDB's own copies are unreliable. A compacted copy taken during writes is readable but fails when written to (lmdb 3.5.6),
  *   and a plain copy contains free lists that cannot be verified.
  */
-import { TriptychError } from '@app/contracts';
+import { assert, TriptychError } from '@app/contracts';
 import {
   decodeFileHeader,
   decodeFrame,
@@ -32,6 +32,7 @@ import type { Compressor } from '../../ports/compressor.js';
 import type { Disk, ReadableFiles } from '../../ports/disk.js';
 import type { OrderedTable } from '../../ports/ordered-table.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
+import { rethrowViolation } from '../store-error.js';
 
 const READ_BYTES = 256 * 1024;
 /** Uncompressed bytes read per event loop turn (0.5 to 1 ms of work). */
@@ -87,6 +88,7 @@ export class CheckpointWriter {
   }
 
   #walk(): void {
+    assert(!this.#isStopped, 'a stopped checkpoint does not read the table');
     const group = this.#group;
     group.open(this.#recordCount + 1, this.source.wallMs());
     let next = null as Uint8Array | null;
@@ -136,6 +138,7 @@ export class CheckpointWriter {
       if (!reading.next().done) this.source.atTurnEnd(() => this.#verify(reading));
       else this.done(undefined, this.#groupBytes);
     } catch (error) {
+      rethrowViolation(error);
       this.done(error as Error, this.#groupBytes);
     }
   }

@@ -13,9 +13,11 @@
  * because only a checkpoint can shorten the log. A clean stop takes no checkpoint. It syncs the live table instead, because that
  * writes only what has changed.
  */
+import { assert } from '@app/contracts';
 import { type Disk, isUnreadable, type ReadableFiles } from '../../ports/disk.js';
 import { CheckpointWriter, hasRoomFor, readCheckpoint, readCheckpointEnd, type CheckpointSource } from './checkpoint-file.js';
 import type { CommitLog } from './commit-log.js';
+import { rethrowViolation } from '../store-error.js';
 
 const KEPT_COUNT = 2;
 /** After a failure, or when disk space is low, a checkpoint is due after this fraction of the normal interval. */
@@ -134,6 +136,7 @@ export class Checkpoints {
   }
 
   #write(lsn: number): void {
+    assert(this.#stopRunning === null, 'only one checkpoint is written at a time');
     const name = checkpointName(lsn);
     const beganAtBytes = this.#grownBytes;
     this.deferredBytes = 0;
@@ -176,6 +179,7 @@ export class Checkpoints {
   }
 
   #makeRoom(): void {
+    assert(this.#stopRunning === null, 'no checkpoint is deleted to make room while another is written');
     const [newest, older, ...oldest] = this.kept;
     if (newest === undefined || older === undefined) return;
     const reading = readCheckpoint(this.source, newest.name, () => {});
@@ -185,7 +189,8 @@ export class Checkpoints {
       if (isStopped) return;
       try {
         if (!reading.next().done) return this.source.atTurnEnd(readOn);
-      } catch {
+      } catch (error) {
+        rethrowViolation(error);
         this.#stopRunning = null; // the newest checkpoint is damaged, so keep the older one
         return;
       }
@@ -203,6 +208,8 @@ export class Checkpoints {
   }
 
   #retain(checkpoint: Checkpoint): void {
+    assert(checkpoint.lsn <= this.log.durableLsn, 'a checkpoint is not ahead of the durable log');
+    assert(checkpoint.lsn !== this.newestLsn, 'a checkpoint does not overwrite the newest one');
     const all = [checkpoint, ...this.kept];
     this.kept = all.slice(0, KEPT_COUNT);
     for (const { name } of all.slice(KEPT_COUNT)) this.source.disk.remove(name);

@@ -150,6 +150,13 @@ describe('the commit log', () => {
     expect(listSegments(mount)).toHaveLength(1);
   });
 
+  it('fails the batches that are queued while no group is in flight', () => {
+    append('a');
+    log.fail(new Error('a checkpoint could not be synced'));
+    clock.advance(10);
+    expect(events).toEqual(['failed STORE_FAILED', 'a refused']);
+  });
+
   it('fails for good at the first failed sync: what is in flight, what is queued, and what comes later', () => {
     append('a');
     clock.advance(0.1);

@@ -24,6 +24,7 @@ import {
 import type { Cancel, Clock } from '@app/time';
 import type { Durability } from '../../ports/storage-engine.js';
 import type { Disk, Settled } from '../../ports/disk.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface Segment {
   readonly name: string;
@@ -185,7 +186,7 @@ export class CommitLog {
     this.#cancelSync?.();
     this.#cancelFlushDelay?.();
     this.#onSynced.length = 0;
-    const pending = this.#inFlight === null ? this.#queued : [this.#inFlight, ...this.#queued];
+    const pending = this.#inFlight === null ? [...this.#queued] : [this.#inFlight, ...this.#queued];
     this.#inFlight = null;
     this.#queued.length = 0;
     for (const { settled } of pending) for (const settle of settled) settle(this.#failure);
@@ -196,6 +197,7 @@ export class CommitLog {
     const last = this.#queued.at(-1);
     if (last !== undefined && last.writer.byteLength < this.options.groupBytes) return last;
     const group = this.#spare ?? { writer: new GroupWriter(), applied: [], settled: [], needsSync: false };
+    assert(group.settled.length === 0 && group.applied.length === 0, 'a reused log group has no callers left');
     this.#spare = null;
     group.needsSync = false;
     group.writer.open(this.#appendedLsn + 1, this.options.wallMs());
@@ -217,6 +219,9 @@ export class CommitLog {
   #flush(): void {
     const group = this.#queued.shift();
     if (group === undefined) return;
+    assert(this.#inFlight === null, 'only one log group is in flight');
+    assert(this.#failure === null, 'a failed log writes nothing');
+    assert(group.settled.length === group.writer.batchCount, 'each batch of a log group has one caller');
     this.#inFlight = group;
     const { disk, segmentBytes } = this.options;
     const bytes = group.writer.finish();
@@ -270,6 +275,7 @@ export class CommitLog {
   }
 
   #syncedThrough(lsn: number): void {
+    assert(lsn <= this.#settledLsn, 'a sync covers only settled batches');
     this.#durableLsn = Math.max(this.#durableLsn, lsn);
     if (this.#durableLsn < this.#settledLsn) {
       if (this.#onSynced.length > 0) this.#syncNow();
@@ -282,6 +288,7 @@ export class CommitLog {
   }
 
   #beginSegment(appended: Settled): Segment {
+    assert(this.#durableLsn === this.#settledLsn, 'a segment is durable before the next one begins');
     const firstLsn = this.#settledLsn + 1;
     const segment = { name: segmentName(firstLsn), firstLsn, sizeBytes: FILE_HEADER_BYTES };
     // Recovery leaves an empty file with this name if the previous run wrote nothing.
@@ -294,16 +301,20 @@ export class CommitLog {
   }
 
   #settle(group: PendingGroup, bytes: Uint8Array, isSynced: boolean): void {
+    assert(this.#inFlight === group, 'only the log group in flight is settled');
+    const durable = decodeGroup(bytes, 0);
+    assert(durable !== null, 'a group in flight was changed in memory');
+    assert(durable.firstLsn === this.#settledLsn + 1, 'log groups are settled in order and without gaps');
     this.#settledLsn += group.writer.batchCount;
+    assert(this.#settledLsn <= this.#appendedLsn, 'only appended batches are settled');
     if (isSynced) {
       this.syncs++;
       this.#durableLsn = this.#settledLsn;
     }
     try {
-      const durable = decodeGroup(bytes, 0);
-      assert(durable !== null, 'a group in flight was changed in memory');
       this.options.onDurable(durable.mutations, bytes.length);
     } catch (error) {
+      rethrowViolation(error);
       return this.fail(error);
     }
     this.#inFlight = null;
@@ -319,6 +330,7 @@ export class CommitLog {
   #reportDrained(): void {
     if (this.#onDrained === null) return;
     if (this.#failure === null && this.#durableLsn < this.#settledLsn) return this.whenSynced(() => this.#reportDrained());
+    assert(this.#inFlight === null && this.#queued.length === 0, 'a drained log has no batch left to write');
     const drained = this.#onDrained;
     this.#onDrained = null;
     drained();

@@ -31,6 +31,7 @@ import { listSegments } from './log-recovery.js';
 import { consumeStopNote, writeStopNote } from './stop-note.js';
 import { recoverTable, type RecoveredTable } from './table-recovery.js';
 import { TableTrust } from './table-trust.js';
+import { rethrowViolation } from '../store-error.js';
 
 export interface EngineSettings {
   readonly segmentBytes: number;
@@ -275,6 +276,7 @@ class LogEngine implements StorageEngine {
       try {
         step = steps.next();
       } catch (error) {
+        rethrowViolation(error);
         return settled(error as Error);
       }
       if (step.done) settled(step.value);
@@ -333,6 +335,11 @@ class LogEngine implements StorageEngine {
   }
 
   #closeTable(): void {
+    assert(this.state === 'closed' && this.#isTableOpen, 'the table is closed once, after the engine has stopped taking writes');
+    assert(
+      this.failure !== null || this.#log.durableLsn === this.#log.settledLsn,
+      'a clean stop follows a sync of the whole log',
+    );
     const note = this.failure === null ? this.#makeStopNote() : null;
     this.#isTableOpen = false;
     const lsn = this.failure !== null ? null : this.#log.durableLsn;
@@ -365,6 +372,7 @@ class LogEngine implements StorageEngine {
     try {
       return read();
     } catch (cause) {
+      rethrowViolation(cause);
       this.#corruptRecords++;
       const error = new TriptychError(
         'STORE_RECORD_CORRUPT',
@@ -379,9 +387,11 @@ class LogEngine implements StorageEngine {
 
   /** If the table rejects a logged write, for example on a full disk, the next start recovers the write from the log. */
   #applyToTable(mutations: readonly Mutation[]): void {
+    assert(this.#isTableOpen && !this.#isScanning, 'a logged write reaches an open table, outside a scan');
     try {
       this.#table.apply(mutations, this.#log.settledLsn);
     } catch (cause) {
+      rethrowViolation(cause);
       throw new TriptychError(
         'STORE_RECORD_CORRUPT',
         `the table rejected a logged write: ${(cause as Error).message}`,

@@ -8,6 +8,7 @@
 import { PURGE_WITHIN_MS } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import type { StorageEngine } from '../../ports/storage-engine.js';
+import { rethrowViolation } from '../store-error.js';
 
 /** What a node remembers across restarts. Times are in ms since 1970. */
 export interface PurgeHistory {
@@ -125,6 +126,7 @@ export class PurgeRounds {
     try {
       this.ports.save(history);
     } catch (error) {
+      rethrowViolation(error);
       this.#failure = (error as Error).message;
     }
   }

@@ -18,6 +18,7 @@
 import type { Disk } from '../../ports/disk.js';
 import type { OrderedTable, TableCache, TableFiles } from '../../ports/ordered-table.js';
 import { markTable, type OpenedDirectory } from './data-directory.js';
+import { rethrowViolation } from '../store-error.js';
 
 /** The table is reused after at most this many crashes within CRASH_WINDOW_MS. */
 const CRASHES_MAX = 3;
@@ -58,7 +59,8 @@ export class TableTrust {
       const cache = this.tables.cache();
       this.#isMarked = cache !== null;
       markTable(this.disk, cache === null ? { doubt: UNKNOWN_CACHE } : { cache, crashesAtMs });
-    } catch {
+    } catch (error) {
+      rethrowViolation(error);
       // The disk may be full. The node can still serve reads, and without the mark the next start uses a checkpoint.
     }
   }
@@ -74,7 +76,8 @@ export class TableTrust {
     this.#isMarked = false;
     try {
       markTable(this.disk, { doubt });
-    } catch {
+    } catch (error) {
+      rethrowViolation(error);
       this.tables.discard();
     }
   }

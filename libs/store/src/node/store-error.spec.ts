@@ -1,0 +1,52 @@
+/** Tests that a failed assertion is never reported as an ordinary failure, wherever the node was working. */
+import { config, Observable } from 'rxjs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { assert, InvariantViolation } from '@app/contracts';
+import { favorites, testCluster, type TestCluster } from '@app/store/testing';
+import { ClientCall } from './replication/client-call.js';
+import type { RowStore } from './rows/row-store.js';
+
+function breakAt(cluster: TestCluster, node: string, method: keyof RowStore): void {
+  Object.assign(cluster.node(node).rows, { [method]: () => assert(false, 'planted') });
+}
+
+describe('a failed assertion', () => {
+  it('in a read reaches the server unchanged', () => {
+    const cluster = testCluster();
+    cluster.add('ann', 'x');
+    breakAt(cluster, 'a1', 'page');
+    const read = cluster.begin(cluster.node('a1').list({ ...favorites('ann'), limit: 10 }, cluster.context()));
+    cluster.advance(50);
+    expect(read.error).toBeInstanceOf(InvariantViolation);
+  });
+
+  it('in a replica ends the simulation, although the other replicas form a quorum', () => {
+    const cluster = testCluster();
+    breakAt(cluster, 'c1', 'apply');
+    expect(() => {
+      cluster.add('ann', 'x', { via: 'a1' });
+      cluster.advance(50);
+    }).toThrow(InvariantViolation);
+  });
+
+  it('in a read repair ends the simulation', () => {
+    const cluster = testCluster();
+    cluster.network.onDelivery = ({ to, kind }) => to !== 'a1' || kind !== 'apply';
+    cluster.add('ann', 'x', { via: 'b1' });
+    cluster.network.onDelivery = ({ to, kind }) => void (to === 'a1' && kind === 'pulled' && breakAt(cluster, 'a1', 'page'));
+    expect(() => cluster.list('ann', { via: 'a1' })).toThrow(InvariantViolation);
+  });
+
+  it('after the response is raised as an uncaught error', async () => {
+    const uncaught = vi.fn<(error: unknown) => void>();
+    config.onUnhandledError = uncaught;
+    onTestFinished(() => void (config.onUnhandledError = null));
+    new Observable<null>((subscriber) =>
+      new ClientCall(subscriber, false).attempt((call) => {
+        call.answer(null);
+        assert(false, 'planted');
+      }),
+    ).subscribe();
+    await vi.waitFor(() => expect(uncaught).toHaveBeenCalledWith(expect.any(InvariantViolation)));
+  });
+});
