@@ -1,6 +1,6 @@
 /** Uses a release's own programs to write its data: two linked regions of hosts, a backup, and their expected contents. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import {
   type ApiRequest,
@@ -8,7 +8,6 @@ import {
   type HostName,
   HOSTS,
   hostsOf,
-  portOf,
   type Region,
   TwoRegions,
   ZONES,
@@ -22,8 +21,11 @@ export interface ExpectedOfHosts {
   readonly retry: ApiRequest;
   /** The runtime settings of the region `us`, by name. */
   readonly settings: Readonly<Record<string, string>>;
+  /** The number of workers on each host of the region `us`. Absent in the records of releases without workers. */
+  readonly workers?: number;
 }
 
+const WORKERS = { us: 2, eu: 1 };
 const ANN = '/v1/users/ann';
 const SETTINGS = { 'page-time': '150%', 'experiment.new-rows': '25%' };
 const CATALOG = `id,title,year,genres
@@ -41,11 +43,12 @@ export async function recordData(folder: string): Promise<void> {
   const writeJson = (file: string, value: unknown): void =>
     writeFileSync(path.join(folder, file), `${JSON.stringify(value, null, 1)}\n`);
   mkdirSync(directory);
-  const regions = new TwoRegions(directory);
+  const regions = new TwoRegions(directory, WORKERS.us);
   try {
     await regions.untilPortsAreFree();
     await deploy(regions, 'us');
     await regions.untilHealthy(hostsOf('us'), 'ready');
+    await regions.triptych('status', '--wait', '3m', '--data', 'us-a');
     await writeBeforeLink(regions, path.join(directory, 'films.csv'));
     await regions.triptych('backup', '--to', '../backup', '--data', 'us-a');
 
@@ -58,11 +61,11 @@ export async function recordData(folder: string): Promise<void> {
     const reads = await writeAfterLink(regions);
     await regions.triptych('backup', '--to', '../backup', '--data', 'us-a');
 
-    writeJson('hosts/expected.json', { reads, retry, settings: SETTINGS } satisfies ExpectedOfHosts);
+    writeJson('hosts/expected.json', { reads, retry, settings: SETTINGS, workers: WORKERS.us } satisfies ExpectedOfHosts);
     await regions.stop(['us-c', 'eu-c'], 'SIGKILL');
     await regions.stop(HOSTS, 'SIGTERM');
     // LMDB recreates its lock file, whose layout depends on the platform.
-    for (const host of HOSTS) rmSync(path.join(directory, host, 'store/live.table-lock'));
+    for (const file of globSync(path.join(directory, '**/live.table-lock'))) rmSync(file);
     writeJson('backup-expected.json', await exportBackup(regions, path.join(folder, 'backup')));
     writeFileSync(path.join(folder, 'README.txt'), README);
   } finally {
@@ -79,7 +82,8 @@ async function deploy(regions: TwoRegions, region: Region, ...initFlags: string[
       host === first
         ? ['init', '--no-auth', '--cluster', `films-${region}`, '--region', region, ...initFlags]
         : ['join', await regions.triptych('invite', '--data', first)];
-    await regions.triptych(...command, '--zone', zone, '--advertise', '127.0.0.1', '--port', `${portOf(host)}`, '--data', host);
+    const address = ['--advertise', '127.0.0.1', '--port', `${regions.portOf(host)}`];
+    await regions.triptych(...command, '--zone', zone, ...address, '--workers', `${WORKERS[region]}`, '--data', host);
     regions.serve(host);
     await regions.untilHealthy([host], 'live');
   }

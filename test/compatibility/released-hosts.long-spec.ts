@@ -1,9 +1,9 @@
 /**
- * Starts the current programs on the host directories that a release recorded: two linked regions, in data format 5. Each region
+ * Starts the current programs on the host directories that a release recorded: two linked regions, in data format 5 or 6. Each region
  * first runs alone, so that replication from the other region cannot hide data loss. Each test depends on the previous tests.
  */
 import { X509Certificate } from 'node:crypto';
-import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { openState, readIdentity } from '@app/cluster-agent';
@@ -23,10 +23,10 @@ function copyOf(source: string): string {
   // Git does not keep permissions.
   for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true }))
     chmodSync(path.join(entry.parentPath, entry.name), entry.isDirectory() ? 0o700 : 0o600);
-  for (const host of HOSTS) {
+  for (const lock of globSync(path.join(directory, '*/store/**/LOCK'))) {
     // A node recognizes its directory by the inode and creation time of the lock file.
-    const { ino, birthtimeMs } = statSync(path.join(directory, host, 'store/LOCK'));
-    const file = path.join(directory, host, 'store/identity.json');
+    const { ino, birthtimeMs } = statSync(lock);
+    const file = path.join(lock, '../identity.json');
     const identity = JSON.parse(readFileSync(file, 'utf8')) as { format: number };
     expect(identity.format).toBeGreaterThanOrEqual(5);
     writeFileSync(file, JSON.stringify({ ...identity, fingerprint: `${ino}-${Math.floor(birthtimeMs)}` }));
@@ -65,7 +65,7 @@ describe.each(recorded('hosts'))('the deployment in %s', (at) => {
   beforeAll(async () => {
     await requireCurrentBuild('cluster');
     directory = copyOf(path.join(ROOT, at));
-    regions = new TwoRegions(directory);
+    regions = new TwoRegions(directory, expected.workers ?? 1);
     await regions.untilPortsAreFree();
   });
   afterAll(async () => {

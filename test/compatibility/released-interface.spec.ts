@@ -53,20 +53,20 @@ describe('programs written against a release', () => {
 
 describe('the records', () => {
   it.each([
-    ['settings-and-calls.txt', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27']],
-    ['routes.json', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27']],
+    ['settings-and-calls.txt', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d']],
+    ['routes.json', ['db38a0a', '32770e2', '8aafa1c', '4ea50b27', 'ea14239d']],
     ['exported-names.txt', ['db38a0a', '32770e2']],
-    ['admin-routes.json', ['4ea50b27']],
-    ['commands.json', ['4ea50b27']],
-    ['package-exports.txt', ['4ea50b27']],
-    ['declarations.txt', ['4ea50b27']],
-    ['hosts/expected.json', ['4ea50b27']],
+    ['admin-routes.json', ['4ea50b27', 'ea14239d']],
+    ['commands.json', ['4ea50b27', 'ea14239d']],
+    ['package-exports.txt', ['4ea50b27', 'ea14239d']],
+    ['declarations.txt', ['4ea50b27', 'ea14239d']],
+    ['hosts/expected.json', ['4ea50b27', 'ea14239d']],
   ])('include %s of %j', (file, releases) =>
     expect(recorded(file)).toEqual(expect.arrayContaining(releases.map((release) => `test/releases/${release}/${file}`))),
   );
 
   it('cannot be written again, however the commit was abbreviated', () => {
-    for (const release of ['8aafa1c', '4ea50b27'])
+    for (const release of ['8aafa1c', '4ea50b27', 'ea14239d'])
       expect(() => requireUnrecorded(release.padEnd(40, '0'))).toThrow(`test/releases/${release}`);
     expect(() => requireUnrecorded('0'.repeat(40))).not.toThrow();
   });

@@ -18,8 +18,7 @@ export const HOSTS: readonly HostName[] = REGIONS.flatMap(hostsOf);
 
 /** The ports are part of the recorded data, so they cannot change. They are below the ranges that other tests choose from. */
 const FIRST_PORT = 7_300;
-const PORTS_PER_HOST = 6;
-export const portOf = (host: HostName): number => FIRST_PORT + HOSTS.indexOf(host) * PORTS_PER_HOST;
+const PORTS_PER_WORKER = 6;
 
 const WAIT_MS = 180_000;
 
@@ -41,14 +40,24 @@ export class TwoRegions {
   readonly #environment: NodeJS.ProcessEnv;
   #log = '';
 
-  /** @param directory holds the hosts' data directories, and the operator's contexts in `operator` */
-  constructor(private readonly directory: string) {
+  /**
+   * @param directory holds the hosts' data directories, and the operator's contexts in `operator`
+   * @param workersMax the largest number of workers on a host, which determines the ports
+   */
+  constructor(
+    private readonly directory: string,
+    private readonly workersMax: number,
+  ) {
     this.#environment = {
       ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('TRIPTYCH_'))),
       XDG_CONFIG_HOME: path.join(directory, 'operator'),
       TRIPTYCH_WARM_UP: 'off',
       TRIPTYCH_DRAIN_MS: '0',
     };
+  }
+
+  portOf(host: HostName): number {
+    return FIRST_PORT + HOSTS.indexOf(host) * this.workersMax * PORTS_PER_WORKER;
   }
 
   /** Runs a command in the directory, and returns its standard output. Rejects if the exit code is not 0. */
@@ -64,7 +73,7 @@ export class TwoRegions {
 
   /** Waits until no other program, such as a concurrent test run, listens on any port of the hosts. */
   async untilPortsAreFree(): Promise<void> {
-    for (let port = FIRST_PORT; port < FIRST_PORT + HOSTS.length * PORTS_PER_HOST; port++)
+    for (let port = FIRST_PORT; port < FIRST_PORT + HOSTS.length * this.workersMax * PORTS_PER_WORKER; port++)
       await this.until(`port ${port} is free`, () => isFree(port));
   }
 
@@ -72,6 +81,8 @@ export class TwoRegions {
     const server = spawn(process.execPath, [programOf('server'), '--data', host], {
       cwd: this.directory,
       env: this.#environment,
+      // A signal to the process group also reaches the host's workers.
+      detached: true,
     });
     for (const stream of [server.stdout, server.stderr])
       stream.on('data', (chunk: Buffer) => (this.#log = (this.#log + chunk.toString()).slice(-8_000)));
@@ -87,7 +98,7 @@ export class TwoRegions {
   }
 
   signal(host: HostName, signal: NodeJS.Signals): void {
-    this.#servers.get(host)!.kill(signal);
+    process.kill(-this.#servers.get(host)!.pid!, signal);
   }
 
   /** Sends the signal to those of the hosts that are running, and waits until they exit. */
@@ -95,12 +106,12 @@ export class TwoRegions {
     const running = hosts
       .flatMap((host) => this.#servers.get(host) ?? [])
       .filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null);
-    for (const server of running) server.kill(signal);
+    for (const server of running) process.kill(signal === 'SIGKILL' ? -server.pid! : server.pid!, signal);
     await Promise.all(running.map((server) => once(server, 'exit')));
   }
 
   async request(host: HostName, { method = 'GET', path: route, headers, body }: ApiRequest): Promise<ApiResponse> {
-    const response = await fetch(`http://127.0.0.1:${portOf(host)}${route}`, {
+    const response = await fetch(`http://127.0.0.1:${this.portOf(host)}${route}`, {
       method,
       headers: { ...headers, ...(body !== undefined && { 'Content-Type': 'application/json' }) },
       ...(body !== undefined && { body: JSON.stringify(body) }),

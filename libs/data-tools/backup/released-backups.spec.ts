@@ -32,7 +32,7 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(scratch, { recursive: true }));
 
 describe('a backup of a release', () => {
-  it('is there', () => expect(releases).toEqual(expect.arrayContaining(['786b550', '8aafa1c', '4ea50b27'])));
+  it('is there', () => expect(releases).toEqual(expect.arrayContaining(['786b550', '8aafa1c', '4ea50b27', 'ea14239d'])));
 
   it('opens with its key if it is encrypted', async () => {
     const keyFile = path.join(scratch, 'key');
