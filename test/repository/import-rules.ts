@@ -205,7 +205,7 @@ const ABOVE: Readonly<Record<string, readonly string[]>> = {
  * Values of @app/contracts that these layers may use: errors, ids, levels, limits and the default tables. They may use all of its types.
  */
 const VOCABULARY =
-  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|FILM_TABLES|[A-Z_]+_(?:MAX|MS))$/;
+  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|LEVEL_ALIASES|PATTERNS|FILM_TABLES|WRITE_BUDGET|[A-Z_]+_(?:MAX|MS))$/;
 
 /** Maps each alias in tsconfig.json, such as `@app/store`, to its entry file. */
 export const ENTRY_POINTS: Readonly<Record<string, string>> = Object.fromEntries(

@@ -4,7 +4,7 @@
  * opposite, and then leaves that film alone, so that no further write can hide a late one.
  */
 import type { Observable } from 'rxjs';
-import type { CallContext, Operation as StoreOperation, TriptychError } from '@app/contracts';
+import { type CallContext, type Operation as StoreOperation, type TriptychError, writeTimeoutMs } from '@app/contracts';
 import type { Operation, WriteOperation } from '@app/history';
 import { favorites } from '@app/store/testing';
 import type { BatchWorld } from './batches.js';
@@ -156,7 +156,9 @@ export class PlainDevice {
       for (const operation of recorded) history.ended(operation, outcome);
       ended(outcome, reply);
     };
-    const context = world.context(random.fraction() < 0.1 ? between(random, SHORT_DEADLINE_MS) : REQUEST_TIMEOUT_MS);
+    const context = world.context(
+      random.fraction() < 0.1 ? between(random, SHORT_DEADLINE_MS) : writeTimeoutMs(REQUEST_TIMEOUT_MS),
+    );
     const subscription = call(gateway, context).subscribe({
       next: (reply) => end('acknowledged', reply),
       error: ({ applied }: TriptychError) => end(applied === 'unknown' ? 'unknown' : 'refused'),

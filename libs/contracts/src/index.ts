@@ -12,3 +12,4 @@ export { isSystemFile } from './system-files.js';
 export type * from './tracing.js';
 export * from './service-context.js';
 export * from './user-rows.js';
+export { settleTimeMs, WRITE_BUDGET, writeTimeoutMs } from './write-budget.js';

@@ -133,7 +133,7 @@ export const DEFINITIONS = {
   'write-level.user-maps': { kind: writeLevel, about: 'Overrides write-level for all declared lists of the kind map.' },
   'request-timeout': {
     kind: duration(100, 60_000),
-    about: 'The timeout for a request that reads or writes a list.',
+    about: 'The timeout for a request that reads or writes a list. A write gets up to 250 ms less.',
     field: 'requestTimeoutMs',
     byDefault: (own) => own.requestTimeoutMs,
   },

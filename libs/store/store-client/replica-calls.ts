@@ -22,6 +22,7 @@ import {
   type RingMember,
   type RowRequest,
   type TriptychError,
+  WRITE_BUDGET,
   type ZoneId,
 } from '@app/contracts';
 import { TokenBucket } from '@app/time';
@@ -76,6 +77,8 @@ export interface Phase {
   readonly needed: readonly StoreDependency[];
   readonly policy: AttemptPolicy;
   readonly firstLooks: TimeoutQueue;
+  /** Limits an attempt, in ms, whatever the timeout of its circuit. */
+  readonly attemptMaxMs?: number;
 }
 
 /** `addAll` is hedged later than other writes, because it takes longer and no user is waiting for it. */
@@ -91,16 +94,18 @@ function phasesOf({ clock, policy }: ReplicatedListStoreOptions) {
   const prepare = { ...read, needed: ['store-read', 'store-write'] } as const;
   const asCommit = { policy: policy.commit, firstLooks: new TimeoutQueue(clock) };
   const commit = { dependency: 'store-write', needed: ['store-write'], ...asCommit } as const;
+  // Only the writes of clients can be abandoned.
+  const clientCommit = { ...commit, attemptMaxMs: WRITE_BUDGET.commitMs };
   const ofMany = { policy: { ...policy.commit, hedgeAfterMs: MANY_HEDGE_AFTER_MS }, firstLooks: new TimeoutQueue(clock) };
   return {
     list: { ...read, pattern: PATTERNS.list },
     get: { ...read, pattern: PATTERNS.get },
     watch: { ...read, pattern: PATTERNS.watch },
     prepare: { ...prepare, pattern: PATTERNS.prepare },
-    commit: { ...commit, pattern: PATTERNS.commit },
+    commit: { ...clientCommit, pattern: PATTERNS.commit },
     // A batch's PREPARE does as much work as its COMMIT, so both are hedged equally late.
     prepareBatch: { ...prepare, ...asCommit, pattern: PATTERNS.prepareBatch },
-    commitBatch: { ...commit, pattern: PATTERNS.commitAll },
+    commitBatch: { ...clientCommit, pattern: PATTERNS.commitAll },
     prepareMany: { ...prepare, ...ofMany, pattern: PATTERNS.prepareAll },
     commitMany: { ...commit, ...ofMany, pattern: PATTERNS.commitAll },
   } satisfies Record<string, Phase>;
@@ -225,7 +230,7 @@ export class ReplicaCalls {
     { effect, answer, failure }: Pick<AttemptRun<T, R>, 'effect' | 'answer' | 'failure'>,
     first?: NodeId,
   ): Observable<R> {
-    const { pattern, dependency } = phase;
+    const { pattern, dependency, attemptMaxMs = Infinity } = phase;
     // A call that waits for other regions is slow on every coordinator, so it is hedged as late as `addAll`.
     const mayFetch = dependency === 'store-read' && this.ring.ring?.mayFetch(payload) === true;
     const isFar = mayFetch || payload.level === 'EACH_QUORUM' || 'everyRegion' in payload;
@@ -238,7 +243,7 @@ export class ReplicaCalls {
         const circuit = this.standings.circuit(dependency, node);
         // Cap the coordinator's deadline at the circuit timeout, so that the coordinator sends its reply or partial result before
         // the circuit gives up.
-        const deadlineMs = nowMs + circuit.policy.timeoutMs;
+        const deadlineMs = nowMs + Math.min(circuit.policy.timeoutMs, attemptMaxMs);
         const until = deadlineMs < context.deadlineMs ? { ...context, deadlineMs } : context;
         return circuit.protect(transport.call(this.ring.ring!.member(node), pattern, payload, until) as Observable<T>);
       },

@@ -6,6 +6,7 @@
  * timeout, writes the opposite, and never touches that film again, so the final read shows which of the two writes won.
  */
 import type { HttpPort } from '@app/client/core';
+import { settleTimeMs } from '@app/contracts';
 import type { HistoryRecorder } from '@app/history';
 import type { Clock } from '@app/time';
 import { PAGE, requestOf } from './action.js';
@@ -98,7 +99,7 @@ export class PlainDevice {
     if (plan.regions !== undefined) recorder.sentTo(record, plan.regions[gateway]!);
     const end = (outcome: typeof record.outcome): void => {
       recorder.ended(record, outcome);
-      if (outcome === 'unknown') film.settledByMs = record.settledByMs = record.endMs! + plan.requestTimeoutMs;
+      if (outcome === 'unknown') film.settledByMs = record.settledByMs = record.endMs! + settleTimeMs(plan.requestTimeoutMs);
       film.failedAt = outcome === 'acknowledged' ? undefined : position;
       advance(film, outcome);
       if (--this.#inFlight === 0) this.#onIdle();

@@ -22,7 +22,7 @@ import {
   type Visit,
   type VisitEnd,
 } from '@app/circuit';
-import { TriptychError } from '@app/contracts';
+import { TriptychError, writeTimeoutMs } from '@app/contracts';
 import { acceptsEvents } from '@app/http';
 import type { Settings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
@@ -115,7 +115,7 @@ export class Admission {
     const atBody = (request: FastifyRequest, reply: FastifyReply, done: () => void): void => {
       const priority = priorityOf(request.raw, this.#bulkWrites);
       request.arrivedMs = request.write?.waitingSinceMs ?? this.ports.clock.monotonicMs();
-      const timeMs = timeLimitOf(route, settings.current);
+      const timeMs = timeLimitOf(route, request, settings.current);
       const patienceMs = timeoutMsOf(request, timeMs);
       const visit = this.#queue.enter(priority, request.arrivedMs + patienceMs, (why) => {
         if (why !== null) return sendRefusal(request, reply, this.#refusal(priority, why, request.raw));
@@ -138,7 +138,7 @@ export class Admission {
   /** Rejects a request whose deadline has passed before its handler began, and returns whether it did. */
   refuseIfLate(route: RouteOptions, request: FastifyRequest, reply: FastifyReply): boolean {
     const { clock, settings } = this.ports;
-    if (clock.monotonicMs() < request.arrivedMs + timeLimitOf(route, settings.current)) return false;
+    if (clock.monotonicMs() < request.arrivedMs + timeLimitOf(route, request, settings.current)) return false;
     const priority = priorityOf(request.raw, this.#bulkWrites);
     this.#refusedLate[priority]++;
     sendRefusal(request, reply, this.#refusal(priority, 'deadline', request.raw));
@@ -238,8 +238,10 @@ function visitEndOf(status: number, isImpatient: boolean, isHeavy: boolean): Vis
   return status < 400 && !isHeavy ? 'served' : 'declined';
 }
 
-const timeLimitOf = ({ config }: RouteOptions, { requestTimeoutMs, pageTime }: TimeSettings): number =>
-  config?.operation?.deadlineMs === undefined ? requestTimeoutMs : pageTime * config.operation.deadlineMs;
+function timeLimitOf({ config }: RouteOptions, { write }: FastifyRequest, { requestTimeoutMs, pageTime }: TimeSettings): number {
+  if (config?.operation?.deadlineMs !== undefined) return pageTime * config.operation.deadlineMs;
+  return write === undefined ? requestTimeoutMs : writeTimeoutMs(requestTimeoutMs);
+}
 
 /** Returns the client's timeout or `timeMs`, whichever is shorter. The route validates the header later. */
 function timeoutMsOf({ headers }: FastifyRequest, timeMs: number): number {

@@ -10,7 +10,7 @@ import type { IncomingMessage } from 'node:http';
 import { type ArgumentsHost, Inject, Injectable } from '@nestjs/common';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { cacheStatusHeader } from '@app/cache';
-import type { CallContext, Priority } from '@app/contracts';
+import { type CallContext, type Priority, writeTimeoutMs } from '@app/contracts';
 import { type SealSecret, SessionToken } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Clock } from '@app/time';
@@ -143,8 +143,8 @@ export class RequestContexts {
     const { headers, terms, trace, write } = request;
     const settings = this.settings.current;
     const deadlineMs = terms?.deadlineMs;
-    const timeoutMs =
-      deadlineMs === undefined ? settings.requestTimeoutMs : timeLeftMs(headers['deadline-ms'], settings.pageTime * deadlineMs);
+    const defaultMs = write === undefined ? settings.requestTimeoutMs : writeTimeoutMs(settings.requestTimeoutMs);
+    const timeoutMs = deadlineMs === undefined ? defaultMs : timeLeftMs(headers['deadline-ms'], settings.pageTime * deadlineMs);
     const priority: Priority =
       request.raw.method === 'POST' && request.routeOptions?.config.operation?.destructive ? 'write' : priorityOf(request.raw);
     const context: CallContext = {

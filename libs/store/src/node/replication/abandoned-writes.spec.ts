@@ -1,10 +1,11 @@
 /** While one zone is faulty, an abandoned write is soon either on a quorum or nowhere. Zone a is the faulty one. */
 import { describe, expect, it } from 'vitest';
-import type { CommitReply } from '@app/contracts';
+import { type CommitReply, WRITE_BUDGET } from '@app/contracts';
 import { decodeDelta } from '../../core/row/delta.js';
 import { encodeDifference } from '../../core/row/row-difference.js';
 import { addOf, testCluster, type TestCluster } from '../../testing/index.js';
-import { RELAY_AFTER_MS } from './write-relay.js';
+
+const RELAY_AFTER_MS = WRITE_BUDGET.relayAfterMs;
 
 function prepared(cluster: TestCluster, via = 'a1'): Uint8Array {
   const prepare = cluster.prepare('ann', 'x', addOf(), { via });

@@ -11,7 +11,7 @@
  * the outcome is unknown, and that replica spreads the write (write-relay.ts). The coordinator can therefore give up as soon as
  * too many replicas are silent: the caller has the delta and can commit it elsewhere.
  */
-import { assert, TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
+import { assert, TriptychError, type CallContext, type NodeId, type RowKey, WRITE_BUDGET } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { NOBODY, type QuorumOutcome } from '../../core/quorum/vote-count.js';
 import { WriteQuorum } from '../../core/quorum/write-quorum.js';
@@ -43,7 +43,7 @@ export const LONGEST_WRITE_MS = 10_000;
  * Replicas get at least this long, however close the deadline is. Otherwise a write could reach the faulty zone in time, and
  * expire on its way to the healthy one.
  */
-const SHORTEST_WRITE_MS = 200;
+const SHORTEST_WRITE_MS = WRITE_BUDGET.exchangeMs;
 
 /** How long to wait for a replica before asking a stand-in, in tables that allow sloppy quorums. */
 const STAND_IN_AFTER_MS = 100;

@@ -6,7 +6,7 @@
  * confirmation in time relays the write to the row's other replicas. An abandoned write thus reaches a quorum soon or never
  * takes effect. Confirmations are piggybacked on the next write to the same replica, so a busy cluster sends no extra messages.
  */
-import type { NodeId, RowKey } from '@app/contracts';
+import { type NodeId, type RowKey, WRITE_BUDGET } from '@app/contracts';
 import { afterReading, type Cancel, type Clock, InFlightMap } from '@app/time';
 import type { ActorId } from '../../core/causality/dot.js';
 import { encodeHint } from '../../core/hints/hint-record.js';
@@ -16,13 +16,7 @@ import { backgroundCall, type SendToPeer } from '../ask-peer.js';
 import type { ClusterView } from '../membership/cluster-view.js';
 import type { SentDelta } from './hint-queue.js';
 
-/** How long a confirmation waits for a write that can carry it. */
-const CONFIRM_WITHIN_MS = 75;
-/**
- * How long a replica waits for a confirmation. A write must be settled within the request timeout of 2 s. Its last COMMIT may
- * arrive after 1.5 s (the timeout of the `store-write` circuit), and reach a replica SHORTEST_WRITE_MS later.
- */
-export const RELAY_AFTER_MS = 250;
+const { confirmWithinMs: CONFIRM_WITHIN_MS, relayAfterMs: RELAY_AFTER_MS } = WRITE_BUDGET;
 /** Writes that are due within this time are relayed together. */
 const RELAY_TOGETHER_MS = 25;
 const RELAY_TIMEOUT_MS = 1_000;
