@@ -1,7 +1,7 @@
 /**
  * An abandoned write never undoes a write that begins one request timeout later, on a real TCP stack. Three production hosts run the
  * installed package, and zone a fails while plain devices (test/support/hosts/plain_devices.py) write through it, both directly and
- * through HAProxy. When the fault ends, the kernels deliver whatever the closed connections still hold.
+ * through HAProxy, with a round trip of 40 ms. When the fault ends, the kernels deliver whatever the closed connections still hold.
  */
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,13 +13,14 @@ import { AUDIENCE, IdentityProvider, ISSUER } from '../../apps/gateway/src/testi
 import { lacks } from '../support/capability.js';
 import { NO_HAPROXY } from '../support/haproxy.js';
 import { Dialer } from '../support/hosts/dialer.js';
-import { HostNetwork, whyNoNamespaces } from '../support/hosts/host-network.js';
+import { HostNetwork, whyNoDelays } from '../support/hosts/host-network.js';
 import type { Host, RunningCommand } from '../support/hosts/host.js';
 import { installPackage, type InstalledPackage } from '../support/installed-package.js';
 import { generatePythonClient, NO_PYTHON, PYTHON } from '../support/python.js';
 
 const POLL = { timeout: 180_000, interval: 100 };
 const REQUEST_TIMEOUT_S = 2;
+const ROUND_TRIP_MS = 40;
 const ROUTES = { directly: 'http://a.example:3000', 'through HAProxy': 'http://lb.example:8080' };
 const KINDS = ['add', 'remove', 'rate'] as const;
 /** The load balancer sends only every third write to the faulty zone, so it gets more devices. */
@@ -57,9 +58,15 @@ let roundCount = 0;
 const servers = new Map<Host, RunningCommand>();
 const allResults: DeviceResult[] = [];
 
-/** If the zone `isSilent`, devices get no response from it. */
+/** If the zone `isSilent`, devices get no response from it. A device that `reconnects` opens a connection for each request. */
 const FAULTS = [
   { name: 'is cut off from everyone', isSilent: true, begin: () => network.dropPackets(a) },
+  {
+    name: 'is cut off in the middle of handshakes',
+    isSilent: true,
+    reconnects: true,
+    begin: () => network.cut([a], [b, c]).then(() => network.passOnlySyn([home, balancer], [a])),
+  },
   { name: 'is cut off from the other zones', isSilent: false, begin: () => network.cut([a], [b, c]) },
   { name: 'cannot send', isSilent: true, begin: () => network.cutOneWay([a], [b, c, balancer, home]) },
   { name: 'cannot receive from the other zones', isSilent: false, begin: () => network.cutOneWay([b, c], [a]) },
@@ -101,13 +108,16 @@ async function settle(): Promise<void> {
 }
 
 /** Lets the devices write, begins the fault, and ends it once each device has written the opposite of its failed writes. */
-async function runRound(beginFault: () => Promise<void>): Promise<{ results: DeviceResult[]; faultMs: number }> {
+async function runRound(
+  beginFault: () => Promise<void>,
+  reconnects = false,
+): Promise<{ results: DeviceResult[]; faultMs: number }> {
   const round = ++roundCount;
   const devices = ROUTES_OF_DEVICES.flatMap((route) => KINDS.map((kind) => ({ route, url: ROUTES[route], kind })))
     .flatMap((device) => [true, false].flatMap((waits) => [true, false].map((repeats) => ({ ...device, waits, repeats }))))
     .map((device, index) => ({ ...device, user: `user-${round}-${index}` }));
   const faultFile = path.join(home.directory, `fault-${round}`);
-  const plan = { token, devices, faultFile, healthyUrl: 'http://b.example:3000', requestTimeoutS: REQUEST_TIMEOUT_S };
+  const plan = { token, devices, reconnects, faultFile, healthyUrl: 'http://b.example:3000', requestTimeoutS: REQUEST_TIMEOUT_S };
   const program = home.start(PYTHON, 'plain_devices.py', JSON.stringify(plan));
   await expect.poll(() => program.output(), POLL).not.toBe('');
   const faultMs = Date.now();
@@ -147,9 +157,7 @@ async function wrongFilms(results: readonly DeviceResult[]): Promise<string[]> {
   return wrong;
 }
 
-const isSkipped = [lacks('namespaces', whyNoNamespaces()), lacks('haproxy', NO_HAPROXY), lacks('python', NO_PYTHON)].includes(
-  true,
-);
+const isSkipped = [lacks('namespaces', whyNoDelays()), lacks('haproxy', NO_HAPROXY), lacks('python', NO_PYTHON)].includes(true);
 
 describe.skipIf(isSkipped)('writes that plain devices abandon', { timeout: 600_000 }, () => {
   beforeAll(async () => {
@@ -164,8 +172,15 @@ describe.skipIf(isSkipped)('writes that plain devices abandon', { timeout: 600_0
 
     network = await HostNetwork.create(directory);
     const PATH = `${installed.project}/node_modules/.bin:${installed.environment['PATH']}`;
-    const add = (name: string) => network.add(`${name}.example`, { ...installed.environment, PATH, TRIPTYCH_WARM_UP: 'off' });
-    [a, b, c, balancer, home] = [await add('a'), await add('b'), await add('c'), await add('lb'), await add('home')];
+    const add = (name: string, roundTripMs = 0) =>
+      network.add(`${name}.example`, { ...installed.environment, PATH, TRIPTYCH_WARM_UP: 'off' }, roundTripMs);
+    [a, b, c, balancer, home] = [
+      await add('a'),
+      await add('b'),
+      await add('c'),
+      await add('lb'),
+      await add('home', ROUND_TRIP_MS),
+    ];
     const access = ['--auth-issuer', ISSUER, '--auth-audience', AUDIENCE, '--auth-keys', keys];
     for (const [zone, host] of Object.entries({ a, b, c })) {
       const command = host === a ? ['init', ...access] : ['join', await run(a, 'triptych', 'invite', '--data', 'data')];
@@ -190,12 +205,12 @@ describe.skipIf(isSkipped)('writes that plain devices abandon', { timeout: 600_0
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it.each(FAULTS)('undo no later write if a zone $name', async ({ isSilent, begin }) => {
+  it.each(FAULTS)('undo no later write if a zone $name', async ({ isSilent, reconnects, begin }) => {
     const counts = new Map([...Object.keys(ROUTES), ...KINDS].map((group) => [group, 0]));
     const count = (group: string): void => void counts.set(group, counts.get(group)! + 1);
     const tooFew = () => [...counts].filter(([, number]) => number < ABANDONED_MIN);
     for (let round = 0; round < ROUNDS_MAX && tooFew().length > 0; round++) {
-      const { results, faultMs } = await runRound(begin);
+      const { results, faultMs } = await runRound(begin, reconnects);
       for (const { kind, route, waits, abandoned } of results) {
         // On a busy machine, the writes of the other devices have all reached the gateway, so none of them would arrive late.
         if (isSilent && route === 'directly' && !waits) continue;

@@ -9,7 +9,8 @@ import type { Host } from './host.js';
 
 const PROGRAM = `
   process.on('message', ({ id, host, port }) => {
-    const socket = require('node:net').connect({ host, port, timeout: 1000 });
+    // Paused, so that this process does not read what the server sends first.
+    const socket = require('node:net').connect({ host, port, timeout: 1000 }).pause();
     socket.once('connect', () => process.send({ id }, socket.setTimeout(0)));
     socket.once('timeout', () => socket.destroy(new Error('connect timed out')));
     socket.once('error', ({ message }) => process.send({ id, message }));

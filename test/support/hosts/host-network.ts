@@ -2,7 +2,8 @@
  * Hosts on one Ethernet segment. The bridge and its packet filter are in a namespace of their own, so nothing changes in the
  * machine's network, and no host can reach it.
  */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile, spawnSync, type StdioOptions } from 'node:child_process';
+import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
@@ -14,6 +15,9 @@ const CREATE_BRIDGE = `
   nft add table bridge faults
   nft add chain bridge faults forward '{ type filter hook forward priority 0; }'
   nft add chain bridge faults firewall '{ type filter hook forward priority 1; }'`;
+
+const DELAY_LINE = path.join(import.meta.dirname, 'delay_line.py');
+const PIPE_OUTPUT: StdioOptions = ['ignore', 'pipe', 'inherit'];
 
 export class HostNetwork {
   readonly #hosts: Host[] = [];
@@ -33,12 +37,18 @@ export class HostNetwork {
     return new HostNetwork(directory, bridge);
   }
 
-  /** Adds a host with an empty directory. It takes over the address of a destroyed host with the same name. */
-  async add(name: string, environment: NodeJS.ProcessEnv): Promise<Host> {
+  /**
+   * Adds a host with an empty directory. It takes over the address of a destroyed host with the same name.
+   * @param roundTripMs the delay of the host's cable; see `whyNoDelays`
+   */
+  async add(name: string, environment: NodeJS.ProcessEnv, roundTripMs = 0): Promise<Host> {
     const directory = mkdtempSync(path.join(this.directory, 'host-'));
     const host = await Host.boot(name, directory, { ...environment, HOME: directory });
     const port = `port${this.#hosts.push(host) - 1}`;
-    const cable = ['ip', 'link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', host.networkNamespace];
+    if (roundTripMs > 0)
+      await once(this.bridge.spawn(['python3', DELAY_LINE, port, 'eth0', `${roundTripMs}`], PIPE_OUTPUT).stdout!, 'data');
+    const link = roundTripMs > 0 ? ['set', 'eth0'] : ['add', port, 'type', 'veth', 'peer', 'name', 'eth0'];
+    const cable = ['ip', 'link', ...link, 'netns', host.networkNamespace];
     await promisify(execFile)('nsenter', [`--net=${this.bridge.networkNamespace}`, ...cable]);
     await this.bridge.shell(`ip link set ${port} master br0 up`);
     // A network stack outlives its processes while connections are closing, and would compete with a new host for the address.
@@ -81,6 +91,11 @@ export class HostNetwork {
     return this.bridge.shell(`nft add rule bridge faults forward ${this.#between(from, to)} ether type ip drop`);
   }
 
+  /** Drops all TCP packets in one direction except SYNs, until `heal`. Each new connection is thus cut in its handshake. */
+  passOnlySyn(from: readonly Host[], to: readonly Host[]): Promise<void> {
+    return this.bridge.shell(`nft add rule bridge faults forward ${this.#between(from, to)} 'tcp flags & syn == 0' drop`);
+  }
+
   /** From now on, the hosts in `from` can connect only to these TCP ports of the hosts in `to`. */
   allowOnly(from: readonly Host[], to: readonly Host[], ports: readonly number[]): Promise<void> {
     const others = `'tcp flags & (syn | ack) == syn tcp dport != { ${ports.join(', ')} }'`;
@@ -114,4 +129,10 @@ export function whyNoNamespaces(): string | null {
   const script = `${CREATE_BRIDGE}\nip link add port0 type veth peer name eth0`;
   const { status, stderr, error } = spawnSync('unshare', [...UNSHARE, 'sh', '-ec', script], { encoding: 'utf8' });
   return status === 0 ? null : `it needs root, iproute2 and nftables (${error?.message ?? stderr.trim()})`;
+}
+
+/** Returns why this machine cannot create hosts with a round-trip time, or null. */
+export function whyNoDelays(): string | null {
+  const { status } = spawnSync('python3', ['-c', 'open("/dev/net/tun", "r+b", 0)']);
+  return whyNoNamespaces() ?? (status === 0 ? null : 'it needs Python and /dev/net/tun');
 }

@@ -1,8 +1,10 @@
 """Plain devices for abandoned-writes.long-spec.ts. They use a client that was generated from the OpenAPI document, and no tokens.
 
-Each device writes one film after another over one connection, so that a fault finds writes at every stage. A device that `waits`
-pauses after its first write, so that it sends the next one into the fault. After a failure, a device changes its mind and writes
-the opposite through a healthy gateway. The argument is a plan in JSON. The program prints "connected" once every device has had a
+Each device writes one film after another over one connection, unless the plan says that it `reconnects`, so that a fault finds
+writes at every stage. A device that `waits` pauses after its first write, so that it sends the next one into the fault. After a
+failure, a device changes its mind and writes the opposite through a healthy gateway.
+
+The argument is a plan in JSON. The program prints "connected" once every device has had a
 response, and its results once the file `plan["faultFile"]` exists and every device has finished.
 """
 import json
@@ -46,7 +48,8 @@ WRITE_AND_OPPOSITE = {"add": (add, remove), "remove": (remove, add), "rate": (ra
 
 def connect(url, timeout_s):
     # The URLs are plain HTTP, and loading the certificate authorities would take most of the start-up time.
-    return AuthenticatedClient(url, token=plan["token"], timeout=httpx.Timeout(timeout_s), verify_ssl=False, httpx_args={"trust_env": False})
+    options = {"trust_env": False, "limits": httpx.Limits(max_keepalive_connections=0 if plan["reconnects"] else 1)}
+    return AuthenticatedClient(url, token=plan["token"], timeout=httpx.Timeout(timeout_s), verify_ssl=False, httpx_args=options)
 
 
 def attempt(write, *arguments):

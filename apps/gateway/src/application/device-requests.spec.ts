@@ -150,10 +150,10 @@ describe.each([ExpressAdapter, FastifyAdapter].map((Adapter) => ({ Adapter, name
   it('a write that may have been sent during a partition waits for its hang-up', async () => {
     const { app, http, server } = await application(new Adapter());
     const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
-    vi.spyOn(app.get(LateArrivals), 'holdMs').mockImplementationOnce(() => {
+    vi.spyOn(app.get(LateArrivals), 'hold').mockImplementationOnce(() => {
       // This comes after the check of a write that is not held.
       void afterTurns(8).then(() => socket.destroy());
-      return 60_000;
+      return true;
     });
     socket.write('PUT /ann/abandoned HTTP/1.1\r\nHost: shop\r\nContent-Length: 0\r\n\r\n');
     await once(socket.resume(), 'close');

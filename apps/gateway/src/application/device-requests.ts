@@ -4,6 +4,7 @@
  * application's exception filters cannot drop a header.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Http2ServerRequest } from 'node:http2';
 import { type CallHandler, type ExecutionContext, Inject, Injectable, type NestInterceptor } from '@nestjs/common';
 import { ApplicationConfig, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
 import type { FastifyInstance } from 'fastify';
@@ -102,10 +103,8 @@ export class DeviceRequests implements NestInterceptor {
     const read$ = new Observable<void>((subscriber) => {
       const proceed = (): void => (subscriber.next(), subscriber.complete());
       // The socket of an HTTP/2 request is shared, and must not be read from here.
-      if (raw.httpVersionMajor !== 1) return proceed();
-      const check = (): void => unlessHungUp(raw.socket, proceed, proceed);
-      const holdMs = raw.headers['write-expires'] ? 0 : this.lateArrivals.holdMs(raw);
-      return holdMs === 0 ? check() : this.clock.after(holdMs, check);
+      const check = raw.httpVersionMajor === 1 ? (): void => unlessHungUp(raw.socket, proceed, proceed) : proceed;
+      if (raw.headers['write-expires'] || !this.lateArrivals.hold(raw, check)) check();
     });
     return read$.pipe(
       switchMap(() => {
@@ -143,7 +142,7 @@ export class DeviceRequests implements NestInterceptor {
       ? undefined
       : {
           expiresMs: expires ? expiryOf(expires, this.clock) : Infinity,
-          isAbandoned: () => hasHungUp(socket) && !response.writableFinished,
+          isAbandoned: () => (raw.httpVersionMajor === 1 ? hasHungUp(socket) && !response.writableFinished : isCancelled(raw)),
         };
     if (write !== undefined && this.clock.monotonicMs() >= write.expiresMs) throw writeExpired(this.clock);
     const { principalOf } = this.options;
@@ -169,6 +168,9 @@ export class DeviceRequests implements NestInterceptor {
     reply.header('access-control-expose-headers', exposed.join(', '));
   }
 }
+
+/** Whether an HTTP/2 stream was reset, or lost its connection, before its response had ended. */
+const isCancelled = (request: IncomingMessage): boolean => (request as unknown as Http2ServerRequest).stream.aborted;
 
 /** Calls `listener` when the status and the application's own headers are final. Node calls `writeHead` for every response. */
 function beforeHeaders(response: ServerResponse, listener: (reply: ReplyHeaders) => void): void {

@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net';
 import { type CanActivate, Controller, Param, Post, Put, UseGuards } from '@nestjs/common';
 import { firstValueFrom, throwError } from 'rxjs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { TriptychError } from '@app/contracts';
+import { TriptychError, WRITE_BUDGET } from '@app/contracts';
 import type { Caller } from '../access/caller.js';
 import { Context } from '../request/context.decorator.js';
 import type { RequestContext } from '../request/request-context.js';
@@ -16,10 +16,10 @@ import { knownCallers } from '../testing/known-callers.js';
 import { testGateway, type TestGateway, type TestGatewayOptions } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
 import { defaultAdmission } from './admission.js';
-import { HOLD_MS } from './late-arrivals.js';
 
 const LIST = '/v1/users/ann/favorites';
 const REQUEST_TIMEOUT_MS = 2_000;
+const HOLD_MS = WRITE_BUDGET.holdMs;
 const { queue } = defaultAdmission;
 const ONE_AT_A_TIME = { ...defaultAdmission, queue: { ...queue, limit: { ...queue.limit, initial: 1, min: 1, max: 1 } } };
 
@@ -74,12 +74,12 @@ const textOf = (method: string, path: string, body = '', headers = ''): string =
   `${method} ${path} HTTP/1.1\r\nHost: x\r\nAuthorization: ann\r\nContent-Type: application/json\r\n${headers}` +
   `Content-Length: ${body.length}\r\n\r\n${body}`;
 
-/** Returns a connection that has been used before, as those of a load balancer have. */
-async function usedConnection(): Promise<Socket & { received: string }> {
+/** By default, returns a connection that has been used before, as those of a load balancer have. */
+async function usedConnection(isUsed = true): Promise<Socket & { received: string }> {
   const device = Object.assign(connect(port, '127.0.0.1').setEncoding('utf8'), { received: '' });
   devices.push(device.on('error', () => {}));
-  device.write(textOf('GET', '/v1/nothing'));
-  await once(device, 'data');
+  if (isUsed) device.write(textOf('GET', '/v1/nothing'));
+  await once(device, isUsed ? 'data' : 'connect');
   return device.on('data', (text: string) => (device.received += text));
 }
 
@@ -251,6 +251,21 @@ describe('a write on a connection that was silent during a partition', () => {
     await until(() => begun.length === 2);
   });
 
+  it.each([
+    ['is held if its connection is new', [5_000], 7_000, true],
+    ['is held if its connection is new, and a retransmission may have spanned two partitions', [5_000, 1_200], 10_000, true],
+    ['is not held if no retransmission can have established its connection', [5_000], 11_000, false],
+  ])('%s', async (_, partitionsMs, afterMs, isHeld) => {
+    await start();
+    for (const partitionMs of partitionsMs) {
+      partitionFor(partitionMs);
+      gateway.clock.advance(1_000);
+    }
+    gateway.clock.advance(afterMs - 1_000);
+    await send(await usedConnection(false), PUT);
+    expect(begun).toHaveLength(isHeld ? 0 : 1);
+  });
+
   it('is not held if it has an expiry', async () => {
     await start();
     const device = await usedConnection();
@@ -261,7 +276,7 @@ describe('a write on a connection that was silent during a partition', () => {
   });
 });
 
-it('a gateway reads from a quorum at intervals only while it has connections, and a silence alone holds no write', async () => {
+it('a gateway reads from a quorum at intervals while it listens, and a silence alone holds no write', async () => {
   await start();
   const get = vi.spyOn(gateway.store, 'get');
   const device = await usedConnection();
@@ -270,11 +285,10 @@ it('a gateway reads from a quorum at intervals only while it has connections, an
   device.write(textOf('PUT', `${LIST}/heat-1995`, '', 'Connection: close\r\n'));
   await once(device, 'close');
   expect(begun).toEqual(['heat-1995']);
-  await until(() => {
-    get.mockClear();
-    gateway.clock.advance(1_000);
-    return get.mock.calls.length === 0;
-  });
+  await gateway.close();
+  get.mockClear();
+  gateway.clock.advance(1_000);
+  expect(get).not.toHaveBeenCalled();
 });
 
 describe('a write whose client is still connected', () => {
@@ -368,7 +382,7 @@ describe('Write-Expires', () => {
 
   it.each([
     [300, 300],
-    [3_600_000, REQUEST_TIMEOUT_MS],
+    [3_600_000, 1_750],
   ])('in %d ms leaves the write %d ms', async (expiresInMs, leftMs) => {
     await start();
     const { store, clock } = gateway;

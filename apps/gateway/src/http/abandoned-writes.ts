@@ -118,8 +118,8 @@ export class AbandonedWrites {
     if (write === undefined) return done();
     write.waitingSinceMs ??= this.clock.monotonicMs();
     if (!expires) {
-      const holdMs = this.lateArrivals.holdMs(request.raw);
-      return holdMs === 0 ? done() : void this.clock.after(holdMs, () => unlessHungUp(request.raw.socket, done));
+      if (!this.lateArrivals.hold(request.raw, () => unlessHungUp(request.raw.socket, done))) done();
+      return;
     }
     try {
       write.expiresMs = expiryOf(expires, this.clock);
