@@ -226,16 +226,19 @@ describe('a drill', () => {
       expect(JSON.stringify(reportNamed('late').violations)).toContain(`only an abandoned ${kind}`);
   });
 
-  it('finds no late write behind the round-robin proxy while a zone is frozen', async () => {
-    const script = scriptOf('frozen', 11, { atS: 2, forS: 6, fault: { kind: 'pause', target: 'zone-b' } });
-    const flags = ['--target', cluster.roundRobin, '--script', script, '--slo', goals(), ...LIGHT];
-    const { said, code } = drill('--data', cluster.dataDirectory, ...flags);
-    await code;
-    // A busy machine can miss the goal for the service.
-    const { answers, figures } = reportNamed('frozen');
-    expect([answers.promises, figures['promises.lateWrites']], said()).toEqual(['kept', 0]);
-    expect(figures['plain.abandonedWrites']).toBeGreaterThan(0);
-  });
+  it.each([false, true])(
+    'finds no late write behind the proxy while a zone is frozen (its clocks stop: %s)',
+    async (stopsClock) => {
+      const script = scriptOf('frozen', 11, { atS: 2, forS: 6, fault: { kind: 'pause', target: 'zone-b', stopsClock } });
+      const flags = ['--target', cluster.roundRobin, '--script', script, '--slo', goals(), ...LIGHT];
+      const { said, code } = drill('--data', cluster.dataDirectory, ...flags);
+      await code;
+      // A busy machine can miss the goal for the service.
+      const { answers, figures } = reportNamed('frozen');
+      expect([answers.promises, figures['promises.lateWrites']], said()).toEqual(['kept', 0]);
+      expect(figures['plain.abandonedWrites']).toBeGreaterThan(0);
+    },
+  );
 
   it('fails loudly if an undo fails, keeps secrets out of its reports, and leaves the last attempt to the guard', async () => {
     const log = path.join(scratch, 'attempts');

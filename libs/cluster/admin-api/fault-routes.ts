@@ -1,7 +1,7 @@
 /** Admin routes that inject faults, for drills and the console. A lease ensures that a fault ends if its creator dies. */
 import { z } from 'zod';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
-import type { Cancel, Clock } from '@app/time';
+import { type Cancel, type Clock, stopClockInPauses } from '@app/time';
 import type { LinkFaults, LinkRule } from '@app/wire';
 import type { AdminRoute } from './admin-route.js';
 
@@ -52,6 +52,7 @@ const LinkFaultBody = z
     error: 'refuse affects whole connections and takes no pattern',
   });
 const ClockFaultBody = z.strictObject({ clockSkewMs: z.int().min(-SKEW_MAX_MS).max(SKEW_MAX_MS), leaseMs: leaseMs.optional() });
+const PauseFaultBody = z.strictObject({ pause: z.literal('stops-clock'), leaseMs: leaseMs.optional() });
 const DiskFaultBody = z.strictObject({ disk: z.literal('full'), leaseMs: leaseMs.optional() });
 const ServiceFaultBody = z
   .strictObject({
@@ -68,7 +69,7 @@ const ServiceFaultBody = z
   .refine((fault) => fault.fail || fault.delayMs !== undefined, { error: 'expected delayMs, "fail": true, or both' });
 
 /** The bodies other than that of a link fault, by the field that identifies them. */
-const BODIES = { clockSkewMs: ClockFaultBody, disk: DiskFaultBody, service: ServiceFaultBody };
+const BODIES = { clockSkewMs: ClockFaultBody, pause: PauseFaultBody, disk: DiskFaultBody, service: ServiceFaultBody };
 type FaultBody = z.infer<typeof LinkFaultBody | (typeof BODIES)[keyof typeof BODIES]>;
 
 /** Selects the schema by the fields of the body, because a union would report only that no alternative matched. */
@@ -88,6 +89,7 @@ const INJECTION = `Injects a fault and returns \`{"id": "1"}\`. The body has one
     {"peer": ["b1", "b2"], "fault": "hold"}                                 hold, drop or refuse traffic
     {"peer": "*", "fault": {"delayMs": 20, "jitterMs": 5, "loss": 0.02}}    a slow link
     {"clockSkewMs": 3600000}                                                shift the wall clock (store nodes only)
+    {"pause": "stops-clock"}                                                stop the monotonic clock during a SIGSTOP
     {"disk": "full"}                                                        a full disk (store nodes only)
     {"service": "rows", "fail": true, "requests": "all", "leaseMs": 8000}   a failing service (gateways only)
 
@@ -207,6 +209,7 @@ function inject({ links, services, clock, disk }: InjectableFaults, body: FaultB
   }
   if (links === undefined)
     throw new TriptychError('ACCESS_DENIED', 'this gateway allows only service faults', {}, { reasonCode: 'faults-disabled' });
+  if ('pause' in body) return { lift: stopClockInPauses() };
   if ('clockSkewMs' in body) {
     if (clock === undefined)
       throw new TriptychError(

@@ -8,7 +8,10 @@
 export interface Clock {
   /** Returns Unix time in whole milliseconds. It can jump in either direction. */
   wallMs(): number;
-  /** Returns milliseconds since an arbitrary origin. It never decreases, and only differences are meaningful. */
+  /**
+   * Returns milliseconds since an arbitrary origin, including any time for which the machine was suspended. It never decreases, and
+   * only differences are meaningful.
+   */
   monotonicMs(): number;
   /**
    * Runs `task` once after `delayMs` (>= 0) of monotonic time, never synchronously. Tasks that are due at the same time run in

@@ -9,6 +9,6 @@ export { SeededRandom } from './seeded-random.js';
 export { SimClock } from './sim-clock.js';
 export { SkewedClock } from './skewed-clock.js';
 export { afterNoticing, afterReading, STOOD_STILL_MS, stoodStillSince } from './stalls.js';
-export { systemClock } from './system-clock.js';
+export { stopClockInPauses, systemClock } from './system-clock.js';
 export { systemRandom } from './system-random.js';
 export { TokenBucket, type TokenBucketPolicy } from './token-bucket.js';

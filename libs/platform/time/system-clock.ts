@@ -1,9 +1,18 @@
+import { uptime } from 'node:os';
 import { Activity } from './activity.js';
 import type { Cancel, Clock } from './clock.js';
+import { Pauses } from './pauses.js';
 import { TaskHeap } from './task-heap.js';
 
 /** The maximum delay of a Node timer (24 days). A timer with a longer delay fires immediately. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
+
+/** It keeps the real clocks, because fake timers replace the global ones. */
+const pauses = new Pauses({
+  monotonicMs: performance.now.bind(performance),
+  wallMs: Date.now,
+  uptimeMs: process.platform === 'linux' ? () => 1_000 * uptime() : null,
+});
 
 /**
  * Multiplexes all tasks onto one Node timer. Nearly every task is a timeout that is soon cancelled, and a separate timer for each
@@ -21,7 +30,7 @@ class SystemTimer {
 
   after(delayMs: number, run: () => void): Cancel {
     const tasks = this.#tasks;
-    const nowMs = this.#performance.now();
+    const nowMs = pauses.corrected(this.#performance.now());
     const task = tasks.add(nowMs + Math.min(Math.max(0, delayMs), LONGEST_DELAY_MS), run);
     if (task.dueMs < this.#firesAtMs) this.#set(task.dueMs, nowMs);
     return () => {
@@ -44,7 +53,7 @@ class SystemTimer {
 
   readonly #fire = (): void => {
     const tasks = this.#tasks;
-    const nowMs = this.#performance.now();
+    const nowMs = pauses.corrected(this.#performance.now());
     this.#firesAtMs = -Infinity;
     try {
       for (let next = tasks.next; next !== undefined && next.dueMs <= nowMs; next = tasks.next) tasks.take()();
@@ -52,24 +61,23 @@ class SystemTimer {
       // Set the timer even if a task threw, because the remaining tasks must still run.
       const { next } = tasks;
       this.#firesAtMs = Infinity;
-      if (next !== undefined) this.#set(next.dueMs, this.#performance.now());
+      if (next !== undefined) this.#set(next.dueMs, pauses.corrected(this.#performance.now()));
     }
   };
 }
 
 let timer = new SystemTimer();
 
+const monotonicMs = (): number => pauses.corrected(performance.now());
+
 /** Only a server's entry point starts this tracker. */
-const activity: Activity = new Activity({
-  monotonicMs: () => performance.now(),
-  after: (delayMs, task) => systemClock.after(delayMs, task),
-});
+const activity: Activity = new Activity({ monotonicMs, after: (delayMs, task) => systemClock.after(delayMs, task) });
 
 /** The system clock and timers. Outside the adapters, no other file uses them directly. */
 export const systemClock: Clock & { readonly activity: Activity } = {
   activity,
   wallMs: () => Date.now(),
-  monotonicMs: () => performance.now(),
+  monotonicMs,
   after(delayMs: number, task: () => void): Cancel {
     if (Number.isNaN(delayMs)) throw new RangeError('the delay must be a number of milliseconds, not NaN');
     // Tests replace the global timers. Tasks scheduled earlier remain on the previous timer.
@@ -77,3 +85,6 @@ export const systemClock: Clock & { readonly activity: Activity } = {
     return timer.after(delayMs, task);
   },
 };
+
+/** Makes the system clock stop whenever this process is frozen, until the result is called. For drills. */
+export const stopClockInPauses = (): Cancel => pauses.hide(systemClock);

@@ -60,9 +60,6 @@ export const wasNotSent = (error: unknown): boolean =>
 /** How long calls may continue on a connection that has been replaced. The limit is needed because a stream may never end. */
 const RETIRE_GRACE_MS = 10_000;
 
-/** Rounding and clock drift can make a server treat a request as expired up to this much too early. */
-const MISJUDGED_MS = 50;
-
 type Phase = 'connecting' | 'open' | 'draining' | 'dead';
 
 export class ClientSession implements LinkOwner {
@@ -83,13 +80,14 @@ export class ClientSession implements LinkOwner {
   constructor(
     readonly ports: LinkPorts,
     identity: WireIdentity,
+    clockId: number,
     private readonly peer: string | undefined,
     private readonly owner: ClientSessionOwner,
   ) {
     this.link = new FrameLink(ports, this, peer ?? '?');
     const { limits } = ports;
     const { connectTimeoutMs } = limits;
-    this.#greeting = greetingOf(identity, limits.maxFrameBytes, limits.maxVersion);
+    this.#greeting = { ...greetingOf(identity, limits.maxFrameBytes, limits.maxVersion), clockId };
     this.#cancelConnectTimeout = this.link.afterConnectTimeout(() =>
       this.link.close(
         new TriptychError('WIRE_UNREACHABLE', 'The peer did not respond in time.', { peer: this.link.peer, connectTimeoutMs }),
@@ -183,9 +181,6 @@ export class ClientSession implements LinkOwner {
         if (call === undefined) return;
         const error = decodeError(this.link.decodePayload(bytes, start, end));
         peerErrors.add(error);
-        // If the call still has ample time left, this machine's clock was paused. A new connection measures the offset again.
-        const isMisjudged = error.details['delayMs'] !== undefined && error.code === 'WIRE_DEADLINE';
-        if (isMisjudged && call.deadlineMs - this.ports.clock.monotonicMs() > MISJUDGED_MS) this.outdated();
         return call.failed(error);
       }
       default:

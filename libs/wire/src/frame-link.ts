@@ -11,7 +11,7 @@ import { TriptychError, type CallContext, type Tracing } from '@app/contracts';
 import { afterNoticing, afterReading, type Cancel, type Clock, pollTimers } from '@app/time';
 import type { ByteChannel, ChannelEvents, PeerCertificate } from './byte-channel.js';
 import type { DeadlineQueue } from './deadline-queue.js';
-import { FRAME_HEADER_BYTES, FrameDecoder, FrameKind, HANDSHAKE_MAX_FRAME_BYTES, writeUint32 } from './frame.js';
+import { FRAME_HEADER_BYTES, FrameDecoder, FrameKind, HANDSHAKE_MAX_FRAME_BYTES, readUint32, writeUint32 } from './frame.js';
 import { redacted } from './handshake.js';
 import { FaultyLine, type LinkFaults } from './link-faults.js';
 import { Outbox } from './outbox.js';
@@ -29,8 +29,8 @@ export interface LinkOwner {
   outdated(): void;
   /** @throws TriptychError WIRE_PROTOCOL if the peer violated the protocol, which closes the connection */
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void;
-  /** Called with the id of each PING. */
-  pinged?(id: number): void;
+  /** Called with the stamp in each PING and PONG. For a PONG, also gives the time since its PING was sent. */
+  stamped?(stamp: number, roundTripMs?: number): void;
   /** Called once, when the connection ends. */
   lost(reason: TriptychError): void;
 }
@@ -94,11 +94,10 @@ export class FrameLink implements ChannelEvents {
     this.#limits = ports.limits;
     this.#maxFrameBytes = ports.limits.maxFrameBytes;
     this.#decoder = new FrameDecoder(HANDSHAKE_MAX_FRAME_BYTES, (kind, id, bytes, start, end) => {
-      if (kind === FrameKind.ping) {
-        this.owner.pinged?.(id);
-        // Skip the PONG if the peer is not reading, so that PONGs do not pile up here.
-        if (this.unsentBytes <= this.#limits.maxUnsentBytes) this.sendSignal(FrameKind.pong, id);
-      } else if (kind !== FrameKind.pong) this.owner.frame(kind, id, bytes, start, end);
+      if (kind === FrameKind.ping) this.#pinged(id);
+      else if (kind !== FrameKind.pong) this.owner.frame(kind, id, bytes, start, end);
+      else if (end - start === STAMP_BYTES)
+        this.owner.stamped?.(readUint32(bytes, start), (stampOf(this.#clock.monotonicMs()) - id) >>> 0);
     });
     if (ports.faults !== undefined) {
       const refused = () =>
@@ -173,10 +172,12 @@ export class FrameLink implements ChannelEvents {
   }
 
   sendCredit(id: number, credit: number, pattern: string): number {
-    const out = this.#target();
-    const at = out.begin(4);
-    writeUint32(out.block, at, credit);
-    return this.#sent(out, out.commit(FrameKind.credit, id, at + 4), pattern);
+    return this.#sendUint32(FrameKind.credit, id, credit, pattern);
+  }
+
+  ping(): void {
+    this.#stampedAtMs = this.#clock.monotonicMs();
+    this.sendSignal(FrameKind.ping, stampOf(this.#stampedAtMs));
   }
 
   sendBody(kind: number, body: Uint8Array): number {
@@ -309,6 +310,14 @@ export class FrameLink implements ChannelEvents {
     this.owner.lost(reason);
   }
 
+  #pinged(id: number): void {
+    this.owner.stamped?.(id);
+    // Skip the PONG if the peer is not reading, so that PONGs do not pile up here.
+    if (this.unsentBytes > this.#limits.maxUnsentBytes) return;
+    if (this.stampsRequests) this.#sendUint32(FrameKind.pong, id, stampOf(this.#clock.monotonicMs()));
+    else this.sendSignal(FrameKind.pong, id);
+  }
+
   #scheduleHeartbeat(): void {
     this.#cancelHeartbeat = afterNoticing(this.#clock, this.#limits.heartbeatIntervalMs, (stoodStillMs) => {
       this.#excuseSilence(stoodStillMs);
@@ -339,10 +348,7 @@ export class FrameLink implements ChannelEvents {
     // closes the connection.
     const sentNothing = this.#outbox.offset === this.#offsetAtHeartbeat;
     const isProgressing = this.#decoder.missingBytes <= (this.#receivedBytes * frameLimitMs) / heartbeatIntervalMs;
-    if (isProgressing && !mayGoIdle && (sentNothing || needsStamp || silentMs >= heartbeatIntervalMs / 2)) {
-      this.#stampedAtMs = this.#clock.monotonicMs();
-      this.sendSignal(FrameKind.ping, stampOf(this.#stampedAtMs));
-    }
+    if (isProgressing && !mayGoIdle && (sentNothing || needsStamp || silentMs >= heartbeatIntervalMs / 2)) this.ping();
     this.#offsetAtHeartbeat = this.#outbox.offset;
     this.#receivedBytes = 0;
     if (mayGoIdle) this.#goIdle();
@@ -375,6 +381,13 @@ export class FrameLink implements ChannelEvents {
    */
   #target(): Outbox {
     return this.ports.faults?.active === true ? new Outbox(0) : this.#outbox;
+  }
+
+  #sendUint32(kind: number, id: number, value: number, pattern?: string): number {
+    const out = this.#target();
+    const at = out.begin(4);
+    writeUint32(out.block, at, value);
+    return this.#sent(out, out.commit(kind, id, at + 4), pattern);
   }
 
   #sent(out: Outbox, offset: number, pattern: string | undefined): number {

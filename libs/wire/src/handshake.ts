@@ -44,6 +44,8 @@ export interface Greeting extends WireIdentity {
   readonly maxFrameBytes: number;
   /** The sender's clock (transit-delay.ts). If both greetings have one, the client stamps its requests and PINGs. */
   readonly stamp?: number | undefined;
+  /** The same in every HELLO of a client, and different after a restart, which resets the clock. */
+  readonly clockId?: number | undefined;
 }
 
 export interface Peer {
@@ -87,13 +89,14 @@ export function greetingOf(identity: WireIdentity, maxFrameBytes: number, maxVer
 }
 
 export function encodeGreeting({ minVersion, maxVersion, ...rest }: Greeting): Buffer {
-  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId, stamp } = rest;
+  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId, stamp, clockId } = rest;
   const optional = {
     ...(release !== undefined && { release }),
     ...(tables && { tables }),
     ...(restorePoint !== undefined && { restorePoint }),
     ...(storeId !== undefined && { storeId }),
     ...(stamp !== undefined && { stamp }),
+    ...(clockId !== undefined && { clockId }),
   };
   const map = packr.pack({ clusterId, name, role, schemaHash, maxFrameBytes, ...optional });
   const versions = Buffer.from([minVersion >>> 8, minVersion, maxVersion >>> 8, maxVersion]);
@@ -111,7 +114,7 @@ export function decodeGreeting(body: Buffer): Greeting {
   } catch (error) {
     throw stranger(error);
   }
-  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId, stamp } = map ?? {};
+  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint, storeId, stamp, clockId } = map ?? {};
   const texts = [clusterId, name, role, schemaHash, release ?? '', restorePoint ?? '', storeId ?? ''];
   const isComplete = texts.every(isText) && typeof maxFrameBytes === 'number' && isTextByName(tables ?? {});
   if (!isComplete) throw stranger();
@@ -122,6 +125,7 @@ export function decodeGreeting(body: Buffer): Greeting {
     ...(restorePoint != null && { restorePoint }),
     ...(storeId != null && { storeId }),
     ...(typeof stamp === 'number' && { stamp }),
+    ...(typeof clockId === 'number' && { clockId }),
   };
   return { ...versions, clusterId, name, role, schemaHash, maxFrameBytes, ...optional } as Greeting;
 }

@@ -1,4 +1,5 @@
 /** A request that was delayed, by the network or by a frozen process, must not get its time back. */
+import { writeTimeoutMs } from '@app/contracts';
 import { type Clock, SeededRandom } from '@app/time';
 import { of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -49,12 +50,6 @@ describe('a delayed request', () => {
     expect(wire.reports).toEqual([]);
   });
 
-  it('costs one retry if the client’s clock has stood still', () => {
-    const { server, delayed } = scene();
-    server.offsetMs += 1_500;
-    expect([delayed(1, 1_000).error?.code, delayed(1, 1_000).completed]).toEqual(['WIRE_DEADLINE', true]);
-  });
-
   it('needs no stamp from an older release', () => {
     const { wire } = scene();
     const older = RawPeer.connect(wire);
@@ -64,7 +59,49 @@ describe('a delayed request', () => {
   });
 });
 
+describe('a client whose clocks have all stopped in a pause', () => {
+  it('cannot resume a write from before the pause, even on a new connection', () => {
+    const { wire, server, left, delayed } = scene();
+    server.offsetMs += 10_000;
+    const resumedMs = wire.clock.monotonicMs();
+    for (let attempt = 0; wire.clock.monotonicMs() < resumedMs + writeTimeoutMs(2_000); attempt++) {
+      if (attempt === 3) {
+        wire.network.killAll();
+        wire.clock.advance(200);
+      }
+      expect(delayed(1, 1_000).error?.code).toBe('WIRE_DEADLINE');
+      wire.clock.advance(100);
+    }
+    expect(left).toEqual([]);
+  });
+
+  it.each([1_800, 3_600_000])('has its full time again 2 s after a pause of %i ms', (pauseMs) => {
+    const { wire, server, left, delayed } = scene();
+    server.offsetMs += pauseMs;
+    delayed(1, 2_000);
+    wire.clock.advance(2_000);
+    delayed(1, 2_000);
+    expect(left.at(-1)).toBeCloseTo(2_000, -1);
+    delayed(601, 2_000);
+    expect(left.at(-1)).toBeCloseTo(1_400, -1);
+  });
+});
+
 describe('the measured delay', () => {
+  it('is reset only by a prompt round trip, 2 s after the latest pause', () => {
+    const transit = new TransitDelay(stampOf(0), 0);
+    const delays = [
+      transit.observe(1_000, 1_400),
+      transit.observe(3_000, 3_400, 300),
+      transit.observe(3_001, 4_401, 1),
+      transit.observe(4_900, 6_300, 1),
+      transit.observe(5_100, 6_500),
+      transit.observe(5_200, 6_600, 1),
+      transit.observe(5_300, 6_700),
+    ];
+    expect(delays).toEqual([399, 399, 1_399, 1_399, 1_399, 0, 0]);
+  });
+
   it('covers everything that waited for a frozen process, however long', () => {
     const transit = new TransitDelay(stampOf(0), 0);
     for (let atMs = 0; atMs <= 20_000; atMs += 500) expect(transit.observe(stampOf(atMs), atMs)).toBe(0);

@@ -23,7 +23,7 @@ import {
 import { explained, isHandshakeFailure } from './handshake-failure.js';
 import { readRequestHead } from './request-head.js';
 import { ServerCall, type CallSession } from './server-call.js';
-import { STAMP_BYTES, stampOf, TransitDelay } from './transit-delay.js';
+import { LATE_MS, STAMP_BYTES, stampOf, type TransitDelay, type TransitDelays } from './transit-delay.js';
 import { inFlight, type CallInFlight } from './wire-calls.js';
 import { decodeError } from './wire-error.js';
 import type { HandlerEntry, WireReport } from './wire-handler.js';
@@ -35,6 +35,7 @@ const GOAWAY = 'The peer closed the connection because of a protocol error by th
 export interface ServerSessionOwner {
   readonly identity: WireIdentity;
   readonly draining: boolean;
+  readonly transitDelays: TransitDelays;
   handlerFor(pattern: string): HandlerEntry | undefined;
   report(report: WireReport): void;
   /** Called once, after all handlers have been unsubscribed. */
@@ -52,6 +53,7 @@ export class ServerSession implements LinkOwner, CallSession {
   readonly #calls = new InFlightMap<number, ServerCall>();
   readonly #cancelHelloTimeout: Cancel;
   #cancelExpiry: Cancel = () => {};
+  #cancelRoundTrip: Cancel | null = null;
 
   constructor(
     readonly ports: LinkPorts,
@@ -113,8 +115,8 @@ export class ServerSession implements LinkOwner, CallSession {
     if (this.#open) this.link.sendSignal(FrameKind.goaway, GOAWAY_REPLACE);
   }
 
-  pinged(id: number): void {
-    this.#transit?.observe(id, this.ports.clock.monotonicMs());
+  stamped(stamp: number, roundTripMs?: number): void {
+    this.#delayOf(stamp, this.ports.clock.monotonicMs(), roundTripMs);
   }
 
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void {
@@ -140,6 +142,7 @@ export class ServerSession implements LinkOwner, CallSession {
   lost(error: TriptychError): void {
     this.#cancelHelloTimeout();
     this.#cancelExpiry();
+    this.#cancelRoundTrip?.();
     for (const call of this.#calls.values()) call.leave();
     const isRefused = error.code === 'WIRE_HANDSHAKE_REFUSED';
     const hasFailed = (isRefused || !this.#open) && isHandshakeFailure(error, this.link.hasBegunTls);
@@ -174,7 +177,10 @@ export class ServerSession implements LinkOwner, CallSession {
     this.#open = true;
     this.version = commonVersion(ours, theirs);
     const nowMs = this.ports.clock.monotonicMs();
-    if (theirs.stamp !== undefined) this.#transit = new TransitDelay(theirs.stamp, nowMs);
+    if (theirs.stamp !== undefined) {
+      this.#transit = this.owner.transitDelays.connected(name, theirs.clockId, theirs.stamp, nowMs);
+      this.#delayOf(theirs.stamp, nowMs);
+    }
     this.link.sendBody(FrameKind.welcome, encodeGreeting(this.#transit === null ? ours : { ...ours, stamp: stampOf(nowMs) }));
     this.link.established(theirs.maxFrameBytes);
     this.#drainBeforeExpiry();
@@ -201,6 +207,17 @@ export class ServerSession implements LinkOwner, CallSession {
     wait();
   }
 
+  /** Returns the delay of a stamp in ms. If it is late, a round trip will show whether the client's clock has stood still. */
+  #delayOf(stamp: number, nowMs: number, roundTripMs?: number): number {
+    const delayMs = this.#transit?.observe(stamp, nowMs, roundTripMs) ?? 0;
+    if (delayMs > LATE_MS)
+      this.#cancelRoundTrip ??= this.ports.clock.after(Math.max(LATE_MS, this.#transit!.lateUntilMs - nowMs), () => {
+        this.#cancelRoundTrip = null;
+        this.link.ping();
+      });
+    return delayMs;
+  }
+
   #localRefusal(name: string): TriptychError | undefined {
     if (this.owner.draining) return refusal('draining', this.owner.identity.name, name);
     if (this.ports.faults?.refuses(name) === true) return refusal('fault', this.owner.identity.name, name);
@@ -213,7 +230,7 @@ export class ServerSession implements LinkOwner, CallSession {
     const { clock, limits, tracing } = this.ports;
     const nowMs = clock.monotonicMs();
     const headStart = this.#transit === null ? start : start + STAMP_BYTES;
-    const delayMs = headStart > end ? 0 : (this.#transit?.observe(readUint32(bytes, start), nowMs) ?? 0);
+    const delayMs = headStart === start || headStart > end ? 0 : this.#delayOf(readUint32(bytes, start), nowMs);
     const { pattern, context, credit, payloadStart } = readRequestHead(bytes, headStart, end, nowMs - delayMs);
     // The polls of other processes must not keep this one from becoming idle.
     if (context.principal.kind !== 'service') clock.activity?.note();

@@ -58,6 +58,8 @@ export type WireState =
 
 export class WireClient implements ClientSessionOwner {
   readonly #ports: LinkPorts;
+  /** The Unix time at which the monotonic clock started. */
+  readonly #clockId: number;
   readonly #state = new BehaviorSubject<WireState>({ kind: 'idle' });
   readonly #waiting = new Set<WaitingCall>();
   /** A copy of `#state.value`. That getter is too slow, because every request reads the state of several peers. */
@@ -78,6 +80,7 @@ export class WireClient implements ClientSessionOwner {
 
   constructor(private readonly options: WireClientOptions) {
     const limits = { ...DEFAULT_WIRE_LIMITS, ...options.limits };
+    this.#clockId = Math.round(options.clock.wallMs() - options.clock.monotonicMs());
     this.#ports = {
       clock: options.clock,
       defer: (task) => options.network.defer(task),
@@ -266,7 +269,7 @@ export class WireClient implements ClientSessionOwner {
 
   #open(): ClientSession {
     const { network, address, identity, peer } = this.options;
-    const session = new ClientSession(this.#ports, identity, peer, this);
+    const session = new ClientSession(this.#ports, identity, this.#clockId, peer, this);
     session.link.attach(network.connect(address, session.link));
     return session;
   }

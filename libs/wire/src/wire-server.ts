@@ -14,6 +14,7 @@ import { greetingOf, type Peer, refusalOf, type WireIdentity } from './handshake
 import type { LinkFaults } from './link-faults.js';
 import { asPayload } from './server-call.js';
 import { ServerSession, type ServerSessionOwner } from './server-session.js';
+import { TransitDelays } from './transit-delay.js';
 import type { HandlerEntry, WireHandler, WireReport } from './wire-handler.js';
 import { zeroCounts, oldestOf, PatternCalls, type CallAccount } from './wire-calls.js';
 import { connectionLimits, DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
@@ -36,6 +37,7 @@ export interface WireServerOptions {
 
 export class WireServer implements ServerSessionOwner {
   readonly identity: WireIdentity;
+  readonly transitDelays = new TransitDelays();
   #ports: LinkPorts;
   readonly #handlers = new Map<string, HandlerEntry>();
   readonly #sessions = new Set<ServerSession>();

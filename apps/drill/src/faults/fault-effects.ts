@@ -37,7 +37,7 @@ export function describeFault(fault: Fault): string {
     case 'stop':
       return `${fault.target} is stopped`;
     case 'pause':
-      return `${fault.target} hangs`;
+      return `${fault.target} hangs${fault.stopsClock ? ', and its clocks stop' : ''}`;
     case 'rolling-restart':
       return `${fault.target}: rolling restart`;
     case 'cut':

@@ -176,12 +176,16 @@ export class FaultInjector {
       case 'kill':
       case 'stop':
       case 'pause': {
+        // The lease of this fault needs no renewal, because its clock stops too.
+        const clocks =
+          fault.kind === 'pause' && fault.stopsClock ? await this.#apply(processes, () => ({ pause: 'stops-clock' })) : null;
+        for (const one of clocks?.injected ?? []) this.#injected.delete(one);
         const undos: Undo[] = [
           { kind: 'act', directory, action: fault.kind === 'pause' ? 'resume' : 'start', target: fault.target },
         ];
         this.undoList.add(...undos);
         await this.supervise(directory, fault.kind, fault.target);
-        return { undos, injected: [] };
+        return { undos: [...(clocks?.undos ?? []), ...undos], injected: [] };
       }
       case 'rolling-restart':
         await this.#rollingRestart(processes);

@@ -43,8 +43,8 @@ const Fault = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('kill'), target }),
   /** SIGTERM: the processes drain and exit. Undone by starting them again. */
   z.strictObject({ kind: z.literal('stop'), target }),
-  /** SIGSTOP: the processes hang, but their connections stay open. Undone by SIGCONT. */
-  z.strictObject({ kind: z.literal('pause'), target }),
+  /** SIGSTOP: the processes hang, but their connections stay open. Undone by SIGCONT. `stopsClock` imitates a paused VM. */
+  z.strictObject({ kind: z.literal('pause'), target, stopsClock: z.boolean().optional() }),
   /** Stops and restarts the processes one by one, waiting for each to recover. Ends when all have been restarted. */
   z.strictObject({ kind: z.literal('rolling-restart'), target }),
   /** Blocks the target's outgoing traffic (`out`), its incoming traffic (`in`), or both (the default). */
