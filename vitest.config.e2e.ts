@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs';
+import { defaultExclude } from 'vitest/config';
 import { earlyFilesFirst } from './test/support/file-order.js';
+import { skippedFiles } from './test/support/rotation.js';
 import { testConfig } from './vitest.config.base.js';
 
 /**
@@ -7,6 +9,7 @@ import { testConfig } from './vitest.config.base.js';
  */
 export default testConfig({
   include: ['{apps,libs,test}/**/*.e2e-spec.ts'],
+  exclude: [...defaultExclude, ...skippedFiles()],
   // The warm-up nearly doubles the cost of starting a process. drain.e2e-spec.ts and test/overload turn it on.
   env: { TRIPTYCH_WARM_UP: 'off' },
   // One worker runs all files, so that they can share a cluster. Its users run last, so that it is never idle.

@@ -1,14 +1,7 @@
 import { defaultExclude } from 'vitest/config';
-import { COMMIT } from './test/support/commit-under-test.js';
 import { earlyFilesFirst } from './test/support/file-order.js';
-import { filesOfOtherTurns } from './test/support/rotation.js';
+import { skippedFiles } from './test/support/rotation.js';
 import { testConfig } from './vitest.config.base.js';
-
-const { TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env;
-
-/** Only the whole suite leaves files out, so that a file that is run by name always runs. */
-const leftOut =
-  TRIPTYCH_ROTATE === '1' ? ['**/*.release-spec.ts', ...filesOfOtherTurns(Number(TRIPTYCH_TURN || COMMIT.count))] : [];
 
 /**
  * Small but slow files. Vitest starts small files last, so these would otherwise run alone while the other worker is idle.
@@ -19,7 +12,7 @@ const SLOW = /\/(drill-all|mutants|later-seeds)\.long-spec/;
 /** The long tests of `npm run test:long`, and those that only `npm run test:release` runs. They need the build. */
 export default testConfig({
   include: ['{apps,libs,test,bench}/**/*.{long,release}-spec.ts'],
-  exclude: [...defaultExclude, ...leftOut],
+  exclude: [...defaultExclude, ...skippedFiles()],
   // These tests start hundreds of processes. drain.e2e-spec.ts and test/overload cover the warm-up.
   env: { TRIPTYCH_WARM_UP: 'off' },
   globalSetup: ['test/support/run-directory.ts'],

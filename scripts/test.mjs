@@ -157,18 +157,36 @@ const ROTATION = { TRIPTYCH_ROTATE: IS_RELEASE ? '0' : '1' };
 const excluding = (prefixes) => prefixes.map((prefix) => `--exclude=${prefix}*{,/**}`);
 /** The end-to-end tests of `npm test`: the main use case, and the loss of a zone. */
 const MAIN_JOB = ['test/e2e/favorites.e2e-spec.ts', 'test/e2e/zone-kill.e2e-spec.ts'];
-/** In-process tests that would take a quarter of the time of `npm test`. The long suite runs them instead. */
+/**
+ * In-process tests that the long suite runs instead of `npm test`: those of the operator's tools, most of which wait for real
+ * sockets and disks, and the slowest of the others.
+ */
 const SLOW_UNIT_TESTS = [
-  'apps/drill/src/faults/operator-faults.spec.ts',
-  'libs/cluster/cluster-admin/open-cluster.spec.ts',
-  'libs/cluster/cluster-agent/cluster-agent.spec.ts',
-  'libs/data-tools/import/catalog/catalog-jobs.spec.ts',
+  'apps/cli/src/commands/backup.spec.ts',
+  'apps/cli/src/new/',
+  'apps/drill/',
+  'apps/favorites-service/src/node/warm-up.spec.ts',
+  'apps/gateway/src/store/gateway-cache.spec.ts',
+  'apps/server/src/workers/resize.spec.ts',
+  'bench/storage.bench.spec.ts',
+  'libs/cache/src/memcached.spec.ts',
+  'libs/circuit/src/circuit-leak.spec.ts',
+  'libs/circuit/src/operators/whole-stack-leak.spec.ts',
+  'libs/circuit/src/testing/circuit-bench.spec.ts',
+  'libs/cluster/cluster-admin/',
+  'libs/cluster/cluster-agent/',
+  'libs/cluster/host/',
+  'libs/data-tools/',
+  'libs/engines/cassandra-driver/',
+  'libs/local-cluster/',
   'libs/store/src/node/membership/cluster-members.spec.ts',
-  'libs/store/src/node/storage/log-engine.spec.ts',
   'test/deploy/members.spec.ts',
+  'test/repository/library-loading.spec.ts',
   'test/simulation/member-changes.spec.ts',
   'test/simulation/past-seeds.spec.ts',
 ];
+/** A slow one of PROPERTY_FILES, which only their stage runs. */
+const SLOW_PROPERTIES = 'libs/store/src/node/storage/log-engine.spec.ts';
 /** Long tests that are purely computational, so load cannot change their result. */
 const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
 
@@ -182,7 +200,7 @@ const NO_TIMEOUTS = ['--testTimeout=0', '--hookTimeout=0'];
  */
 const SUITES = {
   short: [
-    { stages: [tests('unit tests', excluding(SLOW_UNIT_TESTS))] },
+    { stages: [tests('unit tests', excluding([...SLOW_UNIT_TESTS, SLOW_PROPERTIES]))] },
     { stages: [tests('main job and zone loss', [...END_TO_END, ...MAIN_JOB])] },
     { stages: [lint, format], isBackground: true },
   ],
@@ -190,7 +208,7 @@ const SUITES = {
     {
       stages: [
         tests('slow unit tests', SLOW_UNIT_TESTS),
-        tests('end-to-end tests', [...END_TO_END, ...excluding(MAIN_JOB)]),
+        tests('end-to-end tests', [...END_TO_END, ...excluding(MAIN_JOB)], ROTATION),
         tests('long tests with real processes', [...LONG, ...excluding(COMPUTING)], ROTATION),
       ],
     },

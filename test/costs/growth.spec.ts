@@ -1,5 +1,5 @@
 /**
- * The cost of an operation and the background traffic of a node do not grow with the cluster. growth.long-spec.ts continues up to 288
+ * The cost of an operation and the background traffic of a node do not grow with the cluster. growth.release-spec.ts continues up to 288
  * nodes.
  */
 import { beforeAll, describe, expect, it } from 'vitest';

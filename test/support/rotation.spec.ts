@@ -1,17 +1,20 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { filesOfOtherTurns, ROTATING_FILES } from './rotation.js';
+import { casesOfTurn, currentTurn, ROTATING_FILES, skippedFiles } from './rotation.js';
+
+const turnOf = (counter: string) => currentTurn({ TRIPTYCH_ROTATE: '1', TRIPTYCH_TURN: counter });
+const TURNS = ['7', '8', '9', '10'].map(turnOf);
 
 describe('a rotating file', () => {
   const files = ROTATING_FILES.flat();
 
   it('runs in exactly one of any four consecutive runs', () => {
-    const run = [7, 8, 9, 10].flatMap((counter) => files.filter((file) => !filesOfOtherTurns(counter).includes(file)));
+    const run = TURNS.flatMap((turn) => files.filter((file) => !skippedFiles(turn).includes(file)));
     expect(run.toSorted()).toEqual([...new Set(files)].toSorted());
   });
 
   it('is never skipped silently, because an invalid counter throws', () => {
-    for (const counter of [Number('next'), -1, 0.5]) expect(() => filesOfOtherTurns(counter)).toThrow(RangeError);
+    for (const counter of ['next', '-1', '0.5']) expect(() => turnOf(counter)).toThrow(RangeError);
   });
 
   it('exists', () => {
@@ -19,7 +22,17 @@ describe('a rotating file', () => {
   });
 
   it('does not check a history against the guarantees, because such a test must run every time', () => {
-    const checksHistory = /@app\/history|(recorded|remote)-devices\.js/;
+    const checksHistory = /@app\/history|(recorded|remote)-devices\.js|promises\.addsLost/;
     expect(files.filter((file) => checksHistory.test(readFileSync(file, 'utf8')))).toEqual([]);
   });
+});
+
+it('a rotating case runs in exactly one of any four consecutive runs', () => {
+  const cases = [1, 2, 3, 4, 5, 6];
+  expect(TURNS.flatMap((turn) => casesOfTurn(cases, turn)).toSorted((a, b) => a - b)).toEqual(cases);
+});
+
+it('nothing is skipped in a release, or in a file that is run by name', () => {
+  for (const variables of [{}, { TRIPTYCH_ROTATE: '0', TRIPTYCH_TURN: '1' }]) expect(currentTurn(variables)).toBeNull();
+  expect([skippedFiles(null), casesOfTurn([1, 2], null)]).toEqual([[], [1, 2]]);
 });

@@ -1,26 +1,70 @@
 /**
- * The slow tests of packaging, deployment files, benchmarks and the site run in rotation in `npm run test:long`. All other tests
- * run every time. Never list a test here whose subject is that no add is lost, or that no removed film reappears.
+ * Slow tests of tools, packaging, monitoring and the web pages run in rotation in `npm run test:long`. All other tests run every
+ * time. Never list a test here whose subject is that no add is lost, or that no removed film reappears.
  */
+import { COMMIT } from './commit-under-test.js';
 
-/** The files of each turn. All turns take about the same time. */
+/** The files of each turn. All turns should take about the same time. */
 export const ROTATING_FILES: readonly (readonly string[])[] = [
-  ['test/deploy/container.long-spec.ts', 'test/e2e/oldest-versions.long-spec.ts', 'test/repository/nest-build.long-spec.ts'],
-  ['test/deploy/kubernetes.long-spec.ts', 'test/e2e/bench.long-spec.ts', 'test/e2e/book-shop.long-spec.ts'],
   [
+    'apps/cli/src/commands/start.e2e-spec.ts',
+    'test/deploy/changed-addresses.long-spec.ts',
+    'test/deploy/container.long-spec.ts',
+    'test/e2e/console.long-spec.ts',
+    'test/e2e/examples.long-spec.ts',
+    'test/e2e/films.long-spec.ts',
+    'test/e2e/schemathesis.long-spec.ts',
+    'test/repository/nest-build.long-spec.ts',
+    'test/repository/pinned-node.long-spec.ts',
+  ],
+  [
+    'libs/local-cluster/src/local-cluster.e2e-spec.ts',
+    'test/deploy/kubernetes.long-spec.ts',
     'test/e2e/because-you-liked.long-spec.ts',
+    'test/e2e/bench.long-spec.ts',
+    'test/e2e/cache.long-spec.ts',
+    'test/e2e/health.long-spec.ts',
+    'test/e2e/import-stop.long-spec.ts',
+    'test/engines/datacenters.long-spec.ts',
+  ],
+  [
+    'apps/cli/src/commands/local-cluster.e2e-spec.ts',
+    'libs/cluster/dns/rfc2136/update-provider.long-spec.ts',
+    'libs/platform/runtime/idle-memory.e2e-spec.ts',
+    'test/costs/list-costs.long-spec.ts',
     'test/e2e/bench-large-node.long-spec.ts',
     'test/e2e/nest-conventions.long-spec.ts',
     'test/e2e/site.long-spec.ts',
+    'test/e2e/tv.long-spec.ts',
+    'test/monitoring/prometheus.long-spec.ts',
   ],
-  ['test/e2e/install.long-spec.ts', 'test/e2e/nest-applications.long-spec.ts'],
+  [
+    'libs/local-cluster/src/restarts/kept-builds.e2e-spec.ts',
+    'test/deploy/drill-recipes.long-spec.ts',
+    'test/e2e/install.long-spec.ts',
+    'test/e2e/nest-applications.long-spec.ts',
+    'test/e2e/region-drain.long-spec.ts',
+    'test/engines/nearest-replicas.long-spec.ts',
+    'test/repository/commands.long-spec.ts',
+  ],
 ];
 
 /**
- * Returns the files that a run skips.
- * @param counter an integer >= 0 that increases by one with each run
+ * Returns the index of this run's turn, or null if everything runs. Only the whole suite sets TRIPTYCH_ROTATE, so a file that is
+ * run by name always runs.
+ * @throws RangeError unless TRIPTYCH_TURN is empty or an integer >= 0
  */
-export function filesOfOtherTurns(counter: number): string[] {
+export function currentTurn({ TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env): number | null {
+  if (TRIPTYCH_ROTATE !== '1') return null;
+  const counter = Number(TRIPTYCH_TURN || COMMIT.count);
   if (!Number.isSafeInteger(counter) || counter < 0) throw new RangeError(`the turn must be an integer >= 0, not ${counter}`);
-  return ROTATING_FILES.filter((_, turn) => turn !== counter % ROTATING_FILES.length).flat();
+  return counter % ROTATING_FILES.length;
 }
+
+/** Returns the patterns of the files that a run skips. */
+export const skippedFiles = (turn = currentTurn()): string[] =>
+  turn === null ? [] : ['**/*.release-spec.ts', ...ROTATING_FILES.filter((_, index) => index !== turn).flat()];
+
+/** Deals the cases of one file out to the turns, and returns those of this run. */
+export const casesOfTurn = <Case>(cases: readonly Case[], turn = currentTurn()): Case[] =>
+  cases.filter((_, index) => turn === null || index % ROTATING_FILES.length === turn);
