@@ -1,38 +1,51 @@
-import fs from 'node:fs';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { LogOutput } from './log-output.js';
+/** Runs the output in a real process. Node loads the file itself, because it has only syntax that Node can strip. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, existsSync, openSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
+import { expect, it, onTestFinished } from 'vitest';
 
-let written: string;
-/** The number of bytes that the reader still accepts. Further writes fail. */
-let room: number;
-let failure: string;
-beforeEach(() => {
-  [written, room, failure] = ['', Infinity, 'EAGAIN'];
-  vi.spyOn(fs, 'writeSync').mockImplementation(((_descriptor: number, bytes: Buffer) => {
-    if (room === 0) throw Object.assign(new Error(failure), { code: failure });
-    const taken = bytes.subarray(0, room);
-    room -= taken.length;
-    written += String(taken);
-    return taken.length;
-  }) as never);
+const lineOf = (number: number): string => `${number} ${'é'.repeat(500)}\n`;
+
+/** The process logs `count` lines, and sends the number that it has dropped. It exits when it gets a message. */
+async function logger(count: number, stdout: 'pipe' | number) {
+  const program = `
+    const { logOutput } = await import('${new URL('log-output.ts', import.meta.url).href}');
+    for (let number = 0; number < ${count}; number++) {
+      if (number === 1) (await import('node:child_process')).spawnSync('true', { stdio: 'inherit' });
+      logOutput.write(number + ' ' + 'é'.repeat(500) + '\\n');
+    }
+    process.on('message', () => process.exit(0)).send(logOutput.droppedCount);`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program], { stdio: ['ignore', stdout, 'ignore', 'ipc'] });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  const [droppedCount] = (await once(child, 'message')) as [number];
+  return { child, droppedCount };
+}
+
+it('a stuck reader costs lines instead of blocking the process, and gets whole lines once it resumes', async () => {
+  const { child, droppedCount } = await logger(5_000, 'pipe');
+  expect(droppedCount).toBeGreaterThan(0);
+  const expected = Array.from({ length: 5_000 - droppedCount }, (_, number) => lineOf(number)).join('');
+  let received = '';
+  child.stdout!.setEncoding('utf8').on('data', (chunk: string) => (received += chunk));
+  await expect.poll(() => received.length, { timeout: 60_000 }).toBe(expected.length);
+  expect(received === expected).toBe(true);
 });
-afterEach(() => void vi.restoreAllMocks());
 
-it('a full pipe gets all lines whole, once its reader goes on', () => {
-  const output = new LogOutput();
-  room = 7;
-  for (const line of ['first\n', 'sécond\n']) output.write(line);
-  expect(written).toBe('first\ns');
-  room = Infinity;
-  output.write('third\n');
-  expect(written).toBe('first\nsécond\nthird\n');
+it('a process exits although its reader is stuck', async () => {
+  const { child } = await logger(5_000, 'pipe');
+  child.send('exit');
+  expect(await once(child, 'exit')).toEqual([0, null]);
 });
 
-it('a full disk loses lines, and no more', () => {
-  const output = new LogOutput();
-  [room, failure] = [0, 'ENOSPC'];
-  output.write('lost\n');
-  room = Infinity;
-  output.write('kept\n');
-  expect(written).toBe('kept\n');
+it('a reader that keeps up gets every line', async () => {
+  const { child, droppedCount } = await logger(3, 'pipe');
+  child.send('exit');
+  expect([droppedCount, await text(child.stdout!)]).toEqual([0, [0, 1, 2].map(lineOf).join('')]);
+});
+
+it.skipIf(!existsSync('/dev/full'))('a full disk costs lines, and nothing else', async () => {
+  const full = openSync('/dev/full', 'w');
+  onTestFinished(() => closeSync(full));
+  expect((await logger(3, full)).droppedCount).toBe(3);
 });

@@ -1,6 +1,7 @@
 /**
  * Writes log lines to standard output, and drops lines that cannot be written, so that a process keeps serving when its log disk
- * is full. Pino's own destination would throw in that case, and then hang the process while flushing the last lines.
+ * is full or its log reader is stuck. Pino's own destination would throw or block. Writing on the thread pool would take a thread
+ * from the commit log, and a blocked thread would keep the process from exiting.
  */
 import fs from 'node:fs';
 import type { DestinationStream } from 'pino';
@@ -8,27 +9,56 @@ import type { DestinationStream } from 'pino';
 const STANDARD_OUTPUT = 1;
 /** The most output to buffer for a slow reader. */
 const WAITING_MAX_BYTES = 1024 * 1024;
-const NOTHING = Buffer.alloc(0);
+const RETRY_MS = 50;
+/** How long an exiting process waits for a slow reader. */
+const EXIT_WAIT_MS = 1_000;
 
-export class LogOutput implements DestinationStream {
-  #waiting: Buffer = NOTHING;
-
-  constructor() {
-    process.once('exit', () => this.flushSync());
-  }
+class LogOutput implements DestinationStream {
+  /** The lines dropped since the process started. */
+  droppedCount = 0;
+  /** Each line is written separately, so that the lines of several processes do not mix in one pipe. */
+  readonly #waiting: Buffer[] = [];
+  #waitingBytes = 0;
+  #retry: NodeJS.Timeout | undefined;
+  #flushesAtExit = false;
 
   write(line: string): void {
-    if (this.#waiting.length > WAITING_MAX_BYTES) return;
-    this.#waiting = Buffer.concat([this.#waiting, Buffer.from(line)]);
-    this.flushSync();
+    if (this.#waitingBytes > WAITING_MAX_BYTES) return void this.droppedCount++;
+    const bytes = Buffer.from(line);
+    this.#waiting.push(bytes);
+    this.#waitingBytes += bytes.length;
+    if (this.#retry === undefined) this.#flush();
   }
 
-  /** If the pipe is full, the remainder is written together with the next line. */
-  flushSync(): void {
-    try {
-      while (this.#waiting.length > 0) this.#waiting = this.#waiting.subarray(fs.writeSync(STANDARD_OUTPUT, this.#waiting));
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') this.#waiting = NOTHING;
+  readonly #flush = (): void => {
+    this.#retry = this.#writeWaiting() ? undefined : setTimeout(this.#flush, RETRY_MS).unref();
+    if (this.#retry === undefined || this.#flushesAtExit) return;
+    this.#flushesAtExit = true;
+    process.once('exit', () => {
+      const never = new Int32Array(new SharedArrayBuffer(4));
+      for (let waitedMs = 0; !this.#writeWaiting() && waitedMs < EXIT_WAIT_MS; waitedMs++) Atomics.wait(never, 0, 0, 1);
+    });
+  };
+
+  /** Returns false if the reader has no room for the rest. */
+  #writeWaiting(): boolean {
+    // The mode is shared with other processes, and starting any child process resets it. A file has no handle.
+    (process.stdout as { _handle?: { setBlocking?(isBlocking: boolean): void } })._handle?.setBlocking?.(false);
+    for (let line = this.#waiting[0]; line !== undefined; line = this.#waiting[0]) {
+      let doneBytes = line.length;
+      try {
+        doneBytes = fs.writeSync(STANDARD_OUTPUT, line);
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return false;
+        this.droppedCount++;
+      }
+      this.#waitingBytes -= doneBytes;
+      if (doneBytes < line.length) this.#waiting[0] = line.subarray(doneBytes);
+      else this.#waiting.shift();
     }
+    return true;
   }
 }
+
+/** All loggers of a process share it, so that a partly written line is never interrupted. */
+export const logOutput: DestinationStream & { readonly droppedCount: number } = new LogOutput();

@@ -3,7 +3,7 @@
  * traceId })`.
  */
 import { pino, stdTimeFunctions, type DestinationStream, type Logger } from 'pino';
-import { LogOutput } from './log-output.js';
+import { logOutput } from './log-output.js';
 import type { LogLevel } from '@app/environment';
 
 export interface LoggerIdentity {
@@ -17,7 +17,7 @@ const SECRET_FIELDS = ['authorization', 'cookie', 'token', 'secret'];
 export function createLogger(
   { role, node, zone }: LoggerIdentity,
   level: LogLevel,
-  destination: DestinationStream = new LogOutput(),
+  destination: DestinationStream = logOutput,
 ): Logger {
   const options = {
     level,

@@ -3,6 +3,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
+import { logOutput } from '@app/logging';
 import type { MetricsText } from './metrics-text.js';
 
 export interface ProcessNames {
@@ -29,6 +30,7 @@ export function processMetrics(text: MetricsText, { role, node, zone = '', clust
     .counter('process_cpu_seconds_total', 'CPU time used, user and system.', (user + system) / 1e6)
     .gauge('process_resident_memory_bytes', 'Resident memory.', process.memoryUsage.rss())
     .gauge('process_start_time_seconds', 'Start time of the process, as Unix time.', performance.timeOrigin / 1_000)
+    .counter('triptych_log_lines_dropped_total', 'Log lines that standard output did not accept.', logOutput.droppedCount)
     .gauge('triptych_clock_seconds', 'The clock of the process, as Unix time.', Date.now() / 1_000)
     .counter(
       'triptych_event_loop_busy_seconds_total',
