@@ -11,6 +11,7 @@
 import { once } from 'node:events';
 import type { Server as HttpServer } from 'node:http';
 import { type AddressInfo, createServer, type ListenOptions, type Server } from 'node:net';
+import { connectionLimits, limitConnections } from './connection-limit.js';
 
 const SOCKETS = process.platform === 'linux' ? 16 : 1;
 /** The backlog of each socket. The total is about as many connections as a gateway serves per second. */
@@ -32,6 +33,7 @@ export async function listenOnSharedPort(
 ): Promise<readonly Server[]> {
   const options = { host, backlog: BACKLOG, reusePort: SOCKETS > 1 };
   if (options.reusePort && port !== 0 && !isShared) await requireFreePort({ host, port });
+  limitConnections(http, connectionLimits());
   await listen({ ...options, port });
   const shared = { ...options, port: (http.address() as AddressInfo).port };
   return Promise.all(Array.from({ length: SOCKETS - 1 }, () => extraSocket(http, shared)));

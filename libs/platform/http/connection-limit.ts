@@ -1,0 +1,62 @@
+/**
+ * Keeps clients from using up the file descriptors of a process, which its commit log and its connections to other zones need too.
+ * Node's `maxConnections` counts each listening socket separately, and closes an excess connection without a response.
+ */
+import { readFileSync } from 'node:fs';
+import type { Server } from 'node:http';
+import type { Socket } from 'node:net';
+import { TriptychError } from '@app/contracts';
+import { PROBLEM_JSON, problemOf } from './problem.js';
+
+/** Enough for the files of a store node, and its connections in the largest cluster. */
+const RESERVED_MAX = 8_192;
+/** How long a rejected client has to read the response. Closing at once would reset the connection, and discard the response. */
+const CLOSE_AFTER_MS = 1_000;
+
+export interface ConnectionLimits {
+  /** How many connections are served at a time. */
+  readonly served: number;
+  /** How many more can be waiting to read a 503. Any others are closed without a response. */
+  readonly rejected: number;
+}
+
+/** Returns the limits that reserve half of the process's descriptors, or `RESERVED_MAX`. Only Linux has limits. */
+export function connectionLimits(descriptorCount = descriptorLimit()): ConnectionLimits {
+  const reserved = Math.min(Math.ceil(descriptorCount / 2), RESERVED_MAX);
+  const rejected = Math.floor(reserved / 4);
+  return { served: descriptorCount - reserved - rejected, rejected };
+}
+
+function descriptorLimit(): number {
+  if (process.platform !== 'linux') return Infinity;
+  return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
+}
+
+/** The server's listeners never see an excess connection, so none of its requests can run. */
+export function limitConnections(server: Server, limits: ConnectionLimits): void {
+  const open = { served: 0, rejected: 0 };
+  const refusal = refusalText();
+  const listeners = server.listeners('connection') as ((socket: Socket) => void)[];
+  server.removeAllListeners('connection').on('connection', (socket: Socket) => {
+    const kind = open.served < limits.served ? 'served' : 'rejected';
+    if (open[kind] >= limits[kind]) return void socket.destroy();
+    open[kind]++;
+    socket.once('close', () => open[kind]--);
+    if (kind === 'served') return listeners.forEach((listener) => listener.call(server, socket));
+    const timer = setTimeout(() => socket.destroy(), CLOSE_AFTER_MS);
+    socket.once('close', () => clearTimeout(timer)).on('error', () => {});
+    socket.resume().end(refusal);
+  });
+}
+
+function refusalText(): string {
+  const error = new TriptychError('GATEWAY_OVERLOADED', 'too many connections are open', { why: 'connections' });
+  const body = JSON.stringify(problemOf(error, 503, '0'.repeat(32)));
+  const headers = [
+    `Content-Type: ${PROBLEM_JSON}`,
+    `Content-Length: ${Buffer.byteLength(body)}`,
+    'Retry-After: 1',
+    'Connection: close',
+  ];
+  return `HTTP/1.1 503 Service Unavailable\r\n${headers.join('\r\n')}\r\n\r\n${body}`;
+}
