@@ -36,12 +36,15 @@ export const status = (context: Context) =>
         'with 0 if the cluster can currently survive the loss that it was created for, such as the loss of a zone. ' +
         'Exits with 1 if it cannot, or if the result is unknown.',
     )
-    .option('--wait <duration>', 'wait up to this long for a positive verdict, such as 5m')
+    .option(
+      '--wait <duration>',
+      'wait up to this long, such as 5m, for a positive verdict and any change of workers, or exit with 1',
+    )
     .addOption(jsonOption())
     .action(async (options) => {
-      const { verdict, result, lines } = await checkCluster(options, context, readStatus);
+      const { verdict, result, lines, pending } = await checkCluster(options, context, readStatus);
       report(context, options.json, result, lines);
-      if (!verdict.ok) context.exitCode = 1;
+      if (!verdict.ok || (options.wait !== undefined && pending !== undefined)) context.exitCode = 1;
     });
 
 export const okToStop = (context: Context) =>

@@ -325,6 +325,19 @@ describe('a host with several workers', () => {
     expect(detailsOf(reporting(true))).toEqual(['the change of a1 from 3 to 1 worker was cancelled']);
   });
 
+  it('keeps other hosts from stopping while its change of workers is about to begin', () => {
+    const survey = surveyOf(world);
+    const wanting = (counts: Record<string, number | undefined>): Survey => ({
+      ...survey,
+      stores: new Map([...survey.stores].map(([name, report]) => [name, { ...report, workers: counts[hostIn(name)]! }])),
+    });
+    const pending = wanting({ a1: 4, b1: 1, c1: 1 });
+    expect(stopVerdict(pending, ['b1']).summary).toBe('not ok to stop b1: a1 is changing from 3 to 4 workers');
+    expect([stopVerdict(pending, ['a1']).ok, stopVerdict(pending, ['gateway-b1']).ok]).toEqual([true, true]);
+    expect(stopVerdict(wanting({ a1: 3, b1: 1, c1: 1 }), ['b1']).ok).toBe(true);
+    expect(stopVerdict(wanting({ a1: 4, b1: 1, c1: undefined }), ['c1']).ok, 'c1 awaits its upgrade').toBe(true);
+  });
+
   it('stops, and is lost, as a whole', () => {
     expect(stopVerdict(surveyOf(world), ['a1'])).toMatchObject({ summary: 'ok to stop a1', processes: ['a1', 'a1-w2', 'a1-w3'] });
     expect(stopVerdict(surveyOf(silent('a1-w2')), ['b1']).ok).toBe(false);

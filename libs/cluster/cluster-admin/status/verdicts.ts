@@ -3,7 +3,7 @@ import type { StoreReport } from '@app/admin-api';
 import { checkLayout, type Survival } from '@app/store';
 import { UsageError } from '@app/terminal';
 import { cassandraRingOf, hasGateways, outageCheckOf } from './availability.js';
-import { type Finding, findingsOf } from './findings.js';
+import { type Finding, findingsOf, workerChangesOf } from './findings.js';
 import { catchUpProblem, gatewayFault, storeFault } from './process-faults.js';
 import { membershipOf, type Survey } from './survey.js';
 
@@ -82,7 +82,8 @@ export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict
   const outage =
     unknownMembersReason(survey) ??
     outageCheckOf(survey)(new Set([...processes, ...behind.map(({ process }) => process)])) ??
-    unreadyGateway(survey, processes);
+    unreadyGateway(survey, processes) ??
+    imminentChange(survey, processes);
   const findings = [...findingsOf(survey), ...behind].filter(({ process }) => !processes.includes(process));
   const summary = outage === null ? `ok to stop ${named}` : `not ok to stop ${named}: ${outage}`;
   return { ok: outage === null, summary, findings, processes };
@@ -102,6 +103,17 @@ function unknownMembersReason(survey: Survey): string | null {
 function unreadyGateway({ gateways }: Survey, stopping: readonly string[]): string | null {
   const [name] = [...gateways].find(([one, report]) => !stopping.includes(one) && gatewayFault(one, report) !== null) ?? [];
   return name === undefined ? null : `${name} is not ready yet`;
+}
+
+/**
+ * A host begins its change of workers by itself, and needs both other zones until the change has ended. The change cannot begin
+ * while a store node is down or runs a release without workers, so stopping such a node must remain possible.
+ */
+function imminentChange(survey: Survey, stopping: readonly string[]): string | null {
+  const members = membershipOf(survey)?.members ?? [];
+  if (!members.some(({ node }) => stopping.includes(node))) return null;
+  if (members.some(({ node }) => survey.stores.get(node)?.workers === undefined)) return null;
+  return workerChangesOf(survey).find(({ process }) => !stopping.includes(process))?.detail ?? null;
 }
 
 function survivalOf(survey: Survey): Survival {

@@ -115,8 +115,8 @@ export type MemberRequestBody =
   | { readonly kind: 'learn'; readonly membership: Uint8Array }
   | { readonly kind: 'promise'; readonly follows: EpochName; readonly ballot: Ballot }
   | { readonly kind: 'accept'; readonly follows: EpochName; readonly ballot: Ballot; readonly value: Uint8Array }
-  /** Asks whether the receiver has all the rows that it gains in this joint epoch. */
-  | { readonly kind: 'progress' };
+  /** Asks whether the receiver has all the rows that it gains in this joint epoch. It first checks the nodes in `probe`. */
+  | { readonly kind: 'progress'; readonly probe?: readonly RingMember[] };
 
 export type PeerReply = Stamped & PeerReplyBody;
 export type PeerReplyBody =
@@ -178,8 +178,14 @@ export type MemberReply =
   | { readonly kind: 'gossip'; readonly digest: EpochDigest; readonly membership: Uint8Array | null }
   | { readonly kind: 'learnt'; readonly epoch: number }
   | { readonly kind: 'vote'; readonly epoch: number; readonly vote: VoteAnswer; readonly membership: Uint8Array | null }
-  /** `zone` is the zone of the responding node. Older releases omit it. */
-  | ({ readonly kind: 'progress'; readonly epoch: number; readonly isSynced: boolean; readonly zone?: string } & SyncProgress);
+  /** `zone` is the zone of the responding node. Older releases omit it. `problem` says why a probed node cannot join. */
+  | ({
+      readonly kind: 'progress';
+      readonly epoch: number;
+      readonly isSynced: boolean;
+      readonly zone?: string;
+      readonly problem?: string;
+    } & SyncProgress);
 
 export interface SyncProgress {
   readonly slotsLeft: number;

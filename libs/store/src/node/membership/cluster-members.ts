@@ -201,9 +201,16 @@ export class ClusterMembers {
           else settle({ kind: 'learnt', epoch: keeper.epoch });
         });
       case 'progress': {
-        const progress = this.ports.syncProgress();
-        const { zone } = this.ports.view;
-        return settle({ kind: 'progress', epoch: keeper.epoch, isSynced: progress.slotsLeft === 0, zone, ...progress });
+        return this.#changes.checkNewcomers(request.probe ?? [], (rejection) => {
+          const progress = { ...this.ports.syncProgress(), ...(rejection && { problem: rejection.reason }) };
+          settle({
+            kind: 'progress',
+            epoch: keeper.epoch,
+            isSynced: progress.slotsLeft === 0,
+            zone: this.ports.view.zone,
+            ...progress,
+          });
+        });
       }
       case 'promise':
       case 'accept': {

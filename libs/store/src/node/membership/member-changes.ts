@@ -12,7 +12,7 @@ import type { NodeId, RingMember } from '@app/contracts';
 import { type Cancel, pollTimers, repeat } from '@app/time';
 import { ChangeProgress, type ChangeStatus } from '../../core/membership/change-progress.js';
 import { WORKERS_FEATURE } from '../../core/membership/features.js';
-import { hostOf } from '../../core/membership/hosts.js';
+import { hostOf, hostsIn } from '../../core/membership/hosts.js';
 import {
   allMembers,
   beginChange,
@@ -29,6 +29,7 @@ import type { Decision, EpochAgreement, EpochAgreementPorts } from './epoch-agre
 import type { KnownEpoch } from './epoch-keeper.js';
 import type { Gossip } from './gossip.js';
 import { checkNewcomer } from './newcomer-check.js';
+import { checkWithPeers } from './peer-check.js';
 
 export interface MemberChangesPorts extends Omit<EpochAgreementPorts, 'onAdoptedBy'> {
   readonly agreement: EpochAgreement;
@@ -98,12 +99,19 @@ export class MemberChanges {
         const whatToDo = 'start the nodes that are down, or declare them gone if they will not return';
         return settle(rejected('members-behind', `${names} not known to have left the epoch before ${epoch}: ${whatToDo}`));
       }
-      this.#checkNodes(known, verdict.membership, newcomers, excused, (problem) => {
+      const propose = (problem: ChangeRejection | null): void => {
         if (problem !== null) return settle(problem);
         this.#propose(known, verdict.membership, timeoutMs, (answer) => {
           if (!answer.ok && this.#isOvertakenByAmendment(known)) this.change(change, by, timeoutMs, settle);
           else settle(answer);
         });
+      };
+      this.#checkNodes(known, verdict.membership, newcomers, excused, (problem) => {
+        const isResize = change.kind === 'workers';
+        if (problem !== null || !(isResize || newcomers.length > 1)) return propose(problem);
+        const peers = hostsIn(members).flatMap(({ node }) => (node === this.ports.self || excused.has(node) ? [] : node));
+        // A host begins a change of workers by itself, perhaps while another zone is restarting. Both together would cost a quorum.
+        checkWithPeers(this.ports.ask, peers, newcomers, isResize, propose);
       });
     });
   }
@@ -248,26 +256,24 @@ export class MemberChanges {
     settle: (problem: ChangeRejection | null) => void,
   ): void {
     const hasWorkers = ({ features }: Membership): boolean => features?.includes(WORKERS_FEATURE) === true;
-    if (hasWorkers(joint) === hasWorkers(known.membership)) return this.#checkNewcomers(known, newcomers, settle);
+    if (hasWorkers(joint) === hasWorkers(known.membership)) return this.checkNewcomers(newcomers, settle);
     this.ports.findLacking(WORKERS_FEATURE, (unconfirmed) => {
       const lacking = unconfirmed.filter((node) => !(excused.has(node) && this.ports.isDown(node)));
-      if (lacking.length === 0) return this.#checkNewcomers(known, newcomers, settle);
+      if (lacking.length === 0) return this.checkNewcomers(newcomers, settle);
       const reason = `every node must be up and run a release with workers; waiting for ${lacking.join(', ')}`;
       settle(rejected('feature-unavailable', reason));
     });
   }
 
-  #checkNewcomers(
-    known: KnownEpoch,
-    [member, ...rest]: readonly RingMember[],
-    settle: (problem: ChangeRejection | null) => void,
-  ): void {
-    if (member === undefined) return settle(null);
+  /** @param settle receives the reason why one of the nodes cannot join, or null if all can */
+  checkNewcomers([member, ...rest]: readonly RingMember[], settle: (problem: ChangeRejection | null) => void): void {
+    const { known } = this.ports.keeper;
+    if (member === undefined || known === null) return settle(null);
     const disconnect = this.ports.connectTo(member);
     const stop = checkNewcomer(this.ports, known, member, (problem) => {
       this.#newcomerChecks.delete(stop);
       disconnect();
-      if (problem === null) this.#checkNewcomers(known, rest, settle);
+      if (problem === null) this.checkNewcomers(rest, settle);
       else settle(problem);
     });
     this.#newcomerChecks.add(stop);

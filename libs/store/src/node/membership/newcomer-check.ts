@@ -16,7 +16,7 @@ export interface NewcomerCheckPorts {
 }
 
 /** How long to wait for a response from a node that may still be starting. */
-const RESPOND_WITHIN_MS = 5_000;
+export const RESPOND_WITHIN_MS = 5_000;
 const RETRY_MS = 250;
 const ASK_TIMEOUT_MS = 1_000;
 /** These errors say nothing about the node's release. */
@@ -56,7 +56,7 @@ export function checkNewcomer(
       settle(
         rejected(
           'new-node-unreachable',
-          `${node} does not respond at ${host}:${port}${causeOf(error)}: start it first, and check its name, address and certificate`,
+          `${node} does not respond at ${host}:${port}${causeOf(error)}: start it first, and check its name, address, certificate and firewall`,
         ),
       );
     });

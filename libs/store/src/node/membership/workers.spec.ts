@@ -234,3 +234,33 @@ describe('[M31] the feature', () => {
     expect(ringOf(decodeMembership(bytes).members, 3).slotsOf(nodeId('a2'))).toEqual(us.ring.slotsOf(nodeId('a2')));
   });
 });
+
+describe('a change of workers does not begin', () => {
+  function answerTo(cluster: TestCluster, change: MemberChange): unknown {
+    let answer: unknown;
+    cluster.node('b1').members.change(change, 'ann', 5_000, (given) => (answer = given));
+    cluster.clock.runUntil(() => answer !== undefined, 30_000);
+    return answer;
+  }
+
+  it('until every host can reach the new workers', () => {
+    const cluster = withLargeHost();
+    const change = resize(cluster, 'b1', 2);
+    cluster.network.cut('c1', 'b3');
+    expect(answerTo(cluster, change)).toMatchObject({
+      ok: false,
+      reason: expect.stringMatching(/^c1 reports that b3 does not respond/),
+    });
+    cluster.heal();
+    expect(answerTo(cluster, change)).toMatchObject({ ok: true });
+  });
+
+  it('while a host is down, even if it is not the first such change', () => {
+    const cluster = withLargeHost();
+    cluster.crash('c1');
+    expect(answerTo(cluster, resize(cluster, 'b1', 1))).toMatchObject({
+      ok: false,
+      reason: 'every node must be up; waiting for c1',
+    });
+  });
+});

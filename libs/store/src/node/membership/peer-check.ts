@@ -1,0 +1,35 @@
+/**
+ * Asks the other hosts whether they can reach the new workers of a host. The node that proposes the change is usually on the same
+ * host as those workers, so its own check says nothing about the firewalls between the zones.
+ */
+import type { NodeId, RingMember } from '@app/contracts';
+import { type ChangeRejection, rejected } from '../../core/membership/membership.js';
+import type { AskMember } from './epoch-agreement.js';
+import { RESPOND_WITHIN_MS } from './newcomer-check.js';
+
+const ASK_TIMEOUT_MS = RESPOND_WITHIN_MS + 3_000;
+
+/**
+ * Peers of earlier releases respond without checking.
+ * @param mustRespond whether a peer that does not respond prevents the change
+ * @param settle receives the reason why the change cannot begin, or null if it can
+ */
+export function checkWithPeers(
+  ask: AskMember,
+  peers: readonly NodeId[],
+  newcomers: readonly RingMember[],
+  mustRespond: boolean,
+  settle: (problem: ChangeRejection | null) => void,
+): void {
+  if (peers.length === 0) return settle(null);
+  let waitingCount = peers.length;
+  let problem: ChangeRejection | null = null;
+  for (const peer of peers) {
+    ask(peer, { kind: 'progress', probe: newcomers }, ASK_TIMEOUT_MS, (reply) => {
+      if (reply === null && mustRespond) problem ??= rejected('members-behind', `every node must be up; waiting for ${peer}`);
+      if (reply?.kind === 'progress' && reply.problem !== undefined)
+        problem = rejected('new-node-unreachable', `${peer} reports that ${reply.problem}`);
+      if (--waitingCount === 0) settle(problem);
+    });
+  }
+}
