@@ -1,6 +1,5 @@
 /** Derives the variables of a host's gateway and store node from its directory, its settings and the cluster state. */
 import { existsSync, readFileSync } from 'node:fs';
-import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { type AgentIdentity, type ClusterState, storesIn } from '@app/cluster-agent';
 import { type Environment, type HostAddress, isLoopback, textOfAddresses } from '@app/environment';
@@ -71,7 +70,7 @@ function listenHostFor(advertised: string): string {
   if (isLoopback(advertised)) return advertised;
   const hasIPv6 = Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ family }) => family === 'IPv6'));
   // `::` includes IPv4, but cannot be used if IPv6 is disabled.
-  return hasIPv6 && !isIPv4(advertised) ? '::' : '0.0.0.0';
+  return hasIPv6 ? '::' : '0.0.0.0';
 }
 
 /** If the cluster's variables contain the identity provider's keys themselves, writes these keys to `file`. */

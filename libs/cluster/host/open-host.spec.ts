@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { networkInterfaces, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { change, openState } from '@app/cluster-agent';
@@ -169,12 +169,23 @@ describe('three hosts', () => {
     });
   });
 
+  it('keep the number of workers of the store node, but not that of a gateway beside it', async () => {
+    await variablesOf('c', { role: 'store', workers: '3' });
+    await variablesOf('c', { role: 'gateway', workers: '1' });
+    expect((await variablesOf('c')).store).toMatchObject({ TRIPTYCH_WORKERS: '3' });
+    await variablesOf('c', { workers: '1' });
+  });
+
   it('keep a new address, listen on all addresses for it, and leave the initial members as they were', async () => {
     const before = (await variablesOf('c')).store!;
     await variablesOf('c', { advertise: '192.0.2.7' });
     expect((await variablesOf('c')).store).toMatchObject({
       TRIPTYCH_ADVERTISE: '192.0.2.7',
-      TRIPTYCH_HOST: '0.0.0.0',
+      TRIPTYCH_HOST: Object.values(networkInterfaces())
+        .flat()
+        .some((one) => one?.family === 'IPv6')
+        ? '::'
+        : '0.0.0.0',
       TRIPTYCH_SEEDS: expect.stringMatching(`^192.0.2.7:${ports.c! + 1},`),
       TRIPTYCH_MEMBERS: before.TRIPTYCH_MEMBERS,
     });

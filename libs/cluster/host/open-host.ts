@@ -44,7 +44,8 @@ export async function openHost(
   try {
     for (const { role } of identities) locks.push(lock(files, role, directory));
     if (flags.advertise !== undefined) saveSetting(files.settings, 'TRIPTYCH_ADVERTISE', address.host);
-    if (flags.workers !== undefined) saveWorkers(files.settings, workers);
+    // The store node would reshard at its next start if a gateway beside it changed the saved number.
+    if (flags.workers !== undefined && (flags.role !== 'gateway' || host.store === null)) saveWorkers(files.settings, workers);
     return { ...(await untilStartable(host, identities, directory, ports)), unlock };
   } catch (error) {
     unlock();
