@@ -163,6 +163,15 @@ groups:
           description: Restart or replace the node that is down. Anti-entropy will repair its lists, but more slowly than hints would.
           runbook: docs/reference/monitoring.md#tickets
 
+      - alert: TriptychWorkerRestarts
+        expr: increase(triptych_worker_restarts_total[30m]) > 2
+        labels:
+          severity: ticket
+        annotations:
+          summary: 'Worker {{ $labels.worker }} of {{ $labels.instance }} keeps crashing or hanging'
+          description: Search the log of the host for "a worker has exited".
+          runbook: docs/reference/monitoring.md#tickets
+
       - alert: TriptychCacheNodeDown
         expr: min by (cache_zone, address) (triptych_cache_node_up) == 0
         for: 10m

@@ -184,6 +184,15 @@ describe.skipIf(lacks('namespaces', whyNoNamespaces()))('hosts with several work
     await expect.poll(() => gatewaysBehind(a), POLL).toContain('gateway-a1-w2');
   });
 
+  it('ignore SIGHUP, and restart a worker that is frozen', async () => {
+    await a.shell(`for pid in $(grep -ls '^Name:.node' /proc/[0-9]*/status | cut -d/ -f3); do kill -HUP $pid; done`);
+    await a.shell(`kill -STOP $(ss -ltnpH 'sport = 3013' | sed -E 's/.*pid=([0-9]+).*/\\1/')`);
+    const restarts = async () => (await send('http://a.example:3004/metrics')).body.match(/^triptych_worker_restarts_total.*/gm);
+    const expected = [0, 1, 1].map((count, at) => `triptych_worker_restarts_total{worker="${at + 1}"} ${count}`);
+    await expect.poll(restarts, POLL).toEqual(expected);
+    await expectWorkers(b, { a1: 3, b1: 1, c1: 1 });
+  });
+
   it('answer ok-to-stop and the members commands for a whole host', async () => {
     const { summary, processes } = JSON.parse(await triptych(b, 'ok-to-stop', 'a1', '--wait', '2m', '--json'));
     expect([summary, processes]).toEqual(['ok to stop a1', ['a1', 'a1-w2', 'a1-w3']]);

@@ -209,6 +209,7 @@ tests:
       - { series: 'triptych_backup_behind{job="triptych", instance="supervisor", to="/backup"}', values: '1x600' }
       - { series: 'triptych_damaged_rows{job="triptych", instance="a1"}', values: '2x600' }
       - { series: 'triptych_hints_dropped_total{job="triptych", instance="a1"}', values: '0+1x600' }
+      - { series: 'triptych_worker_restarts_total{job="triptych", instance="a1", worker="2"}', values: '0+1x600' }
       - { series: 'triptych_membership_strangers{job="triptych", instance="a1"}', values: '1x600' }
       - { series: 'triptych_problems{job="triptych", instance="gateway-a", kind="secret"}', values: '1x600' }
       - { series: 'triptych_problems{job="triptych", instance="a1", kind="handshake"}', values: '0x600' }
@@ -223,6 +224,7 @@ tests:
           - { labels: '{alertname="TriptychBackupBehind", instance="supervisor"}', value: 1 }
           - { labels: '{alertname="TriptychDamagedRows", instance="a1"}', value: 1 }
           - { labels: '{alertname="TriptychHintsDropped", instance="a1"}', value: 1 }
+          - { labels: '{alertname="TriptychWorkerRestarts", instance="a1"}', value: 1 }
           - { labels: '{alertname="TriptychStrangers", instance="a1"}', value: 1 }
           - { labels: '{alertname="TriptychProblem", instance="gateway-a"}', value: 1 }
           - { labels: '{alertname="TriptychCertificate", instance="a1"}', value: 1 }

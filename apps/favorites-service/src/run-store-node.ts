@@ -4,7 +4,7 @@ import { reloadedAdminToken } from '@app/admin-api';
 import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
 import { ConfigurationError, type Environment, storeConfiguration, type StoreConfiguration } from '@app/environment';
 import { createLogger, SummarizedLog } from '@app/logging';
-import { releaseIn, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
+import { ignoreHangUps, releaseIn, saveMemoryWhenIdle, tuneV8 } from '@app/runtime';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { systemClock } from '@app/time';
@@ -26,6 +26,7 @@ export async function runStoreNode(environment: Environment): Promise<never> {
   let configuration: StoreConfiguration | null = null;
   try {
     saveMemoryWhenIdle();
+    ignoreHangUps();
     systemClock.activity.start();
     configuration = storeConfiguration(environment);
     await run(configuration, environment);

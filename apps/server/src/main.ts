@@ -8,7 +8,7 @@ import { runStoreNode } from '@app/favorites-service';
 import { AppModule, runGateway } from '@app/gateway';
 import { workerCount } from '@app/environment';
 import { openHost, readServeFlags, rolesOfVariables } from '@app/host';
-import { disableFastApiCalls, releaseIn, respondTo, type WorkerChannel, workerChannel } from '@app/runtime';
+import { disableFastApiCalls, ignoreHangUps, releaseIn, respondTo, type WorkerChannel, workerChannel } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { runServer } from './run-server.js';
 import { needsSupervisor, superviseWorkers } from './workers/supervisor.js';
@@ -31,7 +31,8 @@ async function prepare(): Promise<WorkerStart | null> {
     const { directory, application, role } = flags;
     if (application !== undefined && !existsSync(application))
       throw new UsageError(`--gateway ${application} does not exist: build your application first`);
-    const ports = { environment: process.env, release: releaseIn(BUILD), signal: stopped.signal };
+    const release = releaseIn(BUILD);
+    const ports = { environment: process.env, release, signal: stopped.signal };
     const host = directory === undefined ? null : await openHost(directory, flags, ports);
     if (host !== null) process.once('exit', host.unlock);
     stopped.signal.throwIfAborted();
@@ -39,7 +40,7 @@ async function prepare(): Promise<WorkerStart | null> {
     const start = { ...(store && { store }), ...(gateway && { gateway }), application };
     const count = workerCount(flags, (store ?? gateway)!);
     if (!needsSupervisor(start, count)) return start;
-    await superviseWorkers(start, count, import.meta.filename);
+    await superviseWorkers(start, count, import.meta.filename, () => releaseIn(BUILD) !== release);
     return null;
   } catch (error) {
     if (stopped.signal.aborted) process.exit(0);
@@ -80,6 +81,7 @@ function run({ store, gateway, application }: WorkerStart): unknown {
 }
 
 disableFastApiCalls();
+ignoreHangUps();
 const channel = workerChannel();
 const start = await (channel === null ? prepare() : startOfWorker(channel));
 if (start !== null) await run(start);

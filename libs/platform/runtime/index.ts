@@ -2,7 +2,7 @@ export { concurrently } from './concurrently.js';
 export { saveMemoryWhenIdle } from './idle-memory.js';
 export { nodeVersionProblem, requireRecentNode } from './node-version.js';
 export { releaseIn } from './release.js';
-export { onStopSignals, STOP_SIGNALS } from './stop-signals.js';
+export { ignoreHangUps, onStopSignals, STOP_SIGNALS } from './stop-signals.js';
 export { lastUnlessAborted, unlessAborted } from './unless-aborted.js';
 export { disableFastApiCalls, disablePretenuring, tuneV8 } from './v8-tuning.js';
 export { retried, sleep, waitUntil } from './waiting.js';

@@ -20,3 +20,6 @@ export function onStopSignals(first: (signal: NodeJS.Signals) => void, again: ()
   for (const signal of STOP_SIGNALS) process.on(signal, asked);
   return () => STOP_SIGNALS.forEach((signal) => process.off(signal, asked));
 }
+
+/** Keeps a server running when its terminal closes or logrotate signals it. Node undoes the effect of `nohup` when it starts. */
+export const ignoreHangUps = (): void => void process.on('SIGHUP', () => {});

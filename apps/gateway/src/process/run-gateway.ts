@@ -4,7 +4,15 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { Logger } from 'pino';
 import { CLUSTER_AGENT, exitWhenExpelled } from '@app/cluster-agent';
 import { ConfigurationError, type GatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
-import { disablePretenuring, requireRecentNode, saveMemoryWhenIdle, tuneV8, waitUntil, workerChannel } from '@app/runtime';
+import {
+  ignoreHangUps,
+  disablePretenuring,
+  requireRecentNode,
+  saveMemoryWhenIdle,
+  tuneV8,
+  waitUntil,
+  workerChannel,
+} from '@app/runtime';
 import { answerHelp, usageOfProcess } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
@@ -30,6 +38,7 @@ export async function runGateway(
   try {
     requireRecentNode('A gateway');
     saveMemoryWhenIdle();
+    ignoreHangUps();
     const app = await createGateway(await ProcessModule.around(module, process.env));
     exitWhenExpelled(app.get(CLUSTER_AGENT.gateway), app.get<Logger>(LOGGER));
     await configure(app);

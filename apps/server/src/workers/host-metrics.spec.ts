@@ -5,6 +5,7 @@ import { hostMetrics } from './host-metrics.js';
 const workersThatReply = (...replies: (string | null | undefined)[]) =>
   replies.map((reply, at) => ({
     number: at + 1,
+    restartCount: at,
     start: { store: { TRIPTYCH_NODE_ID: `a1-w${at + 1}` }, application: undefined },
     ask: async (question: string) => (question === 'store members' ? undefined : reply),
   }));
@@ -22,6 +23,9 @@ it('labels the samples of each worker, keeps each metric together, and skips a w
       '# TYPE calls_total counter',
       'calls_total{worker="1",route="/a b{c}"} 7',
       'calls_total{worker="3",route="/a b{c}"} 7',
+      '# HELP triptych_worker_restarts_total Restarts of a worker after a crash or a hang.',
+      '# TYPE triptych_worker_restarts_total counter',
+      ...[1, 2, 3].map((number) => `triptych_worker_restarts_total{worker="${number}"} ${number - 1}`),
       '',
     ].join('\n'),
   );

@@ -1,9 +1,9 @@
 /** The metrics ports of a host with several workers. Each serves the metrics and the health of all workers in one role. */
 import type { Role } from '@app/host';
-import type { MetricsPorts } from '@app/metrics';
+import { type MetricsPorts, MetricsText } from '@app/metrics';
 import type { WorkerProcess } from './worker-process.js';
 
-type Worker = Pick<WorkerProcess, 'number' | 'start' | 'ask'>;
+type Worker = Pick<WorkerProcess, 'number' | 'start' | 'ask' | 'restartCount'>;
 
 export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<MetricsPorts, 'log'> {
   const askAll = (what: 'metrics' | 'obstacle'): Promise<{ number: number; text: string | null | undefined }[]> =>
@@ -13,7 +13,13 @@ export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<
       const texts = (await askAll('metrics')).flatMap(({ number, text }) => (text ? { number, text } : []));
       // An empty response would count as a successful scrape, so no alert would fire for this host.
       if (texts.length === 0) throw new Error('no worker responds');
-      return mergedMetrics(texts);
+      const restarts = workers().map(({ number, restartCount }) => [{ worker: String(number) }, restartCount] as const);
+      const own = new MetricsText().counter(
+        'triptych_worker_restarts_total',
+        'Restarts of a worker after a crash or a hang.',
+        restarts,
+      );
+      return mergedMetrics(texts) + String(own);
     },
     /** Any gateway can serve any request, whereas each store node holds rows that the host's other workers lack. */
     async obstacle() {

@@ -25,9 +25,15 @@ export const needsSupervisor = ({ store, gateway }: RoleVariables, count: number
 /**
  * Starts the workers. The process exits once they have stopped.
  * @param first what the first worker runs
+ * @param isUpgraded returns whether `program` now belongs to another release than this process
  * @throws UsageError if the host cannot have several workers; ConfigurationError; EADDRINUSE
  */
-export async function superviseWorkers(first: WorkerStart, count: number, program: string): Promise<void> {
+export async function superviseWorkers(
+  first: WorkerStart,
+  count: number,
+  program: string,
+  isUpgraded: () => boolean,
+): Promise<void> {
   const { application: _, ...variables } = first;
   const configurations = rolesIn(variables).map(([role, environment]) => ({ role, ...configurationOf[role](environment) }));
   const problem = 'a host with several workers needs';
@@ -41,10 +47,10 @@ export async function superviseWorkers(first: WorkerStart, count: number, progra
   }
   const { role, nodeId: node, zone, logLevel } = configurations[0]!;
   const log = createLogger({ role, node, zone }, logLevel);
-  const supervisor = new Supervisor(first, variables, count, program, log);
+  const supervisor = new Supervisor(first, variables, count, program, isUpgraded, log);
   for (const { role: served, metrics } of configurations)
     if (metrics !== undefined) serveMetrics(metrics, { ...hostMetrics(served, () => supervisor.workersIn(served)), log });
-  for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => supervisor.stop('SIGTERM'));
+  process.on('SIGTERM', () => supervisor.stop('SIGTERM'));
   for (const event of ['SIGINT', 'disconnect']) process.on(event, () => supervisor.stop('SIGINT'));
 }
 
@@ -59,6 +65,7 @@ class Supervisor implements WorkerOwner {
     private readonly variables: RoleVariables,
     private readonly count: number,
     readonly program: string,
+    private readonly isUpgraded: () => boolean,
     readonly log: Logger,
   ) {
     this.#workers.set(1, new WorkerProcess(1, first, this));
@@ -80,6 +87,13 @@ class Supervisor implements WorkerOwner {
     // While no gateway is ready, one must still listen, so that it can report the reason.
     const isPortOpen = this.workersIn('gateway').some(({ isListening }) => isListening);
     return { count: this.count, listensWhenReady: number > 1 || isPortOpen };
+  }
+
+  mayRestart(): boolean {
+    if (!this.isUpgraded()) return true;
+    this.log.error('stopping the host, because a worker must restart and another release has been installed');
+    this.stop('SIGTERM', 1);
+    return false;
   }
 
   onListening(worker: WorkerProcess): void {

@@ -22,7 +22,7 @@ class Child extends EventEmitter {
   }
 }
 
-function supervised(ticksIfAsleep: () => number | null) {
+function supervised(ticksIfAsleep: () => number | null, mayRestart = true) {
   const clock = new SimClock();
   const children: Child[] = [];
   const hungAtExit: boolean[] = [];
@@ -30,6 +30,7 @@ function supervised(ticksIfAsleep: () => number | null) {
     log: pino({ level: 'silent' }),
     program: 'worker',
     termsFor: () => ({ count: 2, listensWhenReady: true }),
+    mayRestart: () => mayRestart,
     onListening: () => {},
     onUsage: () => {},
     onExit: ({ hasHung }: WorkerProcess) => hungAtExit.push(hasHung) > 0,
@@ -59,7 +60,7 @@ describe('a worker that does not listen yet', () => {
   it.each([
     ['responds while it waits for its cluster', true, () => 5],
     ['is running, or waits for a core or a disk', false, () => null],
-    ['uses a little CPU time every few minutes', false, () => Math.floor(checks++ / 30)],
+    ['uses a little CPU time every few minutes', false, () => Math.floor(checks++ / 400)],
   ])('is not killed if it %s', async (_, responds, ticks) => {
     const { child, pass } = supervised(ticks);
     child.responds = responds;
@@ -76,4 +77,35 @@ it('a worker that listens is killed after a minute without a response, even if i
   expect(child.killedBy).toBeUndefined();
   await pass(15);
   expect(child.killedBy).toBe('SIGKILL');
+});
+
+it('a worker that listens is restarted within 3 seconds if it is frozen', async () => {
+  const { worker, child, children, pass } = supervised(() => 5);
+  child.responds = true;
+  child.emit('message', { type: 'listening' });
+  await pass(300);
+  child.responds = false;
+  await pass(2);
+  expect(child.killedBy).toBeUndefined();
+  await pass(1);
+  expect(child.killedBy).toBe('SIGKILL');
+  await pass(1);
+  expect([children.length, worker.restartCount]).toEqual([2, 1]);
+});
+
+it('a worker whose responses are slow is not killed', async () => {
+  const { child, pass } = supervised(() => null);
+  child.emit('message', { type: 'listening' });
+  for (let i = 0; i < 20; i++) {
+    await pass(10);
+    child.emit('message', { type: 'reply', id: 0, text: null });
+  }
+  expect(child.killedBy).toBeUndefined();
+});
+
+it('a worker is not restarted if its owner objects', async () => {
+  const { child, children, pass } = supervised(() => null, false);
+  child.kill('SIGKILL');
+  await pass(60);
+  expect(children).toHaveLength(1);
 });

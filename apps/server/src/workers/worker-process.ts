@@ -17,6 +17,8 @@ export interface WorkerOwner {
   /** The program that a worker runs. */
   readonly program: string;
   termsFor(worker: WorkerProcess): WorkerTerms;
+  /** Called just before a worker is restarted. */
+  mayRestart(): boolean;
   onListening(worker: WorkerProcess): void;
   onUsage(worker: WorkerProcess, message: WorkerMessage): void;
   /** Called if the worker exits without having been stopped. Returns whether to restart it. */
@@ -32,16 +34,14 @@ interface WorkerPorts {
 const RESTART_MS = [250, 30_000] as const;
 /** A worker that ran for this long restarts without delay. */
 const STEADY_MS = 60_000;
+/** The limits below count checks rather than time, so that a pause of the whole host kills no worker. */
+const CHECK_EVERY_MS = 750;
 /**
- * A hung worker still receives its share of the connections. The limit counts missed pings rather than time, so that a pause of the
- * whole host kills no worker.
+ * For how many checks a worker may leave a ping without a response, and for how many of those it may also be asleep and use no
+ * CPU time. A hung worker that listens still receives its share of the connections, but one that is running or waiting for a disk
+ * may only be overloaded. Recovery blocks the event loop of a starting worker for a time that depends on the table.
  */
-const PING = { everyMs: 10_000, missedMax: 6 };
-/**
- * Recovery blocks the event loop of a starting worker for a time that depends on the table. Until the worker listens, a ping
- * therefore counts as missed only if the process has also been asleep, and has used no CPU time since the previous ping.
- */
-const STARTING_MISSED_MAX = 60;
+const LIMITS = { listening: { silent: 80, asleep: 3 }, starting: { silent: Infinity, asleep: 800 } };
 const REPLY_TIMEOUT_MS = 3_000;
 
 export class WorkerProcess {
@@ -49,8 +49,11 @@ export class WorkerProcess {
   hasListened = false;
   /** Whether the latest process was killed because it did not respond. */
   hasHung = false;
+  restartCount = 0;
   #child: ChildProcess | undefined;
   #isStopping = false;
+  /** Whether the worker has sent nothing since it was pinged. */
+  #isAwaited = false;
   #failures = 0;
   #lastId = 0;
   #cancelTimer: Cancel = () => {};
@@ -111,6 +114,7 @@ export class WorkerProcess {
     const child = (this.#child = this.ports.fork(owner.program, [], { env, serialization: 'advanced' }));
     const startedMs = this.ports.clock.monotonicMs();
     child.on('message', (message: WorkerMessage | { readonly type: 'listening' }) => {
+      this.#isAwaited = false;
       if (message.type === 'listening') this.#onListening();
       else if (message.type === 'reply') this.#replies.get(message.id)?.(message.text);
       else if (message.type === 'usage') owner.onUsage(this, message);
@@ -125,41 +129,47 @@ export class WorkerProcess {
       this.#failures = this.ports.clock.monotonicMs() - startedMs > STEADY_MS ? 1 : this.#failures + 1;
       const restartInMs = Math.round(backoffMs(this.#failures, ...RESTART_MS, systemRandom.fraction()));
       owner.log.error({ worker: this.number, code, signal, restartInMs }, 'a worker has exited');
-      this.#cancelTimer = this.ports.clock.after(restartInMs, () => this.#fork());
+      this.#cancelTimer = this.ports.clock.after(restartInMs, () => {
+        if (!owner.mayRestart()) return;
+        this.restartCount++;
+        this.#fork();
+      });
     });
     this.send(this.start);
     this.hasHung = false;
-    let ticks: number | null = null;
-    this.#killIfHung(STARTING_MISSED_MAX, () => {
-      const before = ticks;
-      ticks = child.pid === undefined ? null : this.ports.ticksIfAsleep(child.pid);
-      return ticks === null || ticks !== before;
-    });
+    this.#isAwaited = false;
+    this.#killIfHung(child);
   }
 
   #onListening(): void {
     if (this.isListening) return;
     this.isListening = this.hasListened = true;
-    this.#cancelTimer();
-    this.#killIfHung(PING.missedMax);
     this.owner.onListening(this);
   }
 
-  /** @param isWorking returns true if a missed ping should be ignored */
-  #killIfHung(missedMax: number, isWorking = (): boolean => false): void {
-    const child = this.#child;
-    let missed = 0;
-    const ping = async (): Promise<void> => {
-      missed = (await this.ask('ping')) === undefined && !isWorking() ? missed + 1 : 0;
-      if (missed < missedMax || child !== this.#child) return;
+  #killIfHung(child: ChildProcess): void {
+    let [silentCount, asleepCount] = [0, 0];
+    let lastTicks: number | null = null;
+    const ping = (): void => this.send({ type: 'ask', id: 0, question: 'ping' });
+    const check = (): void => {
+      if (!this.#isAwaited) {
+        [silentCount, asleepCount, lastTicks] = [0, 0, null];
+        this.#isAwaited = true;
+        return ping();
+      }
+      ping();
+      const ticks = child.pid === undefined ? null : this.ports.ticksIfAsleep(child.pid);
+      silentCount++;
+      asleepCount = ticks === null ? 0 : ticks === lastTicks ? asleepCount + 1 : 1;
+      lastTicks = ticks;
+      const limits = LIMITS[this.isListening ? 'listening' : 'starting'];
+      // A worker that is stopping may be waiting for its threads to close the store.
+      const isBlocked = asleepCount >= limits.asleep && !(this.#isStopping && this.isListening);
+      if (silentCount < limits.silent && !isBlocked) return;
       this.owner.log.error({ worker: this.number }, 'killing an unresponsive worker');
       this.hasHung = true;
-      child?.kill('SIGKILL');
+      child.kill('SIGKILL');
     };
-    this.#cancelTimer = repeat(
-      this.ports.clock,
-      () => PING.everyMs,
-      () => void ping(),
-    );
+    this.#cancelTimer = repeat(this.ports.clock, () => CHECK_EVERY_MS, check);
   }
 }
