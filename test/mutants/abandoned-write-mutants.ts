@@ -30,11 +30,20 @@ export const ABANDONED_WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-write-begins-before-its-fin',
     breaks: 'HTTP: a write that may have been sent during a partition waits for its hang-up',
-    file: 'apps/gateway/src/http/late-arrivals.ts',
-    find: 'activity.lastMs < this.#partitionEndedMs',
+    file: 'apps/gateway/src/http/partition-watch.ts',
+    find: 'sinceMs < this.#endedMs',
     replace: 'false',
     foundBy: GATEWAY_SPEC,
     test: 'long after the partition',
+  },
+  {
+    name: 'late-handshake-looks-new',
+    breaks: 'HTTP: a write that may have been sent during a partition waits for its hang-up',
+    file: 'apps/gateway/src/http/partition-watch.ts',
+    find: 'nowMs < this.#retransmittingUntilMs',
+    replace: 'false',
+    foundBy: GATEWAY_SPEC,
+    test: 'if its connection is new',
   },
   {
     name: 'handler-writes-after-hang-up',

@@ -21,5 +21,17 @@ export function onStopSignals(first: (signal: NodeJS.Signals) => void, again: ()
   return () => STOP_SIGNALS.forEach((signal) => process.off(signal, asked));
 }
 
-/** Keeps a server running when its terminal closes or logrotate signals it. Node undoes the effect of `nohup` when it starts. */
-export const ignoreHangUps = (): void => void process.on('SIGHUP', () => {});
+/** Marks the listener, because a team's application has its own copy of this module. */
+const IGNORES = Symbol.for('triptych.ignores-hang-ups');
+
+/**
+ * Keeps a server running when its terminal closes or logrotate signals it. Node undoes the effect of `nohup` when it starts. An
+ * application with its own listener keeps its behavior: Nest's shutdown hooks raise the signal again in order to exit.
+ */
+export function ignoreHangUps(): void {
+  if (process.listeners('SIGHUP').some((listener) => IGNORES in listener)) return;
+  const ignore = (): void => {
+    if (process.listenerCount('SIGHUP') > 1) process.off('SIGHUP', ignore);
+  };
+  process.prependListener('SIGHUP', Object.assign(ignore, { [IGNORES]: true }));
+}

@@ -7,7 +7,8 @@
  *
  * A paused virtual machine may stop all its clocks, so that it cannot notice the pause, and resumes its abandoned writes. Its
  * peers notice instead, because its requests suddenly appear late. They keep treating them as late, on new connections too, until
- * every write from before the pause has timed out on the sender's clock. A prompt round trip then resets the baseline.
+ * the writes from before the pause have reached the default timeout on the sender's clock. A prompt round trip then resets the
+ * baseline.
  */
 import { WRITE_BUDGET } from '@app/contracts';
 

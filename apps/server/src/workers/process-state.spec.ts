@@ -1,28 +1,33 @@
-import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { ticksIfAsleep } from './process-state.js';
 
-const ticksOf = (name: string, state: string): number | null =>
-  ticksIfAsleep(
-    7,
-    (file) => `7 (${name}) ${file.includes('/8/') ? state : 'S'} 1 7 7 0 -1 4194304 900 0 3 0 120 30 4 5 20 0 11 0 5000\n`,
-    () => ['7', '8'],
-  );
+const POLL = { timeout: 30_000 };
 
-it('a process has ticks only while all its threads are asleep or stopped, whatever its name', () =>
-  fc.assert(
-    fc.property(fc.oneof(fc.string(), fc.constant('a) R (b')), (name) => {
-      expect(['S', 'T', 'R', 'D', 'Z'].map((state) => ticksOf(name, state))).toEqual([300, 300, null, null, null]);
-    }),
-  ));
+/** Starts a shell with an awkward name. The script prints a line when it is ready. */
+async function shell(script: string): Promise<number> {
+  const child = spawn('bash', ['-c', `printf 'a) R (b' > /proc/$$/comm; ${script}`], { detached: true });
+  onTestFinished(() => void process.kill(-child.pid!, 'SIGKILL'));
+  await once(child.stdout, 'data');
+  return child.pid!;
+}
 
-it('a process whose state cannot be read has no ticks', () => {
-  expect(ticksIfAsleep(-1)).toBeNull();
-  expect(
-    ticksIfAsleep(
-      7,
-      () => '7 (node) S 1',
-      () => ['7'],
-    ),
-  ).toBeNull();
+describe.runIf(process.platform === 'linux')('a process', () => {
+  it('has ticks if it is blocked', async () => {
+    const pid = await shell('echo; read');
+    await expect.poll(() => ticksIfAsleep(pid), POLL).toBeGreaterThanOrEqual(0);
+  });
+
+  it.each([
+    ['is running', 'echo; while :; do :; done'],
+    ['waits for a child', '(echo; read); true'],
+  ])('has no ticks if it %s, until it is stopped', async (_, script) => {
+    const pid = await shell(script);
+    expect(Array.from({ length: 10 }, () => ticksIfAsleep(pid))).toEqual(Array(10).fill(null));
+    process.kill(pid, 'SIGSTOP');
+    await expect.poll(() => ticksIfAsleep(pid), POLL).toBeGreaterThanOrEqual(0);
+  });
 });
+
+it('a process whose state cannot be read has no ticks', () => expect(ticksIfAsleep(-1)).toBeNull());

@@ -89,9 +89,9 @@ class Supervisor implements WorkerOwner {
     return { count: this.count, listensWhenReady: number > 1 || isPortOpen };
   }
 
-  mayRestart(): boolean {
+  mayStart(): boolean {
     if (!this.isUpgraded()) return true;
-    this.log.error('stopping the host, because a worker must restart and another release has been installed');
+    this.log.error('stopping the host, because a worker must start and another release has been installed');
     this.stop('SIGTERM', 1);
     return false;
   }
@@ -142,7 +142,7 @@ class Supervisor implements WorkerOwner {
       const running = this.#workers.get(number);
       if (running !== undefined && rolesIn(roles).every(([role]) => running.start[role] !== undefined)) continue;
       if (running !== undefined) await running.stop('SIGINT');
-      if (this.#stopping.signal.aborted) return;
+      if (this.#stopping.signal.aborted || !this.mayStart()) return;
       this.#workers.set(number, new WorkerProcess(number, { ...roles, application: this.first.application }, this));
     }
   }

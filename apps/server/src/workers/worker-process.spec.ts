@@ -22,7 +22,7 @@ class Child extends EventEmitter {
   }
 }
 
-function supervised(ticksIfAsleep: () => number | null, mayRestart = true) {
+function supervised(ticksIfAsleep: () => number | null, mayStart = true) {
   const clock = new SimClock();
   const children: Child[] = [];
   const hungAtExit: boolean[] = [];
@@ -30,7 +30,7 @@ function supervised(ticksIfAsleep: () => number | null, mayRestart = true) {
     log: pino({ level: 'silent' }),
     program: 'worker',
     termsFor: () => ({ count: 2, listensWhenReady: true }),
-    mayRestart: () => mayRestart,
+    mayStart: () => mayStart,
     onListening: () => {},
     onUsage: () => {},
     onExit: ({ hasHung }: WorkerProcess) => hungAtExit.push(hasHung) > 0,

@@ -18,7 +18,7 @@ export interface WorkerOwner {
   readonly program: string;
   termsFor(worker: WorkerProcess): WorkerTerms;
   /** Called just before a worker is restarted. */
-  mayRestart(): boolean;
+  mayStart(): boolean;
   onListening(worker: WorkerProcess): void;
   onUsage(worker: WorkerProcess, message: WorkerMessage): void;
   /** Called if the worker exits without having been stopped. Returns whether to restart it. */
@@ -130,7 +130,7 @@ export class WorkerProcess {
       const restartInMs = Math.round(backoffMs(this.#failures, ...RESTART_MS, systemRandom.fraction()));
       owner.log.error({ worker: this.number, code, signal, restartInMs }, 'a worker has exited');
       this.#cancelTimer = this.ports.clock.after(restartInMs, () => {
-        if (!owner.mayRestart()) return;
+        if (!owner.mayStart()) return;
         this.restartCount++;
         this.#fork();
       });

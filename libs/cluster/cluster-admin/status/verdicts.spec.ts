@@ -335,6 +335,7 @@ describe('a host with several workers', () => {
     expect(stopVerdict(pending, ['b1']).summary).toBe('not ok to stop b1: a1 is changing from 3 to 4 workers');
     expect([stopVerdict(pending, ['a1']).ok, stopVerdict(pending, ['gateway-b1']).ok]).toEqual([true, true]);
     expect(stopVerdict(wanting({ a1: 3, b1: 1, c1: 1 }), ['b1']).ok).toBe(true);
+    expect(stopVerdict(wanting({ a1: 4, b1: 2, c1: 1 }), ['b1']).ok, 'to revert its own change').toBe(true);
     expect(stopVerdict(wanting({ a1: 4, b1: 1, c1: undefined }), ['c1']).ok, 'c1 awaits its upgrade').toBe(true);
   });
 

@@ -107,13 +107,15 @@ function unreadyGateway({ gateways }: Survey, stopping: readonly string[]): stri
 
 /**
  * A host begins its change of workers by itself, and needs both other zones until the change has ended. The change cannot begin
- * while a store node is down or runs a release without workers, so stopping such a node must remain possible.
+ * while a store node is down or runs a release without workers, so stopping such a node must remain possible. So must
+ * stopping a host whose own change is stuck.
  */
 function imminentChange(survey: Survey, stopping: readonly string[]): string | null {
   const members = membershipOf(survey)?.members ?? [];
   if (!members.some(({ node }) => stopping.includes(node))) return null;
   if (members.some(({ node }) => survey.stores.get(node)?.workers === undefined)) return null;
-  return workerChangesOf(survey).find(({ process }) => !stopping.includes(process))?.detail ?? null;
+  const changes = workerChangesOf(survey);
+  return changes.some(({ process }) => stopping.includes(process)) ? null : (changes[0]?.detail ?? null);
 }
 
 function survivalOf(survey: Survey): Survival {

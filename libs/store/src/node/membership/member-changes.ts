@@ -12,7 +12,7 @@ import type { NodeId, RingMember } from '@app/contracts';
 import { type Cancel, pollTimers, repeat } from '@app/time';
 import { ChangeProgress, type ChangeStatus } from '../../core/membership/change-progress.js';
 import { WORKERS_FEATURE } from '../../core/membership/features.js';
-import { hostOf, hostsIn } from '../../core/membership/hosts.js';
+import { hostOf } from '../../core/membership/hosts.js';
 import {
   allMembers,
   beginChange,
@@ -109,7 +109,7 @@ export class MemberChanges {
       this.#checkNodes(known, verdict.membership, newcomers, excused, (problem) => {
         const isResize = change.kind === 'workers';
         if (problem !== null || !(isResize || newcomers.length > 1)) return propose(problem);
-        const peers = hostsIn(members).flatMap(({ node }) => (node === this.ports.self || excused.has(node) ? [] : node));
+        const peers = members.filter(({ node }) => node !== this.ports.self && !excused.has(node));
         // A host begins a change of workers by itself, perhaps while another zone is restarting. Both together would cost a quorum.
         checkWithPeers(this.ports.ask, peers, newcomers, isResize, propose);
       });

@@ -2,7 +2,7 @@
  * Asks the other hosts whether they can reach the new workers of a host. The node that proposes the change is usually on the same
  * host as those workers, so its own check says nothing about the firewalls between the zones.
  */
-import type { NodeId, RingMember } from '@app/contracts';
+import type { RingMember } from '@app/contracts';
 import { type ChangeRejection, rejected } from '../../core/membership/membership.js';
 import type { AskMember } from './epoch-agreement.js';
 import { RESPOND_WITHIN_MS } from './newcomer-check.js';
@@ -16,7 +16,7 @@ const ASK_TIMEOUT_MS = RESPOND_WITHIN_MS + 3_000;
  */
 export function checkWithPeers(
   ask: AskMember,
-  peers: readonly NodeId[],
+  peers: readonly RingMember[],
   newcomers: readonly RingMember[],
   mustRespond: boolean,
   settle: (problem: ChangeRejection | null) => void,
@@ -24,8 +24,9 @@ export function checkWithPeers(
   if (peers.length === 0) return settle(null);
   let waitingCount = peers.length;
   let problem: ChangeRejection | null = null;
-  for (const peer of peers) {
-    ask(peer, { kind: 'progress', probe: newcomers }, ASK_TIMEOUT_MS, (reply) => {
+  for (const { node: peer, workerOf } of peers) {
+    // The workers of a host share its firewall.
+    ask(peer, { kind: 'progress', probe: workerOf === undefined ? newcomers : [] }, ASK_TIMEOUT_MS, (reply) => {
       if (reply === null && mustRespond) problem ??= rejected('members-behind', `every node must be up; waiting for ${peer}`);
       if (reply?.kind === 'progress' && reply.problem !== undefined)
         problem = rejected('new-node-unreachable', `${peer} reports that ${reply.problem}`);

@@ -255,12 +255,12 @@ describe('a change of workers does not begin', () => {
     expect(answerTo(cluster, change)).toMatchObject({ ok: true });
   });
 
-  it('while a host is down, even if it is not the first such change', () => {
+  it.each(['c1', 'a2'])('while %s is down, even if it is not the first such change', (name) => {
     const cluster = withLargeHost();
-    cluster.crash('c1');
+    cluster.crash(name);
     expect(answerTo(cluster, resize(cluster, 'b1', 1))).toMatchObject({
       ok: false,
-      reason: 'every node must be up; waiting for c1',
+      reason: `every node must be up; waiting for ${name}`,
     });
   });
 });
