@@ -4,14 +4,14 @@ import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
 import { freePortBlock } from '@app/local-cluster';
 import type { DrillReport } from '../../apps/drill/src/report/drill-report.js';
 import type { Rows } from '../../examples/because-you-liked/src/because-you-liked/because-you-liked.service.js';
 import { eventually, isAlive } from '../../libs/local-cluster/src/testing/condition.js';
 import { installPackage, type InstalledPackage } from '../support/installed-package.js';
-import { untilServed } from '../support/patient-requests.js';
+import { strictCall, strictly } from '../support/strict-requests.js';
 
 const START_MS = 90_000;
 const RELOAD_MS = 90_000;
@@ -33,16 +33,10 @@ function send(through: string, route: string, method = 'GET'): Promise<Response>
   return fetch(`http://127.0.0.1:${port}/v1/users/ann/${route}`, { method });
 }
 
-/** Repeats a request that a gateway sheds before the route runs, as it does while a busy machine stalls it. */
 async function rowsThrough(through: string): Promise<Rows> {
-  const { status, text } = await untilServed(
-    async () => {
-      const response = await send(through, 'because-you-liked');
-      return { status: response.status, text: await response.text() };
-    },
-    (reply) => reply.text.includes('GATEWAY_OVERLOADED'),
-  );
-  expect(status, text).toBe(200);
+  const response = await strictly(() => send(through, 'because-you-liked'));
+  const text = await response.text();
+  expect(response.status, text).toBe(200);
   return JSON.parse(text) as Rows;
 }
 
@@ -131,13 +125,13 @@ it('errors appear with their file and line, and the next good save recovers', as
 });
 
 it('is not degraded when all is well, and a film on the list disappears in another zone', async () => {
-  /** Returns the titles in the first response that is not degraded. */
+  /** Returns the titles in a response, which only a stall may degrade. */
   const titles = (): Promise<unknown> =>
-    vi.waitFor(async () => {
+    strictCall(async () => {
       const { rows, degraded } = await rowsThrough('gateway-c');
       expect(degraded).toBe(false);
       return rows[0]?.films.map(({ title }) => title);
-    }, RELOAD_MS);
+    });
   // The first requests after a restart run cold code, and may time out.
   await expect.poll(async () => (await underLoad()).some(({ degraded }) => degraded), { timeout: RELOAD_MS }).toBe(false);
   expect(await titles()).toEqual(['The Matrix', 'Memento', 'Alien', 'The Prestige', 'Minority Report']);
@@ -168,14 +162,13 @@ it("a drill of the project's routes shows the fallback of its service", async ()
 });
 
 it('responds on time and degraded while the service is slow or dead, and a zone is killed', async () => {
-  // No request may miss its deadline, so the deadline must outlast the stalls of a busy machine.
-  await triptych('settings', 'page-time=500%');
   process.kill(standInPid, 'SIGSTOP');
   const whileSlow = await underLoad(() => triptych('process', 'kill', 'zone-b'));
   process.kill(standInPid, 'SIGKILL');
   const whileDead = await underLoad();
   expect([...whileSlow, ...whileDead].filter(({ degraded }) => !degraded)).toEqual([]);
-  expect(whileDead.at(-1)).toMatchObject({ rows: [{ films: [{ title: 'The Godfather' }, { title: 'Toy Story' }] }] });
+  const fallback = { rows: [{ films: [{ title: 'The Godfather' }, { title: 'Toy Story' }] }] };
+  await strictCall(async () => expect(await rowsThrough('gateway-a')).toMatchObject(fallback));
 });
 
 it('Ctrl-C stops everything', async () => {
