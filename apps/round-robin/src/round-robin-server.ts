@@ -28,6 +28,7 @@ import {
   PROBLEM_JSON,
   ProtocolErrors,
   readRestBeforeClosing,
+  respondAfterHalfClose,
   traceIds,
   unavailableStream,
   unlessHungUp,
@@ -163,6 +164,7 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
     forward(incoming, outgoing, turn, 0);
   });
   keepRequestOrder(server);
+  respondAfterHalfClose(server, systemClock);
   const protocolErrors = new ProtocolErrors(systemClock, () => traceIdOf({}));
   protocolErrors.follow(server);
   server.on('clientError', protocolErrors.answer);

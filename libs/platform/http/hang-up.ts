@@ -7,7 +7,7 @@ import { Socket } from 'node:net';
 /** Stops waiting for a client that keeps sending. A turn reads 64 KiB or more, if that much has arrived. */
 const TURNS_MAX = 16;
 
-/** A half-closed connection counts as closed, because Node sends no response on it. */
+/** For a write, a half-closed connection counts as closed, because the two cannot be told apart. */
 export const hasHungUp = (socket: Socket): boolean => socket.destroyed || socket.readableEnded;
 
 /**
