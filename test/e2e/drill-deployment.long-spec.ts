@@ -185,6 +185,7 @@ describe.skipIf(isSkipped)('a drill of a production deployment', { timeout: 400_
       expect.stringMatching(/replicas were not compared.*add --context/),
     ]);
     expect(report.figures).not.toHaveProperty(['survivors.failed']);
+    expect(report.figures['promises.repeatedWrites']).toBe(0);
     await expectOnlyRealData();
   });
 

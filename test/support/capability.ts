@@ -12,6 +12,7 @@ export type Capability =
   | 'release'
   | 'prometheus'
   | 'haproxy'
+  | 'nginx'
   | 'dns'
   | 'systemd'
   | 's3'

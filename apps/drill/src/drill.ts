@@ -21,6 +21,7 @@ import { RegionWatch } from './region-watch.js';
 import { carryOutScript } from './script/carry-out-script.js';
 import type { DrillScript } from './script/drill-script.js';
 import { copiesOf, type ListCopies, whyNoCopies } from './target/list-copies.js';
+import { repeatsWrites } from './target/repeated-writes.js';
 import { requestTimeoutOf } from './target/request-timeout.js';
 import type { TestedCluster } from './target/tested-cluster.js';
 import { difference, volumesOf } from './target/volumes.js';
@@ -106,6 +107,7 @@ export async function runDrill(
       readBack,
       copiesBefore,
       ...settled,
+      ...(plan.isBalanced && { repeatsWrites: await phase('testing the load balancer', repeatsWrites(plan, access)) }),
       notUndone,
       lapsed: injector.lapsed,
       volumes,

@@ -26,8 +26,8 @@ export const CAPACITY = 'capacity';
 const goal = (figure: string, atMost: number): Goal => ({ drills: [CAPACITY], except: [], figure, atMost });
 const ERROR_RATE_GOAL = goal('overall.errorRate', 0.001);
 const DEFAULT_GOALS = [goal('overall.p99Ms', 100), ERROR_RATE_GOAL];
-/** The measurements that a trial does not have, because no fault begins or ends during it. */
-const AROUND_A_FAULT = /Window|backWithin|^(cutOff|faultyZone|overload|divergence|volumes|undo)\./;
+/** The measurements that a trial does not have, because no fault begins or ends during it, and no response is dropped. */
+const AROUND_A_FAULT = /Window|backWithin|repeatedWrites|^(cutOff|faultyZone|overload|divergence|volumes|undo)\./;
 export const isTrialFigure = (figure: string): boolean => !AROUND_A_FAULT.test(figure);
 
 /** A generator that is busy for more than this fraction of the time adds its own queueing to every latency. */

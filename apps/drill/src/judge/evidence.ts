@@ -32,6 +32,8 @@ export interface Evidence {
   readonly copies: readonly ListCopies[];
   /** Time until all copies were equal. Null if they never converged. */
   readonly convergedAfterMs: number | null;
+  /** Whether the load balancer repeated a write whose response was lost. Null if unknown, and absent without a load balancer. */
+  readonly repeatsWrites?: boolean | null;
   readonly notUndone: readonly string[];
   readonly lapsed: readonly string[];
   readonly volumes: Volumes | null;

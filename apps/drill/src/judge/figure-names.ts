@@ -8,7 +8,7 @@ const GROUPS = {
   faultyZone: 'servedShare',
   checked: 'reads writes',
   promises:
-    'addsLost removedReturned readsWentBack ownWritesUnseen sessionsWentBack notLinearizable fromNowhere falseClaims lateWrites',
+    'addsLost removedReturned readsWentBack ownWritesUnseen sessionsWentBack notLinearizable fromNowhere falseClaims lateWrites repeatedWrites',
   plain: 'abandonedWrites',
   divergence: 'lists settledAfterMs',
   linearizable: 'notJudged',

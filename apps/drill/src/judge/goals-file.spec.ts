@@ -54,7 +54,7 @@ it('knows exactly the measurements that a verdict can have', () => {
     evidence({
       samples: quietSamples().map((sample) => ({ ...sample, cache: 'hit' })),
       spans: [span({ kind: 'load', factor: 5 }, 10_000, 14_000, [])],
-      more: { peakPerS: 900, watermarks: [], volumes: difference(new Map(), new Map()) },
+      more: { peakPerS: 900, repeatsWrites: false, watermarks: [], volumes: difference(new Map(), new Map()) },
       run: { watchers: { listeners: 1, events: 1, reconnects: 0 } },
     }),
   );

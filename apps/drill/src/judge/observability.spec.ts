@@ -42,6 +42,15 @@ it('finds out from the headers that a load balancer never used a zone', () => {
   });
 });
 
+it.each([
+  [true, 'failed', 1, [expect.stringContaining('repeated a write')]],
+  [false, 'passed', 0, []],
+  [null, 'passed', undefined, [expect.stringContaining('could not test whether')]],
+])('judges a load balancer for which repeatsWrites is %s', (repeatsWrites, ...expected) => {
+  const { outcome, figures, notes } = madeUpReport({ more: { repeatsWrites } });
+  expect([outcome, figures['promises.repeatedWrites'], notes]).toEqual(expected);
+});
+
 it('fails a stopped drill with the reason, even if the run was too short to measure', () => {
   const report = madeUpReport({ run: { claims: [] }, more: { stopReason: 'the error rate reached 9%' } });
   expect(report.outcome).toBe('failed');

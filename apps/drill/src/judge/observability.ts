@@ -27,12 +27,16 @@ export function servedByFaultyZone({ run, spans }: Evidence): number | null {
 }
 
 export function notesOn(evidence: Evidence): string[] {
-  const { plan, notCompared, spans, zones, run } = evidence;
+  const { plan, notCompared, spans, zones, run, repeatsWrites } = evidence;
   const used = new Set(run.claims.map(({ servedBy }) => zoneIn(servedBy)));
   const unused = plan.isBalanced ? zones.filter((zone) => !used.has(zone)) : [];
   const share = spans.some(({ fault }) => isOperatorFault(fault)) ? (servedByFaultyZone(evidence) ?? 0) : 0;
   return [
     plan.isBalanced && 'survivors.* and cutOff.* cannot be measured through a load balancer, so their default goals do not apply',
+    repeatsWrites === true &&
+      'the load balancer repeated a write whose response was lost, which can bring back a removed film: turn off its retries of writes',
+    repeatsWrites === null &&
+      'could not test whether the load balancer repeats writes: a request failed, or the gateway ignored Drop-Response',
     unused.length > 0 && `no response came from a gateway of ${unused.join(' or ')}, so the load did not test those gateways`,
     notCompared !== undefined && `the replicas were not compared, only the responses of the gateways: ${notCompared}`,
     share > 0.5 / zones.length &&

@@ -34,6 +34,8 @@ const goal = (
   except: readonly string[] = [],
 ): Goal => ({ drills: [...drills], except: [...except], figure, ...bound });
 const none = { atMost: 0 };
+/** Applies only to a run that could test a load balancer. */
+const REPEATED_WRITES = goal(['*'], 'promises.repeatedWrites', none);
 const SLOW = ['zone-pause', 'zone-slow'];
 const CUT = ['zone-partition', 'zone-partition-one-way'];
 
@@ -48,6 +50,7 @@ export const PROMISES: readonly Goal[] = [
   goal(['*'], 'promises.fromNowhere', none),
   goal(['*'], 'promises.falseClaims', none),
   goal(['*'], 'promises.lateWrites', none),
+  REPEATED_WRITES,
   goal(['*'], 'divergence.lists', none),
   goal(['*'], 'afterwards.unread', none),
   goal(['*'], 'undo.failures', none),
@@ -83,7 +86,9 @@ export function samplesNeededBy({ figure, atMost }: Goal): number {
 }
 
 export function judgeGoals(drill: string, figures: Figures, goals: readonly Goal[], bounds: Bounds = {}): Judged[] {
-  return goals.filter((one) => appliesTo(one, drill)).map((one) => judgeGoal(one, figures, bounds[one.figure]));
+  return goals
+    .filter((one) => appliesTo(one, drill) && (one !== REPEATED_WRITES || one.figure in figures))
+    .map((one) => judgeGoal(one, figures, bounds[one.figure]));
 }
 
 function judgeGoal(one: Goal, figures: Figures, bound: Bound | undefined): Judged {

@@ -92,6 +92,7 @@ export function judge(evidence: Evidence): Verdict {
     'promises.fromNowhere': (rules.get('from-nowhere') ?? 0) + (rules.get('shown-twice') ?? 0),
     'promises.falseClaims': rules.get('false-claim') ?? 0,
     'promises.lateWrites': undone.size,
+    ...(typeof evidence.repeatsWrites === 'boolean' && { 'promises.repeatedWrites': Number(evidence.repeatsWrites) }),
     'plain.abandonedWrites': reversedCount(history),
     'divergence.lists': evidence.lists.length === 0 ? null : divergentLists(evidence).size,
     'divergence.settledAfterMs': evidence.convergedAfterMs,

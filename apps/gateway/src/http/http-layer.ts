@@ -9,7 +9,15 @@ import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from
 import type { Logger } from 'pino';
 import type { Tracing } from '@app/contracts';
 import type { GatewayConfiguration } from '@app/environment';
-import { acceptJsonOnly, Cors, keepRequestOrder, ProtocolErrors, type TraceIdOf, traceIds } from '@app/http';
+import {
+  acceptJsonOnly,
+  Cors,
+  keepRequestOrder,
+  ProtocolErrors,
+  respondAfterHalfClose,
+  type TraceIdOf,
+  traceIds,
+} from '@app/http';
 import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { AccessControl } from '../access/access-control.js';
@@ -28,6 +36,7 @@ import { compressLongAnswers } from './compression.js';
 import { DRAINED, servedBy } from './consistency-header.js';
 import { guardDestructive } from './destructive-routes.js';
 import { Drain } from './drain.js';
+import { allowDroppedResponse } from './dropped-response.js';
 import { refuseEarly } from './early-refusal.js';
 import { KnownRoutes } from './known-routes.js';
 import { LateArrivals } from './late-arrivals.js';
@@ -115,12 +124,14 @@ export class HttpLayer implements OnModuleInit {
       preconditions.guard(route);
       admission.guard(route);
       allowCaching(route);
+      allowDroppedResponse(route);
       if (authenticator !== undefined && this.#needsToken(route.url)) lock(route, authenticator, fairUse);
       guardDestructive(route, this.#cors);
     });
     const [cors, servedBy] = [this.#cors, this.#servedBy];
     refuseEarly(server.server, { admission, fairUse, authenticator, counters, traceIdOf, servedBy, drain, cors });
     keepRequestOrder(server.server);
+    respondAfterHalfClose(server.server, this.clock);
     this.protocolErrors.follow(server.server);
     abandonedWrites.install(server);
   }
