@@ -1,5 +1,5 @@
 /** Runs the programs of docs/use/other-languages.md, exactly as the page shows them, against gateways that fail in different ways. */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
@@ -13,17 +13,11 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { type Reply, testGateway, type TestGateway } from '../../apps/gateway/src/testing/test-gateway.js';
 import { lacks } from '../support/capability.js';
 import { NO_PYTHON, PYTHON } from '../support/python.js';
+import { classpathOf, NO_JAVA } from './maven.js';
 
 const PAGE = readFileSync('docs/use/other-languages.md', 'utf8');
 const LIST = '/v1/users/ann/favorites';
 const HOUR_MS = 3_600_000;
-const POM = `<project>
-  <modelVersion>4.0.0</modelVersion><groupId>test</groupId><artifactId>recipe</artifactId><version>1</version>
-  <dependencies>
-    <dependency><groupId>com.squareup.okhttp3</groupId><artifactId>okhttp-jvm</artifactId><version>5.3.2</version></dependency>
-  </dependencies>
-</project>`;
-const NO_JAVA = ['javac', 'mvn'].every((tool) => spawnSync(tool, ['-version']).status === 0) ? null : 'it needs a JDK and Maven';
 
 let directory: string;
 const run = (command: string, ...args: string[]) =>
@@ -41,9 +35,7 @@ const RECIPES: [name: string, isSkipped: boolean, prepare: () => Promise<[string
     'Java',
     lacks('java', NO_JAVA),
     async () => {
-      writeFileSync(path.join(directory, 'pom.xml'), POM);
-      await run('mvn', '-B', '-q', 'dependency:build-classpath', '-Dmdep.outputFile=classpath');
-      const jars = readFileSync(path.join(directory, 'classpath'), 'utf8');
+      const jars = await classpathOf(['com.squareup.okhttp3:okhttp-jvm:5.3.2']);
       await run('javac', '-cp', jars, extract('java', 'Triptych.java'));
       return ['java', '-cp', `${jars}${path.delimiter}.`, 'Triptych'];
     },
@@ -54,6 +46,7 @@ interface Exchange {
   readonly line: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly deliver: () => Promise<Reply>;
+  readonly arrivedMs: number;
   reply?: Reply;
   isClosed: boolean;
 }
@@ -71,7 +64,13 @@ async function proxyOf(gateway: TestGateway, holds: (exchange: Exchange) => bool
   const handle = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const [headers, body] = [request.headers as Record<string, string>, (await text(request)) || undefined];
     const deliver = () => gateway.ask(request.method!, request.url!, { headers, body });
-    const exchange: Exchange = { line: `${request.method} ${request.url}`, headers, deliver, isClosed: false };
+    const exchange: Exchange = {
+      line: `${request.method} ${request.url}`,
+      headers,
+      deliver,
+      arrivedMs: Date.now(),
+      isClosed: false,
+    };
     exchanges.push(exchange);
     response.once('close', () => (exchange.isClosed = true));
     if (holds(exchange)) return;
@@ -92,8 +91,10 @@ beforeAll(() => void (directory = mkdtempSync(path.join(tmpdir(), 'triptych-reci
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 describe.for(RECIPES)('the recipe for %s', ([, isSkipped, prepare]) => {
+  let command: [string, ...string[]];
+  beforeAll(async () => void (isSkipped || (command = await prepare())));
+
   it.skipIf(isSkipped)('times out, fails over, returns both tokens, and lets an abandoned write expire', async () => {
-    const command = await prepare();
     // The device's own clock would give an expiry that is too late for the first gateway, and too early for the last.
     const behind = await gatewayWith(-HOUR_MS);
     const { store } = behind;
@@ -120,5 +121,19 @@ describe.for(RECIPES)('the recipe for %s', ([, isSkipped, prepare]) => {
     const abandoned = silent.exchanges.at(-1)!;
     expect([abandoned.line, abandoned.reply, abandoned.isClosed]).toEqual([`PUT ${LIST}/heat-1995`, undefined, true]);
     expect((await abandoned.deliver()).body.code).toBe('WRITE_EXPIRED');
+    // A proxy can fail a write at once and still deliver it, so the expiry must leave time to finish within the request timeout.
+    expect(Number(abandoned.headers['write-expires']) - (abandoned.arrivedMs - HOUR_MS)).toBeLessThanOrEqual(1_250 + 5);
+  });
+
+  it.skipIf(isSkipped)('starts a new session if its session token is rejected', async () => {
+    const first = await gatewayWith(0);
+    const rotated = await testGateway({ clock: systemClock, store: first.store, secrets: [{ id: 'k2', key: Buffer.alloc(32) }] });
+    onTestFinished(() => rotated.close());
+    const ask: TestGateway['ask'] = (method, url, options) => (method === 'PUT' ? first : rotated).ask(method, url, options);
+    const { url, exchanges } = await proxyOf({ ...first, ask });
+
+    const { stdout } = await run(...command, url);
+    expect(JSON.parse(stdout).items).toMatchObject([{ filmId: 'alien-1979' }]);
+    expect(exchanges.filter(({ reply }) => reply!.body?.code === 'SESSION_TOKEN_INVALID')).toHaveLength(1);
   });
 });

@@ -20,6 +20,7 @@ export interface Schema extends Described {
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly additionalProperties?: Schema | boolean;
   readonly required?: readonly string[];
+  readonly minProperties?: number;
   readonly minimum?: number;
   readonly maximum?: number;
   readonly maxLength?: number;
@@ -93,7 +94,7 @@ export function fieldRows(schema: Schema, prefix = ''): string[] {
   if (values) return fieldRows(values, `${prefix}.*`);
   return Object.entries(schema.properties ?? {}).flatMap(([name, field]) => {
     const path = prefix === '' ? name : `${prefix}.${name}`;
-    const mark = schema.required?.includes(name) ? '' : '?';
+    const mark = schema.required?.includes(name) || schema.minProperties === Object.keys(schema.properties!).length ? '' : '?';
     return [row(`\`${path}${mark}\``, typeOf(field), field.description), ...fieldRows(field, path)];
   });
 }

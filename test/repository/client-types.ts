@@ -15,6 +15,7 @@ interface Schema {
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly additionalProperties?: Schema | boolean;
   readonly required?: readonly string[];
+  readonly minProperties?: number;
 }
 
 export interface Description {
@@ -61,7 +62,7 @@ function notNull(schema: Schema, indent: string): string {
   if (type === 'object' && properties !== undefined) {
     const inner = `${indent}  `;
     const fields = Object.entries(properties).map(([name, property]) => ({
-      text: `readonly ${name}${required.includes(name) ? '' : '?'}: ${typeOf(property, inner)}`,
+      text: `readonly ${name}${required.includes(name) || schema.minProperties === Object.keys(properties).length ? '' : '?'}: ${typeOf(property, inner)}`,
       description: property.description,
     }));
     if (fields.length === 1 && !fields[0]!.description) return `{ ${fields[0]!.text} }`;

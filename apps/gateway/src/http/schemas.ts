@@ -39,10 +39,17 @@ export type Page = z.output<typeof Page>;
 /** The schema of a page's `nextCursor`: an opaque string, or null on the last page. */
 export const NextCursor = z.string().nullable().describe('Pass it as `cursor` to get the next page. Null on the last page.');
 
+/**
+ * An object with one field. Its description uses `minProperties` in place of the equivalent `required`, because some generators
+ * merge the alternatives of a union into one class, which would then require both `before` and `after`.
+ */
+const beside = <Shape extends z.ZodRawShape>(shape: Shape) =>
+  z.strictObject(shape).meta({ required: undefined, minProperties: 1 });
+
 /** Returns the schema of a position in an ordered list of films or other items. */
 export const positionOf = (noun: 'film' | 'item') =>
   z
-    .union([z.literal('first'), z.literal('last'), z.strictObject({ before: Id }), z.strictObject({ after: Id })], {
+    .union([z.literal('first'), z.literal('last'), beside({ before: Id }), beside({ after: Id })], {
       error: `must be "first", "last", {"before": ${noun}} or {"after": ${noun}}`,
     })
     .describe(

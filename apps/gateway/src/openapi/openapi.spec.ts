@@ -124,6 +124,20 @@ describe('the OpenAPI description', () => {
     expect(document.components.schemas.Problem.properties.code['x-extensible-enum']).toEqual(Object.keys(PROBLEMS));
   });
 
+  // OpenAPI Generator merges such alternatives into one class, which then requires the fields of all of them.
+  it('has no request with alternatives that require different fields', () => {
+    const conflicts: unknown[] = [];
+    const visit = (part: any): void => {
+      if (typeof part !== 'object' || part === null) return;
+      const objects = (part.anyOf ?? part.oneOf ?? []).map(resolve).filter(({ properties }: any) => properties !== undefined);
+      if (new Set(objects.map(({ required = [] }: any) => required.join())).size > 1) conflicts.push(part);
+      Object.values(resolve(part)).forEach(visit);
+    };
+    for (const item of Object.values<object>(document.paths))
+      for (const { requestBody } of Object.values(item)) visit(requestBody);
+    expect(conflicts).toEqual([]);
+  });
+
   it('has no broken references', () => {
     const refs = JSON.stringify(document).match(/#\/components\/schemas\/\w+/g) ?? [];
     expect(refs.length).toBeGreaterThan(0);
