@@ -1,8 +1,10 @@
 /** deploy/kubernetes on a real API server. The pods that it describes then run on hosts that are network namespaces. */
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { promisify } from 'node:util';
 import { storeConfiguration } from '@app/environment';
 import { checkLayout } from '@app/store';
 import { systemClock } from '@app/time';
@@ -25,6 +27,12 @@ let api: KubernetesApi;
 let applied: { readonly stdout: string; readonly stderr: string };
 /** The objects as the API server has stored them, with all defaults. */
 let objects: any[];
+
+let hasControllers = false;
+function startControllers(): void {
+  if (!hasControllers) api.startControllers();
+  hasControllers = true;
+}
 
 const all = (kind: string): any[] => objects.filter((object) => object.kind === kind);
 const containerOf = (set: any): any => set.spec.template.spec.containers[0];
@@ -251,7 +259,7 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
     const podsOf = async () => JSON.parse(await kubectl('get', 'pods', '-o', 'json')).items as any[];
     const names = async () => (await podsOf()).map(({ metadata }) => metadata.name);
     const scaled = ['a-0', 'a-1', 'b-0', 'b-1', 'c-0', 'c-1'].map((name) => `store-${name}`);
-    api.startControllers();
+    startControllers();
     await kubectl('scale', 'statefulset', '--all', '--replicas=2');
     await kubectl('delete', 'pods', '--all', '--wait=false');
     await expect.poll(names, { timeout: 60_000, interval: 500 }).toEqual(scaled);
@@ -278,5 +286,23 @@ describe.skipIf(lacks('kubernetes', whyNoKubernetes()))('deploy/kubernetes', () 
     const replicas = () => kubectl('get', 'statefulsets', '-o', 'jsonpath={.items[*].spec.replicas} {.items[*].status.replicas}');
     await expect.poll(replicas, { timeout: 60_000, interval: 500 }).toBe('2 2 2 2 2 2');
     expect(await uids()).toEqual(before);
+  });
+
+  it("accepts the guide's kubectl commands as written, in order", async () => {
+    startControllers();
+    const cwd = path.join(directory, 'guide');
+    cpSync('deploy/kubernetes', cwd, { recursive: true });
+    cpSync(path.join(directory, 'controllers.json'), path.join(directory, 'guide.json'));
+    const blocks = [...readFileSync('docs/operate/kubernetes.md', 'utf8').matchAll(/```sh\n([^]*?)```/g)].map(
+      ([, block]) => block!,
+    );
+    const script = [
+      readFileSync('test/deploy/without-kubelet.sh', 'utf8'),
+      ...blocks.filter((block) => block.includes('kubectl')),
+    ];
+    const env = { PATH: process.env['PATH'], HOME: directory, KUBECONFIG: path.join(directory, 'guide.json') };
+    const { stdout } = await promisify(execFile)('bash', ['-ec', script.join('\n')], { cwd, env });
+    expect(stdout).toContain('evicting pod triptych/store-a-0');
+    for (const zone of ['a', 'b', 'c']) expect(stdout).toContain(`pod "store-${zone}-0" deleted`);
   });
 });
