@@ -33,6 +33,9 @@ it('writes the files that ship the project, under its name', () => {
   for (const file of ['Containerfile', 'deploy/shop.service', 'deploy/store-only.conf'])
     expect(read(file)).not.toContain('new-app');
   for (const file of ['.gitignore', '.dockerignore']) expect(read(file)).toMatch(/^\.env$/m);
+  expect(read('.dockerignore')).toMatch(/^\*\*\/\.npmrc$/m);
+  // The last stage is the image. It copies named build results, and never the project.
+  expect(read('Containerfile').split('\nFROM ').at(-1)).not.toMatch(/^COPY (?!--from=build \/app\/\S)/m);
   expect(read('.github/workflows/ci.yml')).toContain('npm run drill');
   // The unit is as hardened as Triptych's own, and stops in the same way.
   const supervision = (unit: string): string => unit.slice(unit.indexOf('Restart=always'));
