@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
+import { WRITE_BUDGET } from '@app/contracts';
 import { type Clock, systemClock } from '@app/time';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Reply, testGateway, type TestGateway } from '../../apps/gateway/src/testing/test-gateway.js';
@@ -122,7 +123,7 @@ describe.for(RECIPES)('the recipe for %s', ([, isSkipped, prepare]) => {
     expect([abandoned.line, abandoned.reply, abandoned.isClosed]).toEqual([`PUT ${LIST}/heat-1995`, undefined, true]);
     expect((await abandoned.deliver()).body.code).toBe('WRITE_EXPIRED');
     // A proxy can fail a write at once and still deliver it, so the expiry must leave time to finish within the request timeout.
-    expect(Number(abandoned.headers['write-expires']) - (abandoned.arrivedMs - HOUR_MS)).toBeLessThanOrEqual(1_250 + 5);
+    expect(Number(abandoned.headers['write-expires']) - (abandoned.arrivedMs - HOUR_MS)).toBeLessThanOrEqual(WRITE_BUDGET.commitMs + 5);
   });
 
   it.skipIf(isSkipped)('starts a new session if its session token is rejected', async () => {
