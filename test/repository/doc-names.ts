@@ -5,7 +5,14 @@ import type { SourceFile } from './source-tree.js';
 type Check = (page: SourceFile) => string[];
 
 /** Names that belong to other products. */
-const FOREIGN = ['AbortIncompleteMultipartUpload', 'NoncurrentVersionExpiration', 'ExpiredObjectDeleteMarker'];
+const FOREIGN = [
+  'AbortIncompleteMultipartUpload',
+  'NoncurrentVersionExpiration',
+  'ExpiredObjectDeleteMarker',
+  'mapOf',
+  'WishlistEntryBody_position',
+  'MoveItem_position',
+];
 const FENCED = /^ *```[^]*?^ *```/gm;
 const matches = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([whole, group]) => group ?? whole);
 
