@@ -43,7 +43,6 @@ it("Triptych's image has the named version, is small, and runs a host without a 
   await build('triptych', path.resolve('deploy/Containerfile'), context);
 
   const { addedMb, hasSecret } = await builder.inspect('triptych', PASSWORD);
-  console.log({ addedMb });
   expect(hasSecret).toBe(false);
   expect(addedMb).toBeLessThan(300);
   await expectCompiled('triptych', 'triptych serve', 'apps/server/main.js');
@@ -77,10 +76,9 @@ it.runIf(process.env['TRIPTYCH_RELEASE_TESTS'] === '1')(
     await build('shop', path.join(app.project, 'Containerfile'), app.project);
 
     const { addedMb, hasSecret } = await builder.inspect('shop', PASSWORD);
-    console.log({ addedMb });
     expect(hasSecret).toBe(false);
     expect(addedMb).toBeLessThan(400);
-    const serve = 'triptych serve --gateway /app/dist/main.js';
+    const serve = 'TRIPTYCH_NODE_ID=a1 triptych serve --gateway /app/dist/main.js';
     expect(await builder.run('shop', `${serve} || true`)).toContain('is not set');
     await expectCompiled('shop', serve, '/app/dist/app.module.js');
   },
