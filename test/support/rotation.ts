@@ -9,7 +9,6 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
   [
     'apps/cli/src/commands/start.e2e-spec.ts',
     'test/deploy/changed-addresses.long-spec.ts',
-    'test/deploy/container.long-spec.ts',
     'test/e2e/console.long-spec.ts',
     'test/e2e/examples.long-spec.ts',
     'test/e2e/films.long-spec.ts',
@@ -19,9 +18,7 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
   ],
   [
     'libs/local-cluster/src/local-cluster.e2e-spec.ts',
-    'test/deploy/kubernetes.long-spec.ts',
     'test/e2e/because-you-liked.long-spec.ts',
-    'test/e2e/bench.long-spec.ts',
     'test/e2e/cache.long-spec.ts',
     'test/e2e/health.long-spec.ts',
     'test/e2e/import-stop.long-spec.ts',
@@ -32,7 +29,6 @@ export const ROTATING_FILES: readonly (readonly string[])[] = [
     'libs/cluster/dns/rfc2136/update-provider.long-spec.ts',
     'libs/platform/runtime/idle-memory.e2e-spec.ts',
     'test/costs/list-costs.long-spec.ts',
-    'test/e2e/bench-large-node.long-spec.ts',
     'test/e2e/nest-conventions.long-spec.ts',
     'test/e2e/site.long-spec.ts',
     'test/e2e/tv.long-spec.ts',

@@ -1,4 +1,4 @@
-/** Runs the small bench's `large-node` part. It rotates, because its restarts and rebuilds take a minute at any size. */
+/** Runs the small bench's `large-node` part. Its restarts and rebuilds take a minute at any size. */
 import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';

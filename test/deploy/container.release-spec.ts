@@ -62,25 +62,21 @@ it("Triptych's image has the named version, is small, and runs a host without a 
   expect(output).toMatch(/^triptych-\S{40,}$/m);
 }, 1_200_000);
 
-it.runIf(process.env['TRIPTYCH_RELEASE_TESTS'] === '1')(
-  "the image of a new application holds none of the project's secrets",
-  async ({ skip, onTestFinished }) => {
-    skip(isSkipped);
-    const installed = await installPackage();
-    onTestFinished(() => installed.remove());
-    await installed.run('npx', 'triptych', 'new', 'app', 'shop');
-    const app = installed.inside('shop');
-    app.write('.npmrc', NPMRC);
-    for (const file of ['.env', 'signing.key', 'deploy/production.env']) app.write(file, PASSWORD);
-    await app.run('npm', 'install', '--package-lock-only', '--no-audit');
-    await build('shop', path.join(app.project, 'Containerfile'), app.project);
+it("the image of a new application holds none of the project's secrets", async ({ skip, onTestFinished }) => {
+  skip(isSkipped);
+  const installed = await installPackage();
+  onTestFinished(() => installed.remove());
+  await installed.run('npx', 'triptych', 'new', 'app', 'shop');
+  const app = installed.inside('shop');
+  app.write('.npmrc', NPMRC);
+  for (const file of ['.env', 'signing.key', 'deploy/production.env']) app.write(file, PASSWORD);
+  await app.run('npm', 'install', '--package-lock-only', '--no-audit');
+  await build('shop', path.join(app.project, 'Containerfile'), app.project);
 
-    const { addedMb, hasSecret } = await builder.inspect('shop', PASSWORD);
-    expect(hasSecret).toBe(false);
-    expect(addedMb).toBeLessThan(400);
-    const serve = 'TRIPTYCH_NODE_ID=a1 triptych serve --gateway /app/dist/main.js';
-    expect(await builder.run('shop', `${serve} || true`)).toContain('is not set');
-    await expectCompiled('shop', serve, '/app/dist/app.module.js');
-  },
-  1_200_000,
-);
+  const { addedMb, hasSecret } = await builder.inspect('shop', PASSWORD);
+  expect(hasSecret).toBe(false);
+  expect(addedMb).toBeLessThan(400);
+  const serve = 'TRIPTYCH_NODE_ID=a1 triptych serve --gateway /app/dist/main.js';
+  expect(await builder.run('shop', `${serve} || true`)).toContain('is not set');
+  await expectCompiled('shop', serve, '/app/dist/app.module.js');
+}, 1_200_000);
