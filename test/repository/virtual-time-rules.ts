@@ -11,6 +11,7 @@ const SIMULATED = [
   /^libs\/store\/src\/(core|ports|node|testing\/sim-)/,
   /^libs\/contracts\/src\//,
   /^libs\/platform\/time\/(?!system-)/,
+  /^libs\/platform\/caller-context\//,
   /^libs\/circuit\/src\/(?!opossum-circuit|nest\/)/,
   /^libs\/cache\/src\/(?!adapters\/|nest\/)/,
   /^libs\/contracts\/list-store\//,

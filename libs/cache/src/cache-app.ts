@@ -1,5 +1,7 @@
 /** A named set of keys with one codec and one default TTL. EVCache calls this an application. */
 import { defaultIfEmpty, defer, forkJoin, from, isObservable, map, Observable, throwIfEmpty } from 'rxjs';
+import { captureAsyncContext } from '@app/time';
+import { inCallerContext, runningIn } from '@app/caller-context';
 import { withDeadline } from '@app/circuit';
 import { assert } from '@app/contracts';
 import type { CacheStatus, ReadCounts, ReadResult } from './cache-status.js';
@@ -155,6 +157,7 @@ export class CacheApp<T> {
   /**
    * Reads a key, and on a miss calls `source` and stores its first value in all zones. Concurrent misses in a zone share one call,
    * even across processes, so the call continues when a caller unsubscribes. Fails only if the source fails or `when` throws.
+   * `source` runs in the async context of the caller that passed it, so the key must name everything that it reads from there.
    */
   fetch(key: string, source: Source<T>, options: FetchOptions<T> = {}): Observable<Fetched<T>> {
     return defer(() => {
@@ -164,6 +167,7 @@ export class CacheApp<T> {
       const flight = joined ?? this.#startFlight(stored, source, timeoutMs, when);
       flight.callWithin(waitMs);
       return flight.outcome$.pipe(
+        inCallerContext,
         map((outcome) => {
           const result = joined !== undefined && outcome.result === 'miss' ? 'collapsed' : outcome.result;
           this.reads[result]++;
@@ -180,7 +184,10 @@ export class CacheApp<T> {
   refill<R>(key: string, source$: Observable<R>, select: (result: R) => T | undefined): Observable<R> {
     return defer(() => {
       const stored = this.#keyOf(key);
-      return new Leases(this.#fillOf(stored, SOURCE_TIMEOUT_MS, select)).takeAllAndFill(this.topology.copiesOf(stored), source$);
+      return new Leases(this.#fillOf(stored, SOURCE_TIMEOUT_MS, select)).takeAllAndFill(
+        this.topology.copiesOf(stored),
+        inCallerContext(source$),
+      );
     });
   }
 
@@ -241,9 +248,12 @@ export class CacheApp<T> {
   #startFlight(key: string, source: Source<T>, timeoutMs: number, when: FetchOptions<T>['when']): ReadThrough<T> {
     const { clock } = this.topology.ports;
     assert(timeoutMs > 0 && timeoutMs <= 3_600_000, `timeoutMs must be positive and at most one hour, not ${timeoutMs} ms`);
-    const source$ = defer(() =>
-      defer(() => call(source)).pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs), throwIfEmpty()),
+    // The timer of a caller that joins later can start the source.
+    const value$ = runningIn(
+      captureAsyncContext(),
+      defer(() => call(source)),
     );
+    const source$ = defer(() => value$.pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs), throwIfEmpty()));
     const terms = {
       ...this.#fillOf(key, timeoutMs, (value: T) => (when?.(value) === false ? undefined : value)),
       staleSeconds: this.#staleSeconds,

@@ -6,7 +6,7 @@
  * that its reply must repeat. Any mismatch closes the connection, so that a value never reaches the wrong caller.
  * Before memcached 1.6.18, a miss has no opaque. It has no value either, so it is accepted for any `mg`.
  */
-import type { Cancel, Clock } from '@app/time';
+import { type AsyncContext, type Cancel, captureAsyncContext, type Clock, outsideCallers } from '@app/time';
 import type { ByteChannel, WireAddress, WireNetwork } from '@app/wire';
 import { ProtocolError, type Reply, ReplyParser } from './reply-parser.js';
 
@@ -33,6 +33,7 @@ interface Command {
   readonly opaque: number;
   readonly isGet: boolean;
   readonly done: OnReply;
+  readonly asyncContext: AsyncContext;
   readonly late: OnReply | undefined;
   /** Shared by the commands of one write. */
   readonly batch: { dueMs: number };
@@ -96,20 +97,22 @@ export class Connection {
   }
 
   /**
-   * Sends a command. `done` is called exactly once, synchronously if the connection is closed or its queue is full.
+   * Sends a command. `done` is called exactly once, in the async context of this call. It is called synchronously if the
+   * connection is closed or its queue is full.
    * @param line the command in ASCII, without an opaque or a line ending
    * @param late receives a reply that arrives after the timeout
    */
   send(line: string, done: OnReply, value?: Uint8Array, late?: OnReply): void {
     if (this.isClosed) return done(null);
     const isFull = value !== undefined && this.#partsBytes + this.#channel.unsentBytes > UNSENT_MAX_BYTES;
-    if (isFull || this.#count >= COMMANDS_MAX) return this.#fail(done, 'too many commands are queued');
+    const asyncContext = captureAsyncContext();
+    if (isFull || this.#count >= COMMANDS_MAX) return this.#fail({ done, asyncContext }, 'too many commands are queued');
     if (this.#batch === null) {
       this.#batch = { dueMs: Infinity };
-      this.ports.network.defer(this.#flush);
+      outsideCallers.runInAsyncScope(() => this.ports.network.defer(this.#flush));
     }
     const opaque = (this.#opaque = (this.#opaque + 1) % OPAQUES);
-    const command: Command = { opaque, isGet: line.startsWith('mg '), done, late, batch: this.#batch, next: null };
+    const command: Command = { opaque, isGet: line.startsWith('mg '), done, late, asyncContext, batch: this.#batch, next: null };
     if (this.#first === null) this.#first = command;
     else this.#last!.next = command;
     this.#last = command;
@@ -156,8 +159,8 @@ export class Connection {
     if (command !== this.#awaited) return command.late?.(reply);
     this.#awaited = command.next;
     this.#stalledSinceMs = Infinity;
-    if (reply.status === 'error') this.#fail(command.done, 'the server reported an error, such as a lack of memory');
-    else command.done(reply);
+    if (reply.status === 'error') this.#fail(command, 'the server reported an error, such as a lack of memory');
+    else command.asyncContext.runInAsyncScope(command.done, null, reply);
   }
 
   /** A reply does not cancel the timer. When the timer fires, it is set again for the oldest remaining command. */
@@ -185,12 +188,12 @@ export class Connection {
   #failWhile(isAffected: (command: Command) => boolean, reason: string): void {
     for (let command = this.#awaited; command !== null && isAffected(command); command = this.#awaited) {
       this.#awaited = command.next;
-      this.#fail(command.done, reason);
+      this.#fail(command, reason);
     }
   }
 
-  #fail(done: OnReply, reason: string): void {
+  #fail({ done, asyncContext }: Pick<Command, 'done' | 'asyncContext'>, reason: string): void {
     this.events.failed(reason);
-    done(null);
+    asyncContext.runInAsyncScope(done, null, null);
   }
 }

@@ -7,7 +7,7 @@
  * call can be cancelled even before `subscribe` returns. There is no other way to stop a synchronous, endless source.
  */
 import { TriptychError } from '@app/contracts';
-import type { Clock } from '@app/time';
+import { type Clock, emptyAsyncContext } from '@app/time';
 import { Observable, Subject, type Observer, type Subscriber } from 'rxjs';
 import { evidenceOf, judgeByErrorTable, type CallOutcome } from './call-outcome.js';
 import { REFUSED, type CircuitMachine, type TransitionListener } from './circuit-machine.js';
@@ -44,7 +44,8 @@ export class GuardedCircuit implements Circuit {
     this.#machine = machineOf((from, to) => {
       this.#isClosed = to === 'closed';
       if (to === 'open') this.#openUntilMs = clock.monotonicMs() + policy.openMs;
-      this.#transitions.next({ circuit: name, from, to, atMs: clock.wallMs() });
+      // The listeners do not act for the caller that happened to cause the transition.
+      emptyAsyncContext().runInAsyncScope(() => this.#transitions.next({ circuit: name, from, to, atMs: clock.wallMs() }));
     });
   }
 

@@ -19,7 +19,7 @@
  * - opossum lacks count windows and slow calls, so a separate window (call-window.ts) tracks them and triggers `open()`.
  */
 import { EventEmitter } from 'node:events';
-import { type Clock, systemClock } from '@app/time';
+import { type Clock, outsideCallers, systemClock } from '@app/time';
 import CircuitBreaker from 'opossum';
 import type { Evidence } from './call-outcome.js';
 import { callWindow, isTripped, type CallWindow, type WindowReading } from './call-window.js';
@@ -116,6 +116,12 @@ class OpossumMachine implements CircuitMachine {
 
   settle(ticket: number, evidence: Evidence, failed: boolean, slow: boolean, nowMs: number): void {
     if (ticket !== this.#generation) return;
+    // Bad evidence can open the circuit, whose timer must not retain the caller's async context.
+    if (evidence === 'bad') outsideCallers.runInAsyncScope(() => this.#record(evidence, failed, slow, nowMs));
+    else this.#record(evidence, failed, slow, nowMs);
+  }
+
+  #record(evidence: Evidence, failed: boolean, slow: boolean, nowMs: number): void {
     if (this.#state === 'half-open') {
       this.#probesOut--;
       if (evidence === 'bad') this.#breaker.open();

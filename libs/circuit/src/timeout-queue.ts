@@ -5,14 +5,16 @@
  * A timer per call would cost up to 0.7 us to set and clear, which is more than all the other work that a circuit does per call.
  * The drawback of a shared timer is that it can outlive the last call by up to one timeout.
  */
-import { afterReading, type Cancel, type Clock } from '@app/time';
+import { afterReading, type AsyncContext, type Cancel, captureAsyncContext, type Clock, outsideCallers } from '@app/time';
 
-/** A running or waiting call. Only the queue may change the links. */
+/** A running or waiting call. Only the queue may change the links and the context. */
 export interface TimedCall {
   /** Monotonic time of expiry. */
   readonly dueMs: number;
   older: TimedCall | null;
   younger: TimedCall | null;
+  /** The async context in which the call was added, and in which it times out. */
+  asyncContext?: AsyncContext;
   timeOut(): void;
 }
 
@@ -29,6 +31,7 @@ export class TimeoutQueue {
 
   /** Appends a call, which must not be due before those already here. Call `startTimer` afterwards. */
   add(call: TimedCall): void {
+    call.asyncContext = captureAsyncContext();
     call.older = this.youngest;
     if (this.youngest === null) this.oldest = call;
     else this.youngest.younger = call;
@@ -49,7 +52,8 @@ export class TimeoutQueue {
     if (this.oldest === null || this.#cancelTimer !== null) return;
     const nowMs = this.#clock.monotonicMs();
     // `afterReading` lets pending input be read first, so that a stall of this process is not blamed on the dependency.
-    this.#cancelTimer = afterReading(this.#clock, nowMs, Math.max(0, this.oldest.dueMs - nowMs), () => this.#run());
+    const delayMs = Math.max(0, this.oldest.dueMs - nowMs);
+    this.#cancelTimer = outsideCallers.runInAsyncScope(afterReading, null, this.#clock, nowMs, delayMs, () => this.#run());
   }
 
   /** Ensures that the timer is cancelled as soon as the queue is empty. */
@@ -62,7 +66,8 @@ export class TimeoutQueue {
     this.#cancelTimer = null;
     const nowMs = this.#clock.monotonicMs();
     try {
-      while (this.oldest !== null && this.oldest.dueMs <= nowMs) this.oldest.timeOut();
+      for (let call = this.oldest; call !== null && call.dueMs <= nowMs; call = this.oldest)
+        call.asyncContext!.runInAsyncScope(call.timeOut, call);
     } finally {
       // If a teardown throws, the other calls still need their timeout.
       this.startTimer();

@@ -21,6 +21,7 @@ export type {
   WriteReply,
   WriteRequest,
 } from './list-store.js';
+export { LIST_STORE_METHODS } from './list-store.js';
 export type { ScannedRow, TableScan, TableScanReply, TableScanRequest } from './table-scan.js';
 export { openRetryToken, RETRY_TOKEN_MAX_LENGTH, sealRetryToken } from './retry-token.js';
 export { seal, type SealSecret, unseal } from './seal.js';

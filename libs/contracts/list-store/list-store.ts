@@ -247,3 +247,15 @@ export interface ListStore {
    */
   watch(request: WatchRequest, context: CallContext): Observable<RowEvent>;
 }
+
+const METHODS: Readonly<Record<keyof ListStore, null>> = {
+  write: null,
+  writeAll: null,
+  clear: null,
+  addAll: null,
+  list: null,
+  get: null,
+  count: null,
+  watch: null,
+};
+export const LIST_STORE_METHODS = Object.keys(METHODS) as readonly (keyof ListStore)[];

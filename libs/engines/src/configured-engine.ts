@@ -1,8 +1,9 @@
 /** Creates the engine that a gateway's configuration selects, or the pair of engines during a migration. */
+import { detachMethods } from '@app/caller-context';
 import type { ZonedCache } from '@app/cache';
 import { ListCache } from '@app/cassandra-store';
 import type { Address, GatewayConfiguration } from '@app/environment';
-import type { ListStore } from '@app/list-store';
+import { LIST_STORE_METHODS, type ListStore } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
 import { guardedStore, type GuardOptions } from '@app/privacy';
 import type { LiveSettings } from '@app/settings';
@@ -50,8 +51,9 @@ export function configuredEngine(
   const overCassandra = (nodes: readonly Address[], access: NonNullable<typeof cassandra>): ListEngine =>
     cassandraEngine({ ...access, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor, listCache });
   const old = cassandra === null ? triptych(seeds) : overCassandra(seeds, cassandra);
-  if (migration === null)
-    return { ...old, store: guardedStore(old, systemClock, { sharesErasureReads }), migration: null, sides: { old } };
+  const storeOf = (stores: Parameters<typeof guardedStore>[0]): ListStore =>
+    detachMethods(guardedStore(stores, systemClock, { sharesErasureReads }), LIST_STORE_METHODS);
+  if (migration === null) return { ...old, store: storeOf(old), migration: null, sides: { old } };
   const next = migration.cassandra === null ? triptych(migration.seeds) : overCassandra(migration.seeds, migration.cassandra);
   const sides = { old, new: next };
   const engine = migratingEngine(sides, {
@@ -61,5 +63,5 @@ export function configuredEngine(
     random: systemRandom,
     isReporting: reportsAs !== null,
   });
-  return { ...engine, store: guardedStore(engine, systemClock, { sharesErasureReads }), sides };
+  return { ...engine, store: storeOf(engine), sides };
 }

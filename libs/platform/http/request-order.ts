@@ -6,6 +6,7 @@
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { captureAsyncContext } from '@app/time';
 
 const SAFE: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 
@@ -31,7 +32,8 @@ export function keepRequestOrder(server: Server): void {
     const latest = latestOf.get(socket);
     latestOf.set(socket, { any: response, write: isWrite ? response : latest?.write });
     const before = isWrite ? latest?.any : latest?.write;
-    if (before === undefined || before.writableFinished) start(request, response);
-    else before.once('close', () => void (socket.destroyed || start(request, response)));
+    if (before === undefined || before.writableFinished) return start(request, response);
+    const context = captureAsyncContext();
+    before.once('close', () => void (socket.destroyed || context.runInAsyncScope(start, null, request, response)));
   });
 }

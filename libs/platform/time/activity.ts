@@ -5,6 +5,7 @@
  * Only polls may wait for a round. A poll is a timer that can run late without breaking a guarantee. Deadlines, leases and witness
  * reports use the clock directly.
  */
+import { outsideCallers } from './async-context.js';
 import type { Cancel, Clock, ProcessActivity } from './clock.js';
 import { afterNoticing } from './stalls.js';
 
@@ -47,7 +48,10 @@ export class Activity implements ProcessActivity {
     this.#quietRounds = 0;
     if (!this.isIdle) return;
     this.isIdle = false;
-    for (const poll of this.#postponed) this.#setTimer(poll, Math.max(0, poll.dueMs - this.clock.monotonicMs()));
+    // The polls repeat forever, and do not belong to the request that woke the process.
+    outsideCallers.runInAsyncScope(() => {
+      for (const poll of this.#postponed) this.#setTimer(poll, Math.max(0, poll.dueMs - this.clock.monotonicMs()));
+    });
     this.#postponed.clear();
   }
 

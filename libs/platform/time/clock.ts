@@ -14,8 +14,9 @@ export interface Clock {
    */
   monotonicMs(): number;
   /**
-   * Runs `task` once after `delayMs` (>= 0) of monotonic time, never synchronously. Tasks that are due at the same time run in
-   * the order they were scheduled. Delays longer than 24 days, including Infinity, are capped at 24 days.
+   * Runs `task` once after `delayMs` (>= 0) of monotonic time, never synchronously, and in the async context of this call.
+   * Tasks that are due at the same time run in the order they were scheduled. Delays longer than 24 days, including Infinity,
+   * are capped at 24 days.
    * @returns an idempotent function that cancels the task if it has not run yet
    * @throws RangeError if the delay is NaN
    */

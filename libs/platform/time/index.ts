@@ -1,4 +1,5 @@
 export { Activity, pollTimers } from './activity.js';
+export { type AsyncContext, captureAsyncContext, emptyAsyncContext, outsideCallers } from './async-context.js';
 export { backoffMs } from './backoff.js';
 export type { Cancel, Clock } from './clock.js';
 export { type InFlightEntry, InFlightList, InFlightMap } from './in-flight.js';

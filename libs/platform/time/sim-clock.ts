@@ -45,7 +45,7 @@ export class SimClock implements Clock {
     const next = this.#tasks.next;
     if (next === undefined || next.dueMs > untilMs) return false;
     this.#nowMs = Math.max(this.#nowMs, next.dueMs);
-    this.#tasks.take()();
+    this.#tasks.runNext();
     return true;
   }
 

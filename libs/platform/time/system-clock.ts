@@ -1,5 +1,6 @@
 import { uptime } from 'node:os';
 import { Activity } from './activity.js';
+import { outsideCallers } from './async-context.js';
 import type { Cancel, Clock } from './clock.js';
 import { Pauses } from './pauses.js';
 import { TaskHeap } from './task-heap.js';
@@ -43,7 +44,8 @@ class SystemTimer {
     this.#clear();
     this.#firesAtMs = dueMs;
     // Round up, because Node truncates fractional delays and the timer would fire before the task is due.
-    this.#timer = this.setTimeout.call(null, this.#fire, Math.min(Math.ceil(Math.max(0, dueMs - nowMs)), LONGEST_DELAY_MS));
+    const delayMs = Math.min(Math.ceil(Math.max(0, dueMs - nowMs)), LONGEST_DELAY_MS);
+    this.#timer = outsideCallers.runInAsyncScope(() => this.setTimeout.call(null, this.#fire, delayMs));
   }
 
   #clear(): void {
@@ -56,7 +58,7 @@ class SystemTimer {
     const nowMs = pauses.corrected(this.#performance.now());
     this.#firesAtMs = -Infinity;
     try {
-      for (let next = tasks.next; next !== undefined && next.dueMs <= nowMs; next = tasks.next) tasks.take()();
+      for (let next = tasks.next; next !== undefined && next.dueMs <= nowMs; next = tasks.next) tasks.runNext();
     } finally {
       // Set the timer even if a task threw, because the remaining tasks must still run.
       const { next } = tasks;

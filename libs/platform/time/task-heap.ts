@@ -1,22 +1,25 @@
-/** A binary heap of tasks, ordered by due time and then by insertion order. */
+/** A binary heap of tasks, ordered by due time and then by insertion order. Each runs in the async context that added it. */
+import { type AsyncContext, captureAsyncContext } from './async-context.js';
+
 export interface Task {
   readonly dueMs: number;
   readonly order: number;
-  /** Null once the task has been taken or cancelled. */
+  /** Null once the task has run or been cancelled, as is `context`. */
   run: (() => void) | null;
+  context: AsyncContext | null;
 }
 
 /** The heap is compacted when cancelled tasks exceed both this number and the number of pending tasks. */
 const CANCELLED_MAX = 1_000;
 
 export class TaskHeap {
-  /** Number of tasks that have been neither taken nor cancelled. */
+  /** Number of tasks that have been neither run nor cancelled. */
   pending = 0;
   #order = 0;
   #heap: Task[] = [];
 
   add(dueMs: number, run: () => void): Task {
-    const task = { dueMs, order: this.#order++, run };
+    const task = { dueMs, order: this.#order++, run, context: captureAsyncContext() };
     this.pending++;
     this.#push(task);
     return task;
@@ -25,7 +28,7 @@ export class TaskHeap {
   /** Cancels a task if it is still pending. It may stay in the heap, because skipping it is cheaper than finding it. */
   cancel(task: Task): void {
     if (task.run === null) return;
-    task.run = null;
+    task.run = task.context = null;
     this.pending--;
     while (this.#heap.length > 0 && this.#heap[this.#heap.length - 1]!.run === null) this.#heap.length--;
     const cancelledCount = this.#heap.length - this.pending;
@@ -40,14 +43,14 @@ export class TaskHeap {
     return heap[0];
   }
 
-  /** Removes `next`, which must exist, and returns its function. */
-  take(): () => void {
+  /** Removes `next`, which must exist, and runs it. */
+  runNext(): void {
     const task = this.#heap[0]!;
-    const run = task.run!;
+    const { run, context } = task;
     this.#pop();
-    task.run = null;
+    task.run = task.context = null;
     this.pending--;
-    return run;
+    context!.runInAsyncScope(run!);
   }
 
   #push(task: Task): void {

@@ -1,19 +1,16 @@
 /** `@triptych-queue/triptych/store`: embed a store node in your process, or connect to store nodes to read and write rows. */
-import type { ListStore as WholeListStore } from '@app/list-store';
+import { detachMethods } from '@app/caller-context';
+import { LIST_STORE_METHODS, type ListStore as WholeListStore } from '@app/list-store';
 import { requireRecentNode } from '@app/runtime';
 import { type RunningNode, startNode as startUnchecked, type StartNodeOptions } from '@app/store/server';
+import { connectListStore as connect, type ListStoreConnectionOptions } from '@app/store-client';
+import { outsideCallers } from '@app/time';
 
 export { type CallContext, type ConsistencyLevel, type NodeId, nodeId, TriptychError, type ZoneId, zoneId } from '@app/contracts';
 export type { ClearReply, ClearRequest, RowReply, WriteAllReply, WriteAllRequest, WriteRequest } from '@app/list-store';
 export { UncertainBatch } from '@app/list-store';
 export type { StoreNode, StoreNodeStats, Survival, TableSchema } from '@app/store';
-export {
-  connectListStore,
-  type ListStoreConnection,
-  type ListStoreConnectionOptions,
-  type ListStoreState,
-  whenReady,
-} from '@app/store-client';
+export { type ListStoreConnection, type ListStoreConnectionOptions, type ListStoreState, whenReady } from '@app/store-client';
 export type { ClusterMember, RunningNode, StartNodeOptions } from '@app/store/server';
 export { type Clock, systemClock } from '@app/time';
 export { type TlsNetwork, tlsNetwork, type TlsNetworkOptions } from '@app/wire';
@@ -34,5 +31,14 @@ export type ListStore = Omit<WholeListStore, BatchMethod> & Partial<Pick<WholeLi
  */
 export async function startNode(options: StartNodeOptions): Promise<RunningNode> {
   requireRecentNode('A store node');
-  return startUnchecked(options);
+  const running = await outsideCallers.runInAsyncScope(startUnchecked, null, options);
+  detachMethods(running.node, ['list', 'get', 'prepare', 'prepareBatch', 'prepareAll', 'commit', 'commitAll', 'watch']);
+  return running;
+}
+
+/** Connects to the store nodes of a cluster in the background. Call `whenReady` before the first request, and `close` at the end. */
+export function connectListStore(options: ListStoreConnectionOptions): ReturnType<typeof connect> {
+  const connection = outsideCallers.runInAsyncScope(connect, null, options);
+  detachMethods(connection.store, [...LIST_STORE_METHODS, 'scan', 'prepare']);
+  return connection;
 }

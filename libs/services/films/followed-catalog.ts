@@ -1,5 +1,6 @@
 /** A catalog in memory that is kept up to date with a source, such as the store or a hosted films service. */
 import { AsyncSubject, defer, type Observable, of } from 'rxjs';
+import { detached } from '@app/caller-context';
 import { withDeadline } from '@app/circuit';
 import type { CallContext } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -31,7 +32,7 @@ export abstract class FollowedCatalog {
       const result$ = (this.#next$ ??= new AsyncSubject());
       this.#startNext();
       return result$;
-    });
+    }).pipe(detached);
   }
 
   /** Starts a refresh in the background, unless one is running or has run recently. */

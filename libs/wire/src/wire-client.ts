@@ -3,8 +3,9 @@
  * progress, calls wait for it. After a failed attempt, calls fail immediately, so that the caller can try another replica.
  * A connection with outdated certificates is replaced without a gap: it serves calls until its successor is open.
  */
+import { detached } from '@app/caller-context';
 import { TriptychError, type CallContext } from '@app/contracts';
-import type { Cancel, Clock, Random } from '@app/time';
+import { type Cancel, type Clock, outsideCallers, type Random } from '@app/time';
 import { BehaviorSubject, Observable, type Unsubscribable } from 'rxjs';
 import type { WireAddress, WireNetwork } from './byte-channel.js';
 import { ClientSession, type CallSink, type ClientSessionOwner } from './client-session.js';
@@ -132,10 +133,13 @@ export class WireClient implements ClientSessionOwner {
    * @param window flow control for a subscriber that processes values asynchronously
    */
   call(pattern: string, payload: unknown, context: CallContext, window?: CreditWindow): Observable<unknown> {
-    return new Observable((subscriber) => this.begin(pattern, payload, context, subscriber, window));
+    return detached(new Observable((subscriber) => this.begin(pattern, payload, context, subscriber, window)));
   }
 
-  /** Like `call`, but starts immediately. Returns a handle that cancels the call, or undefined if it has already ended. */
+  /**
+   * Like `call`, but starts immediately, and does not restore the caller's async context. Returns a handle that cancels the call,
+   * or undefined if it has already ended.
+   */
   begin(
     pattern: string,
     payload: unknown,
@@ -155,7 +159,8 @@ export class WireClient implements ClientSessionOwner {
 
   /** Opens the connection before the first call needs it. */
   connect(): void {
-    if (this.#session === null && this.#cancelReconnect === null && !this.#closed) this.#connect();
+    if (this.#session === null && this.#cancelReconnect === null && !this.#closed)
+      outsideCallers.runInAsyncScope(this.#connect, this);
   }
 
   /** Closes the client permanently. Calls in flight fail. */

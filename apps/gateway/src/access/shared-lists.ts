@@ -3,6 +3,7 @@
  * list's policy may have to look up the members, so this check is asynchronous, unlike that of policy.ts.
  */
 import { defer, first, map, type Observable, of } from 'rxjs';
+import { inCallerContext } from '@app/caller-context';
 import { observableOf, withDeadline } from '@app/circuit';
 import { type Principal, type RowKey, sharedListOf, TriptychError } from '@app/contracts';
 import type { ClientEnvironment, ScopedContext } from '@app/services';
@@ -54,6 +55,7 @@ export class SharedLists {
       const deadlineMs =
         context.deadlineMs < Infinity ? context.deadlineMs : clock.monotonicMs() + settings.current.requestTimeoutMs;
       return observableOf(this.policies.get(shared.list)?.mayAccess(principal, action, shared.group)).pipe(
+        inCallerContext,
         first(null, false),
         withDeadline(clock, deadlineMs),
         map((verdict) => {

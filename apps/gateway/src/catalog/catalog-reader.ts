@@ -19,6 +19,7 @@ import {
   take,
   tap,
 } from 'rxjs';
+import { inCallerContext } from '@app/caller-context';
 import { pause, withDeadline } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
 import { type FilmCollection, type FollowedCatalog, genreKey, genreSlug, type KnownGenre } from '@app/films';
@@ -94,12 +95,12 @@ export class CatalogReader {
 
   /** Emits the catalog once it has been read. Errors: DEADLINE_EXCEEDED. */
   films({ deadlineMs }: CallContext): Observable<FilmCollection> {
-    return this.#read$.pipe(take(1), withDeadline(this.clock, deadlineMs));
+    return this.#read$.pipe(inCallerContext, take(1), withDeadline(this.clock, deadlineMs));
   }
 
   /** Emits the index once the whole catalog has been read and indexed. Errors: DEADLINE_EXCEEDED. */
   whenRead(deadlineMs: number): Observable<FilmIndex> {
-    return this.#indexed$.pipe(take(1), withDeadline(this.clock, deadlineMs));
+    return this.#indexed$.pipe(inCallerContext, take(1), withDeadline(this.clock, deadlineMs));
   }
 
   /** Emits null if the check fails. */

@@ -13,7 +13,7 @@
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { type Observable, Subscription } from 'rxjs';
 import { EVENT_STREAM_HEADERS } from '@app/http';
-import type { Cancel, Clock, Random } from '@app/time';
+import { type Cancel, captureAsyncContext, type Clock, type Random } from '@app/time';
 import type { Drain } from '../http/drain.js';
 
 /**
@@ -104,7 +104,8 @@ export class EventStream {
         this.#stop();
         resolve();
       });
-      raw.on('drain', () => this.#drained());
+      const context = captureAsyncContext();
+      raw.on('drain', () => context.runInAsyncScope(this.#drained, this));
       raw.on('error', () => raw.destroy());
       this.#cancelHead = ports.clock.after(policy.headDelayMs, () => this.#begin?.());
       this.#scheduleHeartbeat();

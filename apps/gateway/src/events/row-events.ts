@@ -5,6 +5,7 @@ import type { ParameterObject } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
 import { catchError, concatMap, defaultIfEmpty, defer, ignoreElements, map, type Observable, of, throwError } from 'rxjs';
 import { z } from 'zod';
+import { inCallerContext } from '@app/caller-context';
 import { type AccessPolicy, type RowKey, sharedListOf } from '@app/contracts';
 import { acceptsEvents, EVENT_STREAM_HEADERS, refusalOf } from '@app/http';
 import type { SealSecret } from '@app/list-store';
@@ -201,9 +202,11 @@ export class RowEvents {
     let seen = lastSeen;
     let isDegraded = false;
     return defer(() => feed.watch({ ...(seen && { seen }), ...(atLeast && { atLeast }) }, this.#renewed(context, Infinity))).pipe(
+      inCallerContext,
       concatMap((event) => (feed.lengthOf(event) > LONG_LIST ? this.#turns.next$().pipe(map(() => event)) : of(event))),
       concatMap((event) =>
         feed.eventsOf(event, this.#renewed(context, this.settings.current.requestTimeoutMs)).pipe(
+          inCallerContext,
           map(({ events, degraded }) => {
             seen = Uint8Array.from(event.seen);
             isDegraded ||= degraded;

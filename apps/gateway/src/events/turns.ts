@@ -3,6 +3,7 @@
  * restarts, when hundreds of clients may open streams on long lists at once.
  */
 import { Observable } from 'rxjs';
+import { detached } from '@app/caller-context';
 import type { Clock } from '@app/time';
 
 export class Turns {
@@ -13,7 +14,7 @@ export class Turns {
 
   /** Emits once, when it is this subscriber's turn. Cold; unsubscribing gives up the turn. */
   next$(): Observable<void> {
-    return new Observable((subscriber) => {
+    return new Observable<void>((subscriber) => {
       const begin = (): void => {
         subscriber.next();
         subscriber.complete();
@@ -21,7 +22,7 @@ export class Turns {
       this.#waiting.add(begin);
       this.#schedule();
       return () => this.#waiting.delete(begin);
-    });
+    }).pipe(detached);
   }
 
   #schedule(): void {

@@ -13,7 +13,7 @@
  * Sources: Nichols and Jacobson, Controlling Queue Delay (ACM Queue 2012); Maurer, Fail at Scale (ACM Queue 2015).
  */
 import { assert } from '@app/contracts';
-import type { Clock } from '@app/time';
+import { type AsyncContext, type Clock } from '@app/time';
 import { isCount, isDuration } from '../circuit-policy.js';
 import { TimeoutQueue, type TimedCall } from '../timeout-queue.js';
 import { ConcurrencyLimit, type LimitPolicy } from './concurrency-limit.js';
@@ -136,7 +136,7 @@ export class AdmissionQueue {
   refuse(visit: Visit, why: AdmissionRefusal): void {
     visit.line.refused[why]++;
     visit.leave();
-    visit.answer(why);
+    visit.notify(why);
   }
 
   /** Returns whether a permit is free and no caller is waiting at this or a higher priority. */
@@ -154,7 +154,7 @@ export class AdmissionQueue {
     visit.admittedMs = this.clock.monotonicMs();
     visit.inFlight = ++this.#inFlight;
     visit.line.admitted++;
-    visit.answer(null);
+    visit.notify(null);
   }
 
   /**
@@ -221,6 +221,8 @@ export class Visit implements TimedCall {
   inFlight = 0;
   older: TimedCall | null = null;
   younger: TimedCall | null = null;
+  /** Set if the caller had to wait. */
+  asyncContext?: AsyncContext;
 
   constructor(
     private readonly queue: AdmissionQueue,
@@ -228,6 +230,11 @@ export class Visit implements TimedCall {
     readonly deadlineMs: number,
     readonly answer: (refusal: AdmissionRefusal | null) => void,
   ) {}
+
+  notify(refusal: AdmissionRefusal | null): void {
+    if (this.asyncContext === undefined) this.answer(refusal);
+    else this.asyncContext.runInAsyncScope(this.answer, this, refusal);
+  }
 
   leave(end: VisitEnd = 'left'): void {
     const { state } = this;

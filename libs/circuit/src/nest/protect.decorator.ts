@@ -3,6 +3,7 @@
  * every injection scope and before any lifecycle hook has run. An application without `CircuitModule` does not start.
  */
 import { Inject } from '@nestjs/common';
+import { inCallerContext } from '@app/caller-context';
 import { assert } from '@app/contracts';
 import { defer, fromEvent, lastValueFrom, map, type MonoTypeOperatorFunction, Observable, takeUntil, tap } from 'rxjs';
 import { observableOf } from '../observable-of.js';
@@ -29,7 +30,7 @@ const SIGNAL_INDEX = Symbol('index of the AttemptSignal parameter');
  *
  * The method must be `async`, or declare that it returns a Promise or an Observable. An Observable is cold: the method runs once
  * per subscription and attempt. Nest must create the instance: a call fails if `new` or `useFactory` created it, or if its
- * constructor makes the call.
+ * constructor makes the call. Every attempt and the fallback run in the async context of the caller or subscriber.
  * @throws InvariantViolation when the class is defined, if the method does not meet these conditions
  */
 export function Protect(circuit: string, { fallback, ...policy }: ProtectOptions = {}): MethodDecorator {
@@ -64,7 +65,7 @@ export function Protect(circuit: string, { fallback, ...policy }: ProtectOptions
     }
 
     descriptor.value = function (this: object, ...args: unknown[]): unknown {
-      const result$ = defer(() => call(this, args));
+      const result$ = inCallerContext(defer(() => call(this, args)));
       return isPromise ? lastValueFrom(result$) : result$;
     };
     // Decorators such as @Get store their metadata on the function, and Nest finds other metadata by the function's name.

@@ -3,6 +3,7 @@
  * is notified, so its permits are released before the next attempt begins. See guarded-circuit.ts for why Attempt extends
  * Subscription.
  */
+import { subscribeInContext } from '@app/caller-context';
 import { Subscription, type Observable, type Observer } from 'rxjs';
 
 export interface AttemptListener<T> {
@@ -16,10 +17,10 @@ export class Attempt<T> extends Subscription implements Observer<T> {
     super();
   }
 
-  /** Subscribes to `source$` until `caller` unsubscribes. */
+  /** Subscribes to `source$` until `caller` unsubscribes. The listener runs in the async context of this call. */
   begin(source$: Observable<T>, caller: Subscription): void {
     caller.add(this);
-    source$.subscribe(this);
+    subscribeInContext(source$, this);
   }
 
   next(value: T): void {

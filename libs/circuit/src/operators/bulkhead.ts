@@ -2,6 +2,7 @@
  * Limits concurrent calls. A short FIFO queue absorbs bursts that last a few milliseconds, such as the lookups of one page. A
  * finished call is torn down before the next one begins, so the number of live calls never exceeds the number of slots.
  */
+import { subscribeInContext } from '@app/caller-context';
 import { TriptychError, assert } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { Observable, Subscription, type MonoTypeOperatorFunction, type Observer, type Subscriber } from 'rxjs';
@@ -110,7 +111,7 @@ export class Bulkhead {
       for (let next = this.queue.oldest; next !== null && this.#inFlight < this.policy.capacity; next = this.queue.oldest) {
         this.#waiting--;
         this.queue.remove(next);
-        this.#admit(next as QueuedCall<unknown>);
+        next.asyncContext!.runInAsyncScope(this.#admit, this, next as QueuedCall<unknown>);
       }
     } finally {
       this.#isAdmitting = false;
@@ -140,7 +141,7 @@ class QueuedCall<T> extends Subscription implements Observer<T>, TimedCall {
 
   begin(): void {
     this.state = 'running';
-    this.call$.subscribe(this);
+    subscribeInContext(this.call$, this);
   }
 
   override unsubscribe(): void {

@@ -14,8 +14,9 @@
  * A caller never joins a batch that has already been sent; the request cache covers that case. Sources: Hystrix's request
  * collapser (10 ms window) and DataLoader (one tick).
  */
+import { inCallerContext } from '@app/caller-context';
 import { TriptychError, assert, type CallContext, type Priority } from '@app/contracts';
-import type { Cancel, Clock } from '@app/time';
+import { type Cancel, type Clock, emptyAsyncContext } from '@app/time';
 import { Observable, Subscription, defer } from 'rxjs';
 import { assertCounts, isDuration } from '../circuit-policy.js';
 import { Attempt, type AttemptListener } from './attempt.js';
@@ -38,6 +39,7 @@ export type BatchEntry<K, V> = { readonly key: K; readonly value: V } | { readon
 /**
  * Looks up a batch of keys. Each caller receives its entry as soon as it is emitted, and an error fails all callers that are
  * still waiting. The call is torn down when no caller is waiting, including when all have received their entries.
+ * It runs in the async context of none of its callers, even if it has only one, so that it behaves the same under load.
  * @param keys one or more distinct keys, in the order in which they were first requested
  */
 export type BatchCall<K, V> = (keys: readonly K[], context: CallContext) => Observable<BatchEntry<K, V>>;
@@ -79,7 +81,7 @@ export class Collapser<K extends string | number, V> {
       const caller = { key, context, onValue, onError: (error: unknown) => subscriber.error(error) };
       const batch = this.#join(caller);
       subscriber.add(() => batch?.leave(caller));
-    });
+    }).pipe(inCallerContext);
   }
 
   /** Emits the values of all keys in order, or fails with the first error. Much cheaper than one `load` per key. */
@@ -112,7 +114,7 @@ export class Collapser<K extends string | number, V> {
         // The lookup failed while joining, before this caller was registered for teardown.
         if (subscriber.closed) batch?.leave(caller);
       }
-    });
+    }).pipe(inCallerContext);
   }
 
   statistics(): CollapseStatistics {
@@ -194,10 +196,8 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
     this.closed();
     const keys = [...this.#waiting.keys()];
     const context = contextOf(this.#callers().map((caller) => caller.context));
-    new Attempt(this).begin(
-      defer(() => this.batchCall(keys, context)),
-      this.#call,
-    );
+    const entries$ = defer(() => this.batchCall(keys, context));
+    emptyAsyncContext().runInAsyncScope(() => new Attempt(this).begin(entries$, this.#call));
   }
 
   onValue(entry: BatchEntry<K, V>): void {

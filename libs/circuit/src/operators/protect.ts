@@ -3,6 +3,7 @@
  * retry, hedge, bulkhead, circuit. Put fallbacks and the request cache outside `protect`. With a collapser, protect the batch
  * call.
  */
+import { inCallerContext } from '@app/caller-context';
 import type { Clock, Random } from '@app/time';
 import type { Observable } from 'rxjs';
 import type { Circuit } from '../circuit.js';
@@ -35,12 +36,14 @@ export interface CallTerms {
 
 /**
  * Cold: each subscription is one call. Unsubscribing tears down all of its attempts, and does not count against the dependency.
+ * Attempts, notifications and teardown run in the subscriber's async context.
  * Adds the errors DEADLINE_EXCEEDED, CIRCUIT_OPEN, CIRCUIT_SATURATED and CIRCUIT_TIMEOUT.
  */
 export function protect<T>(call$: Observable<T>, protection: Protection, terms: CallTerms = {}): Observable<T> {
   const { clock, circuit, bulkhead, extraLoad } = protection;
   const { deadlineMs = Infinity, idempotent = false } = terms;
-  let protected$ = call$;
+  if (!circuit && !bulkhead && !extraLoad && deadlineMs === Infinity) return call$;
+  let protected$ = inCallerContext(call$);
   if (circuit) protected$ = circuit.protect(protected$);
   if (bulkhead) protected$ = protected$.pipe(throughBulkhead(bulkhead));
   if (extraLoad) {

@@ -6,6 +6,7 @@
  * value, the call runs to completion, because `first` and `firstValueFrom` unsubscribe at that point and later callers still need
  * the result.
  */
+import { subscribeInContext } from '@app/caller-context';
 import { InvariantViolation } from '@app/contracts';
 import { Observable, ReplaySubject, Subject, defer, filter, share, startWith, type Observer, type Subscriber } from 'rxjs';
 import { assertCounts } from '../circuit-policy.js';
@@ -40,7 +41,7 @@ export class RequestCache<K> {
   get<T>(key: K, call: () => Observable<T>): Observable<T> {
     return new Observable<T>((subscriber) => {
       this.#counts.asked++;
-      this.#answer(key, call).subscribe(subscriber);
+      subscribeInContext(this.#answer(key, call), subscriber);
     });
   }
 
@@ -73,7 +74,7 @@ export class RequestCache<K> {
     const called$ = new Observable<T>((subscriber) => {
       this.#counts.called++;
       made = new CachedCall(subscriber, this.policy.valuesMax, drop);
-      defer(call).subscribe(made);
+      subscribeInContext(defer(call), made);
     });
     const isOfUse = (): boolean => made?.hasValue === true && isKept();
     const shared$: Observable<T> = called$.pipe(

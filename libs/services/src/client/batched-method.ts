@@ -2,7 +2,9 @@
  * Merges the concurrent calls of a method. Calls are merged only within a request, because each reply depends on the request's
  * level, session and principal. The calls of a public method are also merged across requests.
  */
-import { map, mergeMap, type Observable, of } from 'rxjs';
+import { defer, map, mergeMap, type Observable, of } from 'rxjs';
+import { type AsyncContext, captureAsyncContext } from '@app/time';
+import { runningIn } from '@app/caller-context';
 import { Collapser, type CollapseStatistics, pageLookups } from '@app/circuit';
 import type { CallContext } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
@@ -17,6 +19,8 @@ type Fields = Readonly<Record<string, any>>;
 interface BatchContext extends ScopedContext {
   readonly group: string;
   readonly others: Fields;
+  /** Set only if all calls of the batch belong to one request. Any other batch runs in the async context of no caller. */
+  readonly asyncContext: AsyncContext | undefined;
 }
 
 const REQUEST_NUMBER = {};
@@ -33,9 +37,10 @@ export class BatchedMethod {
   ) {
     const { keys: field, keysMax = pageLookups.keysMax } = (this.#batch = method.batch!);
     const send = (keys: readonly string[], merged: CallContext) => {
-      const { others, scope, priority } = merged as BatchContext;
+      const { others, scope, priority, asyncContext } = merged as BatchContext;
       const principal = method.public ? ({ kind: 'service', name } as const) : merged.principal;
-      return next({ ...others, [field]: keys }, { ...unscoped(merged, priority), principal, scope }).pipe(
+      const reply$ = defer(() => next({ ...others, [field]: keys }, { ...unscoped(merged, priority), principal, scope }));
+      return (asyncContext === undefined ? reply$ : runningIn(asyncContext, reply$)).pipe(
         mergeMap((reply: Fields) => keys.map((key, at) => ({ key, value: { reply, at } }))),
       );
     };
@@ -50,7 +55,9 @@ export class BatchedMethod {
       return of({ [values]: [], achieved: { level: others['level'] ?? 'QUORUM', fallback: false }, seen: new Uint8Array(0) });
     if (keys.length === 0) return this.next(request, context);
     const group = `${this.#sharerOf(context)} ${keyOf(others)}`;
-    const joined: BatchContext = { ...unscoped(context, context.priority), scope: context.scope, group, others };
+    const { scope } = context;
+    const asyncContext = scope === undefined || this.method.public ? undefined : captureAsyncContext();
+    const joined: BatchContext = { ...unscoped(context, context.priority), scope, group, others, asyncContext };
     return this.#collapser
       .loadAll(keys, joined)
       .pipe(map((found) => ({ ...found[0]!.reply, [values]: found.map(({ reply, at }) => reply[values][at]) })));

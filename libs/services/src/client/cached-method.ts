@@ -1,5 +1,7 @@
 /** Serves a read from the cache, if its declaration has the `cache` option and the process has cache nodes. */
-import { map, type Observable } from 'rxjs';
+import { defer, map, type Observable } from 'rxjs';
+import { emptyAsyncContext } from '@app/time';
+import { runningIn } from '@app/caller-context';
 import { type CacheApp, structuredCodec, type ZonedCache } from '@app/cache';
 import { withDeadline } from '@app/circuit';
 import { assert, type CallContext } from '@app/contracts';
@@ -36,7 +38,9 @@ export class CachedMethod {
 
   #fetch(request: unknown, context: ScopedContext, timeoutMs: number, next: Step): Observable<unknown> {
     const { clock } = this.environment;
-    const load = (): Observable<unknown> => next(request, this.#sharedContext(context, clock.monotonicMs() + timeoutMs));
+    const reply$ = defer(() => next(request, this.#sharedContext(context, clock.monotonicMs() + timeoutMs)));
+    // A public reply is served to every caller, so it must not depend on the async context of one.
+    const load = (): Observable<unknown> => (this.method.public ? runningIn(emptyAsyncContext(), reply$) : reply$);
     // If a node is slow, or the lease holder has crashed, half of the time remains for calling the service directly.
     const waitMs = Math.min(timeoutMs, (context.deadlineMs - clock.monotonicMs()) / 2);
     return this.#app.fetch(this.#keyOf(request, context), load, { timeoutMs, waitMs, when: this.method.cache!.when }).pipe(

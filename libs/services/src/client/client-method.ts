@@ -4,6 +4,7 @@
  * docs/extend/circuits.md explains the order, and call-protection.ts decides which protection a call gets.
  */
 import { catchError, concatMap, defer, map, type Observable, take, throwError, throwIfEmpty } from 'rxjs';
+import { inCallerContext } from '@app/caller-context';
 import { type CollapseStatistics, observableOf, withDeadline } from '@app/circuit';
 import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import type { MethodDeclaration } from '../declaration/method-declaration.js';
@@ -115,7 +116,7 @@ export class ClientMethod {
         : request;
       if (this.#rowOf !== undefined) this.#allowedRow(valid, context);
       return this.#steps(valid, context);
-    });
+    }).pipe(inCallerContext);
   }
 
   /**
@@ -216,12 +217,14 @@ export class ClientMethod {
   #invoke(request: unknown, context: CallContext): Observable<unknown> {
     const { implementation } = this.service;
     const { substitute } = this.method;
-    if (substitute === undefined) return observableOf(implementation[this.name]!(request, context));
+    const call = (name: string, sent: unknown, given: CallContext): Observable<unknown> =>
+      inCallerContext(observableOf(implementation[name]!(sent, given)));
+    if (substitute === undefined) return call(this.name, request, context);
     const others = new Proxy(implementation, {
-      get: (_, name: string) => (other: unknown, given: CallContext) => observableOf(implementation[name]!(other, given)),
+      get: (_, name: string) => (other: unknown, given: CallContext) => call(name, other, given),
     });
     if (implementation[this.name] === undefined) return substitute(others, request, context);
-    return observableOf(implementation[this.name]!(request, context)).pipe(
+    return call(this.name, request, context).pipe(
       catchError((error: unknown) => (isUnhandled(error) ? substitute(others, request, context) : throwError(() => error))),
     );
   }

@@ -1,4 +1,6 @@
 /** Keep-alive connections to one HTTP origin. undici is loaded only when the first pool is created. */
+import { outsideCallers } from '@app/time';
+import { inCallerContext } from '@app/caller-context';
 import type { Socket } from 'node:net';
 import { from, mergeMap, Observable } from 'rxjs';
 import type { buildConnector, Dispatcher, Pool } from 'undici';
@@ -21,7 +23,9 @@ const CONNECT_TIMEOUT_MS = 2_000;
 function resetting(connect: buildConnector.connector): buildConnector.connector {
   return (options, done) => {
     const isTls = options.protocol === 'https:';
-    connect({ ...options, protocol: 'http:', port: options.port || (isTls ? '443' : '80') }, (error, tcp) => {
+    const plain = { ...options, protocol: 'http:', port: options.port || (isTls ? '443' : '80') };
+    // The connection outlives the request that opens it.
+    outsideCallers.runInAsyncScope(connect, null, plain, (error, tcp) => {
       if (error !== null) return done(error, null);
       if (!isTls) return done(null, resetOnAbort(tcp, tcp));
       connect({ ...options, httpSocket: tcp }, (tlsError, tls) =>
@@ -62,7 +66,10 @@ export class HttpPool {
    * SERVICE_UNREACHABLE if nothing was sent, and otherwise with SERVICE_FAILED.
    */
   send(request: MappedRequest, headers: HttpHeaders): Observable<HttpResponse> {
-    return from(this.#pool).pipe(mergeMap((pool) => this.#dispatch(pool, { ...request, headers })));
+    return from(this.#pool).pipe(
+      mergeMap((pool) => this.#dispatch(pool, { ...request, headers })),
+      inCallerContext,
+    );
   }
 
   /** Closes all connections. Calls in flight fail. */

@@ -1,0 +1,1 @@
+export { detached, detachMethods, inCallerContext, runningIn, subscribeInContext } from './caller-context.js';
