@@ -57,6 +57,21 @@ Ann,Ran,thumb,0,3,TV,2023-01-09 10:00:00,
 Ann,Brazil,star,2,0,TV,2015-01-09 10:00:00,
 Ann,The Matrix,thumb,0,0,TV,2023-01-10 10:00:00,
 `;
+const PLEX = `title,year,type,ratingKey,rating,audienceRating,userRating,addedAt,lastRatedAt
+Ran,1985,movie,11,9.6,9.5,4.0,2021-01-01,2023-03-04
+Brazil,1985,movie,12,9.8,9.0,,2021-01-02,
+`;
+const SCORES = 'Score,Film Name,Year,Date Rated\n20,Ran,1985,2023-01-05\n';
+const NETFLIX_VIEWING = `Profile Name,Start Time,Duration,Attributes,Title,Supplemental Video Type,Device Type
+Ann,2023-01-03 20:00:00,00:00:31,,Ran,TRAILER,TV
+Ann,2023-01-02 20:00:00,00:00:04,Autoplayed: user action: None; ,The Matrix,,TV
+Ann,2023-01-01 20:00:00,02:10:00,,Brazil,,TV
+`;
+const jellyfin = (Name: string, ProductionYear: number, Type: string, ProviderIds = {}): object => ({
+  ...{ Name, ProductionYear, ProviderIds, Type },
+  MediaType: 'Video',
+  CommunityRating: 8,
+});
 const trakt = (type: string, title: string, year: number, ids: object, rest: object): object => ({
   id: 7,
   type,
@@ -118,6 +133,54 @@ describe('an export is read as it is', () => {
       'ratings',
       ['fargo-tv 2023-01-03 5'],
     ],
+    ['Plex ratings', PLEX, '--table ratings', 'ratings', ['ran 2023-03-04 2']],
+    [
+      'Plex ratings as JSON, where a film that the person has not rated lacks the key',
+      [
+        { ratingKey: '12', title: 'Brazil', year: 1985, rating: 10 },
+        { ratingKey: '11', title: 'Chaos', Guid: [{ id: 'tvdb://5' }, { id: 'imdb://tt0089881' }], rating: 10, userRating: 2 },
+      ],
+      '--table ratings --undated 2023-02-01',
+      'ratings',
+      ['ran 2023-02-01 1'],
+    ],
+    [
+      'Jellyfin items',
+      {
+        Items: [
+          jellyfin('Chaos', 1985, 'Movie', { Imdb: 'tt0089881' }),
+          jellyfin('Brazil', 1985, 'Episode'),
+          jellyfin('Solaris', 1972, 'Trailer'),
+          jellyfin('Solaris', 2002, 'Recording'),
+        ],
+      },
+      '--undated 2023-02-01',
+      'favorites',
+      ['ran 2023-02-01'],
+    ],
+    ['scores out of 100', SCORES, '--scale 100', 'ratings', ['ran 2023-01-05 1']],
+    ["Netflix's viewing activity", NETFLIX_VIEWING, '--column date=starttime', 'favorites', ['brazil 2023-01-01T20:00:00Z']],
+    [
+      "one's own rating among those of others",
+      'title,IMDb Rating,Critic Score,Rating,Rating Date\nRan,8,97,2,2023-01-05\n',
+      '--table ratings --column date=ratingdate',
+      'ratings',
+      ['ran 2023-01-05 2'],
+    ],
+    [
+      'a rating that is chosen among several',
+      'title,rating,userrating\nRan,5,2\n',
+      '--column stars=userrating --undated 2023-02-01',
+      'ratings',
+      ['ran 2023-02-01 2'],
+    ],
+    [
+      'favorites with several ratings',
+      'title,rating,userrating\nRan,5,2\n',
+      '--table favorites --undated 2023-02-01',
+      'favorites',
+      ['ran 2023-02-01'],
+    ],
     [
       'nested JSON',
       { items: [{ a: { names: ['Ran'], y: 1985 }, m: { on: '2023-01-03' } }] },
@@ -142,6 +205,15 @@ describe('an export is read as it is', () => {
     [IMDB_RATINGS, '', /^FILE, line 2: stars: "9" out of 10 .*: add --round up or --round down to round 4.5 stars$/],
     ['title,rating\nRan,8\n', '--table ratings', /line 2: .*add --scale 10/],
     ['title,rating\nRan,4\n', '', /choose with --table ratings or --table favorites/],
+    [
+      'title,rating,userrating\nRan,5,2\n',
+      '--table ratings',
+      /"rating" and "userrating" could both be the stars: choose one with/,
+    ],
+    ['title,Rating,Ann Score\nRan,5,2\n', '--table ratings', /"Rating" and "Ann Score" could both be the stars/],
+    [PLEX, '', /choose with --table ratings or --table favorites/],
+    [SCORES, '', /choose with --table ratings or --table favorites/],
+    [SCORES, '--table ratings', /line 2: .*add --scale 100/],
     [NETFLIX_RATINGS, '', /line 2: the rating is in thumbs: .* --thumbs 1,4,5/],
     [NETFLIX, '--user u17', /several profiles: choose one of "Kids" \(1 row\), "Ann" \(3 rows\) with --profile/],
     [NETFLIX, '--profile Bob', /has no profile "Bob"/],
@@ -181,6 +253,18 @@ it('half stars and scales of ten also convert in a file of many users', async ()
     ann: ['a 2023-01-01 4'],
     bob: ['a 2023-01-01 1'],
   });
+});
+
+it("a file of many users gives each the user's own rating", async () => {
+  const file = 'user,film,rating,user_rating,date\nann,a,5,2,2023-01-01\n';
+  expect((await importedFile(file, '--table ratings')).lists).toEqual({ ann: ['a 2023-01-01 2'] });
+});
+
+it('an episode in the catalog is not a film, although its media type is video', async () => {
+  const bench = new FilmBench();
+  await bench.importCatalog('id,title,year,MediaType,Type\nepisode,Ran,1985,Video,Episode\nfilm,Ran,1985,Video,Movie\n');
+  await bench.importList('title,year,type\nRan,1985,movie\n', '--undated 2023-01-01');
+  expect(await bench.list()).toEqual(['film 2023-01-01']);
 });
 
 describe('among the sample films', () => {

@@ -1,7 +1,16 @@
 /** Reads and validates one person's list: the films as the person's service describes them, with dates, order and stars. */
 import { counted } from '@app/terminal';
 import { type FilmFileOptions, openFilmFile } from '../records/film-file.js';
-import { type ExternalIds, ID_SYSTEMS, idInUrl, type Kind, kindOf, splitYear, usualId } from '../records/film-identity.js';
+import {
+  type ExternalIds,
+  ID_SYSTEMS,
+  idInUrl,
+  type Kind,
+  kindAmong,
+  kindOf,
+  splitYear,
+  usualId,
+} from '../records/film-identity.js';
 import { columnsLine, type Layout, type NamedRecord } from '../records/named-record.js';
 import { releaseYearIn, yearIn } from '../records/year-text.js';
 import { looksLikeDate } from '../sources/date-order.js';
@@ -12,8 +21,8 @@ import type { FilmRecord } from '../sources/film-record.js';
 import { readUndated, type SourceOptions } from '../sources/open-source.js';
 import { RowParser } from '../sources/sort-rows.js';
 import { quoted, SourceError } from '../sources/source-error.js';
-import { plainName } from '../sources/vocabulary.js';
-import { PERSONAL_FILE, type PersonalField, type Service, serviceOf } from './personal-columns.js';
+import { plainName, unclear } from '../sources/vocabulary.js';
+import { isUnchosen, PERSONAL_FILE, type PersonalField, rivalRatings, type Service, serviceOf } from './personal-columns.js';
 
 /** Each field corresponds to the command-line option of the same name. */
 export interface PersonalOptions
@@ -88,7 +97,13 @@ export async function readPersonalList(
   const layouts = [...new Set(all.map(({ layout }) => layout))];
   const service = layouts.map(({ names }) => serviceOf(names)).find(Boolean);
   const table = tableOf(file.name, layouts, service, options);
-  const { rows: own, note } = ofProfile(file, all, options);
+  if (table === 'ratings' && options.column?.stars === undefined) {
+    const rivals = rivalRatings([...new Set(layouts.flatMap(({ names }) => names))]);
+    if (rivals.length > 0) throw unclear('stars', rivals);
+  }
+  const { rows: ofPerson, note } = ofProfile(file, all, options);
+  const own = ofPerson.filter(({ layout, values }) => !isUnchosen(layout.names, values));
+  if (own.length === 0) throw new SourceError(`${file.name} has only trailers and autoplayed videos`);
   const rows = table === 'ratings' ? own.filter((row) => within(file, row.line, () => isRated(row))) : own;
   if (rows.length === 0) throw new SourceError(`${file.name} has no ratings: name their column with --column stars=NAME`);
 
@@ -136,6 +151,7 @@ export async function readPersonalList(
       `${counted(records.length, table === 'ratings' ? 'rating' : 'film')}${service === undefined ? '' : ` from ${service.name}`}`,
       columnsLine(layouts),
       note,
+      ofPerson.length > own.length && `skipped ${counted(ofPerson.length - own.length, 'row')} of trailers and autoplayed videos`,
       own.length > rows.length && `skipped ${counted(own.length - rows.length, 'row')} without a rating`,
       table === 'ratings' && scale !== undefined && `ratings are out of ${scale}`,
       table === 'favorites' &&
@@ -156,9 +172,11 @@ function tableOf(
 ): PersonalList['table'] {
   if (options.table !== undefined) return options.table as PersonalList['table'];
   const has = (field: PersonalField): boolean => layouts.some(({ columns }) => field in columns);
+  // A Plex export lists a library or a playlist with any ratings, so its columns do not tell what the person wants.
+  const isRecognized = service !== undefined && service.name !== 'Plex';
   // An IMDb watchlist also shows the person's ratings. It differs from the export of ratings by having positions.
-  if (!(has('stars') || has('thumbs')) || (service !== undefined && has('order'))) return 'favorites';
-  if (service !== undefined || (options.column?.stars ?? options.scale ?? options.round) !== undefined) return 'ratings';
+  if (!(has('stars') || has('thumbs')) || (isRecognized && has('order'))) return 'favorites';
+  if (isRecognized || (options.column?.stars ?? options.scale ?? options.round) !== undefined) return 'ratings';
   throw new SourceError(
     `${name} has stars, so it can hold ratings or favorites: choose with --table ratings or --table favorites`,
   );
@@ -210,7 +228,8 @@ function descriptionOf(row: Row, { column }: PersonalOptions): Description {
     isChosen: row.verbatim('film') !== '' && (column?.film !== undefined || plainName(row.nameOf('film')) === 'film'),
     ...(year === null ? splitYear(written) : { title: written, year }),
     originalTitle: row.verbatim('original-title'),
-    kind: kindIn(row.text('type'), row.has('letterboxd') || linked?.[0] === 'letterboxd'),
+    // Letterboxd does not state the type, because it lists only films.
+    kind: kindIn(row, column?.type !== undefined) ?? (row.has('letterboxd') || linked?.[0] === 'letterboxd' ? 'film' : null),
     externalIds: Object.fromEntries(linked === null ? ids : [linked, ...ids]),
   } as const;
   if (description.film + written + description.originalTitle === '' && ids.length === 0 && linked === null)
@@ -218,10 +237,11 @@ function descriptionOf(row: Row, { column }: PersonalOptions): Description {
   return description;
 }
 
-/** Letterboxd does not state the type, because it lists only films. */
-function kindIn(type: string, isFromLetterboxd: boolean): Description['kind'] {
-  if (type !== '') return kindOf(type) ?? 'unknown';
-  return isFromLetterboxd ? 'film' : null;
+function kindIn(row: Row, isNamed: boolean): Description['kind'] {
+  const { layout, values } = row;
+  const type = row.text('type');
+  if (isNamed) return type === '' ? null : (kindOf(type) ?? 'unknown');
+  return kindAmong(layout.names.map((name, at) => [name, at === layout.columns.type ? type : values[at]]));
 }
 
 /** Returns the fields that every import has. The film is not known yet. */

@@ -1,9 +1,10 @@
 /** Compares two descriptions of a film by title, kind and external ids. */
 import type { Film } from '@app/films';
+import { bare, isPlaceholder } from '../sources/film-record.js';
 import { plainName } from '../sources/vocabulary.js';
 import { TYPE_NAMES } from './film-names.js';
 
-/** `other` covers seasons, episodes, games, music videos and people. */
+/** `other` covers seasons, episodes, trailers, games, music videos and people. */
 export type Kind = 'film' | 'series' | 'other';
 export type ExternalIds = Readonly<Record<string, string>>;
 
@@ -14,7 +15,7 @@ export const ID_SYSTEMS = ['imdb', 'tmdb', 'trakt', 'letterboxd', 'netflix'] as 
  * patterns apply to `plainName`, which also drops Hindi's vowel signs. The first match counts.
  */
 const KINDS: readonly (readonly [RegExp, Kind])[] = [
-  [/episod|folge|एपसड|season|saison|staffel|stagione|temporada|podcast|person/, 'other'],
+  [/episod|folge|एपसड|season|saison|staffel|stagione|temporada|podcast|person|trailer|teaser/, 'other'],
   [/game|videospiel|jeuvideo|gioco|juego|jogo|musi[ck]video|videomusical|clip/, 'other'],
   [/serie|सरज|show|^tv$/, 'series'],
   [/movie|film|फलम|pelicula|feature|short|metra[gj]|^(?:corto|curta)|video$|special|especial|documenta/, 'film'],
@@ -28,12 +29,31 @@ export function kindOf(type: string): Kind | null {
 
 const TYPES: ReadonlySet<string> = new Set(TYPE_NAMES.split(/[ >]+/));
 
+/**
+ * Reads every type column of a record, because they can differ in detail: in Jellyfin, an episode has the `MediaType` "Video".
+ * A record is a film only if no column says otherwise. Returns null if it has no type, and `unknown` if none is recognized.
+ */
+export function kindAmong(fields: readonly (readonly [name: string, value: unknown])[]): Kind | 'unknown' | null {
+  const types = fields.filter(
+    ([name, value]) =>
+      typeof value === 'string' &&
+      /type|kind/i.test(name) &&
+      TYPES.has(plainName(name)) &&
+      !isPlaceholder(bare(value)) &&
+      bare(value) !== '',
+  );
+  const isVague = ([name, value]: (typeof types)[number]): boolean =>
+    plainName(`${name} ${value as string}`) === 'mediatypevideo';
+  const kinds = (types.every(isVague) ? types : types.filter((type) => !isVague(type))).map(([, value]) =>
+    kindOf(value as string),
+  );
+  return kinds.length === 0 ? null : ((['other', 'series', 'film'] as const).find((kind) => kinds.includes(kind)) ?? 'unknown');
+}
+
 /** A catalog keeps the kind of a film in a custom field. Without a known type, it is a film. */
 export function kindOfFilm({ custom = {} }: Pick<Film, 'custom'>): Kind {
-  let kind: Kind | null = null;
-  for (const [name, value] of Object.entries(custom))
-    if (typeof value === 'string' && /type|kind/i.test(name) && TYPES.has(plainName(name))) kind ??= kindOf(value);
-  return kind ?? 'film';
+  const kind = kindAmong(Object.entries(custom));
+  return kind === null || kind === 'unknown' ? 'film' : kind;
 }
 
 const TRAILING_ARTICLE = /^(.+), ?(the|an?|l[ae]s?|l'|los|el|il|lo|gli|der|die|das|une?|una|eine?|de|het|o|os)$/;

@@ -25,7 +25,9 @@ export function starsOf(rating: number, text: string, { scale, round }: StarOpti
       `stars: ${quoted(text)}${scale === undefined ? '' : ` out of ${scale}`} is not a whole number ${scale === undefined ? '' : 'of stars '}from ${min} to ${max}${help}`,
     );
   if (stars <= 0 || stars > max) {
-    throw rejected(scale === undefined && rating > max && rating <= 10 ? ': for ratings out of ten, add --scale 10' : '');
+    const usual = scale === undefined && rating > max && rating <= 100;
+    const hint = rating <= 10 ? ': for ratings out of ten, add --scale 10' : ': for ratings out of 100, add --scale 100';
+    throw rejected(usual ? hint : '');
   }
   if (Number.isInteger(stars)) return stars;
   if (round === undefined) throw rejected(`: add --round up or --round down to round ${stars} stars`);

@@ -70,7 +70,7 @@ function placesOf(name: string, names: readonly string[], plain: readonly string
   return exact.length > 0 || plainName(name) === '' ? exact : where(plain, plainName(name));
 }
 
-function unclear(field: string, names: readonly string[]): SourceError {
+export function unclear(field: string, names: readonly string[]): SourceError {
   const help = new Set(names).size === 1 ? 'rename one of them' : `choose one with --column ${field}=NAME`;
   return new SourceError(`the columns ${names.map(quoted).join(' and ')} could both be the ${field}: ${help}`);
 }
