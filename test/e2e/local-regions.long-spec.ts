@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, describe, expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../support/chromium.js';
 import { eventually } from '../support/local-cluster.js';
@@ -90,11 +90,8 @@ describe('two local regions', { timeout: TEST_MS }, () => {
         await tv.keyboard.press('4');
         await standing('region-1', 'dead');
         await tv.getByText('my list from region-2').waitFor();
-        // If a busy machine delays the change by a second, the offline queue can hold it as a conflict. The viewer then presses again.
-        await vi.waitFor(async () => {
-          await tv.locator('[data-button=list]').click();
-          await tv.getByText(/(added|removed) through region-2/).waitFor({ timeout: WITHIN_MS / 4 });
-        }, WITHIN_MS);
+        await tv.locator('[data-button=list]').click();
+        await tv.getByText(/(added|removed) through region-2/).waitFor();
         await tv.locator('.light.region.dead').waitFor();
         await tv.keyboard.press('4');
         await standing('region-1', '● up');

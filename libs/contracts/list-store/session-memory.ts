@@ -12,6 +12,8 @@ export interface SessionMemory {
   merge(one: Uint8Array, other: Uint8Array): Uint8Array;
   /** Whether two different `seen` values describe the same row state. If omitted, different bytes mean different states. */
   isSameState?(one: Uint8Array, other: Uint8Array): boolean;
+  /** Returns bytes that name the state in a watch event's `seen`, and are equal in every region. Default: the `seen` itself. */
+  stateOf?(seen: Uint8Array): Uint8Array;
   /** Returns the `seen` to send, if any, for a row that is no longer in the token. `forgotten` (see SeenRows) is never 0. */
   recall(forgotten: number): Uint8Array | undefined;
   /** Returns what to send instead of `seen` once the token is half full, so that the engine can prepare to forget it. */

@@ -18,6 +18,7 @@ export function servingMemory(serving: () => RememberingSide): SessionMemory {
       const { made, sessionMemory } = serving();
       return made(one) && made(other) && sessionMemory.isSameState?.(one, other) === true;
     },
+    stateOf: (seen) => memory().stateOf?.(seen) ?? seen,
     recall: (forgotten) => memory().recall(forgotten),
     whenCrowded: (seen) => (serving().made(seen) ? memory().whenCrowded(seen) : seen),
     forgetSome(rows: SeenRows) {

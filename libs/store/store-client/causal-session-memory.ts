@@ -26,6 +26,14 @@ export const causalSessionMemory: SessionMemory = {
    * Compares only the contexts. The encoded `seen` also contains the coordinator's clock, which advances on a write to any row.
    */
   isSameState: (one, other) => decodeSeen(one).context.equals(decodeSeen(other).context),
+  stateOf(seen) {
+    try {
+      return encodeSeen({ ...NOTHING_SEEN, context: decodeSeen(seen).context });
+    } catch {
+      // A custom service can stream the events of another engine.
+      return seen;
+    }
+  },
   recall: (forgotten) => encodeSeen({ ...NOTHING_SEEN, forgotten: FORGOTTEN[forgotten]! }),
   /** Called when the token is half full. Forces a quorum read, which ensures that a quorum holds whatever the session sees. */
   whenCrowded(bytes) {

@@ -3,8 +3,9 @@
  * the client has received. The id does not refer to any replica's log, so any gateway can resume from it. The store does not
  * validate the context, so the id is sealed and bound to the list and the principal.
  */
+import { createHash } from 'node:crypto';
 import type { RowKey } from '@app/contracts';
-import { seal, type SealSecret, unseal } from '@app/list-store';
+import { seal, type SealSecret, type SessionMemory, unseal } from '@app/list-store';
 
 /** Maximum length in characters, chosen to fit in a header. A context grows by about 12 bytes per replica restart. */
 export const EVENT_ID_MAX_LENGTH = 4096;
@@ -31,5 +32,15 @@ export function openEventId(
   const body = text.length > EVENT_ID_MAX_LENGTH ? null : unseal(DOMAIN, ownerOf(row, principalName), text, secrets);
   return body === null || body[0] !== VERSION ? undefined : body.subarray(1);
 }
+
+/**
+ * Names the state of a row, so that the offline queue can tell whether anybody has written it. Ids cannot tell, because they also
+ * differ between regions and token secrets.
+ */
+export const versionOf = (seen: Uint8Array, memory: SessionMemory): string =>
+  createHash('sha256')
+    .update(memory.stateOf?.(seen) ?? seen)
+    .digest('base64url')
+    .slice(0, 16);
 
 const ownerOf = ({ table, row }: RowKey, principalName: string): string => `${table}\0${row}\0${principalName}`;

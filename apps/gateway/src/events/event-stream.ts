@@ -32,6 +32,8 @@ export interface Step {
   readonly events: readonly { readonly event: string; readonly data: unknown }[];
   /** Null if the stream cannot be resumed from this step. If omitted, the previous id still applies. */
   readonly id?: string | null;
+  /** Accompanies the id, in a field that `EventSource` ignores. See `versionOf`. */
+  readonly version?: string;
   /** Ends the stream after this time, so that the client reconnects. Later steps cannot extend it. */
   readonly endsInMs?: number;
 }
@@ -180,11 +182,12 @@ export class EventStream {
 }
 
 /** JSON contains no line breaks, so the data of each event is one line. */
-function textOf({ events, id }: Step): string {
+function textOf({ events, id, version }: Step): string {
   const last = events.length - 1;
   const idAt = (at: number): string => {
     if (id === undefined || (at > 0 && at < last)) return '';
-    return `id: ${at === last && id !== null ? id : NOT_RESUMABLE}\n`;
+    if (at < last || id === null) return `id: ${NOT_RESUMABLE}\n`;
+    return version === undefined ? `id: ${id}\n` : `id: ${id}\nversion: ${version}\n`;
   };
   return events.map(({ event, data }, at) => `${idAt(at)}event: ${event}\ndata: ${JSON.stringify(data)}\n\n`).join('');
 }

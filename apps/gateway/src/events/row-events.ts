@@ -22,8 +22,9 @@ import type { OperationOptions } from '../request/operation.js';
 import { RequestContext } from '../request/request-context.js';
 import { RequestScope } from '../request/request-scope.js';
 import { ServiceLayer } from '../services/service-layer.js';
+import { StoreConnection } from '../store/store-connection.js';
 import { ACCESS_POLICY, CLOCK, LOG, type Log, RANDOM } from '../tokens.js';
-import { EVENT_ID_MAX_LENGTH, openEventId, sealEventId } from './event-id.js';
+import { EVENT_ID_MAX_LENGTH, openEventId, sealEventId, versionOf } from './event-id.js';
 import { EventStream, type Step } from './event-stream.js';
 import { Turns } from './turns.js';
 import { endWithUnavailable } from './unavailable-event.js';
@@ -89,8 +90,9 @@ export interface RowFeed<E extends { readonly seen: Uint8Array }> {
 
 @Injectable()
 export class RowEvents {
-  /** Injected as a property, because the constructor's signature was released. */
+  /** These two are injected as properties, because the constructor's signature was released. */
   @Inject(ServiceLayer) private readonly layer!: ServiceLayer;
+  @Inject(StoreConnection) private readonly connection!: StoreConnection;
   readonly #turns: Turns;
   /** A function for each open stream that ends the stream. */
   readonly #open = new Set<() => void>();
@@ -211,7 +213,8 @@ export class RowEvents {
             seen = Uint8Array.from(event.seen);
             isDegraded ||= degraded;
             if (isDegraded) return { events, id: null, endsInMs: DEGRADED_MS };
-            return { events, id: sealEventId(seen, row, ownerOf(context.principal), this.secrets) };
+            const id = sealEventId(seen, row, ownerOf(context.principal), this.secrets);
+            return { events, id, version: versionOf(seen, this.connection.sessionMemory) };
           }),
         ),
       ),

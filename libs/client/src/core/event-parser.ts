@@ -4,6 +4,8 @@ export interface StreamedEvent {
   readonly data: string;
   /** Undefined if the event has no id, in which case the previous id still applies. */
   readonly id: string | undefined;
+  /** Triptych's own field, which accompanies an id. It names the state of the list in the same way on every gateway. */
+  readonly version?: string | undefined;
 }
 
 export interface ParsedText {
@@ -31,7 +33,12 @@ export function eventParser(): (text: string) => ParsedText {
       const [, name = '', value = ''] = /^([^:]*):? ?([^]*)$/.exec(line)!;
       if (line === '') {
         if (fields['data'] !== undefined)
-          events.push({ event: fields['event'] || 'message', data: fields['data'], id: fields['id'] });
+          events.push({
+            event: fields['event'] || 'message',
+            data: fields['data'],
+            id: fields['id'],
+            version: fields['version'],
+          });
         fields = {};
       } else if (name === 'retry') retryMs = Number(value) || null;
       else fields[name] = name === 'data' && fields['data'] !== undefined ? `${fields['data']}\n${value}` : value;

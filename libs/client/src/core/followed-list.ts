@@ -50,6 +50,8 @@ const KNOWN = /^(list|added|moved|removed)$/;
 export class FollowedList {
   /** The event id to resume from, or null to start with the whole list. */
   lastEventId: string | null = null;
+  /** The version that came with `lastEventId`. Gateways before 0.4.0 send none. */
+  version: string | undefined;
   /** The entries by id, with their positions. */
   placed = new Map<string, Placed>();
   private changes: (Named & Pick<Change, 'type'>)[] | null = null;
@@ -60,7 +62,7 @@ export class FollowedList {
    */
   take(events: readonly StreamedEvent[]): boolean {
     let isComplete = true;
-    for (const { event, data, id } of events) {
+    for (const { event, data, id, version } of events) {
       if (!KNOWN.test(event)) continue;
       const value = JSON.parse(data) as Placed & { readonly items: readonly Placed[] };
       if (event === 'list') {
@@ -71,7 +73,7 @@ export class FollowedList {
         else this.placed.set(idOf(value), value);
         if (this.changes) this.changes.push({ type: event as Change['type'], [value.filmId ? 'filmId' : 'itemId']: idOf(value) });
       }
-      if (id !== undefined) this.lastEventId = id === NOT_RESUMABLE ? null : id;
+      if (id !== undefined) [this.lastEventId, this.version] = [id === NOT_RESUMABLE ? null : id, version];
       isComplete = event === 'list' || this.lastEventId !== null;
     }
     return isComplete;

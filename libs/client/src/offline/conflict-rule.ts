@@ -10,9 +10,15 @@ import { type AnyChange, isMark } from './change.js';
 export type Placed = Listed & { readonly position?: string | undefined };
 export type Item = Placed | Bookmark | Rating;
 
+/** Begins a version that is not an event id. */
+export const VERSION_MARK = '#';
+
 export interface ListState {
   readonly items: readonly Placed[];
-  /** The stream's event id, which changes with every write to the list. Null if it is unknown. */
+  /**
+   * Changes with every write to the list. Null if it is unknown. With gateways that send no versions, it is the event id, which
+   * also changes with the region and the token secret.
+   */
   readonly version: string | null;
 }
 
@@ -82,7 +88,9 @@ export function doubtOf({ list, listBase }: Entry, now: ListState, stamp: ListSt
   // Bookmarks and ratings have no version, so the favorites can only reveal an erasure.
   if (listBase.version && listBase.version === now.version) return isMark(list) ? POSSIBLE : NONE;
   if (listBase.newest && mayBeEmptied(listBase, now)) return LIKELY;
-  const isUnexplained = !!listBase.version && !!now.version && listBase.hash === stamp.hash;
+  const [before, after] = [listBase.version, now.version];
+  const isComparable = !!before && !!after && before.startsWith(VERSION_MARK) === after.startsWith(VERSION_MARK);
+  const isUnexplained = isComparable && listBase.hash === stamp.hash;
   return isUnexplained && !isMark(list) ? LIKELY : POSSIBLE;
 }
 

@@ -125,6 +125,8 @@ export class KnownLists {
   acknowledge(change: ShownChange): void {
     const others = this.acknowledged.filter((each) => idOf(each) !== idOf(change) || change.type === 'move');
     const isShown = !!this.served && others.length === 0 && shows(this.served.items, change);
+    // If this change undoes one that the stream has not shown, the list looks as before, but its version has changed.
+    if (others.length < this.acknowledged.length) this.dropVersion();
     if (isShown) this.ahead = null;
     if (isShown) this.revision++;
     if (!this.served) this.remember(this.glimpsed, idOf(change), change.entry || null);
@@ -136,6 +138,7 @@ export class KnownLists {
   }
 
   forget(change: ShownChange): void {
+    this.dropVersion();
     this.keep(this.acknowledged.filter((each) => each !== change));
   }
 
@@ -182,6 +185,10 @@ export class KnownLists {
     const end = (): void => void (this.pending === pending && (this.pending = null));
     const pending: Promise<void> = (this.pending = result.then(end, end));
     return result;
+  }
+
+  private dropVersion(): void {
+    this.served = this.served && { ...this.served, version: null };
   }
 
   private withAcknowledged(list: ListState | null): ListState | null {

@@ -1,7 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Device, World } from '../testing/offline-devices.js';
 import { OURS } from '../testing/scripted-gateways.js';
 import { createOfflineClient, type OfflineClient, type QueueStorage } from './index.js';
+import { platformOfflinePorts } from './ports.js';
 
 const KEY = 'triptych.queue.ann';
 
@@ -447,4 +448,90 @@ it.each([
 ])('rejects the options %j', (wrong, message) => {
   const options = { gateways: ['http://a'], user: 'ann', onConflict() {}, queueStorage: {}, ...wrong };
   expect(() => createOfflineClient(options as never)).toThrow(message);
+});
+
+describe('a delayed add, if no other device has written,', () => {
+  it('is no conflict in another region', async () => {
+    const { world, tv, reconnect, list, told } = await offline();
+    await world.settle(tv.client.favorites.add('x'));
+    world.cluster.region = 'us';
+    await reconnect();
+    expect([list(), told()]).toEqual(['abcx', []]);
+  });
+
+  it.each([
+    [false, false, []],
+    [false, true, ['unknown applied']],
+    [true, false, ['unknown applied']],
+  ])('is sent if the events had versions: %s, and now have them: %s', async (before, after, notices) => {
+    const { world, tv, reconnect, list, told } = await offline();
+    world.cluster.hasVersions = before;
+    tv.restart();
+    await reconnect();
+    tv.setOnline(false);
+    await world.settle(tv.client.favorites.add('x'));
+    world.cluster.hasVersions = after;
+    await reconnect();
+    expect([list(), told()]).toEqual(['abcx', notices]);
+  });
+
+  it.each<[string, (client: OfflineClient) => Promise<unknown>, (client: OfflineClient) => Promise<unknown>]>([
+    ['single changes', ({ favorites }) => favorites.add('y'), ({ favorites }) => favorites.remove('y')],
+    ['batches', ({ favorites }) => favorites.batch({ add: ['y'] }), ({ favorites }) => favorites.batch({ remove: ['y'] })],
+  ])("is sent after the device's own %s, which its stream has missed", async (_, ...writes) => {
+    const { world, tv, reconnect, list } = await offline();
+    await reconnect();
+    tv.streamMs = 60_000;
+    for (const write of writes) {
+      await world.settle(write(tv.client));
+      await world.advance(200);
+    }
+    tv.setOnline(false);
+    tv.streamMs = 10;
+    await world.settle(tv.client.favorites.add('x'));
+    await reconnect();
+    expect(list()).toBe('abcx');
+  });
+
+  it('but is held in another region if the list shows that another device has written', async () => {
+    const { world, tv, reconnect, list, told } = await offline();
+    await world.settle(tv.client.favorites.add('x'));
+    world.other('PUT', 'favorites/x');
+    world.other('DELETE', 'favorites/x');
+    world.cluster.region = 'us';
+    await reconnect();
+    expect([list(), told()]).toEqual(['abc', ['unknown held']]);
+  });
+});
+
+describe('in a page whose Web Locks fail', () => {
+  const denied = (): never => {
+    throw new Error('SecurityError');
+  };
+  const portsWith = (request: (...args: any[]) => unknown, storage: QueueStorage) => {
+    vi.stubGlobal('location', {});
+    vi.stubGlobal('navigator', { locks: { request } });
+    onTestFinished(() => void vi.unstubAllGlobals());
+    return platformOfflinePorts({ storage } as never, {} as never);
+  };
+
+  it.each([
+    ['reject', async () => denied()],
+    ['throw', denied],
+  ])('changes are saved, and two windows send each once, if requests %s', async (_, request) => {
+    const world = new World();
+    const stored = new Map<string, string>();
+    const windows = [0, 1].map(() => new Device(world, { portsOver: (storage) => portsWith(request, storage) }, stored));
+    await world.advance(300);
+    await world.settle(windows[0]!.client.favorites.add('x'));
+    await world.settle(Promise.all(windows.map(({ client }) => client.queue.flush())));
+    expect([world.cluster.films, windows.flatMap(({ writes }) => writes).length]).toEqual([['x'], 1]);
+  });
+
+  it('a task that fails under a lock is not run again without it', async () => {
+    const ports = portsWith(async (_name, _options, task) => task({}), {} as never);
+    const task = vi.fn(async () => denied());
+    await expect(ports.lock!('queue', task)).rejects.toThrow('SecurityError');
+    expect([task.mock.calls.length, ports.lock === null]).toEqual([1, false]);
+  });
 });

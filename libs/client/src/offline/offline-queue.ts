@@ -122,7 +122,7 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
   };
 
   const sender = makeSender({
-    ...{ parts, store, key, window, madeMs, signal, sent, sawMark, whenUnsure, lock: offline.lock },
+    ...{ parts, store, key, window, madeMs, signal, sent, sawMark, whenUnsure, offline },
     ended(error) {
       if (error && error.advice !== 'retry') report(error);
       notify();
@@ -143,11 +143,11 @@ export function openOfflineQueue(parts: ClientParts, offline: OfflinePorts, opti
     if (!isLoaded || !copy.isLoaded) await Promise.all([loaded, copy.loaded]);
     if (signal.aborted) throw new ClientError('ABORTED', 'the client is closed');
     const { known } = copy;
-    const { followed } = known;
-    if (followed && !listStamps.has(followed)) listStamps.set(followed, listStampOf(followed));
+    const { latest } = known;
+    if (latest && !listStamps.has(latest)) listStamps.set(latest, listStampOf(latest));
     const seen = isMark(list) ? known.marks[list].get(idOf(asked)) : known.entryOf(idOf(asked));
     const change = changeOf({ ...asked, id: newId(), madeAt: offline.now() });
-    const listBase = followed && listStamps.get(followed)!;
+    const listBase = latest && listStamps.get(latest)!;
     const entry: Entry = {
       ...change,
       base: stampOf(seen),

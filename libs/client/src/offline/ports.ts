@@ -7,7 +7,7 @@ import type { OfflineOptions, QueueStorage } from './interfaces.js';
 
 export interface OfflinePorts {
   readonly storage: QueueStorage;
-  /** Runs a task while no other window runs one with the same name. Null if the platform has no locks. */
+  /** Runs a task while no other window runs one with the same name. Null if the platform has no locks, or once it has denied one. */
   readonly lock: (<Result>(name: string, task: () => Promise<Result>) => Promise<Result>) | null;
   /** Whether any window holds the lock with this name. */
   readonly isLocked: (name: string) => boolean | Promise<boolean>;
@@ -35,11 +35,25 @@ export function platformOfflinePorts(ports: ClientPorts, { queueStorage }: Offli
   const storage = queueStorage || ports.storage;
   if (!storage) throw mistake('the offline queue needs storage: pass `queueStorage`');
   const windows = platform as unknown as Windows;
-  const locks = platform.location && windows.navigator && windows.navigator.locks;
+  let locks = platform.location && windows.navigator && windows.navigator.locks;
+  /** A sandboxed frame, or a page whose site data is blocked, is denied every lock. It then works like a page without locks. */
+  const request = async (name: string, ifAvailable: boolean, task: (lock: unknown) => unknown): Promise<any> => {
+    let isGranted = false;
+    try {
+      if (locks) return await locks.request(name, { ifAvailable }, (lock) => ((isGranted = true), task(lock)));
+    } catch (error) {
+      if (isGranted) throw error;
+      locks = undefined;
+    }
+    return task(true);
+  };
+  const lock: OfflinePorts['lock'] = (name, task) => request(name, false, task);
   return {
     storage,
-    lock: locks ? (name, task) => locks.request(name, {}, task) : null,
-    isLocked: (name) => !!locks && locks.request(name, { ifAvailable: true }, (lock) => !lock),
+    get lock() {
+      return locks ? lock : null;
+    },
+    isLocked: (name) => !!locks && request(name, true, (held) => !held),
     onStored(key, listener) {
       const filter: StorageListener = (event) => void (event.key === key && listener());
       if (windows.addEventListener) windows.addEventListener('storage', filter);

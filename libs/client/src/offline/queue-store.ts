@@ -47,7 +47,8 @@ interface Unsaved {
   readonly settle: (error: ClientError | null) => void;
 }
 
-export function openQueueStore({ storage, lock, isLocked }: OfflinePorts, key: string, hooks: QueueStoreHooks): QueueStore {
+export function openQueueStore(ports: OfflinePorts, key: string, hooks: QueueStoreHooks): QueueStore {
+  const { storage, isLocked } = ports;
   let stored = EMPTY;
   let state = EMPTY;
   let unsaved: Unsaved[] = [];
@@ -76,6 +77,7 @@ export function openQueueStore({ storage, lock, isLocked }: OfflinePorts, key: s
     const put = async (at: string, value: string): Promise<unknown> => storage.setItem(at, value);
     await put(key, textOf(edited)).catch(() => hooks.makeRoom().then(() => put(key, textOf(edited))));
     stored = edited;
+    const { lock } = ports;
     if (lock)
       await new Promise<void>((isHeld) => void lock(replaced, () => (isHeld(), hooks.pause(PROPAGATION_MS))).catch(isHeld));
     if (!read.isDamaged) return;
@@ -87,7 +89,7 @@ export function openQueueStore({ storage, lock, isLocked }: OfflinePorts, key: s
     isSaving = true;
     while (isDue) {
       const edits: Unsaved[] = [];
-      const error = await (lock ? lock(key, () => write(edits)) : write(edits)).then(
+      const error = await (ports.lock ? ports.lock(key, () => write(edits)) : write(edits)).then(
         () => null,
         (cause) => new ClientError('STORAGE_FAILED', `cannot save the offline queue: ${cause && cause.message}`),
       );

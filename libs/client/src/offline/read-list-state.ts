@@ -3,13 +3,13 @@ import type { AskOptions } from '../call-options.js';
 import type { ClientParts } from '../client.js';
 import { FollowedList, idOf } from '../core/followed-list.js';
 import { openEventStream } from '../event-stream.js';
-import type { ListState, Placed } from './conflict-rule.js';
+import { type ListState, type Placed, VERSION_MARK } from './conflict-rule.js';
 
 const STREAM_MS = 3_000;
 
 /** @param items the list in order */
 export const stateOf = (list: FollowedList, items: readonly Placed[]): ListState => ({
-  version: list.lastEventId,
+  version: list.version ? VERSION_MARK + list.version : list.lastEventId,
   items: items.map((item) => ({ ...item, position: list.placed.get(idOf(item))!.position })),
 });
 

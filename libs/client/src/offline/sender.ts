@@ -19,7 +19,7 @@ export interface SenderEnvironment extends Omit<RunEnvironment, 'state' | 'step'
   readonly key: string;
   /** Identifies this window. */
   readonly window: string;
-  readonly lock: OfflinePorts['lock'];
+  readonly offline: Pick<OfflinePorts, 'lock'>;
   readonly madeMs: Map<string, number>;
   /** Called after each run, with the error that interrupted it. */
   readonly ended: (error: ClientError | null) => void;
@@ -34,7 +34,7 @@ export interface Sender {
 }
 
 export function makeSender(environment: SenderEnvironment): Sender {
-  const { parts, store, key, window, lock, madeMs, signal, ended } = environment;
+  const { parts, store, key, window, offline, madeMs, signal, ended } = environment;
   const { clock } = parts.ports;
   let current: Promise<void> | null = null;
   let failures = 0;
@@ -59,7 +59,9 @@ export function makeSender(environment: SenderEnvironment): Sender {
       const stale = clock.monotonicMs() - seenMs >= TAKE_OVER_MS && seen;
       const sender = [window, ++steps] as const;
       await store.record((state) =>
-        state.changes.length > 0 && (lock || !state.sender || String(state.sender) === stale) ? { ...state, sender } : state,
+        state.changes.length > 0 && (offline.lock || !state.sender || String(state.sender) === stale)
+          ? { ...state, sender }
+          : state,
       );
       if (signal.aborted) throw stopped();
       if (isOurs() || store.state.changes.length === 0) return;
@@ -77,7 +79,7 @@ export function makeSender(environment: SenderEnvironment): Sender {
     };
     try {
       await claim();
-      if (!lock) beat();
+      if (!offline.lock) beat();
       if (isOurs()) await new SendRun({ ...environment, state: () => store.state, step }).run();
     } finally {
       cancelTimer();
@@ -88,7 +90,7 @@ export function makeSender(environment: SenderEnvironment): Sender {
   const sendAll = async (): Promise<void> => {
     cancelTimer();
     try {
-      do await (lock ? lock(`${key}.sender`, run) : run());
+      do await (offline.lock ? offline.lock(`${key}.sender`, run) : run());
       while (store.state.changes.length > 0);
     } catch (error) {
       current = null;

@@ -28,6 +28,10 @@ export class ModelCluster {
   #entries: { readonly favorite: Favorite; readonly place: number }[] = [];
   #erasedAt: string | null = null;
   #ticks = 0;
+  /** Part of each event id, because each region seals its ids with its own secret. */
+  region = 'eu';
+  /** False for the gateways of a release whose events have only ids. */
+  hasVersions = true;
   #version = 1;
   readonly #resumable = new Map<string, Result>();
   readonly #streams = new Set<() => void>();
@@ -54,12 +58,12 @@ export class ModelCluster {
     return { kind: 'answer', status, headers, body: JSON.stringify(value) ?? '' };
   }
 
-  /** Streams the whole list, and then the changes. The event id changes with every write, like a row's causal context. */
+  /** Streams the whole list, and then the changes. The version changes with every write, like a row's causal context. */
   stream(text: StreamHandlers['text']): Cancel {
     const placed = (): Placed[] =>
       this.#entries.map(({ favorite, place }) => ({ ...favorite, position: (5e6 + place).toFixed(9) }));
-    const event = (name: string, data: object, id = `v${this.#version}`): string =>
-      `id: ${id}\nevent: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
+    const event = (name: string, data: object, id = `${this.region}-${this.#version}`): string =>
+      `id: ${id}\n${id !== '0' && this.hasVersions ? `version: v${this.#version}\n` : ''}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
     let shown = placed();
     text(event('list', { items: shown }));
     const notify = (): void => {

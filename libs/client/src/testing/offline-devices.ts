@@ -85,7 +85,10 @@ export class Device {
 
   constructor(
     readonly world: World,
-    readonly options: Partial<OfflineOptions> & { readonly hasLocks?: boolean } = {},
+    readonly options: Partial<OfflineOptions> & {
+      readonly hasLocks?: boolean;
+      readonly portsOver?: (storage: QueueStorage) => OfflinePorts;
+    } = {},
     readonly stored = new Map<string, string>(),
   ) {
     this.#start();
@@ -182,7 +185,13 @@ export class Device {
     const now = (): string => '2099-01-01T00:00:00.000Z';
     this.client = offlineClientOver(
       parts,
-      { storage: options.queueStorage ?? storage, lock, isLocked: world.isLocked, onStored: () => () => {}, now },
+      this.options.portsOver?.(storage) ?? {
+        storage: options.queueStorage ?? storage,
+        lock,
+        isLocked: world.isLocked,
+        onStored: () => () => {},
+        now,
+      },
       options,
     );
     this.client.favorites.follow(({ items }) => (this.shown = items.map(({ filmId }) => filmId).join('')));
