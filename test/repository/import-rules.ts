@@ -189,7 +189,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
   terminal: ['time'],
   time: [],
   tracing: ['contracts', 'environment'],
-  wire: ['caller-context', 'contracts', 'time'],
+  wire: ['caller-context', 'contracts', 'runtime', 'time'],
 };
 
 /**

@@ -1,5 +1,9 @@
 /** Loading a library must not load a package that the application may lack, or a large one that only one feature needs. */
-import { beforeAll, expect, it } from 'vitest';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { ABORTING_FLAGS, ABORTING_PROGRAM } from '../../libs/platform/runtime/testing/fast-api-abort.js';
 import manifest from '../../package.json' with { type: 'json' };
 import { bundleLibraries, loadedWith, packageOf } from '../../scripts/library-bundle.mjs';
 import { LIBRARY_SOURCES } from '../../scripts/library-sources.mjs';
@@ -40,6 +44,22 @@ it('the libraries use nothing that Node 20 lacks', () => {
   const newer = /\.valid(?:To|From)Date\b|\b(?:Map|Object)\.groupBy\(|Promise\.(?:withResolvers|try)\(|Array\.fromAsync\(/g;
   const chunks: { readonly code: string }[] = Object.keys(LIBRARY_SOURCES).flatMap((name) => loadedWith(name, output).chunks);
   expect([...new Set(chunks.flatMap(({ code }) => code.match(newer) ?? []))]).toEqual([]);
+});
+
+it('an application that connects to a cluster survives the abort of Node 26.10', () => {
+  const directory = mkdtempSync(path.join(import.meta.dirname, '../../node_modules/.libraries-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  mkdirSync(path.join(directory, 'bundle'));
+  for (const { fileName, code } of output as { fileName: string; code: string }[])
+    writeFileSync(path.join(directory, 'bundle', fileName), code);
+  const program = `
+    const { TriptychModule } = require(${JSON.stringify(path.join(directory, 'bundle', loadedWith('nest', output).chunks[0].fileName))});
+    const cluster = { seeds: '127.0.0.1:1', clusterId: 'test', zone: 'zone-a', connectTimeoutMs: 0 };
+    require('@nestjs/core').NestFactory.createApplicationContext(TriptychModule.forRoot(cluster), { logger: false }).then(() => {
+      ${ABORTING_PROGRAM}
+      process.exit();
+    });`;
+  expect(spawnSync(process.execPath, [...ABORTING_FLAGS, '-e', program], { encoding: 'utf8' }).stdout).toBe('survived\n');
 });
 
 it('both bundled and external packages are found', () => expect(packagesOf('circuit').sort()).toEqual(['opossum', 'rxjs']));

@@ -1,6 +1,7 @@
 /** V8 may rename or ignore its flags in any release, so these tests check their effect. */
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
+import { ABORTING_FLAGS, ABORTING_PROGRAM } from './testing/fast-api-abort.js';
 
 const MODULE = `(await import(${JSON.stringify(new URL('./v8-tuning.ts', import.meta.url))}))`;
 const TUNED = `${MODULE}.tuneV8()`;
@@ -55,21 +56,8 @@ it('without pretenuring, a new object is young even if all earlier objects of it
 });
 
 it('a process survives a garbage collection that deoptimizes a function during a call into Node', () => {
-  // The optimized function depends on the shape of an object that is then collected, while Node flattens a long string.
-  const program = `
-    const lengthOf = (text, object) => (object === null ? 0 : object.x) + Buffer.byteLength(text);
-    function optimize() {
-      const object = Object.assign(Object.create({}), { x: 1 });
-      %PrepareFunctionForOptimization(lengthOf);
-      for (let i = 0; i < 1000; i++) lengthOf('abc', i % 2 ? object : null);
-      %OptimizeFunctionOnNextCall(lengthOf);
-      lengthOf('abc', object);
-    }
-    optimize();
-    for (let i = 0; i < 20; i++) lengthOf('x'.repeat(2e7), null);
-    console.log('survived');`;
-  const flags = ['--allow-natives-syntax', '--gc-global', '--retain-maps-for-n-gc=0', '--no-concurrent-recompilation'];
-  const survives = (beginning: string): boolean => run(`${beginning}; ${program}`, flags).stdout.includes('survived\n');
+  const survives = (beginning: string): boolean =>
+    run(`${beginning}; ${ABORTING_PROGRAM}`, ABORTING_FLAGS).stdout.includes('survived\n');
   // Once a newer Node survives without the flag, `disableFastApiCalls` can be deleted.
   expect(['', `${MODULE}.disableFastApiCalls()`, TUNED].map(survives)).toEqual([false, true, true]);
 });

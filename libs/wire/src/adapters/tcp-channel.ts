@@ -1,5 +1,6 @@
 /** WireNetwork over TCP. `noDelay` is enabled because the wire protocol batches its own writes. */
 import { connect as connectSocket, createServer, type AddressInfo, type Server, Socket } from 'node:net';
+import { disableFastApiCalls } from '@app/runtime';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 
 /** How long a closing connection may take to flush. The limit is needed because a paused peer never reads. */
@@ -35,6 +36,8 @@ export const plainSockets: SocketFactory = {
 
 /** Returns a network for the wire protocol over TCP, which is unencrypted unless `sockets` adds TLS. For mutual TLS, use `tlsNetwork`. */
 export function tcpNetwork(sockets: SocketFactory = plainSockets): WireNetwork {
+  // Encoding messages provokes an abort of Node, and an application that uses the libraries has no entry point of ours.
+  disableFastApiCalls();
   return {
     connect(address, events) {
       const socket = sockets.connect(address, () => events.opened());

@@ -13,6 +13,7 @@ import type { X509Certificate } from 'node:crypto';
 import { connect as connectSocket, createServer, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
+import { disableFastApiCalls } from '@app/runtime';
 import type { Clock } from '@app/time';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 import { refusal } from '../handshake.js';
@@ -65,6 +66,8 @@ const TLS_HANDSHAKE = 22;
 
 /** @throws Error if the certificates cannot be read or used */
 export function tlsNetwork(options: TlsNetworkOptions): TlsNetwork {
+  // See `tcpNetwork`.
+  disableFastApiCalls();
   return new TlsSockets(options);
 }
 
