@@ -67,7 +67,7 @@ export class TimeoutQueue {
     const nowMs = this.#clock.monotonicMs();
     try {
       for (let call = this.oldest; call !== null && call.dueMs <= nowMs; call = this.oldest)
-        call.asyncContext!.runInAsyncScope(call.timeOut, call);
+        call.asyncContext!.runInAsyncScope(() => call.timeOut());
     } finally {
       // If a teardown throws, the other calls still need their timeout.
       this.startTimer();

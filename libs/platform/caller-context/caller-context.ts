@@ -19,7 +19,7 @@ export function subscribeInContext<T>(source$: Observable<T>, observer: Observer
 export const runningIn = <T>(context: AsyncContext, source$: Observable<T>): Observable<T> =>
   new Observable((subscriber) => {
     const observer = new ContextObserver(subscriber, captureAsyncContext(), context);
-    context.runInAsyncScope<Observable<T>, [Observer<T>], unknown>(source$.subscribe, source$, observer);
+    context.runInAsyncScope(() => source$.subscribe(observer));
   });
 
 /** For a call that runs none of the caller's code. The timers and sockets that it creates cannot retain the caller's context. */
@@ -71,6 +71,6 @@ class ContextObserver<T> extends Subscription implements Observer<T> {
   }
 
   override unsubscribe(): void {
-    if (!this.closed) this.source.runInAsyncScope(super.unsubscribe, this);
+    if (!this.closed) this.source.runInAsyncScope(() => super.unsubscribe());
   }
 }

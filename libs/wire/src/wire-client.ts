@@ -160,7 +160,7 @@ export class WireClient implements ClientSessionOwner {
   /** Opens the connection before the first call needs it. */
   connect(): void {
     if (this.#session === null && this.#cancelReconnect === null && !this.#closed)
-      outsideCallers.runInAsyncScope(this.#connect, this);
+      outsideCallers.runInAsyncScope(() => this.#connect());
   }
 
   /** Closes the client permanently. Calls in flight fail. */

@@ -107,7 +107,7 @@ export class EventStream {
         resolve();
       });
       const context = captureAsyncContext();
-      raw.on('drain', () => context.runInAsyncScope(this.#drained, this));
+      raw.on('drain', () => context.runInAsyncScope(() => this.#drained()));
       raw.on('error', () => raw.destroy());
       this.#cancelHead = ports.clock.after(policy.headDelayMs, () => this.#begin?.());
       this.#scheduleHeartbeat();

@@ -111,7 +111,7 @@ export class Bulkhead {
       for (let next = this.queue.oldest; next !== null && this.#inFlight < this.policy.capacity; next = this.queue.oldest) {
         this.#waiting--;
         this.queue.remove(next);
-        next.asyncContext!.runInAsyncScope(this.#admit, this, next as QueuedCall<unknown>);
+        next.asyncContext!.runInAsyncScope(() => this.#admit(next as QueuedCall<unknown>));
       }
     } finally {
       this.#isAdmitting = false;

@@ -530,7 +530,7 @@ describe('in a page whose Web Locks fail', () => {
 
   it('a task that fails under a lock is not run again without it', async () => {
     const ports = portsWith(async (_name, _options, task) => task({}), {} as never);
-    const task = vi.fn(async () => denied());
+    const task = vi.fn<() => Promise<never>>(async () => denied());
     await expect(ports.lock!('queue', task)).rejects.toThrow('SecurityError');
     expect([task.mock.calls.length, ports.lock === null]).toEqual([1, false]);
   });

@@ -23,9 +23,7 @@ const CONNECT_TIMEOUT_MS = 2_000;
 function resetting(connect: buildConnector.connector): buildConnector.connector {
   return (options, done) => {
     const isTls = options.protocol === 'https:';
-    const plain = { ...options, protocol: 'http:', port: options.port || (isTls ? '443' : '80') };
-    // The connection outlives the request that opens it.
-    outsideCallers.runInAsyncScope(connect, null, plain, (error, tcp) => {
+    connect({ ...options, protocol: 'http:', port: options.port || (isTls ? '443' : '80') }, (error, tcp) => {
       if (error !== null) return done(error, null);
       if (!isTls) return done(null, resetOnAbort(tcp, tcp));
       connect({ ...options, httpSocket: tcp }, (tlsError, tls) =>
@@ -34,6 +32,12 @@ function resetting(connect: buildConnector.connector): buildConnector.connector 
     });
   };
 }
+
+/** A connection outlives the request that opens it, and must not retain its async context. */
+const shared =
+  (connect: buildConnector.connector): buildConnector.connector =>
+  (options, done) =>
+    outsideCallers.runInAsyncScope(() => connect(options, done));
 
 function resetOnAbort(socket: Socket, tcp: Socket): Socket {
   const destroy = socket.destroy.bind(socket);
@@ -57,7 +61,7 @@ export class HttpPool {
     const options = { headersTimeout: 0, bodyTimeout: 0 };
     this.#pool = import('undici').then(
       ({ Pool, buildConnector }) =>
-        new Pool(origin, { ...options, connect: resetting(buildConnector({ timeout: CONNECT_TIMEOUT_MS })) }),
+        new Pool(origin, { ...options, connect: shared(resetting(buildConnector({ timeout: CONNECT_TIMEOUT_MS }))) }),
     );
   }
 
