@@ -143,6 +143,20 @@ export const SCENARIOS: Record<string, readonly [places: string, run: (notes: No
     'value',
     (notes) => notes.eachTenant((tenant) => circuit.pause(systemClock, 1 + TENANTS.indexOf(tenant))),
   ],
+  'the timers that callers share': [
+    'error, timer of Node, timer of a circuit',
+    async (notes) => {
+      const real = setTimeout;
+      const noted = (task: () => void, delayMs: number) => (notes.at('timer of Node'), real(task, delayMs));
+      const after = (delayMs: number, task: () => void) => (notes.at('timer of a circuit'), systemClock.after(delayMs, task));
+      const billing = circuit.ownCircuit('billing', { ...patient, timeoutMs: 1 }, { ...systemClock, after });
+      globalThis.setTimeout = noted as never;
+      asTenant('ann', () => systemClock.after(0, () => {}));
+      const calls = notes.eachTenant(() => billing.protect(NEVER));
+      globalThis.setTimeout = real;
+      await calls;
+    },
+  ],
   'polls that a request wakes': [
     'poll',
     async (notes) => {

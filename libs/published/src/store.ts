@@ -36,7 +36,7 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
   return running;
 }
 
-/** Connects to the store nodes of a cluster in the background. Call `whenReady` before the first request, and `close` at the end. */
+/** Connects a ListStore to a cluster over the wire protocol. Uses the real clock, randomness and network by default. */
 export function connectListStore(options: ListStoreConnectionOptions): ReturnType<typeof connect> {
   const connection = outsideCallers.runInAsyncScope(connect, null, options);
   detachMethods(connection.store, [...LIST_STORE_METHODS, 'scan', 'prepare']);
