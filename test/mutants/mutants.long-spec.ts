@@ -3,7 +3,6 @@
  * TRIPTYCH_ALSO_SEEDS=50 also simulates 50 seeds with each bug, to measure how many the simulator finds.
  */
 import { afterAll, describe, expect, it } from 'vitest';
-import { casesOfTurn } from '../support/rotation.js';
 import { BROKEN_RULES } from './broken-rules.js';
 import { MutantRunner, type MutantRun } from './mutant-runner.js';
 import { SEEDS, type Mutant } from './mutant.js';
@@ -11,10 +10,6 @@ import { MUTANTS } from './mutants.js';
 
 const { TRIPTYCH_ALSO_SEEDS: alsoSeeds } = process.env;
 const RUNNERS = 2;
-
-/** Bugs in the row model (F) or in storage (S), and those that the simulator must find, are planted in every run. */
-const isAlwaysPlanted = ({ breaks, foundBy }: Mutant): boolean => /^[FS]\d/.test(breaks) || foundBy.startsWith('test/mutants/');
-const PLANTED = [...MUTANTS.filter(isAlwaysPlanted), ...casesOfTurn(MUTANTS.filter((mutant) => !isAlwaysPlanted(mutant)))];
 
 const runners = Array.from({ length: RUNNERS }, () => new MutantRunner());
 const idle = [...runners];
@@ -46,7 +41,7 @@ it('a runner continues past a test that times out', async () => {
 });
 
 describe.concurrent('planted bugs', () => {
-  it.each(PLANTED)('$name is found: $breaks', async (mutant) => {
+  it.each(MUTANTS)('$name is found: $breaks', async (mutant) => {
     const result = await run(mutant, mutant.foundBy);
     const finding = mutant.foundBy === SEEDS ? seedOf(result) : result.failure?.test;
     const cells = [mutant.name, mutant.breaks, finding ? `${mutant.foundBy.split('/').at(-1)}: ${finding}` : '**survived**'];

@@ -28,8 +28,9 @@ export async function expectNoFailures(failures: readonly FailedRequest[]): Prom
   const unexcused: string[] = [];
   for (const { fromMs, toMs, what } of failures) {
     const stalls = await (await workersWitness()).stallsIn({ fromMs: fromMs - AFTERMATH_MS, toMs });
-    if (stalls.length > 0) counts.excused++;
-    else unexcused.push(`${new Date(fromMs).toISOString()}, after ${Math.round(toMs - fromMs)} ms: ${what}`);
+    if (stalls.length > 0) {
+      if (counts.excused++ < FAILURES_SHOWN) console.log(`excused by a stall (${stalls[0]!.cause}): ${what}`);
+    } else unexcused.push(`${new Date(fromMs).toISOString()}, after ${Math.round(toMs - fromMs)} ms: ${what}`);
   }
   if (unexcused.length === 0) return;
   const heading = `${unexcused.length} of ${failures.length} failed requests overlap no stall of the machine:`;

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { casesOfTurn, currentTurn, ROTATING_FILES, skippedFiles } from './rotation.js';
+import { currentTurn, ROTATING_FILES, skippedFiles } from './rotation.js';
 
 const turnOf = (counter: string) => currentTurn({ TRIPTYCH_ROTATE: '1', TRIPTYCH_TURN: counter });
 const TURNS = ['7', '8', '9', '10'].map(turnOf);
@@ -27,12 +27,7 @@ describe('a rotating file', () => {
   });
 });
 
-it('a rotating case runs in exactly one of any four consecutive runs', () => {
-  const cases = [1, 2, 3, 4, 5, 6];
-  expect(TURNS.flatMap((turn) => casesOfTurn(cases, turn)).toSorted((a, b) => a - b)).toEqual(cases);
-});
-
 it('nothing is skipped in a release, or in a file that is run by name', () => {
   for (const variables of [{}, { TRIPTYCH_ROTATE: '0', TRIPTYCH_TURN: '1' }]) expect(currentTurn(variables)).toBeNull();
-  expect([skippedFiles(null), casesOfTurn([1, 2], null)]).toEqual([[], [1, 2]]);
+  expect(skippedFiles(null)).toEqual([]);
 });

@@ -60,7 +60,3 @@ export function currentTurn({ TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env): n
 /** Returns the patterns of the files that a run skips. */
 export const skippedFiles = (turn = currentTurn()): string[] =>
   turn === null ? [] : ['**/*.release-spec.ts', ...ROTATING_FILES.filter((_, index) => index !== turn).flat()];
-
-/** Deals the cases of one file out to the turns, and returns those of this run. */
-export const casesOfTurn = <Case>(cases: readonly Case[], turn = currentTurn()): Case[] =>
-  cases.filter((_, index) => turn === null || index % ROTATING_FILES.length === turn);
