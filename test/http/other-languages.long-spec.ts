@@ -123,7 +123,9 @@ describe.for(RECIPES)('the recipe for %s', ([, isSkipped, prepare]) => {
     expect([abandoned.line, abandoned.reply, abandoned.isClosed]).toEqual([`PUT ${LIST}/heat-1995`, undefined, true]);
     expect((await abandoned.deliver()).body.code).toBe('WRITE_EXPIRED');
     // A proxy can fail a write at once and still deliver it, so the expiry must leave time to finish within the request timeout.
-    expect(Number(abandoned.headers['write-expires']) - (abandoned.arrivedMs - HOUR_MS)).toBeLessThanOrEqual(WRITE_BUDGET.commitMs + 5);
+    expect(Number(abandoned.headers['write-expires']) - (abandoned.arrivedMs - HOUR_MS)).toBeLessThanOrEqual(
+      WRITE_BUDGET.commitMs + 5,
+    );
   });
 
   it.skipIf(isSkipped)('starts a new session if its session token is rejected', async () => {
