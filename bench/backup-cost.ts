@@ -1,4 +1,4 @@
-/** Measures how long it takes to back up and restore a cluster, and how a backup affects the latency of adds. */
+/** Measures how long it takes to back up a cluster, and how a backup affects the latency of adds. `large-node` measures restores. */
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { Bench } from './bench.js';
@@ -7,17 +7,15 @@ import { fillCluster } from './filled-stores.js';
 import { failuresText, runLoad } from './load.js';
 import { type OpenLoopResult, p99, runOpenLoop } from './open-loop.js';
 import { type Finding, median, prose } from './report.js';
-import { timedStart } from './start-time.js';
 import { add, SHORT_LIST, startTriptych } from './targets.js';
 import { timedCommand } from './timed-command.js';
 
 /** A higher rate would saturate the machine and hide the effect of the backup. */
 const SHARE_OF_PEAK = 1 / 2;
 const BACKUP_MAX_SECONDS = 600;
-const RESTORED_WITHIN_MS = 30 * 60_000;
 
 export async function backupCost(bench: Bench): Promise<Finding> {
-  const { programs, directory, root, log, size } = bench;
+  const { programs, directory, log, size } = bench;
   const { seconds, rounds, warmSeconds, inFlight, ownZones: zones, nodesPerZone, users, favorites, addsPerSecond } = size;
   const server = await startTriptych({ programs, directory, name: 'Backed up', zones, nodesPerZone });
   const to = (name: string): string => path.join(directory, `backup-${name}`);
@@ -53,23 +51,17 @@ export async function backupCost(bench: Bench): Promise<Finding> {
   } finally {
     await server.stop();
   }
-  const restoreSeconds = await timedStart(root, ['--restore', to(String(rounds)), '--data', path.join(directory, 'restored')], {
-    withinMs: RESTORED_WITHIN_MS,
-  });
-  log(`restored in ${restoreSeconds.toFixed(1)} s`);
   const ratios = during.map((one, round) => p99(one) / p99(quiet[round]!));
   return {
-    name: 'Backup and restore',
+    name: 'Backups',
     summary: prose`A cluster holds ${favorites} favorites and receives ${perSecond} adds per second. A full backup takes
-      ${median(fullSeconds)} s and ${bytes / 1e6} MB, an incremental backup ${laterSeconds} s, and a restore
-      ${restoreSeconds} s. The p99 of adds is ${median(during.map(p99))} ms during ${rounds} full backups, and
-      ${median(quiet.map(p99))} ms between them. Failed adds:
-      ${[...during, ...quiet].flatMap(({ failures }) => failures).length}.`,
+      ${median(fullSeconds)} s and ${bytes / 1e6} MB, and an incremental backup ${laterSeconds} s. The p99 of adds is
+      ${median(during.map(p99))} ms during ${rounds} full backups, and ${median(quiet.map(p99))} ms between them.`,
+    failures: [...during, ...quiet].flatMap(({ failures }) => failures),
     how: [
       `A cluster of ${zones} zones with ${nodesPerZone} store nodes each holds ${favorites.toLocaleString('en')} favorites, and receives ${perSecond} adds per second.`,
       `The benchmark alternates ${rounds} full backups with equally many periods without a backup.`,
       `Failed adds during a backup: ${failed(during)}. Failed adds without a backup: ${failed(quiet)}.`,
-      'The restore time runs from starting a cluster from the backup until it prints "ready".',
     ].join('\n'),
     goals: [{ what: 'p99 of adds during a backup, relative to no backup', value: median(ratios), atMost: 1.2, unit: '' }],
     table: [
@@ -77,7 +69,6 @@ export async function backupCost(bench: Bench): Promise<Finding> {
       ['full backup, s', median(fullSeconds)],
       ['size of the full backup, MB', bytes / 1e6],
       ['incremental backup, s', laterSeconds],
-      ['restore, s', restoreSeconds],
       ['p99 of adds during a full backup, ms', median(during.map(p99))],
       ['p99 of adds without a backup, ms', median(quiet.map(p99))],
     ],

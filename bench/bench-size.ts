@@ -17,6 +17,13 @@ const SIZES = {
   /** The larger user count and the fixed request rate of the comparison with PostgreSQL. */
   comparedUsers: [100_000, 100],
   comparedPerSecond: [300, 50],
+  /** How often each fault of `failover` is injected, and its shortest duration. */
+  faultRuns: [3, 1],
+  faultSeconds: [3, 2],
+  /** The number of lists in `cross-zone`. */
+  crossZoneUsers: [10_000, 100],
+  /** The most drills that `drills` runs. */
+  drills: [Infinity, 1],
   nodesPerZone: [2, 1],
   /** Zones in the clusters of the parts that need no failover. */
   ownZones: [3, 1],

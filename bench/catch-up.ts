@@ -69,7 +69,8 @@ async function measure(bench: Bench, server: TriptychServer): Promise<Finding> {
     summary: prose`A store node is killed for ${awaySeconds} s under ${perSecond} adds per second. It takes
       ${(returnedMs! - beganMs) / 1_000} s to start, and another ${(caughtUpMs - returnedMs!) / 1_000} s to receive
       its ${hints} hints. The p99 of adds is ${ms(away, 99)} ms while it is down, and ${ms(back, 99)} ms after it
-      returns. Failed adds: ${[healthy, away, starting, back].flatMap(({ failures }) => failures).length}.`,
+      returns.`,
+    failures: [healthy, away, starting, back].flatMap(({ failures }) => failures),
     how: [
       `Node ${REPLICA}, one of ${stores} store nodes, is killed and then restarted after ${awaySeconds} s, under ${perSecond} adds per second${bounded}.`,
       `It takes ${((returnedMs! - beganMs) / 1_000).toFixed(1)} s to start, and ${hints.toLocaleString('en')} hints are waiting for it.`,

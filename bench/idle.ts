@@ -1,14 +1,11 @@
 /** Measures what a cluster costs without load: three hosts, and a local cluster with many store nodes. */
-import { existsSync, readFileSync } from 'node:fs';
-import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { DrillReport } from '../apps/drill/src/report/drill-report.js';
 import type { Bench } from './bench.js';
+import { runDrill } from './drills.js';
 import { type Finding, prose } from './report.js';
 import { startHosts } from './hosts.js';
 import { sumOfCpu } from './system-counters.js';
-import { type Server, startTriptych, type TriptychServer } from './targets.js';
-import { timedCommand } from './timed-command.js';
+import { type Server, startTriptych } from './targets.js';
 
 const DRILL_PER_SECOND = 20;
 
@@ -39,22 +36,6 @@ export async function idleHosts(bench: Bench): Promise<Finding> {
   };
 }
 
-/**
- * Runs the zone-kill drill. A missed service goal is reported instead of thrown, because the restarted zone competes with the
- * other zones for CPU.
- * @throws Error if a guarantee was violated, or if the drill did not check the guarantees
- */
-async function zoneKill({ programs, directory }: Bench, server: TriptychServer): Promise<DrillReport> {
-  const reports = path.join(directory, 'many-nodes-drill');
-  const file = path.join(reports, 'zone-kill.json');
-  // The drill requires every node to coordinate a request, so `--skew=0` spreads the load evenly over the users.
-  const options = [`--rate=${DRILL_PER_SECOND}`, '--skew=0', '--users=500', '--list-size=2', `--report=${reports}`];
-  const failure = await timedCommand(programs, server, ['drill', 'zone-kill', ...options]).catch((error: Error) => error);
-  const report = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as DrillReport) : null;
-  if (report?.answers.promises !== 'kept') throw failure;
-  return report;
-}
-
 export async function manyNodes(bench: Bench): Promise<Finding> {
   const { programs, directory, size, log } = bench;
   const [zones, nodesPerZone] = [size.manyZones, size.manyNodesPerZone];
@@ -76,15 +57,15 @@ export async function manyNodes(bench: Bench): Promise<Finding> {
     log(`ready after ${seconds.toFixed(0)} s and ${cpuSeconds.toFixed(0)} s of CPU time`);
     const percent = await idlePercent(bench, server);
     log(`idle on ${percent.toFixed(1)}% of a core`);
-    const { figures, bounds } = await zoneKill(bench, server);
-    // Prefer the worst-case bounds, because `figures` excludes the periods in which the drill's load generator stalled.
-    const worst = (name: string): number => bounds[name]?.worst ?? figures[name]!;
-    const [failed, slowestMs] = [worst('device.failed'), worst('device.slowestMs')];
+    // The drill requires every node to coordinate a request, so `--skew=0` spreads the load evenly over the users.
+    const options = [`--rate=${DRILL_PER_SECOND}`, '--skew=0', '--users=500', '--list-size=2'];
+    const { failures, slowestMs } = await runDrill(bench, server, 'zone-kill', options);
     return {
       name: 'Many store nodes',
       summary: prose`A new cluster of ${nodes} store nodes and ${zones} gateways is ready after ${seconds} s, and idles on ${percent}% of
         a core. In the zone-kill drill at ${DRILL_PER_SECOND} requests per second, the guarantees hold, and the slowest device operation takes
-        ${slowestMs} ms. Failed device operations: ${failed}.`,
+        ${slowestMs} ms.`,
+      failures,
       how: `The local cluster has ${zones} zones and uses TLS. Its idle CPU is measured for ${size.quietSeconds} s, after as long without requests.`,
       goals: [
         { what: `time until ${nodes} store nodes are ready`, value: seconds, atMost: 120, unit: 's' },
@@ -95,7 +76,6 @@ export async function manyNodes(bench: Bench): Promise<Finding> {
           atMost: 300,
           unit: 'ms',
         },
-        { what: 'device failures in that drill', value: failed, atMost: 0, unit: 'operations' },
       ],
       table: [
         ['ready after, s', 'CPU until then, s', 'idle, % of a core'],

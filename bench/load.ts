@@ -10,6 +10,8 @@ export interface LoadRequest {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
+  /** The time after which the client closes the connection. By default, it waits forever. */
+  readonly timeoutMs?: number;
 }
 
 export interface LoadResult {
@@ -25,9 +27,11 @@ export interface LoadOptions {
   readonly inFlight: number;
   readonly seconds: number;
   readonly next: (index: number) => LoadRequest;
+  /** Replaces the default agent, and stays open at the end. */
+  readonly agent?: Agent;
 }
 
-export async function runLoad({ inFlight, seconds, next }: LoadOptions): Promise<LoadResult> {
+export async function runLoad({ inFlight, seconds, next, agent: given }: LoadOptions): Promise<LoadResult> {
   const latencies = build({ lowestDiscernibleValue: 1, highestTrackableValue: 60_000_000 });
   const beganMs = performance.now();
   const endMs = beganMs + seconds * 1_000;
@@ -43,6 +47,7 @@ export async function runLoad({ inFlight, seconds, next }: LoadOptions): Promise
       requests++;
       if (failure !== null) failures.push(failure);
     },
+    given,
   );
   return { requests, failures, seconds: (performance.now() - beganMs) / 1_000, latencies };
 }
@@ -54,8 +59,9 @@ export async function inParallel(
   inFlight: number,
   goesOn: (index: number) => boolean,
   task: (index: number, agent: Agent) => Promise<void>,
+  given?: Agent,
 ): Promise<void> {
-  const agent = new Agent({ keepAlive: true, maxSockets: inFlight });
+  const agent = given ?? new Agent({ keepAlive: true, maxSockets: inFlight });
   let next = 0;
   let hasFailed = false;
   const worker = async (): Promise<void> => {
@@ -67,7 +73,7 @@ export async function inParallel(
     hasFailed = true;
     throw error;
   } finally {
-    agent.destroy();
+    if (given === undefined) agent.destroy();
   }
 }
 
@@ -77,7 +83,7 @@ export interface LoadAnswer {
 }
 
 /** Sends a request and reads the whole response. Never rejects: a lost connection is returned as a failure. */
-export function send(agent: Agent, { url, method, headers = {}, body: sent }: LoadRequest): Promise<LoadAnswer> {
+export function send(agent: Agent, { url, method, headers = {}, body: sent, timeoutMs }: LoadRequest): Promise<LoadAnswer> {
   return new Promise((resolve) => {
     const lost = ({ message }: Error): void => resolve({ failure: message, headers: {} });
     const request = httpRequest(url, { method, agent, headers }, (response) => {
@@ -90,6 +96,13 @@ export function send(agent: Agent, { url, method, headers = {}, body: sent }: Lo
       response.on('error', lost);
     });
     request.on('error', lost);
+    if (timeoutMs !== undefined) {
+      const timer = setTimeout(() => {
+        lost(new Error('timeout'));
+        request.destroy();
+      }, timeoutMs);
+      request.once('close', () => clearTimeout(timer));
+    }
     request.end(sent);
   });
 }

@@ -123,6 +123,7 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
       summary: prose`One user sends ${TIMES_LIMIT} times the rate limit, while ${users} others send ${othersPerSecond} requests per
         second in total. Their median latency is ${relative(50)} times as high as when that user targets another server.
         A rejected request costs ${median(refusedUs)} µs of CPU, and an accepted request ${median(servedUs)} µs.`,
+      failures: all.flatMap(({ failures }) => failures),
       how: [
         `A rejected request costs ${median(refusedUs).toFixed(0)} us of CPU, and an accepted request ${median(servedUs).toFixed(0)} us (medians of ${rounds} interleaved closed loops of ${turnSeconds} s).`,
         `To measure latency, ${users} users send the mixed workload at ${othersPerSecond} requests per second in total. One noisy user sends ${perSecond} per second,`,

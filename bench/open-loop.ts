@@ -26,9 +26,10 @@ export async function runOpenLoop({
   next,
   goesOn = () => true,
   onResponse,
+  agent: given,
 }: OpenLoopOptions): Promise<OpenLoopResult> {
   const latencies = build({ lowestDiscernibleValue: 1, highestTrackableValue: 60_000_000 });
-  const agent = new Agent({ keepAlive: true });
+  const agent = given ?? new Agent({ keepAlive: true });
   const beganMs = performance.now();
   const most = Math.round(perSecond * seconds);
   const answers: Promise<void>[] = [];
@@ -48,7 +49,7 @@ export async function runOpenLoop({
     );
   }
   await Promise.all(answers);
-  agent.destroy();
+  if (given === undefined) agent.destroy();
   return { requests: answers.length, failures, latencies };
 }
 

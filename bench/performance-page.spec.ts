@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { withAllResults, withSomeResults } from './performance-page.js';
-import { prose, summaryText } from './report.js';
+import { brokenClaims, brokenClaimsOnPage, prose, summaryText } from './report.js';
 
 const machine = 'Measured on 2 cores.';
 const page = `# Performance
@@ -58,8 +58,27 @@ it('the docs get the summaries, without the goals and the details', () => {
   ]);
 });
 
+it('a failed request breaks the claim of its part, both in the report and on the page', () => {
+  const part = { summary: 'It runs.', how: '', goals: [], table: [] };
+  const findings = [
+    { ...part, name: 'Saturated' },
+    { ...part, name: 'Kept', failures: [] },
+    { ...part, name: 'Broken', failures: Array<string>(10).fill('503 GATEWAY_OVERLOADED') },
+  ];
+  expect(brokenClaims(findings)).toEqual(['Broken: 10 (10 × 503 GATEWAY_OVERLOADED)']);
+  expect(brokenClaimsOnPage(withAllResults(page, { machine, sections: findings.map(summaryText) }, []))).toEqual(['Broken: 10']);
+});
+
 it('the page has at most 2,500 words, and no date, commit or missed goal', () => {
   const text = readFileSync(new URL('../docs/reference/benchmarks.md', import.meta.url), 'utf8');
   expect(text.match(/\S+/g)!.length).toBeLessThanOrEqual(2_500);
   expect(text).not.toMatch(/\d{4}-\d\d-\d\d|\b(?=\d*[a-f])[0-9a-f]{7,}\b|\*\*missed/);
+});
+
+it.each(['README.md', 'docs/index.md'])('every row of results in %s is the start of a row on the page', (file) => {
+  const read = (name: string): string => readFileSync(new URL(`../${name}`, import.meta.url), 'utf8');
+  const rows = read(file).match(/^\| [^|]+ \| \d.*$/gm)!;
+  const results = read('docs/reference/benchmarks.md');
+  expect(rows.length).toBeGreaterThan(5);
+  expect(rows.filter((row) => !results.includes(row))).toEqual([]);
 });

@@ -88,6 +88,7 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
         ${low.bytesPerAdd} at ${low.perSecond} adds per second. Compared with a single region, the p99 of local adds is
         ${slow[1]! / slow[0]!} times as high when the other region is slow, and ${gone[1]! / gone[0]!} times when it is
         down.`,
+      failures: [...adds.failures, ...loneAdds.failures],
       how: [
         `Two regions of ${zones} store nodes each have a round-trip time of ${ROUND_TRIP_MS} ms. One region receives single adds at QUORUM in an open loop, for ${healthySeconds} s at each rate.`,
         `The byte counts are the TCP payload of all connections between the regions, in both directions, including repair and heartbeats. One copy is the`,
@@ -146,6 +147,8 @@ export async function regions({ programs, directory, log, size }: Bench): Promis
 
 /** Generates adds of new films, and counts the size of one copy of each. */
 class Adds {
+  /** The failures of all measured adds. */
+  readonly failures: string[] = [];
   count = 0;
   bytes = 0;
   readonly #gateways: readonly string[];
@@ -175,6 +178,7 @@ class Adds {
 
   async run(perSecond: number, seconds: number): Promise<OpenLoopResult> {
     const result = await runOpenLoop({ perSecond, seconds, next: () => this.next() });
+    this.failures.push(...result.failures);
     if (result.failures.length > FAILED_MAX * result.requests)
       throw new Error(`too many of ${result.requests} adds failed: ${failuresText(result.failures)}`);
     return result;
@@ -190,8 +194,7 @@ async function measureHealthy(adds: Adds, home: ClusterHandle, other: ClusterHan
     await delay(index * PROBE_EVERY_MS);
     const add = adds.next();
     const { failure } = await send(agent, add);
-    // The load beside the probes fails the run if rejections are frequent.
-    if (failure !== null) return;
+    if (failure !== null) return void adds.failures.push(failure);
     const addedMs = performance.now();
     const read = { method: 'GET', url: readers[index % readers.length] + new URL(add.url).pathname } as const;
     // No write can be visible before it has crossed.

@@ -1,4 +1,7 @@
 /** The results of a benchmark run: in full for the terminal and as JSON, and summarized for docs/reference/benchmarks.md. */
+import { failuresText } from './load.js';
+
+const FAILED = 'Failed requests to Triptych';
 
 export interface Measurement {
   readonly cpuUsPerRequest: number;
@@ -16,7 +19,7 @@ export interface GoalFigure {
   readonly value: number | null;
   readonly atMost: number;
   /** Empty for a ratio. */
-  readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes' | 'adds' | 'operations' | '% of a core';
+  readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes' | 'adds' | '% of a core';
 }
 
 /** The first row contains the headings. */
@@ -30,6 +33,11 @@ export interface Finding {
   /** The method in full. */
   readonly how: string;
   readonly goals: readonly GoalFigure[];
+  /**
+   * The reason for each request that Triptych failed, if the part claims that none fails. A part makes no such claim if it saturates
+   * the servers.
+   */
+  readonly failures?: readonly string[];
   /** The detailed results. */
   readonly table: Table;
 }
@@ -67,8 +75,21 @@ export function goalTable(goals: readonly GoalFigure[]): string {
 export const findingText = ({ name, how, table }: Finding): string => `### ${name}\n${how}\n\n${markdownOf(table)}`;
 
 /** Formats a section of the docs. */
-export const summaryText = ({ name, summary, summaryTable }: Finding): string =>
-  [`### ${name}`, summary, ...(summaryTable === undefined ? [] : [markdownOf(summaryTable)])].join('\n\n');
+export function summaryText({ name, summary, summaryTable, failures }: Finding): string {
+  const text = failures === undefined ? summary : `${summary} ${FAILED}: ${failures.length}.`;
+  return [`### ${name}`, text, ...(summaryTable === undefined ? [] : [markdownOf(summaryTable)])].join('\n\n');
+}
+
+/** Returns a line for each part that claims to have no failed request, but has one. */
+export const brokenClaims = (findings: readonly Finding[]): string[] =>
+  findings.flatMap(({ name, failures = [] }) => (failures.length === 0 ? [] : `${name}: ${failuresText(failures)}`));
+
+/** Does the same for the sections of the docs. */
+export const brokenClaimsOnPage = (page: string): string[] =>
+  page.split(/^### /m).flatMap((section) => {
+    const count = new RegExp(`${FAILED}: ([1-9]\\d*)`).exec(section)?.[1];
+    return count === undefined ? [] : `${section.split('\n', 1)[0]}: ${count}`;
+  });
 
 /** A template tag that rounds numbers, and joins the lines into one paragraph. */
 export function prose(texts: TemplateStringsArray, ...values: readonly (string | number)[]): string {

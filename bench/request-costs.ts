@@ -7,6 +7,7 @@ import { type Finding, type GoalFigure, type Measurement, median, prose } from '
 import { add, fillLong, fillShort, list, type Load, LONG_LIST, longList, SHORT_LIST } from './targets.js';
 
 const SHORT = `Read ${SHORT_LIST} films`;
+const MIXED = 'Half adds, half reads';
 const SESSION = `Read ${SHORT_LIST} films at SESSION`;
 const LONG = `Read ${LONG_LIST} films`;
 
@@ -17,9 +18,11 @@ export async function requestCosts(bench: Bench): Promise<Finding> {
   try {
     const filled = await fillShort(server, users);
     await fillLong(server, users);
+    const [adds, reads] = [add(server, users), list(server, users, filled)];
     const loads = Object.entries<Load['next']>({
-      'Add a film': add(server, users),
-      [SHORT]: list(server, users, filled),
+      'Add a film': adds,
+      [SHORT]: reads,
+      [MIXED]: (index) => (index % 2 === 0 ? adds : reads)(index >> 1),
       [SESSION]: list(server, users, filled, 'SESSION'),
       [LONG]: longList(server, users),
     });
@@ -46,7 +49,8 @@ export async function requestCosts(bench: Bench): Promise<Finding> {
   return {
     name: 'Kinds of request',
     summary: prose`On three saturated hosts with ${users} users, an add costs ${medianOf('Add a film')} µs of CPU. Reading ${SHORT_LIST} films
-      costs ${medianOf(SHORT)} µs, or ${medianOf(SESSION)} µs at \`session\`. Reading ${LONG_LIST} costs ${medianOf(LONG)} µs.`,
+      costs ${medianOf(SHORT)} µs, or ${medianOf(SESSION)} µs at \`session\`. Reading ${LONG_LIST} costs ${medianOf(LONG)} µs.
+      In the same rounds, a mixed request costs ${medianOf(MIXED)} µs.`,
     how: `Three hosts serve ${users} users, in ${rounds} interleaved rounds of ${seconds} s with ${inFlight} requests in flight.`,
     goals: [goal(SESSION, 0.85), goal(LONG, 6)],
     table: [

@@ -19,26 +19,32 @@ import { cachedLists } from './cached-lists.js';
 import { catchUp } from './catch-up.js';
 import { comparison } from './comparison/comparison.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
+import { drills } from './drills.js';
 import { idleHosts, manyNodes } from './idle.js';
 import { largeCatalog } from './large-catalog.js';
 import { largeNode } from './large-node/large-node.js';
 import { noisyUser } from './noisy-user.js';
 import { withAllResults, withSomeResults } from './performance-page.js';
 import { regions } from './regions.js';
-import { type BenchReport, type Finding, findingText, goalTable, summaryText } from './report.js';
+import { type BenchReport, brokenClaims, type Finding, findingText, goalTable, summaryText } from './report.js';
 import { requestCosts } from './request-costs.js';
 import { soak } from './soak/soak.js';
 import { startTime } from './start-time.js';
 import { whyNoCounters } from './system-counters.js';
 import { users } from './users.js';
 import { workers } from './workers.js';
+import { crossZone } from './zones/cross-zone.js';
+import { failover } from './zones/failover.js';
 
 type Parts = Readonly<Record<string, (bench: Bench) => Promise<Finding | null>>>;
 
 const PARTS: Parts = {
+  failover,
+  'cross-zone': crossZone,
   postgres: comparison,
   load: requestCosts,
   'catch-up': catchUp,
+  drills,
   start: startTime,
   idle: idleHosts,
   'many-nodes': manyNodes,
@@ -134,6 +140,10 @@ async function main(): Promise<void> {
     log(['failed:', ...failed].join('\n  '));
     process.exitCode = 1;
   }
+  const broken = brokenClaims(findings);
+  if (broken.length > 0) log(['failed requests:', ...broken].join('\n  '));
+  // A small run may share its machine with other tests. claims.load-spec.ts checks its failures on an idle one.
+  if (broken.length > 0 && !isSmall) process.exitCode = 1;
   if (write && failed.length > 0) log('the results were not written, because a part failed');
   else if (write) writeDocs(report, only === null);
 }

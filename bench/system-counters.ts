@@ -13,10 +13,13 @@ export const cpuMicroseconds = (pid: number): number => cpuIn(readIfThere(`/proc
 export const threadCpuMicroseconds = (pid: number): [number, number][] =>
   readdirSync(`/proc/${pid}/task`).map((thread) => [Number(thread), cpuIn(readIfThere(`/proc/${pid}/task/${thread}/stat`))]);
 
-export const childrenOf = (pid: number): number[] =>
-  readdirSync('/proc').flatMap((name) =>
-    /^\d+$/.test(name) && readIfThere(`/proc/${name}/status`).includes(`\nPPid:\t${pid}\n`) ? Number(name) : [],
-  );
+/** Returns the children of a process, their children, and so on. A process comes before its children. */
+export function descendantsOf(pid: number): number[] {
+  const all = readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? Number(name) : []));
+  const children = Map.groupBy(all, (one) => Number(/^PPid:\t(\d+)/m.exec(readIfThere(`/proc/${one}/status`))?.[1]));
+  const below = (parent: number): number[] => (children.get(parent) ?? []).flatMap((child) => [child, ...below(child)]);
+  return below(pid);
+}
 
 function cpuIn(stat: string, withChildren = false): number {
   // The second field is the program name in parentheses, and may contain spaces.

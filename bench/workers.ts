@@ -10,7 +10,7 @@ import { pairedRounds } from './paired-rounds.js';
 import { type Finding, type Measurement, median, prose } from './report.js';
 import { startHosts } from './hosts.js';
 import { measureLoad } from './measure-load.js';
-import { childrenOf, threadCpuMicroseconds } from './system-counters.js';
+import { descendantsOf, threadCpuMicroseconds } from './system-counters.js';
 import type { Server } from './targets.js';
 import { halfAndHalfOf } from './users.js';
 
@@ -31,7 +31,7 @@ export async function workers(bench: Bench): Promise<Finding> {
       bench.log(`starting hosts with ${count} workers`);
       servers.push(await startHosts(bench, `workers-${count}`, count));
     }
-    const hostsOf = (server: Server): number[][] => server.pids()['hosts']!.map((pid) => [pid, ...childrenOf(pid)]);
+    const hostsOf = (server: Server): number[][] => server.pids()['hosts']!.map((pid) => [pid, ...descendantsOf(pid)]);
     const loadOf = (server: Server, count: number) => ({
       server: { ...server, pids: () => ({ hosts: hostsOf(server).flat() }) },
       next: halfAndHalfOf(server, users),

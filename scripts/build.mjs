@@ -53,6 +53,8 @@ async function compile(groups, output) {
   if (stats.hasErrors()) throw new SetupError(stats.toString({ preset: 'errors-only', colors: process.stderr.isTTY }));
   if ('client' in programs) (await import('./client-types.mjs')).writeClientTypes(path.join(output, 'client'));
   if ('tv' in programs) (await import('./tv-page.mjs')).writeTvPage(path.join(output, 'apps/tv'));
+  if ('bench/run' in programs)
+    cpSync(path.join(root, 'test/support/hosts/delay_line.py'), path.join(output, 'apps/bench/delay_line.py'));
   if ('gateway/main' in programs) {
     const swagger = path.join(root, 'node_modules/swagger-ui-dist');
     for (const name of readdirSync(swagger).filter((one) => DOCS_PAGES.test(one))) {

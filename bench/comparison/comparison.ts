@@ -111,11 +111,14 @@ function findingOf({ size }: Bench, systems: readonly System[]): Finding {
       standbys${names.includes('Nest + Redis') ? ', or over three Redis servers' : ''}. The fixed rate is spread over ${comparedUsers} users. The ratios are medians of ${rounds} rounds.`,
     summaryTable: [
       ['', ...names, 'Triptych relative to PostgreSQL'],
-      ...figures.map((figure) => [
-        figure.what,
-        ...systems.map((system) => median(system.rounds.map(figure.of))),
-        median(ratiosOf(figure)),
-      ]),
+      // The page takes the cost with few users from `load`, which measures it together with its two halves.
+      ...figures
+        .slice(1)
+        .map((figure) => [
+          figure.what,
+          ...systems.map((system) => median(system.rounds.map(figure.of))),
+          median(ratiosOf(figure)),
+        ]),
     ],
     how: [
       `The mixed workload runs in ${rounds} interleaved rounds: ${LONGER * seconds} s at ${rate} requests per second, and ${seconds} s with`,

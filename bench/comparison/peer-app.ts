@@ -2,8 +2,8 @@
  * The favorites API as a Nest team would write it for PostgreSQL or Redis. It has no validation, deadlines, circuit breakers or
  * metrics, all of which a Triptych gateway runs.
  *
- * The arguments are `postgres` or `redis`, and the port of the primary. The program prints its own port, and exits when standard
- * input closes.
+ * The arguments are `postgres`, `patroni` or `redis`, the local port that leads to the primary, and optionally the address and the port to
+ * listen on. The program prints its own port, and exits when standard input closes.
  */
 import 'reflect-metadata';
 import { Controller, Get, Module, Param, Put, Query } from '@nestjs/common';
@@ -11,11 +11,14 @@ import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { readFilms } from '@app/films';
 import type { Favorite } from './peer-favorites.js';
-import { postgresFavorites } from './postgres-favorites.js';
+import { FAILOVER_TIMEOUTS, postgresFavorites } from './postgres-favorites.js';
 import { redisFavorites } from './redis-favorites.js';
 
-const [database, port] = process.argv.slice(2);
-const favorites = (database === 'postgres' ? postgresFavorites : redisFavorites)(Number(port));
+const [database, port, ownAddress = '127.0.0.1', ownPort = '0'] = process.argv.slice(2);
+const favorites =
+  database === 'redis'
+    ? redisFavorites(Number(port))
+    : postgresFavorites(Number(port), database === 'patroni' ? FAILOVER_TIMEOUTS : {});
 const genres = new Map(readFilms().map(({ id, genre }) => [id, genre]));
 
 @Controller('v1/users/:user/favorites')
@@ -36,7 +39,8 @@ class FavoritesController {
 @Module({ controllers: [FavoritesController] })
 class PeerModule {}
 
-const app = await NestFactory.create(PeerModule, new FastifyAdapter(), { logger: ['error'] });
-await app.listen(0, '127.0.0.1');
+// During a failover, logging every failed request would take CPU time from the recovery.
+const app = await NestFactory.create(PeerModule, new FastifyAdapter(), { logger: database === 'patroni' ? false : ['error'] });
+await app.listen(Number(ownPort), ownAddress);
 process.stdout.write(`${new URL(await app.getUrl()).port}\n`);
 process.stdin.resume().on('end', () => process.exit(0));

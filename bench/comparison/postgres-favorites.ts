@@ -4,7 +4,7 @@ import type { Favorite, PeerFavorites } from './peer-favorites.js';
 import { INITIAL, type Workload } from './workload.js';
 
 const FILL_LISTS_AT_ONCE = 2_000;
-const TABLE = `CREATE TABLE favorites (
+export const TABLE = `CREATE TABLE favorites (
   user_id text, film_id text, added_at timestamptz NOT NULL, zone text, device text, genre text, PRIMARY KEY (user_id, film_id))`;
 const ADD = 'INSERT INTO favorites VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING';
 const LIST = 'SELECT film_id, added_at, zone, device FROM favorites WHERE user_id = $1 ORDER BY added_at LIMIT $2';
@@ -25,9 +25,17 @@ export const postgresOptions = (port: number): pg.ClientConfig => ({
   ssl: { rejectUnauthorized: false },
 });
 
-export function postgresFavorites(port: number): PeerFavorites {
+/**
+ * With these timeouts, requests do not queue up behind connections to a failed primary. A shorter one can expire during the handshakes
+ * with a new primary, which then never finish on a busy machine.
+ */
+export const FAILOVER_TIMEOUTS: pg.PoolConfig = { connectionTimeoutMillis: 2_000, query_timeout: 2_000 };
+
+export function postgresFavorites(port: number, timeouts: pg.PoolConfig = {}): PeerFavorites {
   // The pool has its default size, 10, and keeps its connections and their prepared statements.
-  const pool = new pg.Pool({ ...postgresOptions(port), idleTimeoutMillis: 0 });
+  const pool = new pg.Pool({ ...postgresOptions(port), idleTimeoutMillis: 0, ...timeouts });
+  // The pool replaces an idle connection that breaks.
+  pool.on('error', () => {});
   return {
     async add(user, { filmId, addedAt, addedFrom: { zone, device } }, genre) {
       await pool.query({ name: 'add', text: ADD, values: [user, filmId, addedAt, zone, device, genre] });

@@ -12,13 +12,14 @@ import { newCredential } from '@app/certificates';
 import { retried } from '@app/runtime';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { ended, endWithBench } from '../end-with-bench.js';
-import { childrenOf } from '../system-counters.js';
+import { descendantsOf } from '../system-counters.js';
 import { postgresOptions } from './postgres-favorites.js';
 
 const HOST = '127.0.0.1';
 const READY = { intervalMs: 100, timeoutMs: 60_000 };
 /** PostgreSQL does not run as root, so a benchmark that runs as root starts it as `nobody`. */
-const OWNER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : null;
+export const NOBODY = 65_534;
+const OWNER = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : null;
 /** The table fits in the buffers, and no checkpoint is forced during a measurement. All other settings are the defaults. */
 const SETTINGS = `
 listen_addresses = '${HOST}'
@@ -36,7 +37,7 @@ export interface PostgresGroup {
 }
 
 /** Debian installs the server's programs outside the PATH. */
-function programOf(name: string): string {
+export function programOf(name: string): string {
   const versions = existsSync('/usr/lib/postgresql') ? readdirSync('/usr/lib/postgresql') : [];
   const files = versions.toSorted((a, b) => Number(b) - Number(a)).map((version) => `/usr/lib/postgresql/${version}/bin/${name}`);
   return files.find((file) => existsSync(file)) ?? name;
@@ -91,7 +92,7 @@ export async function startPostgresGroup(): Promise<PostgresGroup> {
     await stop();
     throw error;
   }
-  return { port, pids: () => servers.flatMap(({ pid }) => [pid!, ...childrenOf(pid!)]), stop };
+  return { port, pids: () => servers.flatMap(({ pid }) => [pid!, ...descendantsOf(pid!)]), stop };
 }
 
 function untilStandbys(port: number, count: number): Promise<void> {

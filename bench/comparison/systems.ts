@@ -10,7 +10,7 @@ import { fillPostgres } from './postgres-favorites.js';
 import { startPostgresGroup } from './postgres-group.js';
 import { fillRedis } from './redis-favorites.js';
 import { startRedisGroup } from './redis-group.js';
-import { INITIAL, type Workload } from './workload.js';
+import type { Workload } from './workload.js';
 
 export interface FilledServer extends Server {
   /**
@@ -30,9 +30,7 @@ export async function startFilledHosts(
     const [catalog, lists] = ['films.json', 'lists.csv'].map((file) => path.join(place.directory, file));
     writeFileSync(catalog!, JSON.stringify(workload.films));
     hosts.triptych('catalog', 'import', catalog!);
-    const { addedAt, device } = INITIAL;
-    const lines = [...workload.lists()].flatMap(([user, films]) => films.map((film) => `${user},${film},${addedAt},${device}\n`));
-    writeFileSync(lists!, `user,film,date,device\n${lines.join('')}`);
+    writeFileSync(lists!, workload.csv());
     hosts.triptych('import', lists!);
     const tables = globSync(path.join(place.directory, name, '*/store', LIVE_FILE));
     return {

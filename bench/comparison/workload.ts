@@ -28,6 +28,13 @@ export class Workload {
       yield [`user-${user}`, Array.from({ length: LIST_LENGTH }, (_, at) => this.#filmOf(user, at))];
   }
 
+  /** Returns the initial lists as a CSV file with a header. */
+  csv(): string {
+    const { addedAt, device } = INITIAL;
+    const lines = [...this.lists()].flatMap(([user, films]) => films.map((film) => `${user},${film},${addedAt},${device}\n`));
+    return `user,film,date,device\n${lines.join('')}`;
+  }
+
   /** Adds a film that is new to the list of a random user. */
   add(urls: readonly string[], users: Users): LoadRequest {
     const user = this.#anyOf(users);

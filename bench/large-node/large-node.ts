@@ -21,8 +21,10 @@ export async function largeNode(bench: Bench): Promise<Finding> {
     name: 'Large nodes',
     summary: prose`Each of three store nodes holds all favorites, in lists of ${SHORT_LIST}. A node is ready once it counts toward
       read quorums. Starts are medians of ${starts} runs, and the others are single runs. The load is
-      ${columns.at(-1)!.addsPerSecond} adds per second. Failed adds:
-      ${columns.flatMap(({ rebuild, backup }) => [...rebuild.during.failures, ...backup.during.failures]).length}.`,
+      ${columns.at(-1)!.addsPerSecond} adds per second.`,
+    failures: columns
+      .flatMap(({ rebuild, backup }) => [rebuild, backup])
+      .flatMap(({ before, during }) => [...before.failures, ...during.failures]),
     summaryTable: [
       row('Favorites on each node', ({ favorites }) => favorites.toLocaleString('en')),
       row('Ready after a clean stop, s', ({ cleanStart }) => cleanStart.votes),
@@ -81,7 +83,6 @@ function goalsOf(figures: NodeFigures): GoalFigure[] {
     goal('import of a million favorites', 1e6 / figures.importedPerSecond, 20, 's'),
     goal('p99 of adds during a rebuild, relative to before', slowdown(rebuild), 1.5),
     goal('p99 of adds during a backup, relative to before', slowdown(backup), 1.5),
-    goal('failures during the rebuild and the backup', rebuild.during.failures.length + backup.during.failures.length, 0, 'adds'),
     goal('peak memory', figures.peakMemoryBytes / 1e6, 376, 'MB'),
   ];
 }

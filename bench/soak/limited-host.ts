@@ -22,6 +22,8 @@ export class LimitedHost {
   readonly storeDirectory: string;
   /** Whether a load balancer would send requests to this host. */
   isServing = false;
+  /** How often the benchmark has sent a signal to the host. */
+  signals = 0;
   /** How often the process has exited without being told to, for example because it exceeded its limit. */
   crashes = 0;
   readonly #limit: ControlGroup;
@@ -100,6 +102,7 @@ export class LimitedHost {
   /** Signals all processes of the host, including a backup that it runs. */
   signal(signal: NodeJS.Signals): void {
     this.isServing = false;
+    this.signals++;
     for (const pid of this.#limit.pids()) {
       try {
         process.kill(pid, signal);

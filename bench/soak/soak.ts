@@ -131,7 +131,8 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
   log(`soak: ${count} windows of ${seconds} s, recorded in ${samples}`);
 
   const random = new SeededRandom(1);
-  const anyUrl = (): string => random.pick(hosts.filter(({ isServing }) => isServing)).url;
+  const anyHost = (): LimitedHost => random.pick(hosts.filter(({ isServing }) => isServing));
+  const anyUrl = (): string => anyHost().url;
   const lagAdds = (WINDOWS_UNTIL_LOOKUP * seconds * perSecond) / 4;
   const load = new CheckedLoad({ users, watchedUsers: STREAMS, lagAdds }, random);
   const streams = new EventStreams(STREAMS, anyUrl);
@@ -144,16 +145,23 @@ async function run({ directory, size, log }: Bench, hosts: readonly LimitedHost[
       if (windows.length % WINDOWS_PER_FAULT === WINDOWS_PER_FAULT - 1) faults.startNext();
       const fault = faults.current;
       const requests: CheckedRequest[] = [];
+      const sentTo: { host: LimitedHost; signals: number }[] = [];
       const result = await runOpenLoop({
         perSecond,
         seconds,
         next: (index) => {
           const request = (requests[index] = load.next());
-          return { method: request.method, url: anyUrl() + request.path };
+          const host = anyHost();
+          sentTo[index] = { host, signals: host.signals };
+          return { method: request.method, url: host.url + request.path };
         },
-        onResponse: (index, failure) => requests[index]!.settle?.(failure),
+        onResponse: (index, failure) => {
+          requests[index]!.settle?.(failure);
+          // If the host was killed or frozen during the request, a device would repeat the request in another zone.
+          const { host, signals } = sentTo[index]!;
+          if (failure !== null && host.signals === signals) failures.push(failure);
+        },
       });
-      failures.push(...result.failures);
       const usage = hosts.map(({ pid, storeDirectory }) => ({
         memoryMb: pid === null ? 0 : anonymousBytes(pid) / 1e6,
         cpuSeconds: pid === null ? 0 : cpuMicroseconds(pid) / 1e6,
@@ -287,9 +295,10 @@ function findingOf({ size }: Bench, tableMb: number, { windows, faults, failures
   return {
     name: 'Soak',
     summary,
+    failures,
     how: [
       summary,
-      `${load.acknowledged} adds were acknowledged, and ${STREAMS} streams reported ${last.events} events. Failed requests: ${failuresText(failures)}.`,
+      `${load.acknowledged} adds were acknowledged, and ${STREAMS} streams reported ${last.events} events.`,
       'Each value is the median of the windows in a quarter of the run. Memory, descriptors and disk are those of the host that is never killed.',
       ...load.lost.slice(0, 10).map((item) => `Lost: ${item}`),
     ].join('\n'),

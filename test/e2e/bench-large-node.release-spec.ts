@@ -14,11 +14,10 @@ it.runIf(whyNoCounters() === null)(
     const args = [program, '--small', '--only', 'large-node'];
     const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: RUN_MAX_MS });
     const goals = stdout.split('\n').filter((line) => line.startsWith('| large node: '));
-    expect(goals).toHaveLength(9);
+    expect(goals).toHaveLength(8);
     for (const goal of goals) {
       const value = Number.parseFloat(goal.split(' | ')[2]!);
-      if (goal.includes('failures')) expect(value, goal).toBeGreaterThanOrEqual(0);
-      else expect(value, goal).toBeGreaterThan(0);
+      expect(value, goal).toBeGreaterThan(0);
     }
   },
   RUN_MAX_MS + 10_000,

@@ -48,7 +48,7 @@ describe.skipIf(missing !== null)('the bench', () => {
     const { summaryTable, table } = report.findings[0]!;
     const [heads, ...rows] = summaryTable!;
     expect(heads).toEqual(['', 'Triptych', 'Nest + PostgreSQL', 'Nest + Redis', 'Triptych relative to PostgreSQL']);
-    expect(rows).toHaveLength(6);
+    expect(rows).toHaveLength(5);
     for (const [what, triptych, postgres, redis, ratio] of rows as [string, number, number, number, number][]) {
       expect(Math.min(triptych, postgres, redis), what).toBeGreaterThan(0);
       // A small run has one round.
@@ -69,7 +69,7 @@ describe.skipIf(missing !== null)('the bench', () => {
       'Many users',
       'Batches',
       'A noisy user',
-      'Backup and restore',
+      'Backups',
     ]);
     for (const { summary } of findings) expect(summary).not.toMatch(/NaN|undefined/);
     expect(goals).toHaveLength(isCompared ? 17 : 13);

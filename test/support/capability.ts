@@ -7,6 +7,7 @@ export type Capability =
   | 'loop'
   | 'chromium'
   | 'postgres'
+  | 'patroni'
   | 'redis'
   | 'memcached'
   | 'release'

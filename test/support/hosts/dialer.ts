@@ -35,6 +35,8 @@ export class Dialer {
   constructor(host: Host) {
     this.#child = host.spawn([process.execPath, '-e', PROGRAM], ['ignore', 'inherit', 'inherit', 'ipc']);
     this.#child.on('message', ({ id, message }: Reply, socket) => {
+      // A connection that breaks while it is being passed causes a second reply.
+      if (!this.#waiting.has(id)) return void (socket as Socket | undefined)?.destroy();
       const { resolve, reject } = this.#waiting.get(id)!;
       this.#waiting.delete(id);
       if (socket) resolve(socket as Socket);
