@@ -200,8 +200,13 @@ const NO_TIMEOUTS = ['--testTimeout=0', '--hookTimeout=0'];
  */
 const SUITES = {
   short: [
-    { stages: [tests('unit tests', excluding([...SLOW_UNIT_TESTS, SLOW_PROPERTIES]))] },
-    { stages: [tests('main job and zone loss', [...END_TO_END, ...MAIN_JOB])] },
+    {
+      // The loss of a zone may fail no request, so it does not share the cores with the unit tests.
+      stages: [
+        tests('main job and zone loss', [...END_TO_END, ...MAIN_JOB]),
+        tests('unit tests', excluding([...SLOW_UNIT_TESTS, SLOW_PROPERTIES])),
+      ],
+    },
     { stages: [lint, format], isBackground: true },
   ],
   long: [

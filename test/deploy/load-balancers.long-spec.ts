@@ -46,6 +46,7 @@ function fakeGateway(): FakeGateway {
       request.on('data', (body) => gateway.bodies.push(String(body)));
       gateway.addresses.push(request.headers['x-forwarded-for'] as string | undefined);
       if (gateway.hangs) return;
+      if (!gateway.isReady) return void response.writeHead(503).end();
       if (request.url!.includes('quiet')) {
         if (request.method === 'GET') response.write('first ');
         return void setTimeout(() => response.end('last'), QUIET_MS);
@@ -177,6 +178,13 @@ describe.for(['HAProxy', 'nginx'] as const)('%s', { timeout: 60_000 }, (name) =>
   it('passes the longest headers that a gateway accepts or sends', async () => {
     const headers = { 'x-padding': 'x'.repeat(HEADERS_MAX_BYTES - 200) };
     expect(await responseTo(headers)).toEqual([200, RETRY_TOKEN_MAX_LENGTH]);
+  });
+
+  it.runIf(name === 'nginx')('repeats a read that gets a 503, and then avoids that gateway', async () => {
+    c.isReady = false;
+    for (let i = 0; i < 6; i++) expect(await ask('GET')).toBe(200);
+    expect(c.received.length).toBeGreaterThan(0);
+    expect(c.received.length).toBeLessThan(a.received.length);
   });
 
   it.runIf(name === 'HAProxy')('sends nothing to a gateway that says that it is draining', async () => {

@@ -10,6 +10,7 @@ const FOREIGN = [
   'NoncurrentVersionExpiration',
   'ExpiredObjectDeleteMarker',
   'mapOf',
+  'userRating',
   'WishlistEntryBody_position',
   'MoveItem_position',
 ];

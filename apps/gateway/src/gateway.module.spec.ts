@@ -150,7 +150,8 @@ describe("a team's enhancers apply to built-in routes and endpoints", () => {
     });
     store.delayMs = 1_000;
     const idle = clock.pending;
-    const asking = http.get(LIST);
+    // After `Connection: close`, a hang-up looks like a half-close.
+    const asking = http.get(LIST).set('Connection', 'keep-alive');
     asking.end(() => {});
     await until(() => clock.pending > idle);
     asking.abort();

@@ -251,7 +251,7 @@ describe('the round robin', () => {
     const waiting = createServer((incoming) => incoming.socket.on('close', () => (left = true)));
     const heard = once(waiting, 'request');
     const { port } = await listen(createRoundRobin([await listen(waiting)]));
-    const outgoing = request({ host: HOST, port, agent: false });
+    const outgoing = request({ host: HOST, port, agent: false, headers: { connection: 'keep-alive' } });
     outgoing.on('error', () => {});
     outgoing.end();
     await heard;

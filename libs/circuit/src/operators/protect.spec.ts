@@ -145,8 +145,9 @@ describe('a protected call', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('is the call itself if the protection is empty', () => {
-    const call$ = of('answer');
-    expect(protect(call$, { clock: new SimClock() })).toBe(call$);
+  it('passes the values of the call if the protection is empty', () => {
+    const values: string[] = [];
+    protect(of('answer'), { clock: new SimClock() }).subscribe((value) => values.push(value));
+    expect(values).toEqual(['answer']);
   });
 });

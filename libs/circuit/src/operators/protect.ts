@@ -42,7 +42,6 @@ export interface CallTerms {
 export function protect<T>(call$: Observable<T>, protection: Protection, terms: CallTerms = {}): Observable<T> {
   const { clock, circuit, bulkhead, extraLoad } = protection;
   const { deadlineMs = Infinity, idempotent = false } = terms;
-  if (!circuit && !bulkhead && !extraLoad && deadlineMs === Infinity) return call$;
   let protected$ = inCallerContext(call$);
   if (circuit) protected$ = circuit.protect(protected$);
   if (bulkhead) protected$ = protected$.pipe(throughBulkhead(bulkhead));

@@ -175,6 +175,16 @@ describe('an export is read as it is', () => {
       ['ran 2023-02-01 2'],
     ],
     [
+      'a chosen rating that some objects lack',
+      [
+        { title: 'Ran', myRating: 5, rating: 3 },
+        { title: 'Brazil', rating: 4 },
+      ],
+      '--column stars=myRating --undated 2023-02-01',
+      'ratings',
+      ['ran 2023-02-01 5'],
+    ],
+    [
       'favorites with several ratings',
       'title,rating,userrating\nRan,5,2\n',
       '--table favorites --undated 2023-02-01',
@@ -209,6 +219,11 @@ describe('an export is read as it is', () => {
       'title,rating,userrating\nRan,5,2\n',
       '--table ratings',
       /"rating" and "userrating" could both be the stars: choose one with/,
+    ],
+    [
+      '[{"title":"Ran","myRating":5,"rating":3},{"title":"Brazil","rating":4}]',
+      '--table ratings',
+      /"myRating" and "rating" could both be/,
     ],
     ['title,Rating,Ann Score\nRan,5,2\n', '--table ratings', /"Rating" and "Ann Score" could both be the stars/],
     [PLEX, '', /choose with --table ratings or --table favorites/],
@@ -255,9 +270,10 @@ it('half stars and scales of ten also convert in a file of many users', async ()
   });
 });
 
-it("a file of many users gives each the user's own rating", async () => {
+it('a file of many users is rejected if two columns could hold the rating', async () => {
   const file = 'user,film,rating,user_rating,date\nann,a,5,2,2023-01-01\n';
-  expect((await importedFile(file, '--table ratings')).lists).toEqual({ ann: ['a 2023-01-01 2'] });
+  await expect(importedFile(file, '--table ratings')).rejects.toThrow('"rating" and "user_rating" could both be the stars');
+  expect((await importedFile(file, '--table ratings --column stars=user_rating')).lists).toEqual({ ann: ['a 2023-01-01 2'] });
 });
 
 it('an episode in the catalog is not a film, although its media type is video', async () => {

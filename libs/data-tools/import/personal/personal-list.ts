@@ -100,6 +100,9 @@ export async function readPersonalList(
   if (table === 'ratings' && options.column?.stars === undefined) {
     const rivals = rivalRatings([...new Set(layouts.flatMap(({ names }) => names))]);
     if (rivals.length > 0) throw unclear('stars', rivals);
+    // In JSON, a film that the person has not rated may have only somebody else's rating.
+    const chosen = new Set(layouts.flatMap(({ names, columns }) => (columns.stars === undefined ? [] : names[columns.stars]!)));
+    if (new Set([...chosen].map(plainName)).size > 1) throw unclear('stars', [...chosen]);
   }
   const { rows: ofPerson, note } = ofProfile(file, all, options);
   const own = ofPerson.filter(({ layout, values }) => !isUnchosen(layout.names, values));

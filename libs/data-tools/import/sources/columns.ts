@@ -14,7 +14,7 @@ export const LIST_NAMES: Readonly<Record<Field, string>> = {
   order: 'position pos rank ranking order orderno sortorder sort place index',
   device: 'device deviceid devicename addedwith addedfrom',
   seconds: 'seconds secondswatched watchedseconds secondswatch positionseconds progressseconds',
-  stars: 'yourrating myrating userrating > stars star rating ratings',
+  stars: 'stars star rating ratings yourrating myrating userrating',
 };
 const VOCABULARY = new Vocabulary(LIST_NAMES);
 
