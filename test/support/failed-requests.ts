@@ -10,6 +10,8 @@ export interface FailedRequest extends Period {
 
 /** The effects of a stall last this much longer, because a circuit that it has opened stays open for a second. */
 const AFTERMATH_MS = 1_000;
+/** A brief stall can fail one attempt, but stalls must cover half of a longer outage. */
+const ATTEMPT_MAX_MS = 4_000;
 const FAILURES_SHOWN = 10;
 
 const noCounts = () => ({ repeats: 0, failovers: 0, excused: 0, claims: 0 });
@@ -28,7 +30,9 @@ export async function expectNoFailures(failures: readonly FailedRequest[]): Prom
   const unexcused: string[] = [];
   for (const { fromMs, toMs, what } of failures) {
     const stalls = await (await workersWitness()).stallsIn({ fromMs: fromMs - AFTERMATH_MS, toMs });
-    if (stalls.length > 0) {
+    const durationMs = toMs - fromMs;
+    const unexplainedMs = durationMs - excusedMsOf(stalls, { fromMs, toMs });
+    if (stalls.length > 0 && unexplainedMs <= Math.max(ATTEMPT_MAX_MS, durationMs / 2)) {
       if (counts.excused++ < FAILURES_SHOWN) console.log(`excused by a stall (${stalls[0]!.cause}): ${what}`);
     } else unexcused.push(`${new Date(fromMs).toISOString()}, after ${Math.round(toMs - fromMs)} ms: ${what}`);
   }

@@ -80,6 +80,7 @@ it.each([
   { fromMs: 9_000, toMs: 9_999, isExcused: false },
   { fromMs: 9_000, toMs: 10_000, isExcused: true },
   { fromMs: 11_200, toMs: 11_201, isExcused: true },
+  { fromMs: 0, toMs: 20_000, isExcused: false },
   { fromMs: 11_201, toMs: 20_000, isExcused: false },
 ])('a stall from 10000 to 10200 excuses a failure from $fromMs to $toMs: $isExcused', async ({ isExcused, ...period }) => {
   stalls = [{ fromMs: 10_000, toMs: 10_200 }];
