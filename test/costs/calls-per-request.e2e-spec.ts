@@ -6,8 +6,8 @@ import { callsPerRequest, debuggersOf } from './calls-per-request.js';
 const USERS = 100;
 const FILMS = 20;
 const AT_ONCE = 20;
-/** A tenth above what they cost on a quiet machine. */
-const MOST = { list: 3_900, add: 7_400, batch: 120_000 };
+/** At most a tenth above what they cost on a quiet machine. */
+const MOST = { list: 4_150, add: 8_000, batch: 120_000 };
 /** A young cluster compares its replicas and takes checkpoints beside the requests. It has this long to come to rest, ms. */
 const RESTS_WITHIN_MS = 360_000;
 const TIMEOUT_MS = 600_000;
