@@ -29,8 +29,10 @@ export interface LinkOwner {
   outdated(): void;
   /** @throws TriptychError WIRE_PROTOCOL if the peer violated the protocol, which closes the connection */
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void;
-  /** Called with the stamp in each PING and PONG. For a PONG, also gives the time since its PING was sent. */
-  stamped?(stamp: number, roundTripMs?: number): void;
+  /** Called with the stamp in each PING. */
+  pinged?(stamp: number): void;
+  /** Called with the stamp in each PONG that has one, and the time since its PING was sent. */
+  ponged?(stamp: number, roundTripMs: number): void;
   /** Called once, when the connection ends. */
   lost(reason: TriptychError): void;
 }
@@ -97,7 +99,7 @@ export class FrameLink implements ChannelEvents {
       if (kind === FrameKind.ping) this.#pinged(id);
       else if (kind !== FrameKind.pong) this.owner.frame(kind, id, bytes, start, end);
       else if (end - start === STAMP_BYTES)
-        this.owner.stamped?.(readUint32(bytes, start), (stampOf(this.#clock.monotonicMs()) - id) >>> 0);
+        this.owner.ponged?.(readUint32(bytes, start), (stampOf(this.#clock.monotonicMs()) - id) >>> 0);
     });
     if (ports.faults !== undefined) {
       const refused = () =>
@@ -311,7 +313,7 @@ export class FrameLink implements ChannelEvents {
   }
 
   #pinged(id: number): void {
-    this.owner.stamped?.(id);
+    this.owner.pinged?.(id);
     // Skip the PONG if the peer is not reading, so that PONGs do not pile up here.
     if (this.unsentBytes > this.#limits.maxUnsentBytes) return;
     if (this.stampsRequests) this.#sendUint32(FrameKind.pong, id, stampOf(this.#clock.monotonicMs()));

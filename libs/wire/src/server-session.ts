@@ -115,7 +115,11 @@ export class ServerSession implements LinkOwner, CallSession {
     if (this.#open) this.link.sendSignal(FrameKind.goaway, GOAWAY_REPLACE);
   }
 
-  stamped(stamp: number, roundTripMs?: number): void {
+  pinged(stamp: number): void {
+    this.#delayOf(stamp, this.ports.clock.monotonicMs());
+  }
+
+  ponged(stamp: number, roundTripMs: number): void {
     this.#delayOf(stamp, this.ports.clock.monotonicMs(), roundTripMs);
   }
 
