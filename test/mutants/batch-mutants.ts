@@ -1,5 +1,5 @@
 /** Bugs in batches and clears. */
-import { COORDINATOR, PREPARATION, type Mutant } from './mutant.js';
+import { COORDINATOR, COORDINATOR_SPEC, PREPARATION, type Mutant } from './mutant.js';
 
 const WRITE_BATCH = 'libs/store/store-client/write-batch.ts';
 const CLEAR = 'libs/store/store-client/clear-row.ts';
@@ -23,7 +23,8 @@ export const BATCH_MUTANTS: readonly Mutant[] = [
     file: COORDINATOR,
     find: "terms.level === 'SESSION' ? 'QUORUM' : terms.level, context, readVersions",
     replace: "'ONE', context, readVersions",
-    foundBy: BATCH_SEEDS,
+    foundBy: COORDINATOR_SPEC,
+    test: 'in a batch undo an add',
   },
   {
     name: 'clear-retry-removes-later-adds',

@@ -28,7 +28,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     file: COORDINATOR,
     find: '    // SESSION allows a read',
     replace:
-      "      if (operation.kind === 'remove') return answer(null, { achieved: achievedBy(this.ports, level, [this.ports.self]), seen });\n    // SESSION allows a read",
+      "      if (operation.kind === 'remove') return answer(foundItem(readValue(), this.ports.rows.latestHeader(request), terms.schema), { achieved: achievedBy(this.ports, level, [this.ports.self]), seen });\n    // SESSION allows a read",
     foundBy: COORDINATOR_SPEC,
   },
   {

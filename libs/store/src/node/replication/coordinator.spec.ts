@@ -4,6 +4,8 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { PrepareReply } from '@app/contracts';
+import { encodeDelta } from '../../core/row/delta.js';
+import { decodeBatch, deltasOf } from '../../core/row/prepared-batch.js';
 import { codeOf } from '../../testing/code-of.js';
 import { addOf, favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
@@ -302,6 +304,19 @@ describe('[C4] removals', () => {
     cluster.remove('ann', 'x', { via: 'b1' });
     cluster.network.release();
     cluster.advance(100);
+    for (const via of cluster.nodes) expect(cluster.list('ann', { via })).toEqual([]);
+  });
+
+  it('[F4] in a batch undo an add that the coordinator missed', () => {
+    const cluster = testCluster();
+    cluster.network.hold = ({ to, kind }) => to === 'b1' && kind === 'apply';
+    cluster.add('ann', 'x', { via: 'a1' });
+    const b1 = cluster.node('b1');
+    const { batch } = cluster.run(b1.prepareBatch({ ...favorites('ann'), add: [], remove: ['x'] }, cluster.context()));
+    cluster.network.release();
+    const deltas = deltasOf(decodeBatch(batch, ['x'])).map((delta) => encodeDelta(delta));
+    expect(deltas).toHaveLength(1);
+    cluster.run(b1.commitAll({ ...favorites('ann'), deltas }, cluster.context()));
     for (const via of cluster.nodes) expect(cluster.list('ann', { via })).toEqual([]);
   });
 
