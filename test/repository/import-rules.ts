@@ -115,7 +115,7 @@ const MODULES: Readonly<Record<string, readonly string[]>> = {
     'terminal',
     'time',
   ],
-  http: ['contracts', 'time'],
+  http: ['contracts', 'runtime', 'time'],
   import: [
     'cassandra-store',
     'circuit',

@@ -1,7 +1,6 @@
 /** Creates the data directory of a host, for `triptych init` and `triptych join`. */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
-import { totalmem } from 'node:os';
 import path from 'node:path';
 import { newCredential } from '@app/certificates';
 import {
@@ -23,6 +22,7 @@ import {
   textOfAddresses,
 } from '@app/environment';
 import { replaceFile } from '@app/files';
+import { usableMemoryBytes } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { availableCores } from './available-cores.js';
 import { filesOf, portsOf, ROLES } from './host-directory.js';
@@ -45,7 +45,7 @@ export interface CreatedHost extends ProvisionedHost {
 export function defaultWorkers(
   { host }: HostAddress,
   cores: number = availableCores(),
-  memoryBytes: number = Math.min(totalmem(), process.constrainedMemory() || Infinity),
+  memoryBytes: number = usableMemoryBytes(),
 ): number {
   // Hosts with a loopback address share the cores and the ports of one machine.
   if (isLoopback(host) || process.platform !== 'linux') return 1;

@@ -7,8 +7,15 @@ import { connectionLimits, limitConnections } from './connection-limit.js';
 it.each([
   [1_024, { served: 384, rejected: 128 }],
   [65_536, { served: 55_296, rejected: 2_048 }],
-  [Infinity, { served: Infinity, rejected: 2_048 }],
-])('%d descriptors allow %j', (count, limits) => expect(connectionLimits(count)).toEqual(limits));
+])('%d descriptors allow %j', (count, limits) => expect(connectionLimits(count, 4 * 2 ** 30)).toEqual(limits));
+
+it.each([
+  [128, 1_024],
+  [512, 5_461],
+  [2_048, 38_229],
+])('%d MiB allow %d connections', (mebibytes, served) =>
+  expect(connectionLimits(Infinity, mebibytes * 2 ** 20).served).toBe(served),
+);
 
 it('an excess connection gets a 503 and runs no request, until another connection has closed', async () => {
   const handled: string[] = [];

@@ -1,15 +1,22 @@
 /**
- * Keeps clients from using up the file descriptors of a process, which its commit log and its connections to other zones need too.
+ * Keeps clients from using up the file descriptors or the memory of a process, which its store node needs too.
  * Node's `maxConnections` counts each listening socket separately, and closes an excess connection without a response.
  */
 import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { TriptychError } from '@app/contracts';
+import { usableMemoryBytes, workerChannel } from '@app/runtime';
 import { PROBLEM_JSON, problemOf } from './problem.js';
 
 /** Enough for the files of a store node, and its connections in the largest cluster. */
 const RESERVED_MAX = 8_192;
+/** The memory of a worker that is not available for connections. */
+const RESERVED_BYTES = 256 * 1024 * 1024;
+/** The memory of a connection that has sent 32 KiB of headers, and never ends them. */
+const CONNECTION_BYTES = 48 * 1024;
+/** However little memory there is, it allows this many connections. */
+const AFFORDABLE_MIN = 1_024;
 /** How long a rejected client has to read the response. Closing at once would reset the connection, and discard the response. */
 const CLOSE_AFTER_MS = 1_000;
 
@@ -20,11 +27,18 @@ export interface ConnectionLimits {
   readonly rejected: number;
 }
 
-/** Returns the limits that reserve half of the process's descriptors, or `RESERVED_MAX`. Only Linux has limits. */
-export function connectionLimits(descriptorCount = descriptorLimit()): ConnectionLimits {
+/**
+ * Returns the limits that reserve `RESERVED_BYTES`, and half of the process's descriptors up to `RESERVED_MAX`.
+ * @param memoryBytes this worker's share of the host's memory
+ */
+export function connectionLimits(
+  descriptorCount = descriptorLimit(),
+  memoryBytes = usableMemoryBytes() / (workerChannel()?.count ?? 1),
+): ConnectionLimits {
   const reserved = Math.min(Math.ceil(descriptorCount / 2), RESERVED_MAX);
   const rejected = Math.floor(reserved / 4);
-  return { served: descriptorCount - reserved - rejected, rejected };
+  const affordable = Math.max(AFFORDABLE_MIN, Math.floor((memoryBytes - RESERVED_BYTES) / CONNECTION_BYTES));
+  return { served: Math.min(descriptorCount - reserved - rejected, affordable), rejected };
 }
 
 function descriptorLimit(): number {

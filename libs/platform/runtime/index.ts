@@ -4,6 +4,7 @@ export { nodeVersionProblem, requireRecentNode } from './node-version.js';
 export { releaseIn } from './release.js';
 export { ignoreHangUps, onStopSignals, STOP_SIGNALS } from './stop-signals.js';
 export { lastUnlessAborted, unlessAborted } from './unless-aborted.js';
+export { usableMemoryBytes } from './usable-memory.js';
 export { disableFastApiCalls, disablePretenuring, tuneV8 } from './v8-tuning.js';
 export { retried, sleep, waitUntil } from './waiting.js';
 export {

@@ -60,11 +60,13 @@ function authenticate(
     if (params.userId === undefined || isOfGroup || allowsAnonymous || mayActFor(principal, params.userId)) return done();
     done(new TriptychError('ACCESS_DENIED', `${principal.name} may not act for another user`, { principal: principal.name }));
   };
+  const retryLater = (error: TriptychError): void =>
+    sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(error), 1));
   const refuse = (error: unknown): void => {
+    if (error instanceof TriptychError && error.code === 'GATEWAY_OVERLOADED') return retryLater(error);
     // A webhook's Authorization header can hold credentials that only the route's own guard can verify.
     if (allowsAnonymous) return admit({ ...ANYONE, principal: NOBODY });
-    if (error instanceof TriptychError && error.code === 'GATEWAY_STARTING')
-      return sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(error), 1));
+    if (error instanceof TriptychError && error.code === 'GATEWAY_STARTING') return retryLater(error);
     if (error instanceof TriptychError && error.code === 'AUTHENTICATION_REQUIRED')
       void reply.header('www-authenticate', challengeOf(request, error));
     done(error as Error);

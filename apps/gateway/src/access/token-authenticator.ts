@@ -7,6 +7,7 @@
 import { base64url, decodeJwt, decodeProtectedHeader, errors, jwtVerify, type JWTPayload, type JWTVerifyOptions } from 'jose';
 import { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
+import { onThreadPool } from '../http/thread-pool.js';
 import type { Authenticator, Caller } from './caller.js';
 import { claimAt } from './claim-path.js';
 import { type ClaimRules, type Claims, holderOf, rolesIn } from './claims.js';
@@ -110,8 +111,9 @@ export class TokenAuthenticator implements Authenticator {
     const keys = this.keyRing.current;
     if (keys === null) throw new TriptychError('GATEWAY_STARTING', 'this gateway cannot verify tokens yet: it has no keys');
     try {
-      return { payload: await this.#payloadOf(token, keys), keys };
+      return { payload: await onThreadPool(() => this.#payloadOf(token, keys)), keys };
     } catch (error) {
+      if (error instanceof TriptychError) throw error;
       if (isKeyUnknown(error, token) && !isRepeated) {
         const isRead = await this.keyRing.refresh();
         if (this.keyRing.current !== keys) return this.#verified(token, true);

@@ -1,18 +1,20 @@
 /**
  * Compresses large responses, such as home pages and lists, off the main thread. Small responses are sent uncompressed, because
  * they fit in one round trip anyway, and starting a compressor costs as much as serving a small request. Event streams bypass
- * this hook.
+ * this hook. If the thread pool is overloaded, a large response is sent uncompressed too.
  */
+import { promisify } from 'node:util';
 import { constants, gzip, zstdCompress } from 'node:zlib';
 import type { FastifyInstance, FastifyReply } from 'fastify';
+import { onThreadPool } from './thread-pool.js';
 
 export const COMPRESSED_FROM_BYTES = 8 * 1024;
 
-type Compress = (text: string | Buffer, done: (error: Error | null, bytes: Buffer) => void) => void;
+type Compress = (text: string | Buffer) => Promise<Buffer>;
 /** Encodings in order of preference, each at a fast compression level. */
 const ENCODINGS: Readonly<Record<string, Compress>> = {
-  zstd: (text, done) => zstdCompress(text, { params: { [constants.ZSTD_c_compressionLevel]: 1 } }, done),
-  gzip: (text, done) => gzip(text, { level: 1 }, done),
+  zstd: (text) => promisify(zstdCompress)(text, { params: { [constants.ZSTD_c_compressionLevel]: 1 } }),
+  gzip: (text) => promisify(gzip)(text, { level: 1 }),
 };
 
 export function compressLongAnswers(server: FastifyInstance): void {
@@ -22,8 +24,11 @@ export function compressLongAnswers(server: FastifyInstance): void {
     const accepted = acceptedEncodings(String(headers['accept-encoding'] ?? ''));
     const encoding = Object.keys(ENCODINGS).find((each) => accepted.includes(each));
     if (encoding === undefined) return done(null, payload);
-    void reply.header('content-encoding', encoding).removeHeader('content-length');
-    ENCODINGS[encoding]!(payload, done);
+    const sendCompressed = (bytes: Buffer): void => {
+      void reply.header('content-encoding', encoding).removeHeader('content-length');
+      done(null, bytes);
+    };
+    onThreadPool(() => ENCODINGS[encoding]!(payload)).then(sendCompressed, () => done(null, payload));
   });
 }
 
