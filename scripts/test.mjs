@@ -180,13 +180,15 @@ const SLOW_UNIT_TESTS = [
   'libs/engines/cassandra-driver/',
   'libs/local-cluster/',
   'libs/store/src/node/membership/cluster-members.spec.ts',
+  'libs/store/src/node/repair/slot-stream.spec.ts',
+  'libs/store/store-client/sessions-across-regions.spec.ts',
   'test/deploy/members.spec.ts',
   'test/repository/library-loading.spec.ts',
   'test/simulation/member-changes.spec.ts',
   'test/simulation/past-seeds.spec.ts',
 ];
-/** A slow one of PROPERTY_FILES, which only their stage runs. */
-const SLOW_PROPERTIES = 'libs/store/src/node/storage/log-engine.spec.ts';
+/** The slow ones of PROPERTY_FILES, which only their stage runs. */
+const SLOW_PROPERTIES = ['libs/store/src/node/repair/scrubber.spec.ts', 'libs/store/src/node/storage/log-engine.spec.ts'];
 /** Long tests that are purely computational, so load cannot change their result. */
 const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
 
@@ -204,7 +206,7 @@ const SUITES = {
       // The loss of a zone may fail no request, so it does not share the cores with the unit tests.
       stages: [
         tests('main job and zone loss', [...END_TO_END, ...MAIN_JOB]),
-        tests('unit tests', excluding([...SLOW_UNIT_TESTS, SLOW_PROPERTIES])),
+        tests('unit tests', excluding([...SLOW_UNIT_TESTS, ...SLOW_PROPERTIES])),
       ],
     },
     { stages: [lint, format], isBackground: true },

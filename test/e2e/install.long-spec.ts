@@ -110,7 +110,8 @@ it.each([
   expect(await compileAsUser(installed, '--noEmit', '--module', module, '--moduleResolution', resolution, file)).toBe('');
 });
 
-it('installs the same from a git URL', async () => {
+// This builds the whole project again, which takes minutes.
+it.runIf(process.env['TRIPTYCH_RELEASE_TESTS'] === '1')('installs the same from a git URL', async () => {
   const fromGit = await installFromGit();
   try {
     const files = (from: InstalledPackage) =>

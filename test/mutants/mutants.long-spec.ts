@@ -1,8 +1,10 @@
 /**
  * Plants each bug, runs the test file that must find it, and prints the first test that failed. A bug that survives fails the suite.
+ * CI plants the bugs of its turn, and `npm run sim:mutants` plants all.
  * TRIPTYCH_ALSO_SEEDS=50 also simulates 50 seeds with each bug, to measure how many the simulator finds.
  */
 import { afterAll, describe, expect, it } from 'vitest';
+import { shareOf } from '../support/rotation.js';
 import { BROKEN_RULES } from './broken-rules.js';
 import { MutantRunner, type MutantRun } from './mutant-runner.js';
 import { SEEDS, type Mutant } from './mutant.js';
@@ -41,7 +43,7 @@ it('a runner continues past a test that times out', async () => {
 });
 
 describe.concurrent('planted bugs', () => {
-  it.each(MUTANTS)('$name is found: $breaks', async (mutant) => {
+  it.each(shareOf(MUTANTS))('$name is found: $breaks', async (mutant) => {
     const result = await run(mutant, mutant.foundBy);
     const finding = mutant.foundBy === SEEDS ? seedOf(result) : result.failure?.test;
     const cells = [mutant.name, mutant.breaks, finding ? `${mutant.foundBy.split('/').at(-1)}: ${finding}` : '**survived**'];
@@ -51,7 +53,7 @@ describe.concurrent('planted bugs', () => {
     expect(finding, `the bug survived ${mutant.foundBy}\n${result.errors.join('\n')}`).toBeDefined();
   });
 
-  it.each(Object.entries(BROKEN_RULES))('the simulator reports %s for the bug %s', async (rule, name) => {
+  it.each(shareOf(Object.entries(BROKEN_RULES)))('the simulator reports %s for the bug %s', async (rule, name) => {
     const result = await run(
       MUTANTS.find((mutant) => mutant.name === name)!,
       SEEDS,

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { currentTurn, ROTATING_FILES, skippedFiles } from './rotation.js';
+import { currentTurn, ROTATING_FILES, shareOf, skippedFiles } from './rotation.js';
 
 const turnOf = (counter: string) => currentTurn({ TRIPTYCH_ROTATE: '1', TRIPTYCH_TURN: counter });
 const TURNS = ['7', '8', '9', '10'].map(turnOf);
@@ -25,6 +25,12 @@ describe('a rotating file', () => {
     const checksHistory = /@app\/history|(recorded|remote)-devices\.js|promises\.addsLost/;
     expect(files.filter((file) => checksHistory.test(readFileSync(file, 'utf8')))).toEqual([]);
   });
+});
+
+it('a rotating case runs in exactly one of any four consecutive runs', () => {
+  const cases = 'abcdefghij'.split('');
+  expect(TURNS.flatMap((turn) => shareOf(cases, turn)).toSorted()).toEqual(cases);
+  expect(shareOf(cases, null)).toEqual(cases);
 });
 
 it('nothing is skipped in a release, or in a file that is run by name', () => {

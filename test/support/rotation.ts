@@ -1,6 +1,7 @@
 /**
- * Slow tests of tools, packaging, monitoring and the web pages run in rotation in `npm run test:long`. All other tests run every
- * time. Never list a test here whose subject is that no add is lost, or that no removed film reappears.
+ * The planted bugs, and slow tests of tools, packaging, monitoring and the web pages, run in rotation in `npm run test:long`. All
+ * other tests run every time. Never list a test here whose subject is that no add is lost, or that no removed film
+ * reappears.
  */
 import { COMMIT } from './commit-under-test.js';
 
@@ -56,6 +57,10 @@ export function currentTurn({ TRIPTYCH_ROTATE, TRIPTYCH_TURN } = process.env): n
   if (!Number.isSafeInteger(counter) || counter < 0) throw new RangeError(`the turn must be an integer >= 0, not ${counter}`);
   return counter % ROTATING_FILES.length;
 }
+
+/** Returns the cases that a run includes, of a test with too many to run each time. */
+export const shareOf = <Case>(cases: readonly Case[], turn = currentTurn()): Case[] =>
+  cases.filter((_, index) => turn === null || index % ROTATING_FILES.length === turn);
 
 /** Returns the patterns of the files that a run skips. */
 export const skippedFiles = (turn = currentTurn()): string[] =>
