@@ -287,4 +287,13 @@ describe('the book shop', { timeout: 400_000 }, () => {
     expect(figures['promises.addsLost']).toBeGreaterThan(0);
     await switchTo(own.project, 'book-shop@0.0.1');
   });
+
+  it('status and ok-to-stop judge the existing application by itself', async () => {
+    await operate('status', '--wait', '2m');
+    await stop('shop-a');
+    await stop('shop-b');
+    expect(await operate('ok-to-stop', 'gateway-c2').catch(String)).toContain('not ok to stop gateway-c2: old-shop would be');
+    await stop('shop-c');
+    expect(await operate('status').catch(String)).toContain('verdict: old-shop is unavailable now');
+  });
 });

@@ -45,6 +45,10 @@ export interface ProcessRecord extends PlannedProcess {
   readonly release?: string;
   /** Set for a further worker of a host: the name of the host's first process in the same role. */
   readonly workerOf?: string;
+  /** In production: the `NAME@VERSION` of the team's program that a gateway ran when it last started. */
+  readonly application?: string;
+  /** In production: set if that program is an existing application, which does not serve the REST API. */
+  readonly isEmbedded?: true;
 }
 
 /** The store nodes that have joined since the cluster was created, in order, and the names of the nodes that have left. */

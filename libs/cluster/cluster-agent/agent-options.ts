@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { secretsIn } from '@app/admin-api';
 import type { Address, GatewayConfiguration, StoreConfiguration, TlsMode } from '@app/environment';
-import type { ProcessAddress, ProcessRole } from './state-keys.js';
+import type { ProcessAddress, ProcessRole, Program } from './state-keys.js';
 
 export interface AgentOptions {
   /** TRIPTYCH_CLUSTER_DIR. */
@@ -16,6 +16,8 @@ export interface AgentOptions {
   readonly address: ProcessAddress;
   /** The Unix time at which the OS process started. It distinguishes this process from a copy that has the same key. */
   readonly startedAtMs: number;
+  /** Absent for Triptych's own programs. */
+  readonly program?: Program | undefined;
   /** The address on which the admin port accepts TLS. */
   readonly listenHost: string;
   /** Admin ports of store nodes. If there are any, processes can enroll with the admin token. */
@@ -39,6 +41,7 @@ const ANY_ADDRESS = ['0.0.0.0', '::'];
 export function agentOptionsOf(
   configuration: StoreConfiguration | GatewayConfiguration,
   adminToken: () => string,
+  program?: Program,
 ): AgentOptions | null {
   const { agent, clusterId, nodeId: name, zone, host, members, replicationFactor, adminPort, metrics, tls } = configuration;
   if (agent === undefined) return null;
@@ -47,7 +50,7 @@ export function agentOptionsOf(
   const advertised =
     agent.advertise ?? members.find(({ node }) => node === name)?.host ?? (ANY_ADDRESS.includes(host) ? hostname() : host);
   return {
-    ...{ clusterId, name, role, zone, replicationFactor, adminToken },
+    ...{ clusterId, name, role, zone, replicationFactor, adminToken, program },
     directory: agent.directory,
     seeds: agent.seeds,
     managesCertificates: agent.managesCertificates,

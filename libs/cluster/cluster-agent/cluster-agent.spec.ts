@@ -21,6 +21,19 @@ const certificateOf = (process: TestProcess) => new X509Certificate(tlsFile(proc
 const isSignedBy = (process: TestProcess, { agent }: TestProcess) =>
   certificateOf(process).verify(new X509Certificate(agent.state.get('authorities')![0]!.certificate).publicKey);
 
+it('the cluster state remembers the program that a gateway ran last', async () => {
+  const cluster = agentCluster();
+  const a = await cluster.init();
+  const directories = cluster.directoriesOf('b');
+  await redeemInvitation(readJoinToken(await cluster.invite(a)), { zone: 'b', directories });
+  const address = { host: '127.0.0.1', port: 1, adminPort: await freePort() };
+  for (const program of [{ application: 'shop@7.1.0', isEmbedded: true as const }, undefined]) {
+    const gateway = await cluster.start(directories.gateway, { address, program });
+    await cluster.eventually(() => expect(a.agent.state.get('process/gateway-b1')?.program).toEqual(program));
+    await gateway.stop();
+  }
+});
+
 it('a gateway that was away while every store node moved learns the new addresses', async () => {
   const cluster = agentCluster();
   const [{ store }, { gateway }] = [cluster.directoriesOf('a'), cluster.directoriesOf('b')];

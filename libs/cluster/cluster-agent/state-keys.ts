@@ -24,6 +24,14 @@ export interface JoinRequest {
   readonly gone?: readonly string[] | undefined;
 }
 
+/** A team's own program, which runs in the role of a gateway. */
+export interface Program {
+  /** `NAME@VERSION`, if the program has a package.json. */
+  readonly application?: string;
+  /** Set for an existing application that embeds `TriptychModule`. */
+  readonly isEmbedded?: true;
+}
+
 export interface ProcessEntry {
   readonly role: ProcessRole;
   readonly zone: string;
@@ -36,6 +44,8 @@ export interface ProcessEntry {
   readonly isTransient?: true | undefined;
   /** Set for a further worker of a host: the name of the host's first process in the same role. */
   readonly workerOf?: string | undefined;
+  /** What the process ran when it last started, so that `triptych status` can tell which application is down. */
+  readonly program?: Program | undefined;
 }
 
 export interface NamedProcess extends ProcessEntry {

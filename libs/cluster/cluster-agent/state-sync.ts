@@ -35,7 +35,7 @@ export interface SyncReply {
 }
 
 /** See routes/claim-routes.ts. */
-interface Claim extends Pick<AgentOptions, 'address' | 'startedAtMs'> {
+interface Claim extends Pick<AgentOptions, 'address' | 'startedAtMs' | 'program'> {
   /** Whether the process has yet to open its ports. */
   readonly isStarting: boolean;
 }
@@ -330,8 +330,8 @@ export class StateSync {
   }
 
   async #claim(source: Address, isStarting: boolean): Promise<string | null> {
-    const { address, startedAtMs } = this.options;
-    const body: Claim = { address, startedAtMs, isStarting };
+    const { address, startedAtMs, program } = this.options;
+    const body: Claim = { address, startedAtMs, program, isStarting };
     const call = {
       method: 'POST',
       path: 'cluster/claim',

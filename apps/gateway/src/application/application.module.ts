@@ -9,6 +9,7 @@ import { ownLists } from '../access/policy.js';
 import { AchievedLevels } from '../admin/achieved-levels.js';
 import { RequestCounters } from '../admin/request-counters.js';
 import { LOGGER, SECRETS } from '../configuration/gateway-options.js';
+import { applicationOf } from '../configuration/package-files.js';
 import { LateArrivals } from '../http/late-arrivals.js';
 import { RequestContexts } from '../request/request-contexts.js';
 import { GIVEN_OPTIONS, type JoinedOptions, TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
@@ -26,12 +27,17 @@ import { PLACEMENT, type Placement, placementOf } from './placement.js';
     {
       provide: CLUSTER_AGENT.gateway,
       inject: [PLACEMENT, LOGGER],
-      useFactory: ({ host }: Placement, log: Logger) =>
-        host &&
-        ClusterAgent.open(
-          agentOptionsOf(host, () => adminToken(host.adminTokenFile))!,
-          log,
-        ),
+      useFactory({ host }: Placement, log: Logger) {
+        const application = applicationOf();
+        const program = { ...(application !== null && { application }), isEmbedded: true } as const;
+        return (
+          host &&
+          ClusterAgent.open(
+            agentOptionsOf(host, () => adminToken(host.adminTokenFile), program)!,
+            log,
+          )
+        );
+      },
     },
     {
       provide: SECRETS,

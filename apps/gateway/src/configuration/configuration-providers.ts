@@ -11,7 +11,7 @@ import { tracingOf } from '@app/tracing';
 import { allowEverything, ownLists } from '../access/policy.js';
 import type { TriptychModuleOptions } from '../store/triptych-options.js';
 import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER, SECRETS } from './gateway-options.js';
-import { buildDirectory } from './package-files.js';
+import { applicationOf, buildDirectory } from './package-files.js';
 
 export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
   {
@@ -29,7 +29,9 @@ export const CONFIGURATION_PROVIDERS: readonly Provider[] = [
     provide: CLUSTER_AGENT.gateway,
     inject: [CONFIGURATION, LOGGER],
     useFactory(configuration: GatewayConfiguration, log: Logger) {
-      const options = agentOptionsOf(configuration, () => adminToken(configuration.adminTokenFile));
+      const application = applicationOf();
+      const program = application === null ? undefined : { application };
+      const options = agentOptionsOf(configuration, () => adminToken(configuration.adminTokenFile), program);
       return options && ClusterAgent.open(options, log);
     },
   },

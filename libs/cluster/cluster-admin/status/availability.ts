@@ -9,14 +9,18 @@ import type { GatewayReport } from '@app/admin-api';
 import { nodeId, type RingMember } from '@app/contracts';
 import { replicaSets, replicasRequired, ringOf } from '@app/store';
 import type { ClusterRecord } from '../cluster-file.js';
+import { apiGatewaysOf } from './applications.js';
 import { gatewayFault, storeFault } from './process-faults.js';
 import { membershipOf, type Survey } from './survey.js';
 
 /** The replica sets of a range of the ring. During a membership change there are two, and each needs a quorum (F18). */
 type Range = readonly (readonly string[])[];
 
-/** Returns why the cluster would fail some requests without the named processes, or null if it would serve all lists. */
-export type OutageCheck = (stopped: ReadonlySet<string>) => string | null;
+/**
+ * Returns why the cluster would fail some requests without the `stopped` processes, or null if it would serve all lists.
+ * @param serving the gateways that can receive the requests. Default: those that serve the REST API.
+ */
+export type OutageCheck = (stopped: ReadonlySet<string>, serving?: readonly string[]) => string | null;
 
 /** The caller must first check that the survey has a membership, unless the lists are in Cassandra. */
 export function outageCheckOf(survey: Survey): OutageCheck {
@@ -28,12 +32,10 @@ export function outageCheckOf(survey: Survey): OutageCheck {
     ...[...stores].flatMap(([name, report]) => (storeFault(name, report) === null ? name : [])),
     ...record.processes.flatMap(({ name, role, state }) => (role === 'cassandra' && state === 'running' ? name : [])),
   ]);
-  // An existing application does not serve the REST API, so it cannot stand in for a gateway.
-  const hasApi = record.processes.some(({ name, role }) => role === 'gateway' && gateways.get(name)?.isEmbedded !== true);
-  const ready = [...gateways].filter(([name, report]) => gatewayFault(name, report) === null && !(hasApi && report.isEmbedded));
+  const ready = [...gateways].filter(([name, report]) => gatewayFault(name, report) === null);
   const areLinked = (a: string, b: string): boolean => a === b || !(isCutOff(survey, a, b) || isCutOff(survey, b, a));
 
-  return (stopped) => {
+  return (stopped, serving = apiGatewaysOf(survey)) => {
     // A request needs a coordinator: a replica that can reach a quorum of each replica set of the range.
     const lostRange = (isReached: (node: string) => boolean): Range | undefined => {
       const counts = (node: string): boolean => voters.has(node) && !stopped.has(node) && isReached(node);
@@ -43,8 +45,8 @@ export function outageCheckOf(survey: Survey): OutageCheck {
     };
     const lost = lostRange(() => true);
     if (lost !== undefined) return `the lists on ${[...new Set(lost.flat())].join(', ')} would have no quorum`;
-    if (!hasGateways(survey)) return null;
-    const remaining = ready.filter(([name]) => !stopped.has(name));
+    if (serving.length === 0) return null;
+    const remaining = ready.filter(([name]) => serving.includes(name) && !stopped.has(name));
     if (remaining.length === 0) return 'no gateway would be ready';
     const serves = remaining.some(([, report]) => lostRange((node) => !unreachedBy(report).includes(node)) === undefined);
     return serves ? null : 'no gateway would reach a quorum of every list';

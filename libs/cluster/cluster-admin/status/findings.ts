@@ -83,7 +83,7 @@ function processFinding(survey: Survey, process: ProcessRecord, isMember: boolea
   return unreached.length === 0 ? null : finding(`${name} cannot reach ${unreached.join(', ')}`, NETWORK_REMEDY);
 }
 
-function remedyFor({ kind }: Fault, { name: own, host, workerOf }: ProcessRecord, isMember: boolean): string | null {
+function remedyFor({ kind }: Fault, { name: own, host, workerOf, isEmbedded }: ProcessRecord, isMember: boolean): string | null {
   const name = workerOf ?? own;
   const start = `check that it is running on ${host}, and that its admin port is reachable`;
   const remedies: Readonly<Record<Fault['kind'], string | null>> = {
@@ -91,7 +91,9 @@ function remedyFor({ kind }: Fault, { name: own, host, workerOf }: ProcessRecord
       ? `read the log of ${workerOf}, and check that all ports of its workers are reachable`
       : isMember
         ? `${start}. ${replacement(name)}`
-        : start,
+        : isEmbedded
+          ? `${start}. If it is retired, run ${commandTo('members', 'remove', name)}`
+          : start,
     storage: `free some space on its disk. If the disk has failed, run ${commandTo('members', 'replace', name)}`,
     syncing: `wait for it with ${commandTo('status', '--wait', '1h')}`,
     damage: 'the node repairs these rows from the other replicas. If the count does not fall, see docs/operate/recovery.md',

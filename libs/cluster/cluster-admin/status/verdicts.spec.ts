@@ -196,6 +196,43 @@ describe('the verdict of ok-to-stop', () => {
   });
 });
 
+describe('an application', () => {
+  /** Its processes are gateways 2 and 3. Like the cluster state, the record also knows those that do not respond. */
+  function shop(names: readonly string[], faults: World['faults'] = {}, others = GATEWAYS): Survey {
+    const survey = surveyOf({ gateways: [...others, ...names], faults });
+    const programOf = (name: string) =>
+      names.includes(name) && { application: `@acme/shop@7.${names.indexOf(name)}`, isEmbedded: true as const };
+    const processes = survey.record.processes.map((process) => ({ ...process, ...programOf(process.name) }));
+    const gateways = new Map([...survey.gateways].map(([name, report]) => [name, { ...report, ...programOf(name) }]));
+    return { ...survey, gateways, record: { ...survey.record, processes } };
+  }
+  const [A, B] = ['gateway-a2', 'gateway-b2'];
+  const status = (survey: Survey) => [survivalVerdict(survey).ok, survivalVerdict(survey).summary];
+
+  it('in several zones must survive the loss of each', () => {
+    expect(status(shop([A, B]))).toEqual([true, 'survives the loss of any zone']);
+    expect(status(shop([A, B], { [A]: 'silent' }))).toEqual([false, '@acme/shop does not survive the loss of zone b']);
+    expect(status(shop([A, B], { [A]: 'silent', [B]: 'silent' }))).toEqual([false, '@acme/shop is unavailable now']);
+  });
+
+  it('keeps its last ready process, but does not block a stop once it is down', () => {
+    expect(stopVerdict(shop([A, B]), ['b']).summary).toBe('ok to stop b1, gateway-b1, gateway-b2');
+    expect(stopVerdict(shop([A, B]), [A, B]).ok).toBe(false);
+    for (const fault of ['silent', 'not-ready'] as const) {
+      expect(stopVerdict(shop([A, B], { [A]: fault }), ['b']).summary).toMatch(/^not ok .*: @acme\/shop would be unavailable$/);
+      expect(stopVerdict(shop([A, B], { [A]: fault, [B]: fault }), ['c']).ok).toBe(true);
+    }
+  });
+
+  it.each([[GATEWAYS], [[]]])('in one zone qualifies the verdicts without blocking a rolling restart, beside %j', (others) => {
+    const except = 'survives the loss of any zone, except that @acme/shop';
+    expect(status(shop([A], {}, others))).toEqual([true, `${except} does not survive the loss of zone a`]);
+    expect(status(shop([A], { [A]: 'silent' }, others))).toEqual([true, `${except} is unavailable now`]);
+    expect(stopVerdict(shop([A], {}, others), ['a']).summary).toMatch(/^ok .*, but @acme\/shop would be unavailable$/);
+    expect(stopVerdict(shop([A, 'gateway-a3'], { [A]: 'silent' }, others), ['gateway-a3']).ok).toBe(false);
+  });
+});
+
 it('both verdicts agree with a model that tries every gateway and coordinator for every slot', () => {
   const layouts = [
     { members: THREE, next: null, replicationFactor: 3 },

@@ -2,7 +2,8 @@
 import type { StoreReport } from '@app/admin-api';
 import { checkLayout, type Survival } from '@app/store';
 import { UsageError } from '@app/terminal';
-import { cassandraRingOf, hasGateways, outageCheckOf } from './availability.js';
+import { apiGatewaysOf, applicationsOf } from './applications.js';
+import { cassandraRingOf, hasGateways, type OutageCheck, outageCheckOf } from './availability.js';
 import { type Finding, findingsOf, workerChangesOf } from './findings.js';
 import { catchUpProblem, gatewayFault, storeFault } from './process-faults.js';
 import { membershipOf, type Survey } from './survey.js';
@@ -46,12 +47,23 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
     node: places.flatMap((one) => (one.isGateway ? [] : (one.workerOf ?? one.name))),
     nothing: [],
   };
-  const fatal = [...new Set(losses[survive])].filter((loss) => {
-    const lost = places.filter(({ name, zone, workerOf }) => (survive === 'zone' ? zone : (workerOf ?? name)) === loss);
-    return outageWithout(new Set(lost.map(({ name }) => name))) !== null;
-  });
   const named = (loss: string): string => (loss.startsWith(survive) ? loss : `${survive} ${loss}`);
-  if (fatal.length > 0) return verdict(false, `does not survive the loss of ${fatal.sort().map(named).join(' or ')}`);
+  const weaknessOf = (serving?: readonly string[]): string | null => {
+    const fatal = [...new Set(losses[survive])].filter((loss) => {
+      const lost = places.filter(({ name, zone, workerOf }) => (survive === 'zone' ? zone : (workerOf ?? name)) === loss);
+      return outageWithout(new Set(lost.map(({ name }) => name)), serving) !== null;
+    });
+    return fatal.length === 0 ? null : `does not survive the loss of ${fatal.sort().map(named).join(' or ')}`;
+  };
+  const weakness = weaknessOf();
+  if (weakness !== null) return verdict(false, weakness);
+  const weakApplications = applicationsOf(survey).flatMap(({ name, processes, onlyZone }) => {
+    const problem = outageWithout(new Set(), processes) === null ? weaknessOf(processes) : 'is unavailable now';
+    return problem === null ? [] : { detail: `${name} ${problem}`, isFatal: onlyZone === null };
+  });
+  const details = weakApplications.map(({ detail }) => detail).join(', and ');
+  if (weakApplications.some(({ isFatal }) => isFatal)) return verdict(false, details);
+  if (details !== '') return verdict(true, `${SURVIVES[survive]}, except that ${details}`);
   if (!hasGateways(survey))
     return verdict(true, `${SURVIVES[survive]}, but knows no gateways, so only its store nodes are checked`);
   const isExternal = places.every(({ isGateway }) => isGateway);
@@ -61,7 +73,7 @@ export function survivalVerdict(survey: Survey): SurvivalVerdict {
 /**
  * Decides whether every list would keep its quorums, and a gateway would remain ready, without the given processes and zones.
  * A store node counts toward a quorum only after it has caught up, and the other running gateways must be ready, so that a
- * rolling restart does not continue too early.
+ * rolling restart does not continue too early. Each application must remain available too.
  * @throws UsageError if a target is not the name of a process or zone
  */
 export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict & { readonly processes: readonly string[] } {
@@ -79,13 +91,18 @@ export function stopVerdict(survey: Survey, targets: readonly string[]): Verdict
   const processes = stopping.map(({ name }) => name);
   const named = stopping.flatMap(({ name, workerOf = '' }) => (processes.includes(workerOf) ? [] : name)).join(', ');
   const behind = nodesCatchingUp(survey, processes);
+  const outageWithout = outageCheckOf(survey);
+  const absent = new Set([...processes, ...behind.map(({ process }) => process)]);
+  const interrupted = applicationsInterrupted(survey, outageWithout, absent);
   const outage =
     unknownMembersReason(survey) ??
-    outageCheckOf(survey)(new Set([...processes, ...behind.map(({ process }) => process)])) ??
+    outageWithout(absent) ??
     unreadyGateway(survey, processes) ??
+    interrupted.find(({ isAvoidable }) => isAvoidable)?.detail ??
     imminentChange(survey, processes);
   const findings = [...findingsOf(survey), ...behind].filter(({ process }) => !processes.includes(process));
-  const summary = outage === null ? `ok to stop ${named}` : `not ok to stop ${named}: ${outage}`;
+  const caveats = interrupted.map(({ detail }, at) => `, ${at === 0 ? 'but' : 'and'} ${detail}`).join('');
+  const summary = outage === null ? `ok to stop ${named}${caveats}` : `not ok to stop ${named}: ${outage}`;
   return { ok: outage === null, summary, findings, processes };
 }
 
@@ -100,9 +117,23 @@ function unknownMembersReason(survey: Survey): string | null {
   return survey.stores.size === 0 ? 'cannot tell, because no store node responds' : 'the cluster is not serving yet';
 }
 
-function unreadyGateway({ gateways }: Survey, stopping: readonly string[]): string | null {
-  const [name] = [...gateways].find(([one, report]) => !stopping.includes(one) && gatewayFault(one, report) !== null) ?? [];
+function unreadyGateway(survey: Survey, stopping: readonly string[]): string | null {
+  const isUnready = (name: string): boolean => gatewayFault(name, survey.gateways.get(name))?.kind === 'not-ready';
+  const name = apiGatewaysOf(survey).find((one) => !stopping.includes(one) && isUnready(one));
   return name === undefined ? null : `${name} is not ready yet`;
+}
+
+/** Returns the applications that are available now, but would not be without the `absent` processes. */
+function applicationsInterrupted(
+  survey: Survey,
+  outageWithout: OutageCheck,
+  absent: ReadonlySet<string>,
+): { readonly detail: string; readonly isAvoidable: boolean }[] {
+  return applicationsOf(survey).flatMap(({ name, processes, onlyZone }) => {
+    if (outageWithout(new Set(), processes) !== null || outageWithout(absent, processes) === null) return [];
+    const isAvoidable = onlyZone === null || !processes.every((process) => absent.has(process));
+    return { detail: `${name} would be unavailable`, isAvoidable };
+  });
 }
 
 /**

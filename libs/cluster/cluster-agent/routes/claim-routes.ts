@@ -15,6 +15,13 @@ import { change } from '../state-keys.js';
 import type { ClaimReply } from '../state-sync.js';
 
 const Claim = z.object({ address: AddressSchema, startedAtMs: z.number(), isStarting: z.boolean() });
+const Program = z.object({
+  application: z
+    .string()
+    .transform((name) => name.slice(0, 256))
+    .exactOptional(),
+  isEmbedded: z.literal(true).exactOptional(),
+});
 
 /** Shorter than the timeout of a claim. An original that responds later is found by the next claim. */
 const CHECK_TIMEOUT_MS = 1_000;
@@ -26,8 +33,8 @@ export function claimRoute(agent: ClusterAgent, accepted: Map<string, number>): 
     path: 'cluster/claim',
     description: "Records the caller's address, unless another process is running with the caller's key.",
     access: 'process',
-    body: Claim,
-    async handle(claim, _, { name, key, remoteAddress }): Promise<ClaimReply> {
+    body: Claim.extend({ program: Program.optional() }),
+    async handle({ program, ...claim }, _, { name, key, remoteAddress }): Promise<ClaimReply> {
       const body = { ...claim, remoteAddress };
       const { conflict } = await agent
         .call<ClaimReply>(name, { method: 'POST', path: 'cluster/rival', body, timeoutMs: CHECK_TIMEOUT_MS })
@@ -35,8 +42,8 @@ export function claimRoute(agent: ClusterAgent, accepted: Map<string, number>): 
       const held = agent.state.get(`process/${name}`);
       if (conflict !== null || held === undefined || held.key !== key) return { conflict };
       accepted.set(name, claim.startedAtMs);
-      if (!isDeepStrictEqual(claim.address, held.address))
-        agent.write(change(`process/${name}`, { ...held, address: claim.address })).catch(() => {});
+      if (!isDeepStrictEqual([claim.address, program], [held.address, held.program]))
+        agent.write(change(`process/${name}`, { ...held, address: claim.address, program })).catch(() => {});
       return { conflict };
     },
   });

@@ -1,0 +1,43 @@
+/**
+ * Groups the gateways by the team's program that they run. The gateways of one application cannot serve the routes of another, so
+ * the verdicts judge each application separately.
+ */
+import type { ProcessRecord } from '../cluster-file.js';
+import type { Survey } from './survey.js';
+
+export interface Application {
+  readonly name: string;
+  /** Includes the processes that are down, until they are removed from the cluster. */
+  readonly processes: readonly string[];
+  /**
+   * The zone of an application that has processes in no other zone, or null. Such an application was not deployed to survive a
+   * loss, so it qualifies a verdict but never makes it negative. Otherwise it would block every rolling restart.
+   */
+  readonly onlyZone: string | null;
+}
+
+/** Returns the applications, sorted by name. The built-in gateways are not among them. */
+export function applicationsOf(survey: Survey): Application[] {
+  const groups = Map.groupBy(survey.record.processes, (process) => applicationNameOf(survey, process));
+  return [...groups]
+    .flatMap(([name, processes]) => {
+      if (name === null) return [];
+      const { zone } = processes[0]!;
+      const onlyZone = processes.every((process) => process.zone === zone) ? zone : null;
+      return { name, processes: processes.map((process) => process.name), onlyZone };
+    })
+    .sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/** Returns the gateways that serve the REST API. An existing application that embeds `TriptychModule` does not. */
+export const apiGatewaysOf = ({ record, gateways }: Survey): string[] =>
+  record.processes.flatMap(({ name, role, isEmbedded }) =>
+    role === 'gateway' && !(gateways.get(name)?.isEmbedded ?? isEmbedded) ? name : [],
+  );
+
+/** The cluster state remembers the application of a process that does not respond. */
+function applicationNameOf({ gateways }: Survey, process: ProcessRecord): string | null {
+  const { application, isEmbedded } = gateways.get(process.name) ?? process;
+  // Two versions run side by side during a rollout. A scoped name starts with an @ too.
+  return application?.replace(/(?<=.)@.*/, '') ?? (isEmbedded ? 'the unnamed application' : null);
+}
