@@ -15,7 +15,7 @@ export interface ChangeWait {
   readonly intervalMs?: number;
   readonly signal?: AbortSignal | undefined;
   readonly onAbort?: () => never;
-  readonly clock?: Pick<Clock, 'monotonicMs' | 'after'> | undefined;
+  readonly clock?: Clock | undefined;
 }
 
 /**

@@ -5,12 +5,11 @@
  *     state.json      its copy of the cluster state
  *     tls/            its managed certificates (managed-certificates.ts)
  */
-import { mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { CertifiedKey } from '@app/certificates';
-import { replaceFile } from '@app/files';
 import { CommandError } from '@app/terminal';
 import type { Clock } from '@app/time';
+import { type AgentFiles, systemFiles } from './agent-ports.js';
 import { ClusterState, type StateEntries } from './cluster-state.js';
 import type { ProcessRole } from './state-keys.js';
 
@@ -27,39 +26,50 @@ const FORMAT = 1;
  * Returns null if the directory has no identity.
  * @throws CommandError if the file cannot be used
  */
-export const readIdentity = (directory: string): AgentIdentity | null => read<AgentIdentity>(directory, 'identity.json');
+export const readIdentity = (directory: string, files: AgentFiles = systemFiles): AgentIdentity | null =>
+  read<AgentIdentity>(files, directory, 'identity.json');
 
 /** Creates the directory if necessary. The identity is written last, so a directory that has one is complete. */
-export function createAgentDirectory(directory: string, identity: AgentIdentity, entries: StateEntries): void {
-  mkdirSync(directory, { recursive: true, mode: 0o700 });
-  write(directory, 'state.json', { entries });
-  write(directory, 'identity.json', identity);
+export function createAgentDirectory(
+  directory: string,
+  identity: AgentIdentity,
+  entries: StateEntries,
+  files: AgentFiles = systemFiles,
+): void {
+  files.createDirectory(directory);
+  write(files, directory, 'state.json', { entries });
+  write(files, directory, 'identity.json', identity);
 }
 
 /**
  * Returns the state in the directory. Every change is written to state.json, so only the agent may modify the state.
  * @throws CommandError if the file cannot be used
  */
-export function openState(directory: string, clock: Pick<Clock, 'wallMs'>, { mayStartEmpty = false } = {}): ClusterState {
-  const entries = read<{ entries: StateEntries }>(directory, 'state.json', { isExpendable: true })?.entries;
+export function openState(
+  directory: string,
+  clock: Pick<Clock, 'wallMs'>,
+  { mayStartEmpty = false, files = systemFiles } = {},
+): ClusterState {
+  const entries = read<{ entries: StateEntries }>(files, directory, 'state.json', { isExpendable: true })?.entries;
   if (entries === undefined && !mayStartEmpty) {
     const remedy = 'replace it with a copy of the same file from another host';
     throw new CommandError(`${path.join(directory, 'state.json')} is missing or damaged: ${remedy}`);
   }
-  return new ClusterState(entries ?? {}, clock, (changed) => write(directory, 'state.json', { entries: changed }));
+  return new ClusterState(entries ?? {}, clock, (changed) => write(files, directory, 'state.json', { entries: changed }));
 }
 
-const write = (directory: string, name: string, content: object): void =>
-  replaceFile(path.join(directory, name), `${JSON.stringify({ format: FORMAT, ...content })}\n`);
+const write = (files: AgentFiles, directory: string, name: string, content: object): void =>
+  files.replace(path.join(directory, name), `${JSON.stringify({ format: FORMAT, ...content })}\n`);
 
 /** Returns null if the file is missing, or is damaged and expendable. */
-function read<T>(directory: string, name: string, { isExpendable = false } = {}): T | null {
+function read<T>(files: AgentFiles, directory: string, name: string, { isExpendable = false } = {}): T | null {
   const file = path.join(directory, name);
   let content: (T & { readonly format?: number }) | null;
   try {
-    content = JSON.parse(readFileSync(file, 'utf8')) as typeof content;
+    const text = files.read(file);
+    if (text === null) return null;
+    content = JSON.parse(text) as typeof content;
   } catch (error) {
-    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return null;
     if (error instanceof SyntaxError && isExpendable) return null;
     // The message of a SyntaxError quotes the file, which contains keys.
     throw new CommandError(`cannot read ${file}: ${error instanceof SyntaxError ? 'it is damaged' : (error as Error).message}`);

@@ -144,7 +144,7 @@ describe('the cluster state', () => {
     await c.stop();
     await a.agent.write({ variables: { A: '1' } });
     expect(b.agent.state.get('variables')).toEqual({ A: '1' });
-    expect(await a.agent.untilApplied(100)).toEqual(['c1']);
+    expect(await cluster.whileTimePasses(a.agent.untilApplied(100))).toEqual(['c1']);
     await b.stop();
     await expect(a.agent.write({ variables: { A: '2' } })).rejects.toMatchObject({ code: 'STORE_WRITE_UNCERTAIN' });
     const again = await cluster.start(cluster.directoriesOf('c').store);

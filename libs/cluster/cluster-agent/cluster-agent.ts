@@ -5,19 +5,21 @@
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { delayWhen, filter, map, merge, NEVER, Observable, startWith, Subscription, take } from 'rxjs';
-import { type CertifiedKey, newAuthority, newCredential } from '@app/certificates';
+import { type CertifiedKey, newAuthority } from '@app/certificates';
 import { type CertifiedName, nodeId, type RingMember, TriptychError } from '@app/contracts';
 import { ConfigurationError } from '@app/environment';
-import { type Clock, pollTimers, repeat, systemClock } from '@app/time';
-import { type AdminCall, AdminClient, NoResponse } from './admin-client.js';
+import { type Clock, pollTimers, type Random, repeat } from '@app/time';
+import { type AdminCall, NoResponse } from './admin-client.js';
 import { type AgentIdentity, createAgentDirectory, openState, readIdentity } from './agent-directory.js';
 import type { AgentLog, AgentOptions } from './agent-options.js';
+import { type AdminCaller, type AgentPorts, systemPorts } from './agent-ports.js';
 import type { ClusterState } from './cluster-state.js';
 import { issue, type IssuedCertificate, ManagedCertificates } from './managed-certificates.js';
 import { isRemoved, processesIn, storesIn } from './principals.js';
 import { RegionTrust } from './regions/region-trust.js';
 import { change, type AuditEntry, type NamedProcess, type StateChanges } from './state-keys.js';
-import { StateSync } from './state-sync.js';
+import { StatePulls } from './sync/state-pulls.js';
+import { StatePushes } from './sync/state-pushes.js';
 
 /** Each token injects a `ClusterAgent`, or null if there is none. One application can have both roles. */
 export const CLUSTER_AGENT = { store: Symbol.for('triptych.store-agent'), gateway: Symbol.for('triptych.gateway-agent') };
@@ -43,8 +45,11 @@ export class ClusterAgent {
   readonly expelled$: Observable<string>;
   /** Only a store node uses it. */
   readonly regions: RegionTrust;
-  readonly #client: AdminClient;
-  readonly #sync: StateSync;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly #client: AdminCaller;
+  readonly #pulls: StatePulls;
+  readonly #pushes: StatePushes;
   readonly #certificates: ManagedCertificates | null;
   readonly #running = new Subscription();
   readonly #openedAtMs: number;
@@ -59,15 +64,15 @@ export class ClusterAgent {
    * @throws ConfigurationError if the directory belongs to another process, or is a copy of the directory of a running one;
    *   CommandError if its files cannot be used
    */
-  static async open(options: AgentOptions, log: AgentLog, clock: Clock = systemClock): Promise<ClusterAgent> {
-    const stored = readIdentity(options.directory);
-    const agent = new ClusterAgent(options, ownIdentity(options, stored, clock), log, clock);
-    const conflict = stored === null ? null : await agent.#sync.claimBeforeStart();
+  static async open(options: AgentOptions, log: AgentLog, ports: AgentPorts = systemPorts): Promise<ClusterAgent> {
+    const stored = readIdentity(options.directory, ports.files);
+    const agent = new ClusterAgent(options, ownIdentity(options, stored, ports), log, ports);
+    const conflict = stored === null ? null : await agent.#pulls.claimBeforeStart();
     if (conflict !== null) {
       await agent.stop();
       throw new ConfigurationError(conflict);
     }
-    const firstPull = agent.#sync.pullFromAny();
+    const firstPull = agent.#pulls.pullFromAny();
     if (stored === null) await firstPull;
     await agent.#start();
     return agent;
@@ -77,15 +82,19 @@ export class ClusterAgent {
     readonly options: AgentOptions,
     { credential }: AgentIdentity,
     readonly log: AgentLog,
-    readonly clock: Clock,
+    { clock, random, files, clientOf }: AgentPorts,
   ) {
     const { directory, clusterId, role, name, managesCertificates } = options;
     this.credential = credential;
+    this.clock = clock;
+    this.random = random;
     this.#openedAtMs = clock.monotonicMs();
     // A process with seeds can enroll again, so it may start with an empty state if state.json is missing or damaged.
-    this.state = openState(directory, clock, { mayStartEmpty: options.seeds.length > 0 });
-    this.#client = new AdminClient(credential);
-    this.#sync = new StateSync(options, this.state, this.#client, log, clock);
+    this.state = openState(directory, clock, { mayStartEmpty: options.seeds.length > 0, files });
+    this.#client = clientOf(credential);
+    const context = { options, state: this.state, client: this.#client, log, clock, random };
+    this.#pulls = new StatePulls(context);
+    this.#pushes = new StatePushes(context);
     this.#certificates = managesCertificates
       ? new ManagedCertificates(path.join(directory, 'tls'), { clusterId, role, name }, this.state, clock)
       : null;
@@ -100,7 +109,7 @@ export class ClusterAgent {
           `${name} was removed from the cluster: to use this machine again, delete its data directory and add it as a new host`,
       ),
     );
-    this.expelled$ = merge(removal$, this.#sync.conflict$).pipe(take(1));
+    this.expelled$ = merge(removal$, this.#pulls.calls.conflict$).pipe(take(1));
   }
 
   /** The fingerprint of this process's key. */
@@ -110,7 +119,7 @@ export class ClusterAgent {
 
   /** Whether a store node has accepted this process since it started. */
   get hasSynced(): boolean {
-    return this.#sync.hasSynced;
+    return this.#pulls.hasSynced;
   }
 
   /**
@@ -118,7 +127,7 @@ export class ClusterAgent {
    * half a minute in a large cluster.
    */
   get isCutOff(): boolean {
-    return this.#sync.isCutOff;
+    return this.#pulls.isCutOff;
   }
 
   /** Whether an operator has removed this process from the cluster. */
@@ -173,7 +182,7 @@ export class ClusterAgent {
    * @throws TriptychError STORE_QUORUM_UNAVAILABLE
    */
   refresh(): Promise<void> {
-    return this.#sync.refresh();
+    return this.#pulls.refresh();
   }
 
   /**
@@ -181,12 +190,12 @@ export class ClusterAgent {
    * @throws TriptychError STORE_WRITE_UNCERTAIN. The change then remains on this node, and is replicated when the others return.
    */
   write(changes: StateChanges): Promise<void> {
-    return this.#sync.write(changes);
+    return this.#pushes.write(changes);
   }
 
   /** Sends the current state to every process, and returns the names of those that have not stored it within the timeout. */
   untilApplied(timeoutMs: number): Promise<string[]> {
-    return this.#sync.untilApplied(timeoutMs);
+    return this.#pushes.untilApplied(timeoutMs);
   }
 
   /**
@@ -214,7 +223,7 @@ export class ClusterAgent {
 
   /** Adds an entry to the audit log without waiting for other nodes, so that operators can still act during an outage. */
   record(entry: AuditEntry): void {
-    if (this.options.role === 'gateway') return this.#sync.report(entry);
+    if (this.options.role === 'gateway') return this.#pulls.calls.report(entry);
     // The counter keeps the order of calls within one millisecond.
     const id = `${entry.at} ${entry.via} ${String(this.#recorded++).padStart(9, '0')}`;
     this.write(change(`audit/${id}`, entry)).catch(() => {});
@@ -223,7 +232,7 @@ export class ClusterAgent {
   async stop(): Promise<void> {
     if (this.#running.closed) return;
     this.#running.unsubscribe();
-    await this.#sync.leave();
+    await this.#pulls.leave();
     this.#client.close();
   }
 
@@ -248,7 +257,7 @@ export class ClusterAgent {
     let hasLoggedRemoval = false;
     const tick = async (): Promise<void> => {
       if (state.saveFailure !== null) state.save();
-      if (!this.isRemoved) await this.#sync.pullFromNext();
+      if (!this.isRemoved) await this.#pulls.pullFromNext();
       else if (!hasLoggedRemoval) {
         hasLoggedRemoval = true;
         this.log.warn({}, 'this process was removed from the cluster, and can no longer serve requests');
@@ -278,7 +287,7 @@ export class ClusterAgent {
         repeat(
           pollTimers(clock, IDLE_SYNC_INTERVAL_MS[role]),
           () => GATEWAY_PUSH_INTERVAL_MS,
-          () => void this.#sync.pushToNextGateway(),
+          () => void this.#pushes.pushToNextGateway(),
         ),
       );
     this.#running.add(
@@ -298,7 +307,7 @@ export class ClusterAgent {
       const isDue = certificates.isDue && !this.isRemoved;
       certificates.write(isDue && role === 'store' ? this.issue([{ clusterId, role, name }]) : null);
       if (isDue && role === 'gateway') {
-        this.#renewal ??= this.#sync
+        this.#renewal ??= this.#pulls
           .callStore<CertifiedKey>(RENEWAL)
           .then((renewed) => certificates.write(renewed))
           .finally(() => (this.#renewal = null));
@@ -316,11 +325,11 @@ export class ClusterAgent {
 function ownIdentity(
   { directory, clusterId, name, role }: AgentOptions,
   stored: AgentIdentity | null,
-  clock: Clock,
+  { clock, files, newCredential }: AgentPorts,
 ): AgentIdentity {
   if (stored === null) {
     const identity = { clusterId, name, role, credential: newCredential(clock.wallMs()) };
-    createAgentDirectory(directory, identity, {});
+    createAgentDirectory(directory, identity, {}, files);
     return identity;
   }
   if (stored.clusterId === clusterId && stored.name === name && stored.role === role) return stored;

@@ -7,7 +7,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import { ID_PATTERN } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
-import { type AdminClient, NoResponse } from './admin-client.js';
+import { NoResponse } from './admin-client.js';
+import type { AdminCaller } from './agent-ports.js';
 import type { StateEntries } from './cluster-state.js';
 
 export const Name = z.string().regex(ID_PATTERN, { error: '1 to 128 characters of A-Z a-z 0-9 . _ ~ -' });
@@ -63,7 +64,7 @@ const ENROLL = { method: 'POST', path: 'cluster/enroll', timeoutMs: 8_000 } as c
  * @throws TriptychError if the store node rejects the applicant; NoResponse if it does not respond or does not know the secret
  */
 export async function enroll(
-  client: AdminClient,
+  client: AdminCaller,
   address: Address,
   secret: string,
   applicant: Applicant,

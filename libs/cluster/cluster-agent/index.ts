@@ -2,6 +2,7 @@
 export { type AdminCall, AdminClient, type AdminTarget, NoResponse } from './admin-client.js';
 export { type AgentIdentity, createAgentDirectory, openState, readIdentity } from './agent-directory.js';
 export { type AgentLog, type AgentOptions, agentOptionsOf } from './agent-options.js';
+export { type AdminCaller, type AgentFiles, type AgentPorts, systemFiles, systemPorts } from './agent-ports.js';
 export {
   type BackupRun,
   type BackupSchedule,

@@ -1,12 +1,12 @@
 /** Creates the agent directories of a host, for a new cluster or with a join token. */
 import { randomBytes } from 'node:crypto';
-import { type CertifiedKey, fingerprintOf, newAuthority, newCredential } from '@app/certificates';
+import { type CertifiedKey, newAuthority } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import { retried } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
-import { systemClock } from '@app/time';
-import { AdminClient, NoResponse } from './admin-client.js';
+import { NoResponse } from './admin-client.js';
 import { createAgentDirectory } from './agent-directory.js';
+import { type AgentPorts, systemPorts } from './agent-ports.js';
 import { ClusterState } from './cluster-state.js';
 import { type Applicant, enroll, type Enrolled } from './enrollment.js';
 import type { JoinToken } from './join-token.js';
@@ -33,8 +33,9 @@ export interface ProvisionedHost {
  * @param initial further entries of the cluster state, such as `variables`
  */
 export function createCluster(clusterId: string, { zone, directories }: HostRequest, initial: StateChanges): ProvisionedHost {
-  const nowMs = systemClock.wallMs();
-  const state = new ClusterState({}, systemClock);
+  const { clock, fingerprintOf, newCredential } = systemPorts;
+  const nowMs = clock.wallMs();
+  const state = new ClusterState({}, clock);
   const names = newHostNames(state, zone);
   const processes = (['gateway', 'store'] as const).map((role) => ({
     role,
@@ -53,9 +54,14 @@ export function createCluster(clusterId: string, { zone, directories }: HostRequ
  * Redeems a token for a host or a gateway. It writes nothing unless the cluster accepts the token.
  * @throws CommandError with the reason
  */
-export async function redeemInvitation(token: JoinToken, { zone, directories }: HostRequest): Promise<ProvisionedHost> {
+export async function redeemInvitation(
+  token: JoinToken,
+  { zone, directories }: HostRequest,
+  ports: AgentPorts = systemPorts,
+): Promise<ProvisionedHost> {
+  const { clock, files, fingerprintOf, newCredential } = ports;
   if (token.for === 'operator') throw new UsageError('this token is for an operator: use it with triptych context add');
-  const [store, gateway] = [newCredential(systemClock.wallMs()), newCredential(systemClock.wallMs())];
+  const [store, gateway] = [newCredential(clock.wallMs()), newCredential(clock.wallMs())];
   const invited = { invitation: token.id, zone };
   const {
     clusterId,
@@ -63,13 +69,18 @@ export async function redeemInvitation(token: JoinToken, { zone, directories }: 
     entries,
     supportsWorkers = false,
   } = await (token.for === 'host'
-    ? redeem(token, store, { for: 'host', ...invited, gatewayKey: fingerprintOf(gateway.certificate) })
-    : redeem(token, gateway, { for: 'gateway', ...invited }));
+    ? redeem(token, store, { for: 'host', ...invited, gatewayKey: fingerprintOf(gateway.certificate) }, ports)
+    : redeem(token, gateway, { for: 'gateway', ...invited }, ports));
   const host = { clusterId, store: token.for === 'host' ? names[0]! : null, gateway: names.at(-1)!, supportsWorkers };
-  const shared = new ClusterState(entries, systemClock).entriesFor('gateway');
-  createAgentDirectory(directories.gateway, { clusterId, name: host.gateway, role: 'gateway', credential: gateway }, shared);
+  const shared = new ClusterState(entries, clock).entriesFor('gateway');
+  createAgentDirectory(
+    directories.gateway,
+    { clusterId, name: host.gateway, role: 'gateway', credential: gateway },
+    shared,
+    files,
+  );
   if (host.store !== null)
-    createAgentDirectory(directories.store, { clusterId, name: host.store, role: 'store', credential: store }, entries);
+    createAgentDirectory(directories.store, { clusterId, name: host.store, role: 'store', credential: store }, entries, files);
   return host;
 }
 
@@ -80,12 +91,18 @@ const RETRY_MS = 1_000;
  * Enrolls a credential at the store node that issued the token. It retries for a while, because nodes may be restarting.
  * @throws CommandError with the reason
  */
-export async function redeem(token: JoinToken, credential: CertifiedKey, applicant: Applicant): Promise<Enrolled> {
-  const client = new AdminClient(credential);
+export async function redeem(
+  token: JoinToken,
+  credential: CertifiedKey,
+  applicant: Applicant,
+  { clock, clientOf }: AgentPorts = systemPorts,
+): Promise<Enrolled> {
+  const client = clientOf(credential);
   try {
     return await retried(() => enroll(client, token.address, token.secret, applicant), {
       intervalMs: RETRY_MS,
       timeoutMs: RETRY_FOR_MS,
+      clock,
       isTemporary: (error) =>
         error instanceof NoResponse ? error.kind !== 'untrusted' : (error as TriptychError).code === 'STORE_QUORUM_UNAVAILABLE',
     });

@@ -71,21 +71,31 @@ export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }
   };
   if (agent === null) return listenAdmin(adminServer(routes, { ...ports, audit, onCall }), port, null);
 
-  const server = adminServer(routes, { ...ports, audit, onCall, callerOf: (request) => callerOf(agent, request) });
+  const callerOfRequest = ({ socket, headers }: IncomingMessage): Caller =>
+    callerOf(agent, peerKeyOf(socket as TLSSocket), headers[FORWARDED_FOR], socket.remoteAddress);
+  const server = adminServer(routes, { ...ports, audit, onCall, callerOf: callerOfRequest });
   if (isStore) server.server.on('connect', (request, socket, head) => openTunnel(agent, request.url ?? '', socket, head));
   const isKnown = (socket: TLSSocket): boolean => callerWith(agent.state, peerKeyOf(socket)).role !== 'anonymous';
   return listenAdmin(server, port, { ...agent.credential, host: agent.options.listenHost, isKnown });
 }
 
-function callerOf({ state, options, isRemoved: isSelfRemoved }: ClusterAgent, { socket, headers }: IncomingMessage): Caller {
+/**
+ * Identifies the caller that has presented `key`.
+ * @param forwarded the header FORWARDED_FOR
+ * @throws TriptychError if the caller or this process has been removed
+ */
+export function callerOf(
+  { state, options, isRemoved: isSelfRemoved }: ClusterAgent,
+  key: string,
+  forwarded: unknown,
+  remoteAddress: string | undefined,
+): Caller {
   // A removed node no longer receives revocations, so it cannot authenticate callers safely.
   if (isSelfRemoved)
     throw new TriptychError('SERVICE_UNREACHABLE', `${options.name} was removed from the cluster`, { reason: 'removed' });
-  const key = peerKeyOf(socket as TLSSocket);
   if (isRemoved(state, key)) throw new TriptychError('ACCESS_DENIED', 'this credential has been revoked', { reason: 'revoked' });
   const caller = callerWith(state, key);
-  const forwarded = headers[FORWARDED_FOR];
   if (caller.role !== 'store' || typeof forwarded !== 'string')
-    return { ...caller, remoteAddress: socket.remoteAddress?.replace(/^::ffff:/, '') };
+    return { ...caller, remoteAddress: remoteAddress?.replace(/^::ffff:/, '') };
   return { ...(JSON.parse(forwarded) as Pick<Caller, 'name' | 'role'>), isForwarded: true };
 }

@@ -1,28 +1,30 @@
 /** Registers the further workers of one role with the cluster, and keeps their agent directories in sync with the result. */
-import { rmSync } from 'node:fs';
-import { fingerprintOf, newCredential } from '@app/certificates';
+import type { CertifiedKey } from '@app/certificates';
 import {
   type AdminCall,
-  AdminClient,
+  type AgentPorts,
   createAgentDirectory,
   NoResponse,
   openState,
   readIdentity,
   type RegisteredWorkers,
   storesIn,
+  systemPorts,
 } from '@app/cluster-agent';
 import type { Environment } from '@app/environment';
-import { systemClock } from '@app/time';
 import { agentDirectoryOf, type FurtherWorker, furtherWorkersOf } from './worker-layout.js';
 
 const REGISTER = { method: 'POST', path: 'cluster/workers', timeoutMs: 10_000 } as const;
 
 export class Registration {
   /** The keys that have been sent but have no directory yet. A retry sends the same keys, so that the cluster assigns no new names. */
-  readonly #pending = new Map<number, ReturnType<typeof newCredential>>();
+  readonly #pending = new Map<number, CertifiedKey>();
 
   /** @param first the variables of the first worker in this role. That worker must have started once. */
-  constructor(readonly first: Environment) {}
+  constructor(
+    readonly first: Environment,
+    private readonly ports: AgentPorts = systemPorts,
+  ) {}
 
   /**
    * Calls the named store node, or else any that responds, and authenticates with the first worker's key.
@@ -30,11 +32,12 @@ export class Registration {
    */
   async call<T>(call: AdminCall, name?: string): Promise<T> {
     const directory = this.first.TRIPTYCH_CLUSTER_DIR!;
-    const identity = readIdentity(directory)!;
-    const stores = storesIn(openState(directory, systemClock)).filter((store) => store.name === (name ?? store.name));
+    const { clock, files, clientOf } = this.ports;
+    const identity = readIdentity(directory, files)!;
+    const stores = storesIn(openState(directory, clock, { files })).filter((store) => store.name === (name ?? store.name));
     const isOwn = (store: { readonly name: string }): boolean =>
       store.name === identity.name || `gateway-${store.name}` === identity.name;
-    const client = new AdminClient(identity.credential);
+    const client = clientOf(identity.credential);
     let failure = new NoResponse('no store node is known yet', 'unsent');
     try {
       for (const { key, address, ...store } of [...stores.filter(isOwn), ...stores.filter((one) => !isOwn(one))]) {
@@ -60,12 +63,13 @@ export class Registration {
    */
   async register(count: number, kept: readonly FurtherWorker[] = []): Promise<FurtherWorker[]> {
     const { first } = this;
-    const { clusterId, role } = readIdentity(first.TRIPTYCH_CLUSTER_DIR!)!;
-    const existing = furtherWorkersOf(first);
+    const { clock, files, fingerprintOf, newCredential } = this.ports;
+    const { clusterId, role } = readIdentity(first.TRIPTYCH_CLUSTER_DIR!, files)!;
+    const existing = furtherWorkersOf(first, files);
     const numbers = [...new Set([...Array.from({ length: count - 1 }, (_, at) => at + 2), ...kept.map(({ number }) => number)])];
     const wanted = numbers.map((number) => {
       const held = existing.find((worker) => worker.number === number);
-      if (held === undefined && !this.#pending.has(number)) this.#pending.set(number, newCredential(systemClock.wallMs()));
+      if (held === undefined && !this.#pending.has(number)) this.#pending.set(number, newCredential(clock.wallMs()));
       return { number, isNew: held === undefined, credential: held?.identity.credential ?? this.#pending.get(number)! };
     });
     const keys = wanted.map(({ credential }) => fingerprintOf(credential.certificate));
@@ -73,13 +77,14 @@ export class Registration {
     this.#pending.clear();
     wanted.forEach(({ number, isNew, credential }, at) => {
       const name = names[at];
-      if (isNew && name) createAgentDirectory(agentDirectoryOf(first, number), { clusterId, name, role, credential }, entries);
+      if (isNew && name)
+        createAgentDirectory(agentDirectoryOf(first, number), { clusterId, name, role, credential }, entries, files);
     });
     return existing.filter(({ identity }) => !names.includes(identity.name));
   }
 
   /** Deletes the agent directory of a worker that has been revoked and has exited. */
   forget({ number }: FurtherWorker): void {
-    rmSync(agentDirectoryOf(this.first, number), { recursive: true, force: true });
+    this.ports.files.remove(agentDirectoryOf(this.first, number));
   }
 }

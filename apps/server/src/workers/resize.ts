@@ -3,12 +3,11 @@
  * membership change then adds them and removes the surplus ones. Surplus workers are revoked and deleted only after they have
  * handed over their rows. Every step can be repeated, so a host that is stopped at any point continues at its next start.
  */
-import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import type { Logger } from 'pino';
 import type { MembersState } from '@app/cluster-admin';
-import { type ClusterDescription, NoResponse } from '@app/cluster-agent';
+import { type AgentFiles, type ClusterDescription, NoResponse, systemFiles } from '@app/cluster-agent';
 import type { RingMember } from '@app/contracts';
 import type { Environment } from '@app/environment';
 import type { Role } from '@app/host';
@@ -31,6 +30,8 @@ export interface ResizePorts {
   readonly signal: AbortSignal;
   /** Default: the system clock. */
   readonly clock?: Clock;
+  /** Default: the real file system. */
+  readonly files?: AgentFiles;
 }
 
 type StoreRegistration = NonNullable<ResizePorts['registrations']['store']>;
@@ -40,14 +41,14 @@ const POLL_MS = 1_000;
 const START_TIMEOUT_MS = 10 * 60_000;
 const HINTS_TIMEOUT_MS = 30_000;
 const get = (at: string) => ({ method: 'GET', path: at, timeoutMs: 5_000 }) as const;
-const namesUpTo = (count: number, first: Environment): string[] =>
-  furtherWorkersOf(first).flatMap(({ number, identity }) => (number <= count ? identity.name : []));
+const namesUpTo = ({ count, files }: ResizePorts, first: Environment): string[] =>
+  furtherWorkersOf(first, files).flatMap(({ number, identity }) => (number <= count ? identity.name : []));
 
 /** @throws the reason of the signal */
 export async function resize(ports: ResizePorts): Promise<void> {
-  const { count, registrations, log } = ports;
+  const { count, registrations, log, files } = ports;
   const { store, gateway } = registrations;
-  const surplus = furtherWorkersOf(store?.first).filter(({ number }) => number > count);
+  const surplus = furtherWorkersOf(store?.first, files).filter(({ number }) => number > count);
   // A gateway has no data to hand over.
   if (gateway !== undefined) await register(ports, gateway, []);
   if (store !== undefined) await register(ports, store, surplus);
@@ -58,11 +59,11 @@ export async function resize(ports: ResizePorts): Promise<void> {
     return log.warn({ workers: count }, 'the change of workers was cancelled; it begins again when this host restarts');
   }
   // Unlike `surplus`, this omits revoked workers, which are no longer running.
-  const leaving = furtherWorkersOf(store.first).filter(({ number }) => number > count);
+  const leaving = furtherWorkersOf(store.first, files).filter(({ number }) => number > count);
   await Promise.all(leaving.map((worker) => untilHintsDelivered(ports, store, worker)));
   for (const { number } of surplus) await ports.stopWorker(number);
   // The rows go first, because a host without further workers starts no supervisor that could delete them later.
-  deleteUnusedRows(store, count);
+  deleteUnusedRows(ports, store);
   await register(ports, store, []);
   log.info({ workers: count }, 'all workers are members');
 }
@@ -93,7 +94,7 @@ function register(ports: ResizePorts, registration: StoreRegistration, kept: rea
 /** Resolves to false if an operator has cancelled the change. */
 async function changeMembers(ports: ResizePorts, store: StoreRegistration): Promise<boolean> {
   const node = store.first.TRIPTYCH_NODE_ID!;
-  const names = namesUpTo(ports.count, store.first);
+  const names = namesUpTo(ports, store.first);
   const isAsWanted = (members: readonly RingMember[]): boolean =>
     String(workersIn(members, node).map((member) => member.node)) === String(names.toSorted());
   let hasBegun = false;
@@ -151,12 +152,13 @@ async function untilHintsDelivered(
 }
 
 /** Deletes the rows of former workers, including directories that they had set aside. */
-function deleteUnusedRows({ first }: StoreRegistration, count: number): void {
+function deleteUnusedRows(ports: ResizePorts, { first }: StoreRegistration): void {
+  const { files = systemFiles } = ports;
   const directory = path.join(first.TRIPTYCH_DATA_DIR!, 'workers');
-  const current = namesUpTo(count, first);
+  const current = namesUpTo(ports, first);
   const prefix = `${first.TRIPTYCH_NODE_ID}-w`;
-  for (const name of existsSync(directory) ? readdirSync(directory) : []) {
+  for (const name of files.list(directory)) {
     const owner = name.replace(/\.set-aside-\d+$/, '');
-    if (owner.startsWith(prefix) && !current.includes(owner)) rmSync(path.join(directory, name), { recursive: true });
+    if (owner.startsWith(prefix) && !current.includes(owner)) files.remove(path.join(directory, name));
   }
 }

@@ -2,9 +2,8 @@
  * The directories, ports and variables of a host's workers. Worker 1 uses the same layout as a single-worker host, so the number of
  * workers can change without moving any of its files.
  */
-import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
-import { type AgentIdentity, readIdentity } from '@app/cluster-agent';
+import { type AgentFiles, type AgentIdentity, readIdentity, systemFiles } from '@app/cluster-agent';
 import type { Environment } from '@app/environment';
 import { PORTS_PER_WORKER, type Role, type RoleVariables } from '@app/host';
 
@@ -19,13 +18,13 @@ const agentsOf = (first: Environment): string => path.join(first.TRIPTYCH_CLUSTE
 export const agentDirectoryOf = (first: Environment, number: number): string => path.join(agentsOf(first), String(number));
 
 /** Returns the further workers that exist on disk, in order. */
-export function furtherWorkersOf(first: Environment | undefined): FurtherWorker[] {
-  if (!first?.TRIPTYCH_CLUSTER_DIR || !existsSync(agentsOf(first))) return [];
-  const numbers = readdirSync(agentsOf(first)).flatMap((name) => (/^\d+$/.test(name) ? Number(name) : []));
+export function furtherWorkersOf(first: Environment | undefined, files: AgentFiles = systemFiles): FurtherWorker[] {
+  if (!first?.TRIPTYCH_CLUSTER_DIR) return [];
+  const numbers = files.list(agentsOf(first)).flatMap((name) => (/^\d+$/.test(name) ? Number(name) : []));
   return numbers
     .toSorted((a, b) => a - b)
     .flatMap((number) => {
-      const identity = readIdentity(agentDirectoryOf(first, number));
+      const identity = readIdentity(agentDirectoryOf(first, number), files);
       return identity === null ? [] : { number, identity };
     });
 }

@@ -46,13 +46,14 @@ export const isTemporaryRejection = (error: Error): boolean =>
   error instanceof CommandError && TEMPORARY.has(reasonCodeOf(error));
 
 /** Asks the members to agree on a change. */
-export async function begin({ cluster, output, signal }: StepPorts, change: MemberChange): Promise<void> {
+export async function begin({ cluster, output, signal, clock }: StepPorts, change: MemberChange): Promise<void> {
   const newNode = 'member' in change ? change.member.node : null;
   const skipped = change.kind === 'leave' || change.kind === 'replace' ? change.node : null;
   const progress = output.progress({ label: 'waiting for the members' });
   await retried(() => callAnyMember(cluster, skipped, { method: 'POST', path: 'members', body: { change, by: userName() } }), {
     intervalMs: POLL_MS,
     timeoutMs: BEGIN_TIMEOUT_MS,
+    clock,
     onFirstRetry: () => progress.update({ detail: 'they cannot begin the change yet' }),
     // If the cluster is stopping, do not retry, so that the command reports why the members rejected the change.
     isTemporary: (error) => !signal?.aborted && isTemporaryRejection(error),
@@ -139,7 +140,7 @@ export function waitUntilApplied(
 }
 
 /** Waits until a node that has left has delivered its hints, or no longer responds. */
-export async function waitForHints({ cluster, output, signal }: StepPorts, node: ProcessRecord): Promise<void> {
+export async function waitForHints({ cluster, output, signal, clock }: StepPorts, node: ProcessRecord): Promise<void> {
   const hintsLeft = async (): Promise<string | null> => {
     const [state] = await pollProcesses<MembersState>(cluster, [node], 'members', RESPONSE_TIMEOUT_MS);
     return state?.waiting.hints ? counted(state.waiting.hints, 'hint') : null;
@@ -147,6 +148,7 @@ export async function waitForHints({ cluster, output, signal }: StepPorts, node:
   await waitUntil(hintsLeft, {
     intervalMs: POLL_MS,
     timeoutMs: HANDOVER_TIMEOUT_MS,
+    clock,
     progress: output.progress({ label: `waiting for ${node.name} to deliver its hints` }),
     onTimeout: (hints) => output.print(`${node.name} still has ${hints} for other nodes; anti-entropy will repair those rows`),
     signal,

@@ -16,6 +16,7 @@ const JOINT = { ...STABLE, epoch: 2, phase: 'joint', next: [A1, B2], slotsLeft: 
 async function add(membersAt: (nowMs: number) => object | null) {
   let nowMs = 0;
   const clock = {
+    wallMs: () => Date.now(),
     monotonicMs: () => nowMs,
     after(_: number, task: () => void) {
       if ((nowMs += 10_000) > 600 * MINUTE_MS) throw new Error('the command is still waiting');

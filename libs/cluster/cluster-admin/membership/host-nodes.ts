@@ -7,6 +7,7 @@ import type { ClusterDescription, CreatedInvitation, NamedProcess } from '@app/c
 import { waitUntil } from '@app/runtime';
 import { isInHistory } from '@app/store';
 import { CommandError, type Output } from '@app/terminal';
+import { systemClock } from '@app/time';
 import type { ClusterConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
@@ -110,7 +111,7 @@ class HostNodes implements NodeLifecycle {
     if (tls !== 'off' && !managesCertificates)
       output.warn('Certificates from your own CA remain valid until you list them in revoked.txt (docs/operate/tls.md).');
     if (isWaitingForZones) return output.warn('Once the cluster is serving, replace its CA with: triptych rotate ca');
-    await rotateAuthority(cluster, output).catch((error: unknown) => {
+    await rotateAuthority(cluster, output, this.clock).catch((error: unknown) => {
       if (!(error instanceof CommandError)) throw error;
       throw new CommandError(`the removal is complete, but the CA was not replaced: run triptych rotate ca. ${error.message}`);
     });
@@ -134,6 +135,7 @@ class HostNodes implements NodeLifecycle {
     const found = await waitUntil(findNode, {
       intervalMs: POLL_MS,
       timeoutMs: START_TIMEOUT_MS,
+      clock: this.clock,
       onTimeout: () => {
         throw new CommandError(`there is no zone or running store node ${JSON.stringify(name)}`);
       },
@@ -141,7 +143,7 @@ class HostNodes implements NodeLifecycle {
     if ('join' in found) {
       if (found.join.replaces !== request.replaces) throw new CommandError(`${name} was invited for a different change`);
       await this.#untilBegun(name);
-    } else await beginJoin({ cluster, output }, found, request);
+    } else await beginJoin({ cluster, output, clock: this.clock }, found, request);
     return name;
   }
 
@@ -170,7 +172,8 @@ class HostNodes implements NodeLifecycle {
     };
     return waitUntil(findJoined, {
       intervalMs: POLL_MS,
-      timeoutMs: Date.parse(expiresAt) - Date.now(),
+      timeoutMs: Date.parse(expiresAt) - (this.clock ?? systemClock).wallMs(),
+      clock: this.clock,
       progress: output.progress({ label: 'waiting' }),
       onTimeout: (reason) => {
         throw new CommandError(`the join token has expired, and ${reason}: run the command again`);

@@ -1,10 +1,18 @@
 /** Sends admin calls to one reachable store node, and switches to another one when that node stops responding. */
 import type { Socket } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
-import { type AdminCall, AdminClient, type AdminTarget, type ClusterDescription, NoResponse } from '@app/cluster-agent';
+import {
+  type AdminCall,
+  type AdminCaller,
+  type AdminTarget,
+  type AgentPorts,
+  type ClusterDescription,
+  NoResponse,
+  systemPorts,
+} from '@app/cluster-agent';
 import type { CertifiedKey } from '@app/certificates';
 import { TriptychError } from '@app/contracts';
 import type { Address } from '@app/environment';
+import { sleep } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 
 /** What a command knows about a cluster before it connects. */
@@ -24,11 +32,14 @@ const DESCRIBE = { method: 'GET', path: 'cluster', timeoutMs: 4_000 } as const;
 const STAGGER_MS = 200;
 
 export class EntryPoint {
-  readonly #client: AdminClient;
+  readonly #client: AdminCaller;
   #target: Promise<AdminTarget> | null = null;
 
-  constructor(private readonly known: KnownCluster) {
-    this.#client = new AdminClient(known.credential);
+  constructor(
+    private readonly known: KnownCluster,
+    private readonly ports: AgentPorts = systemPorts,
+  ) {
+    this.#client = ports.clientOf(known.credential);
   }
 
   async describe(): Promise<ClusterDescription> {
@@ -75,11 +86,12 @@ export class EntryPoint {
     const { addresses, keys } = this.known.nodes();
     const found = new AbortController();
     const { signal } = found;
+    const { clock } = this.ports;
     let lastResort: AdminTarget | undefined;
     let previous: Promise<unknown> = Promise.resolve();
     const attempts = addresses.map((address, i) => {
       const target = { ...address, isTrusted: (key: string) => keys.includes(key) };
-      const turn = i === 0 ? previous : Promise.race([previous.catch(() => {}), delay(i * STAGGER_MS, null, { signal })]);
+      const turn = i === 0 ? previous : Promise.race([previous.catch(() => {}), sleep(i * STAGGER_MS, { signal, clock })]);
       const attempt = turn.then(async () => {
         const { isCutOff } = await this.#client.call<ClusterDescription>(target, { ...DESCRIBE, signal });
         if (!isCutOff) return target;

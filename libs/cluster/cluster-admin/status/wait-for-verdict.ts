@@ -1,5 +1,6 @@
 import { waitUntil } from '@app/runtime';
 import { CommandError, type Output, UsageError } from '@app/terminal';
+import type { Clock } from '@app/time';
 import { ClusterUnreachable } from '../remote/entry-point.js';
 import type { Verdict } from './verdicts.js';
 
@@ -14,6 +15,7 @@ export function waitForVerdict<T extends { readonly verdict: Verdict; readonly p
   check: () => Promise<T>,
   waitMs: number,
   output: Output,
+  clock?: Clock,
 ): Promise<T> {
   let last: T | CommandError;
   const checkOnce = async (): Promise<T | string> => {
@@ -30,6 +32,7 @@ export function waitForVerdict<T extends { readonly verdict: Verdict; readonly p
   return waitUntil(checkOnce, {
     intervalMs: POLL_MS,
     timeoutMs: waitMs,
+    clock,
     progress: output.progress({ label: 'waiting' }),
     onTimeout: (): T => {
       if (last instanceof CommandError) throw last;

@@ -13,8 +13,9 @@ import { type Observable, Subject } from 'rxjs';
 import { z } from 'zod';
 import { certificateUri } from '@app/contracts';
 import type { Clock } from '@app/time';
-import type { AdminCall, AdminClient } from '../admin-client.js';
+import type { AdminCall } from '../admin-client.js';
 import type { AgentLog, AgentOptions } from '../agent-options.js';
+import type { AdminCaller } from '../agent-ports.js';
 import type { ClusterState } from '../cluster-state.js';
 import { certificateIn, isNearExpiry, updateFiles } from '../managed-certificates.js';
 import { change, type StateChanges } from '../state-keys.js';
@@ -66,7 +67,7 @@ export class RegionTrust {
 
   constructor(
     private readonly agent: Agent,
-    private readonly client: AdminClient,
+    private readonly client: AdminCaller,
   ) {
     this.#turn = crc32(agent.options.name);
   }

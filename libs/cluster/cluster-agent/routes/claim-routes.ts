@@ -12,7 +12,7 @@ import { textOfAddresses } from '@app/environment';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
 import { change } from '../state-keys.js';
-import type { ClaimReply } from '../state-sync.js';
+import type { ClaimReply } from '../sync/store-calls.js';
 
 const Claim = z.object({ address: AddressSchema, startedAtMs: z.number(), isStarting: z.boolean() });
 const Program = z.object({

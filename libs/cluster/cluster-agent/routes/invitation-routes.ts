@@ -1,5 +1,4 @@
 /** Admin calls that create join tokens. */
-import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { adminRoute, type AdminRoute } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
@@ -54,7 +53,7 @@ export function invitationRoutes(agent: ClusterAgent): AdminRoute[] {
         '..., "token": ..., "expiresAt": ...}`.',
       body: Request,
       handle({ expiresInMs: lifetimeMs, ...grant }, _, caller): CreatedInvitation {
-        const id = randomBytes(8).toString('hex');
+        const id = Buffer.from(agent.random.bytes(8)).toString('hex');
         const expiresAtMs = clock.wallMs() + lifetimeMs;
         // A forwarded call has no key, so look the caller up by name.
         const byKey = caller.key ?? [...operatorsIn(state), ...processesIn(state)].find(({ name }) => name === caller.name)?.key;

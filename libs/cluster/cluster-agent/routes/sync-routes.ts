@@ -1,4 +1,4 @@
-/** The calls by which processes replicate the cluster state (../state-sync.ts) and gateways renew their certificates. */
+/** The calls by which processes replicate the cluster state (../sync/) and gateways renew their certificates. */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { adminRoute, type AdminRoute } from '@app/admin-api';
@@ -6,7 +6,7 @@ import { TriptychError } from '@app/contracts';
 import type { ClusterAgent } from '../cluster-agent.js';
 import { AddressSchema } from '../enrollment.js';
 import { change, type ProcessRole } from '../state-keys.js';
-import type { SyncReply } from '../state-sync.js';
+import type { SyncReply } from '../sync/store-calls.js';
 import { claimRoute } from './claim-routes.js';
 
 const STATE_MAX_BYTES = 16 * 1024 * 1024;

@@ -8,6 +8,7 @@ import type { AdminRoute } from '@app/admin-api';
 import { SimClock, systemRandom } from '@app/time';
 import { readIdentity } from '../agent-directory.js';
 import type { AgentOptions } from '../agent-options.js';
+import { systemPorts } from '../agent-ports.js';
 import { ClusterAgent } from '../cluster-agent.js';
 import { readJoinToken } from '../join-token.js';
 import { createCluster, redeemInvitation } from '../provision.js';
@@ -74,7 +75,7 @@ export function agentCluster(routes: (agent: ClusterAgent) => AdminRoute[] = () 
       fileSecrets: () => ['f'.repeat(64)],
       ...over,
     } as AgentOptions;
-    const agent = await ClusterAgent.open(options, log, clock);
+    const agent = await ClusterAgent.open(options, log, { ...systemPorts, clock });
     const port = options.address.adminPort;
     const admin = await serveAdmin(routes(agent), { port, agent, token: ADMIN_TOKEN, random: systemRandom, log });
     running.push({ agent, stop: () => agent.stop().then(() => admin.close()) });
@@ -89,11 +90,17 @@ export function agentCluster(routes: (agent: ClusterAgent) => AdminRoute[] = () 
   const eventually = (check: () => unknown): Promise<unknown> =>
     vi.waitFor(() => (simulated.advance(1_000), check()), { timeout: 10_000, interval: 20 });
 
+  /** Advances the clock in real time until `work` has settled, so that its retries and its timeout take effect. */
+  function whileTimePasses<T>(work: Promise<T>): Promise<T> {
+    const ticks = setInterval(() => simulated.advance(20), 20);
+    return work.finally(() => clearInterval(ticks));
+  }
+
   async function join(issuer: TestProcess, host: string, zone = host, over: Partial<AgentOptions> = {}): Promise<TestProcess> {
     await redeemInvitation(readJoinToken(await invite(issuer)), { zone, directories: directoriesOf(host) });
     const joined = await start(directoriesOf(host).store, { zone, ...over });
     await eventually(() => joined.agent.hasSynced || Promise.reject(new Error(`${host} has not synced`)));
-    await issuer.agent.untilApplied(300);
+    await whileTimePasses(issuer.agent.untilApplied(300));
     return joined;
   }
 
@@ -108,5 +115,5 @@ export function agentCluster(routes: (agent: ClusterAgent) => AdminRoute[] = () 
   }
 
   const skipAhead = (ms: number): void => void (skewMs += ms);
-  return { root, warnings, directoriesOf, start, init, invite, join, threeHosts, eventually, skipAhead };
+  return { root, warnings, directoriesOf, start, init, invite, join, threeHosts, eventually, whileTimePasses, skipAhead };
 }

@@ -1,12 +1,13 @@
 /** Counts the calls of one agent in virtual time, against store nodes that respond, refuse connections, or time out. */
 import { describe, expect, it } from 'vitest';
-import { SimClock } from '@app/time';
-import { type AdminCall, type AdminClient, type AdminTarget, NoResponse } from './admin-client.js';
-import type { AgentOptions } from './agent-options.js';
-import { ClusterState } from './cluster-state.js';
-import { neighborsOf } from './neighbors.js';
-import { change } from './state-keys.js';
-import { StateSync } from './state-sync.js';
+import { SeededRandom, SimClock } from '@app/time';
+import { type AdminCall, type AdminClient, type AdminTarget, NoResponse } from '../admin-client.js';
+import type { AgentOptions } from '../agent-options.js';
+import { ClusterState } from '../cluster-state.js';
+import { neighborsOf } from '../neighbors.js';
+import { change } from '../state-keys.js';
+import { StatePulls } from './state-pulls.js';
+import { StatePushes } from './state-pushes.js';
 
 const nameOf = (index: number): string => `n${String(index).padStart(2, '0')}`;
 const addressOf = (adminPort: number) => ({ host: 'sim', port: 1, adminPort });
@@ -32,7 +33,9 @@ function scene(nodes: number, gateways = 0) {
   };
   const seeds = Array.from({ length: nodes }, (_, port) => ({ host: 'sim', port }));
   const options = { name: nameOf(0), role: 'store', address: addressOf(0), seeds } as unknown as AgentOptions;
-  const sync = new StateSync(options, state, { call } as unknown as AdminClient, { info() {}, warn() {} }, clock);
+  const client = { call } as unknown as AdminClient;
+  const context = { options, state, client, log: { info() {}, warn() {} }, clock, random: new SeededRandom(1) };
+  const sync = new StatePulls(context);
   /** Returns the ports that were called. */
   const run = async (seconds: number, step = (): Promise<void> => sync.pullFromNext()): Promise<number[]> => {
     for (let second = 0; second < seconds; second++) {
@@ -42,7 +45,7 @@ function scene(nodes: number, gateways = 0) {
     }
     return called.splice(0);
   };
-  return { sync, peers, run, clock };
+  return { sync, pushes: new StatePushes(context), peers, run, clock };
 }
 
 describe.each([7, 48])('an agent among %i store nodes', (nodes) => {
@@ -100,8 +103,8 @@ describe.each([7, 48])('an agent among %i store nodes', (nodes) => {
   });
 
   it('pushes an unchanged state to a gateway only once', async () => {
-    const { sync, run } = scene(nodes, nodes);
-    const pushed = await run(120, () => sync.pushToNextGateway());
+    const { pushes, run } = scene(nodes, nodes);
+    const pushed = await run(120, () => pushes.pushToNextGateway());
     expect(pushed.length).toBeGreaterThan(0);
     expect(pushed.length).toBeLessThanOrEqual(12);
     expect(pushed).toEqual([...new Set(pushed)]);

@@ -1,0 +1,126 @@
+/** The calls with which a process reads the cluster state from one store node, and reports about itself. See ../routes/sync-routes.ts. */
+import { ReplaySubject } from 'rxjs';
+import { TriptychError } from '@app/contracts';
+import type { Address } from '@app/environment';
+import { type AdminCall, NoResponse } from '../admin-client.js';
+import type { AgentOptions } from '../agent-options.js';
+import type { StateEntries } from '../cluster-state.js';
+import { enroll } from '../enrollment.js';
+import { processesIn } from '../principals.js';
+import { type AuditEntry, change, type ProcessAddress } from '../state-keys.js';
+import { placeOf } from './pull-schedule.js';
+import { patienceIn, SYNC_TIMEOUT_MS, type SyncContext } from './sync-context.js';
+
+interface SyncRequest {
+  readonly digest: string;
+  /** Null if the caller is a transient gateway that is stopping. */
+  readonly address: ProcessAddress | null;
+  readonly startedAtMs: number;
+  /** The calls that a gateway has audited. Only store nodes write to the state. */
+  readonly audit: readonly AuditEntry[];
+}
+
+export interface SyncReply {
+  /** Absent if the caller's copy is the same. */
+  readonly entries?: StateEntries;
+  readonly mustClaim?: true;
+}
+
+/** See ../routes/claim-routes.ts. */
+interface Claim extends Pick<AgentOptions, 'address' | 'startedAtMs' | 'program'> {
+  /** Whether the process has yet to open its ports. */
+  readonly isStarting: boolean;
+}
+
+export interface ClaimReply {
+  /** Why the caller must not run, and the remedy. Null if the address is now the caller's. */
+  readonly conflict: string | null;
+}
+
+const CLAIM_TIMEOUT_MS = 2_000;
+const AUDIT_BATCH_MAX = 50;
+
+export class StoreCalls {
+  /** Emits the reason if this process turns out to be a copy of another one that is running. */
+  readonly conflict$ = new ReplaySubject<string>(1);
+  readonly #audit: AuditEntry[] = [];
+
+  /** @param onEntries is called when a store node's state has differed from this process's */
+  constructor(
+    private readonly context: SyncContext,
+    private readonly onEntries: () => void,
+  ) {}
+
+  /** Sends the call only if a known store node responds at the address. */
+  call<T>(source: Address, call: AdminCall): Promise<T> {
+    const { client, state } = this.context;
+    const isTrusted = (key: string): boolean => processesIn(state).some((one) => one.role === 'store' && one.key === key);
+    return client.call({ ...source, isTrusted }, call);
+  }
+
+  /** Queues a gateway's audit entry for the next exchange. */
+  report(entry: AuditEntry): void {
+    if (this.#audit.length < AUDIT_BATCH_MAX) this.#audit.push(entry);
+  }
+
+  /** Exchanges with a store node, and enrolls first if the node is a seed that does not know this process. */
+  async pull(source: Address): Promise<void> {
+    const { options, state, client } = this.context;
+    const { clusterId, name, role, zone, address, adminToken } = options;
+    const patience = patienceIn(this.context);
+    await this.exchange(source, address, SYNC_TIMEOUT_MS, patience).catch(async (error: unknown) => {
+      if (!isStranger(error) || !this.#mayEnrollAt(source)) throw error;
+      const applicant = { for: 'process', clusterId, name, role, zone } as const;
+      state.merge((await enroll(client, source, adminToken(), applicant, patience)).entries);
+      await this.exchange(source, address, SYNC_TIMEOUT_MS, patience);
+    });
+  }
+
+  /** Merges the store node's state into this process's, and reports this process's address. */
+  async exchange(source: Address, address: ProcessAddress | null, timeoutMs: number, patience = 1): Promise<void> {
+    const { options, state, client } = this.context;
+    const { role, name, startedAtMs } = options;
+    const audit = this.#audit.splice(0);
+    const body: SyncRequest = { digest: state.digestFor(role), address, startedAtMs, audit };
+    try {
+      const call = { method: 'POST', path: 'cluster/sync', body, timeoutMs, patience } as const;
+      const { entries, mustClaim } = await this.call<SyncReply>(source, call);
+      if (entries !== undefined) {
+        state.merge(entries);
+        this.onEntries();
+      }
+      // A claim that fails is requested again by the next response.
+      const conflict = mustClaim ? await this.claim(source, false).catch(() => null) : null;
+      if (conflict !== null) this.conflict$.next(conflict);
+    } catch (error) {
+      for (const entry of audit) this.report(entry);
+      // This rejection is authentic, because it comes from a known store node.
+      if (error instanceof TriptychError && error.reasonCode === 'revoked')
+        state.set(change(`removed/${client.key}`, { name, role }));
+      throw error;
+    }
+  }
+
+  /** Resolves to the reason why this process must not run, or to null. */
+  async claim(source: Address, isStarting: boolean): Promise<string | null> {
+    const { address, startedAtMs, program } = this.context.options;
+    const body: Claim = { address, startedAtMs, program, isStarting };
+    const patience = isStarting ? 1 : patienceIn(this.context);
+    const call = { method: 'POST', path: 'cluster/claim', body, timeoutMs: CLAIM_TIMEOUT_MS, patience } as const;
+    return (await this.call<ClaimReply>(source, call)).conflict;
+  }
+
+  /**
+   * A seed would record an additional store worker as a host of its own, which would count toward majorities. The seed learns of
+   * the worker from the other store nodes instead. A gateway worker must enroll, because it may know none of today's store nodes.
+   */
+  #mayEnrollAt(source: Address): boolean {
+    const { name, role, seeds } = this.context.options;
+    const isStoreWorker = role === 'store' && this.context.state.get(`process/${name}`)?.workerOf !== undefined;
+    return !isStoreWorker && seeds.some((seed) => placeOf(seed) === placeOf(source));
+  }
+}
+
+/** Whether either end does not know the other's key. */
+const isStranger = (error: unknown): boolean =>
+  error instanceof NoResponse ? error.kind === 'untrusted' : (error as TriptychError).code === 'AUTHENTICATION_REQUIRED';
