@@ -75,7 +75,7 @@ const SECRETS = { 'cluster.secret': randomBytes(32).toString('hex'), 'admin.toke
 
 /** Does the kubelet's work: runs the container's command on a host of its own. Its volumes are below the host's directory. */
 async function startPod(network: HostNetwork, pod: any, provider: IdentityProvider) {
-  const [{ command, readinessProbe, volumeMounts }] = pod.spec.containers;
+  const [{ command, ports, readinessProbe, volumeMounts }] = pod.spec.containers;
   const host = await network.add(dnsNameOf(pod), environmentOf({}));
   const mounts: string[] = volumeMounts.map(({ mountPath }: any) => mountPath);
   const mounted = (text: string): string => text.replaceAll(new RegExp(`(?<=^| )(?=${mounts.join('|')})`, 'g'), host.directory);
@@ -95,10 +95,16 @@ async function startPod(network: HostNetwork, pod: any, provider: IdentityProvid
     PATH: [host.directory, path.dirname(process.execPath), process.env['PATH']].join(path.delimiter),
   });
   const container = host.start(...command.map(mounted));
-  const isReady = async (): Promise<boolean> => (await host.start(...readinessProbe.exec.command).ended).code === 0;
+  const { dispatcher } = new Dialer(host);
+  const { containerPort } = ports.find(({ name }: any) => name === readinessProbe.httpGet.port);
+  const probe = `http://127.0.0.1:${containerPort}${readinessProbe.httpGet.path}`;
+  const isReady = (): Promise<boolean> =>
+    fetch(probe, { dispatcher }).then(
+      ({ ok }) => ok,
+      () => false,
+    );
   const fillDisk = async (): Promise<void> => {
     const headers = { authorization: `Bearer ${SECRETS['admin.token']}`, 'content-type': 'application/json' };
-    const { dispatcher } = new Dialer(host);
     const request = { method: 'POST', headers, body: '{"disk":"full"}', dispatcher };
     expect((await fetch('http://127.0.0.1:4001/admin/faults', request)).ok).toBe(true);
   };

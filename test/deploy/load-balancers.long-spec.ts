@@ -202,6 +202,17 @@ describe.for(['HAProxy', 'nginx'] as const)('%s', { timeout: 60_000 }, (name) =>
     expect(await Promise.all(Array.from({ length: 6 }, () => ask('GET')))).toEqual(new Array(6).fill(200));
     expect(c.received).toEqual([]);
   });
+
+  it.runIf(name === 'HAProxy')('uses the last gateway while two zones are down, although it is not ready', async () => {
+    for (const { server } of [a, b]) server.close().closeAllConnections();
+    c.isReady = false;
+    let checkCount = 0;
+    c.server.on('request', ({ url }) => url === '/health/ready' && checkCount++);
+    await eventually(() => checkCount > 4, 30_000, 'every gateway has failed its checks');
+    clear();
+    for (let i = 0; i < 6; i++) await ask('GET');
+    expect(c.received).toHaveLength(6);
+  });
 });
 
 describe.skipIf(LACKS.nginx)('nginx with its defaults', () => {

@@ -1,6 +1,6 @@
 /** The `members` commands and the self-join in production. The agents and admin ports are real, and the store nodes are simulated. */
 import path from 'node:path';
-import { readJoinToken, redeemInvitation } from '@app/cluster-agent';
+import { type NamedProcess, readJoinToken, redeemInvitation } from '@app/cluster-agent';
 import { testCluster } from '@app/store/testing';
 import { plainOutput } from '@app/terminal';
 import { expect, it, onTestFinished } from 'vitest';
@@ -14,8 +14,13 @@ async function deployment() {
   const stores = testCluster();
   const joins = new Map<string, SelfJoin>();
   const askedForKeys = new Set<string>();
-  const agents = agentCluster(({ options: { name } }) => [
-    ...memberRoutes(stores.node(name), 'local'),
+  /** For each call that drains a gateway, whether the gateway was still enrolled. The second call completes the drain. */
+  const drains: boolean[] = [];
+  const drain = (name: string) => ({ isDrained: drains.push(processesOn('c1').some((one) => one.name === name)) % 2 === 0 });
+  const agents = agentCluster(({ options: { name, role } }) => [
+    ...(role === 'store'
+      ? memberRoutes(stores.node(name), 'local')
+      : [{ method: 'POST', path: 'drain', description: '', handle: () => drain(name) } as const]),
     { method: 'GET', path: 'state', description: '', handle: () => ({ notReadyReason: joins.get(name)?.obstacle ?? null }) },
     // A rotation reads the keys first, and ends there because the wire has no TLS.
     { method: 'GET', path: 'keys', description: '', handle: () => (askedForKeys.add(name), { tls: null }) },
@@ -41,7 +46,7 @@ async function deployment() {
     await join(await agents.invite(hosts.get('a1')!), name);
     await start(name);
   }
-  const processesOn = (name: string) => hosts.get(name)!.agent.processes();
+  const processesOn = (name: string): NamedProcess[] => hosts.get(name)!.agent.processes();
   await until(() => expect(processesOn('c1').filter((one) => one.join !== undefined)).toEqual([]));
 
   const environment = { TRIPTYCH_CONFIG_DIR: path.join(agents.root, 'config'), TRIPTYCH_CONTEXT: 'films' };
@@ -77,7 +82,7 @@ async function deployment() {
       .node('c1')
       .members.history.map(({ what, by, outcome }) => `${what}, by ${by}: ${outcome}`)
       .slice(1);
-  return { stores, agents, hosts, askedForKeys, until, join, start, run, kill, history, processesOn };
+  return { stores, agents, hosts, askedForKeys, drains, until, join, start, run, kill, history, processesOn };
 }
 
 it('replaces the dead first host with an invited one, and revokes both of its processes', async () => {
@@ -154,4 +159,13 @@ it('cancelling a join revokes the new host, and remove forgets a gateway or a ho
     [`remove c1 --data ${path.join(agents.root, 'c1')}`, 'would revoke its own key'],
   ] as const)
     expect(await run('members', ...words.split(' ')).end()).toMatchObject({ code: 1, last: expect.stringContaining(message) });
+});
+
+it('drains a gateway before it revokes it', async () => {
+  const { agents, drains, run, until, processesOn } = await deployment();
+  await agents.start(agents.directoriesOf('b1').gateway, { zone: 'zone-b' });
+  await until(() => expect(processesOn('c1').find((one) => one.name === 'gateway-b1')?.address).not.toBeNull());
+  expect(await run('members', 'remove', 'gateway-b1').end()).toMatchObject({ code: 0 });
+  expect(drains).toEqual([true, true]);
+  await until(() => expect(processesOn('c1').map((one) => one.name)).not.toContain('gateway-b1'));
 });

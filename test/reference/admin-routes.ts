@@ -11,12 +11,22 @@ import { restoreRoutes } from '../../apps/favorites-service/src/backup/restore-r
 import { scheduleRoutes } from '../../apps/favorites-service/src/backup/schedule-routes.js';
 import { adminState as gatewayState } from '../../apps/gateway/src/admin/admin-state.js';
 import { servicesState } from '../../apps/gateway/src/admin/services-state.js';
+import { drainRoute } from '../../apps/gateway/src/admin/drain-route.js';
 import { catalogRoutes } from '../../apps/gateway/src/admin/catalog-routes.js';
 import { settingsRoutes } from '../../apps/gateway/src/admin/settings-routes.js';
 
 type RouteFactory = (...dependencies: never[]) => AdminRoute | AdminRoute[];
 
-export const GATEWAY = [gatewayState, servicesState, settingsRoutes, catalogRoutes, keysRoute, loopDelayRoute, faultRoutes];
+export const GATEWAY = [
+  gatewayState,
+  servicesState,
+  settingsRoutes,
+  catalogRoutes,
+  keysRoute,
+  loopDelayRoute,
+  drainRoute,
+  faultRoutes,
+];
 export const STORE = [
   storeState,
   memberRoutes,

@@ -99,28 +99,16 @@ spec:
           # this probe allows one hour.
           startupProbe:
             httpGet: { path: /health/live, port: metrics }
-            periodSeconds: 10
+            periodSeconds: 2
             timeoutSeconds: 10
-            failureThreshold: 360
-          # The Service needs a ready gateway, and the disruption budget needs a store node that is a member and has all its rows.
-          # A restart does not help with either, so the other probes use /health/live. Volumes of equal size fill up together, so a
-          # read-only node counts as ready once the write quorum is lost. Otherwise the Service would stop serving reads too.
+            failureThreshold: 1800
+          # Checks the gateway and the store node. A restart does not make a pod ready, so the other probes use /health/live. The probe
+          # must fail well within TRIPTYCH_DRAIN_MS.
           readinessProbe:
-            exec:
-              command:
-                - node
-                - --input-type=module
-                - -e
-                - |
-                  const get = (address, path) => fetch(`http://${address}${path}`, { signal: AbortSignal.timeout(2000) });
-                  const isReady = (address) => get(address, '/health/ready').then(({ ok }) => ok, () => false);
-                  if (!(await isReady('127.0.0.1:4004'))) process.exit(1);
-                  if (await isReady('127.0.0.1:4003')) process.exit(0);
-                  const metrics = await (await get('127.0.0.1:4003', '/metrics')).text();
-                  if (!/^triptych_storage_open\S* 0$/m.test(metrics)) process.exit(1);
-                  const zones = await Promise.all(process.env.TRIPTYCH_SEEDS.replaceAll(':4000', ':4003').split(',').map(isReady));
-                  process.exit(2 * zones.filter(Boolean).length > zones.length ? 1 : 0);
+            httpGet: { path: "/health/ready?scope=pod", port: gateway-metrics }
+            periodSeconds: 2
             timeoutSeconds: 5
+            failureThreshold: 3
           livenessProbe:
             httpGet: { path: /health/live, port: metrics }
             timeoutSeconds: 10

@@ -8,10 +8,10 @@ patches:
       - op: replace
         path: /spec/template/spec/containers/0/command/2
         value: install -m 600 /secrets/* /run/triptych && exec triptych serve --role store
+      - { op: replace, path: /spec/template/spec/containers/0/readinessProbe/httpGet/port, value: metrics }
       - op: add
         path: /spec/template/spec/volumes/-
         value: { name: gateway-keys, emptyDir: { medium: Memory } }
-      # The readiness probe of the first container also checks the gateway.
       - op: add
         path: /spec/template/spec/containers/-
         value:
@@ -20,7 +20,13 @@ patches:
           command: [sh, -c, "install -m 600 /secrets/* /run/triptych && exec triptych serve --gateway /app/dist/main.js"]
           startupProbe:
             httpGet: { path: /health/live, port: 4004 }
-            failureThreshold: 360
+            periodSeconds: 2
+            failureThreshold: 1800
+          readinessProbe:
+            httpGet: { path: "/health/ready?scope=pod", port: 4004 }
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 3
           livenessProbe:
             httpGet: { path: /health/live, port: 4004 }
             timeoutSeconds: 10

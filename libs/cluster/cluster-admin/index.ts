@@ -59,7 +59,7 @@ export { type PurgeStatus, purgeStatusOf } from './status/purge-status.js';
 export { surveyCluster } from './status/survey.js';
 export { stopVerdict, survivalVerdict, type Verdict, verdictLines } from './status/verdicts.js';
 export { waitForWorkers } from './status/wait-for-workers.js';
-export { workerChangesOf } from './status/findings.js';
+export { pendingOf } from './status/findings.js';
 export { waitForVerdict } from './status/wait-for-verdict.js';
 export {
   type Action,

@@ -1,4 +1,4 @@
-export { type MetricsPorts, metricsServer, serveMetrics, serveRoleMetrics } from './metrics-server.js';
+export { firstObstacle, type MetricsPorts, metricsServer, serveMetrics, serveRoleMetrics } from './metrics-server.js';
 export { MetricsText, type Sample } from './metrics-text.js';
 export { problemMetrics } from './problem-metrics.js';
 export { processMetrics, type ProcessNames } from './process-metrics.js';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { afterEach, expect, it, vi } from 'vitest';
-import { metricsServer, serveMetrics, type MetricsPorts } from './metrics-server.js';
+import { metricsServer, serveMetrics, serveRoleMetrics, type MetricsPorts } from './metrics-server.js';
 
 const HOST = '127.0.0.1';
 const ends: (() => unknown)[] = [];
@@ -81,4 +81,24 @@ it('listens until it is closed', async () => {
   await vi.waitFor(async () => expect(await status()).toBe(200), 30_000);
   end();
   await vi.waitFor(async () => expect(await status()).toBeNull(), 30_000);
+});
+
+it('tells the probe of a pod about every role of the process, with the reason', async () => {
+  const obstacles: Record<string, string | null> = { store: 'it is syncing', gateway: null };
+  let port = 0;
+  for (const role of ['store', 'gateway'] as const) {
+    const free = createServer().listen(0, HOST);
+    await once(free, 'listening');
+    ({ port } = free.address() as AddressInfo);
+    await once(free.close(), 'close');
+    const ports = { metrics: () => '', obstacle: () => 'no quorum', podObstacle: () => obstacles[role]!, log: console };
+    ends.push(serveRoleMetrics(role, { host: HOST, port }, ports));
+  }
+  const ready = async (query: string) => (await fetch(`http://${HOST}:${port}/health/ready${query}`)).json();
+  expect(await vi.waitFor(() => ready('?scope=pod'), 10_000)).toEqual({ status: 'not ready', detail: 'it is syncing' });
+  obstacles['store'] = null;
+  expect([await ready('?scope=pod'), await ready('')]).toEqual([
+    { status: 'ready' },
+    { status: 'not ready', detail: 'no quorum' },
+  ]);
 });

@@ -5,6 +5,10 @@
  *     GET /metrics         metrics for Prometheus
  *     GET /health/live     200 while the process responds
  *     GET /health/ready    200 if the process is ready, otherwise 503 with the reason; also at /health
+ *
+ * With `?scope=pod`, readiness covers every role of the host, and survives the loss of the quorum. Kubernetes has one readiness for
+ * routing and for evictions, and it routes nothing if no pod is ready. The scope is a parameter instead of a path, so that the probe
+ * still works after a rollback to a release that ignores it.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { respondTo, workerChannel } from '@app/runtime';
@@ -18,6 +22,8 @@ export interface MetricsPorts {
   readonly metrics: () => string | Promise<string>;
   /** Returns why the process is not ready, or null if it is. */
   readonly obstacle: () => string | null | Promise<string | null>;
+  /** The same for `?scope=pod`. Default: `obstacle`. */
+  readonly podObstacle?: MetricsPorts['obstacle'];
   readonly log: MetricsLog;
 }
 
@@ -68,37 +74,55 @@ export function serveMetrics({ host, port }: MetricsAddress, ports: MetricsPorts
   };
 }
 
+/** Returns the first obstacle that one of the checks finds, or null. */
+export const firstObstacle = async (checks: Iterable<MetricsPorts['obstacle']>): Promise<string | null> =>
+  (await Promise.all([...checks].map(async (check) => check()))).find((reason) => reason !== null) ?? null;
+
+/** One for each role that this process runs. */
+const podChecks = new Set<MetricsPorts['obstacle']>();
+
 /** Like `serveMetrics`, but a worker responds to its supervisor instead, which serves the metrics of the whole host. */
-export function serveRoleMetrics(
-  role: 'store' | 'gateway',
-  address: MetricsAddress,
-  ports: { readonly metrics: () => string; readonly obstacle: () => string | null; readonly log: MetricsLog },
-): () => void {
+export function serveRoleMetrics(role: 'store' | 'gateway', address: MetricsAddress, ports: Required<MetricsPorts>): () => void {
   const channel = workerChannel();
-  if (channel === null) return serveMetrics(address, ports);
-  const metrics = (): string | null => {
+  if (channel === null) {
+    podChecks.add(ports.podObstacle);
+    const close = serveMetrics(address, { ...ports, podObstacle: () => firstObstacle(podChecks) });
+    return () => {
+      podChecks.delete(ports.podObstacle);
+      close();
+    };
+  }
+  const metrics = async (): Promise<string | null> => {
     try {
-      return ports.metrics();
+      return await ports.metrics();
     } catch (error) {
       ports.log.error({ err: error }, 'the metrics could not be read');
       return null;
     }
   };
-  const cancels = [respondTo(channel, `${role} metrics`, metrics), respondTo(channel, `${role} obstacle`, ports.obstacle)];
+  const cancels = [
+    respondTo(channel, `${role} metrics`, metrics),
+    respondTo(channel, `${role} obstacle`, ports.obstacle),
+    respondTo(channel, `${role} pod obstacle`, ports.podObstacle),
+  ];
   return () => cancels.forEach((cancel) => cancel());
 }
 
-async function answerTo({ method, url = '' }: IncomingMessage, { metrics, obstacle, log }: MetricsPorts): Promise<Answer> {
+async function answerTo(
+  { method, url = '' }: IncomingMessage,
+  { metrics, obstacle, podObstacle = obstacle, log }: MetricsPorts,
+): Promise<Answer> {
+  const [path, query] = url.split('?', 2);
   if (method !== 'GET' && method !== 'HEAD') return plain(405, 'This port is read-only.');
   try {
-    switch (url.split('?', 1)[0]) {
+    switch (path) {
       case '/metrics':
         return { status: 200, type: METRICS_TYPE, body: await metrics() };
       case '/health/live':
         return health(200, { status: 'live' });
       case '/health':
       case '/health/ready': {
-        const detail = await obstacle();
+        const detail = await (new URLSearchParams(query).get('scope') === 'pod' ? podObstacle() : obstacle());
         return detail === null ? health(200, { status: 'ready' }) : health(503, { status: 'not ready', detail });
       }
       default:

@@ -19,7 +19,7 @@ export interface WorkerMessages {
    */
   readonly ask: {
     readonly id: number;
-    readonly question: 'ping' | 'store members' | `${'store' | 'gateway'} ${'metrics' | 'obstacle'}`;
+    readonly question: 'ping' | 'store members' | `${'store' | 'gateway'} ${'metrics' | 'obstacle' | 'pod obstacle'}`;
   };
   readonly reply: { readonly id: number; readonly text: string | null };
   /** From the supervisor, whenever a worker starts to listen or exits. */
@@ -74,5 +74,8 @@ export function workerChannel(): WorkerChannel | null {
 export const respondTo = (
   channel: WorkerChannel,
   asked: WorkerMessages['ask']['question'],
-  respond: () => string | null,
-): Cancel => channel.on('ask', ({ id, question }) => question === asked && channel.send({ type: 'reply', id, text: respond() }));
+  respond: () => string | null | Promise<string | null>,
+): Cancel =>
+  channel.on('ask', ({ id, question }) => {
+    if (question === asked) void Promise.resolve(respond()).then((text) => channel.send({ type: 'reply', id, text }));
+  });

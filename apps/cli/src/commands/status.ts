@@ -10,6 +10,7 @@ import {
   lastBackupLine,
   lastBackupOf,
   openCluster,
+  pendingOf,
   problemLines,
   problemsOf,
   readMembers,
@@ -22,7 +23,6 @@ import {
   type Verdict,
   verdictLines,
   waitForVerdict,
-  workerChangesOf,
 } from '@app/cluster-admin';
 import { readDuration } from '@app/terminal';
 import type { Context } from '../context.js';
@@ -117,5 +117,5 @@ async function readStatus(cluster: ClusterConnection) {
     ...verdictLines(verdict, 'verdict: '),
   ];
   // Until the workers of a new cluster have joined, it would reject other membership changes.
-  return { verdict, result, lines, pending: workerChangesOf(survey)[0]?.detail };
+  return { verdict, result, lines, pending: pendingOf(survey) };
 }

@@ -28,6 +28,7 @@ export class MetricsPort implements OnApplicationShutdown {
       const close = serveRoleMetrics('store', address, {
         metrics: () => this.#metrics(),
         obstacle: () => health.notReadyReason(),
+        podObstacle: () => health.podObstacle(),
         log,
       });
       const channel = workerChannel();

@@ -1,5 +1,6 @@
+import type { StoreReport } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
-import type { ProcessMonitor, ProcessStatus } from '@app/metrics';
+import type { ProcessStatus } from '@app/metrics';
 import { RUNNING_NODE, StoreTransport } from '@app/store/module';
 import type { RunningNode } from '@app/store/server';
 import { systemClock } from '@app/time';
@@ -10,12 +11,15 @@ import { NodeFaults } from '../node/node-faults.js';
 import { NodeNetwork } from '../node/node-network.js';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 import { watchStorage } from './storage-watch.js';
-import { storeMonitor } from './store-monitor.js';
+import { type StoreMonitor, storeMonitor } from './store-monitor.js';
+import { podObstacle } from './store-readiness.js';
+
+const READ_STATE = { method: 'GET', path: 'state', timeoutMs: 2_000 } as const;
 
 /** Monitors the node and its storage until the node drains. Call its methods only after the node has started to listen. */
 @Injectable()
 export class HealthService {
-  #monitor: ProcessMonitor;
+  #monitor: StoreMonitor;
 
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
@@ -37,6 +41,13 @@ export class HealthService {
   /** Returns null if the node is ready. */
   notReadyReason(): string | null {
     return this.#monitor.notReadyReason();
+  }
+
+  podObstacle(): Promise<string | null> {
+    return podObstacle(this.#monitor.condition(), async (peer) => {
+      const report = await this.agent?.call<StoreReport>(peer, READ_STATE).catch(() => undefined);
+      return (report?.storage?.state ?? 'open') !== 'open';
+    });
   }
 
   #start(): void {

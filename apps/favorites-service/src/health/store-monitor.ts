@@ -8,7 +8,7 @@ import type { Clock } from '@app/time';
 import { certificateProblem, type Peer, slowdownFor, type TlsNetwork } from '@app/wire';
 import { storeObservations } from './store-observations.js';
 import { purgeProblems, storeProblems } from './store-problems.js';
-import { notReadyReason } from './store-readiness.js';
+import { type NodeCondition, notReadyReason } from './store-readiness.js';
 
 export interface StoreMonitorPorts {
   readonly running: RunningNode;
@@ -22,6 +22,8 @@ export interface StoreMonitorPorts {
   readonly clock: Clock;
 }
 
+export type StoreMonitor = ProcessMonitor & { condition(): NodeCondition };
+
 export function storeMonitor({
   running,
   joinObstacle,
@@ -31,16 +33,16 @@ export function storeMonitor({
   connections,
   log,
   clock,
-}: StoreMonitorPorts): ProcessMonitor {
+}: StoreMonitorPorts): StoreMonitor {
   const { node, engine, server } = running;
   const ownCertificateProblem = () => certificateProblem(network?.state() ?? null, server.identity, clock.wallMs());
   let isMembershipConfirmed = false;
-  const readiness = (): string | null => {
+  const condition = (): NodeCondition => {
     const stats = node.stats();
     const { epoch, adopted } = stats.membership;
     // Gossip restarts with each epoch. The flag stays true once it is set, so that a new epoch does not make the node unready.
     isMembershipConfirmed ||= adopted.length > 1 || (epoch > 0 && Object.keys(stats.peers).length === 0);
-    return notReadyReason({
+    return {
       self: node.id,
       isDraining: server.draining,
       storage: engine.state,
@@ -53,7 +55,7 @@ export function storeMonitor({
       isMembershipConfirmed,
       standing: stats.witness.standing,
       waitingSlots: stats.slotSync.waitingSlots,
-    });
+    };
   };
   const snapshot = () => ({
     stats: node.stats(),
@@ -68,7 +70,8 @@ export function storeMonitor({
   ];
   const observations = () => storeObservations(snapshot());
   const slowdown = (): number => slowdownFor((node.members.membership?.members.length ?? 1) - 1);
-  return new ProcessMonitor({ notReadyReason: readiness, problems, observations, connections, slowdown }, log, clock);
+  const sources = { notReadyReason: () => notReadyReason(condition()), problems, observations, connections, slowdown };
+  return Object.assign(new ProcessMonitor(sources, log, clock), { condition });
 }
 
 /**

@@ -1,7 +1,7 @@
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { initialMembership, type Membership } from '@app/store';
 import { describe, expect, it } from 'vitest';
-import { type NodeCondition, notReadyReason } from './store-readiness.js';
+import { type NodeCondition, notReadyReason, podObstacle } from './store-readiness.js';
 
 const member = (name: string): RingMember => ({
   node: nodeId(name),
@@ -16,20 +16,20 @@ const down = (...names: string[]) => ({ unavailablePeers: new Map(names.map((nam
 const SIX = clusterOf('a1 a2 b1 b2 c1 c2');
 const JOINT: Membership = { ...clusterOf('a1 b1 c1'), next: ['a1', 'b1', 'c2'].map(member) };
 
-const reasonOf = (changes: Partial<NodeCondition>): string | null =>
-  notReadyReason({
-    self: nodeId('a1'),
-    isDraining: false,
-    storage: 'open',
-    certificateProblem: null,
-    joinObstacle: null,
-    membership: clusterOf('a1 b1 c1'),
-    ...down(),
-    isMembershipConfirmed: true,
-    standing: 'healthy',
-    waitingSlots: 0,
-    ...changes,
-  });
+const conditionOf = (changes: Partial<NodeCondition>): NodeCondition => ({
+  self: nodeId('a1'),
+  isDraining: false,
+  storage: 'open',
+  certificateProblem: null,
+  joinObstacle: null,
+  membership: clusterOf('a1 b1 c1'),
+  ...down(),
+  isMembershipConfirmed: true,
+  standing: 'healthy',
+  waitingSlots: 0,
+  ...changes,
+});
+const reasonOf = (changes: Partial<NodeCondition>): string | null => notReadyReason(conditionOf(changes));
 
 describe('a store node', () => {
   it.each<[string, Partial<NodeCondition>]>([
@@ -61,4 +61,17 @@ describe('a store node', () => {
   ])('is not ready if %s', (_when, changes, reason) => {
     expect(reasonOf(changes)).toMatch(reason);
   });
+});
+
+it.each<[string, Partial<NodeCondition>, string[], boolean]>([
+  ['two zones are down', down('b1', 'c1'), [], true],
+  ['it has started while two zones are down', { ...down('b1', 'c1'), isMembershipConfirmed: false }, [], false],
+  ['it is shutting down while two zones are down', { ...down('b1', 'c1'), isDraining: true }, [], false],
+  ['it is fetching its rows', { waitingSlots: 3 }, [], false],
+  ['only its own disk is full', { storage: 'failed' }, [], false],
+  ['its disk is full, and another one too', { storage: 'failed' }, ['b1'], true],
+  ['its disk is full, and another zone is down', { storage: 'failed', ...down('c1') }, [], true],
+])("the readiness of a store node's pod if %s", async (_, changes, readOnly, isReady) => {
+  const obstacle = await podObstacle(conditionOf(changes), async (peer) => readOnly.includes(peer));
+  expect(obstacle).toBe(isReady ? null : reasonOf(changes));
 });

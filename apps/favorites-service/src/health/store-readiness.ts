@@ -53,6 +53,22 @@ export function notReadyReason(node: NodeCondition): string | null {
   return null;
 }
 
+/**
+ * Like `notReadyReason`, but a node stays ready if the lists have lost their quorum, because reads at `one` need it then. While the
+ * other replicas accept writes, a read-only node is not ready, so that an orchestrator stops none of them.
+ * @param isReadOnly asks a peer; called only if this node is read-only
+ */
+export async function podObstacle(node: NodeCondition, isReadOnly: (peer: NodeId) => Promise<boolean>): Promise<string | null> {
+  const { self, membership, storage } = node;
+  const reason = notReadyReason(node);
+  if (reason === null || notReadyReason({ ...node, storage: 'open', unavailablePeers: new Map() }) !== null) return reason;
+  if (storage === 'open' || membership === null) return null;
+  const unwritable = new Map(node.unavailablePeers).set(self, 'is read-only');
+  const others = membership.members.map((member) => member.node).filter((peer) => !unwritable.has(peer));
+  await Promise.all(others.map(async (peer) => (await isReadOnly(peer)) && unwritable.set(peer, 'is read-only')));
+  return hasQuorums(self, membership, unwritable) ? reason : null;
+}
+
 /** The history names every node that has been a member. */
 const wasMember = (node: NodeId, { history }: Membership): boolean =>
   history.some(({ what, outcome }) => outcome === 'done' && what.split(/,? /).includes(node));

@@ -54,7 +54,7 @@ export function adminState({
       isEmbedded,
       zone: process.zone,
       tls: connection.tlsState(),
-      draining: drain.begun,
+      draining: drain.announced,
       drained: settings.current.isDrained,
       settingsVersion: settings.version,
       obstacle: readiness.obstacle()?.code ?? null,

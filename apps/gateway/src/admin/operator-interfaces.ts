@@ -12,6 +12,7 @@ import { applicationOf } from '../configuration/package-files.js';
 import { Readiness } from '../health/readiness.js';
 import { Admission } from '../http/admission.js';
 import { Drain } from '../http/drain.js';
+import { Listener } from '../http/listener.js';
 import { gatewayMonitor } from '../monitor/gateway-monitor.js';
 import { LiveConfiguration } from '../process/live-configuration.js';
 import { ServiceLayer } from '../services/service-layer.js';
@@ -21,6 +22,7 @@ import { CLOCK, ProcessName, RANDOM } from '../tokens.js';
 import { AchievedLevels } from './achieved-levels.js';
 import { adminState } from './admin-state.js';
 import { catalogRoutes } from './catalog-routes.js';
+import { drainRoute } from './drain-route.js';
 import { gatewayMetrics } from './gateway-metrics.js';
 import { RequestCounters } from './request-counters.js';
 import { servicesState } from './services-state.js';
@@ -51,6 +53,8 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     private readonly levels: AchievedLevels,
     private readonly drain: Drain,
     private readonly live: LiveConfiguration,
+    /** An existing application has its own HTTP server. */
+    private readonly listener?: Listener,
   ) {}
 
   async onModuleInit(): Promise<void> {
@@ -78,8 +82,10 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       log,
     });
     const metrics = (): string => this.#metrics(monitor);
+    const podObstacle = (): string | null => this.readiness.podObstacle()?.message ?? null;
     const stopMetrics =
-      configuration.metrics && serveRoleMetrics('gateway', configuration.metrics, { metrics, obstacle: notReadyReason, log });
+      configuration.metrics &&
+      serveRoleMetrics('gateway', configuration.metrics, { metrics, obstacle: notReadyReason, podObstacle, log });
     this.#stop = async () => {
       monitor.stop();
       stopMetrics?.();
@@ -114,6 +120,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       servicesState(this.services),
       keysRoute(() => this.live.reloadKeys()),
       loopDelayRoute(),
+      ...(this.listener ? [drainRoute(this.listener, this.configuration.drainNoticeMs, clock)] : []),
       ...settingsRoutes(settings, this.options.environment ?? process.env, { store, clock, random, copies, isSharedByRegions }),
       ...catalogRoutes({ store: engine.store, clock, followed: this.services.catalog.source }),
       ...faultRoutes(hasFaults ? { links: faults ?? undefined, services: this.services.registry.faults } : null, this.log, clock),

@@ -3,6 +3,7 @@ import { TriptychError } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { afterEach, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
+import { Readiness } from './readiness.js';
 
 let gateway: TestGateway;
 afterEach(() => gateway.close());
@@ -17,6 +18,16 @@ describe('the health of a gateway', () => {
     expect([notReady.status, notReady.body.code, notReady.body.needed]).toEqual([503, 'STORE_QUORUM_UNAVAILABLE', 2]);
     obstacle = null;
     expect((await gateway.ask('GET', '/health/ready')).status).toBe(200);
+  });
+
+  it('keeps its pod ready after it has lost its quorum, for as long as it can serve reads at one', async () => {
+    const reaching = (alive: number) => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few', { needed: 2, alive });
+    let obstacle: TriptychError | null = reaching(1);
+    gateway = await testGateway({ obstacle: () => obstacle });
+    const podWith = (next: TriptychError | null) => ((obstacle = next), gateway.app.get(Readiness).podObstacle()?.message);
+    expect([reaching(1), null, reaching(1), reaching(0)].map(podWith)).toEqual(['too few', undefined, undefined, 'too few']);
+    gateway.drain.announce(5_000, () => {});
+    expect(podWith(reaching(1))).toBe('this gateway is shutting down');
   });
 
   it('is not ready before a drain, while requests are still served, so that load balancers turn away first', async () => {

@@ -9,6 +9,7 @@ import { ReadinessChecks } from './readiness-checks.js';
 @Injectable()
 export class Readiness {
   #warmUp: { readonly isOver: boolean } = { isOver: true };
+  #hasBeenReady = false;
 
   constructor(
     private readonly access: AccessControl,
@@ -42,9 +43,22 @@ export class Readiness {
    * stop sending requests.
    */
   notReadyReason(): TriptychError | null {
+    const reason = this.#reasonWith(this.obstacle());
+    this.#hasBeenReady ||= reason === null;
+    return reason;
+  }
+
+  /** Like `notReadyReason`, but a gateway that has lost its quorum passes while it can serve reads at `one`. */
+  podObstacle(): TriptychError | null {
+    const reason = this.notReadyReason();
+    const canRead = this.#hasBeenReady && reason?.code === 'STORE_QUORUM_UNAVAILABLE' && Number(reason.details['alive']) > 0;
+    return canRead ? this.#reasonWith(null) : reason;
+  }
+
+  #reasonWith(obstacle: TriptychError | null): TriptychError | null {
     if (this.drain.announced) return new TriptychError('STORE_DRAINING', 'this gateway is shutting down');
     return (
-      this.obstacle() ??
+      obstacle ??
       (this.#warmUp.isOver
         ? (this.checks?.obstacle() ?? null)
         : new TriptychError('GATEWAY_STARTING', 'this gateway is warming up'))

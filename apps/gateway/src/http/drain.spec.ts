@@ -1,7 +1,7 @@
 import { Agent, get } from 'node:http';
 import { connect } from 'node:net';
 import { systemClock } from '@app/time';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
 import { Drain } from './drain.js';
@@ -74,6 +74,25 @@ describe('a drain', () => {
     expect(await ask('/v1/users/ada/favorites')).toEqual({ status: 200, connection: 'close' });
     await until(() => drainedAfterMs !== null);
     expect(drainedAfterMs).toBeLessThan(1500);
+  });
+
+  it('asks clients to close from its announcement on', async () => {
+    const cancel = drain.announce(60_000, () => {});
+    expect(await ask('/v1/users/ada/favorites')).toEqual({ status: 200, connection: 'close' });
+    cancel();
+  });
+
+  it('can be requested by an operator, and then keeps serving during the notice', async () => {
+    const notice = vi.spyOn(systemClock, 'after').mockReturnValueOnce(() => {});
+    const retired = gateway.app.get(Listener).retire(7_000);
+    const [noticeMs, endNotice] = notice.mock.calls[0]!;
+    notice.mockRestore();
+    expect([noticeMs, (await ask('/health/ready')).status, (await ask('/v1/users/ada/favorites')).status]).toEqual([
+      7_000, 503, 200,
+    ]);
+    endNotice();
+    await retired;
+    expect(await accepts()).toBe(false);
   });
 
   it('closes idle connections after the grace period', async () => {

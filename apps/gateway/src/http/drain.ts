@@ -1,8 +1,9 @@
 /**
  * Shuts down a gateway without failing requests:
  * 1. The gateway reports that it is not ready but keeps serving, because load balancers take seconds to notice
- *   (`TRIPTYCH_DRAIN_MS`).
- * 2. It stops accepting connections, and adds `Connection: close` to responses on open connections.
+ *   (`TRIPTYCH_DRAIN_MS`). From now on, responses have `Connection: close`, because a load balancer that routes connections
+ *   instead of requests cannot move a client that keeps its connection.
+ * 2. It stops accepting connections.
  * 3. It waits for a grace period, so that active clients receive that header, and then closes idle connections.
  * 4. At the timeout, it closes all remaining connections.
  *

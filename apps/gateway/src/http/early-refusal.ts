@@ -25,7 +25,7 @@ export interface EarlyRefusalPorts {
   readonly counters: RequestCounters;
   readonly traceIdOf: TraceIdOf;
   readonly servedBy: string;
-  readonly drain: Pick<Drain, 'begun'>;
+  readonly drain: Pick<Drain, 'announced'>;
   readonly cors: Cors;
 }
 
@@ -60,7 +60,7 @@ export function refuseEarly(
       ...refusal.headers,
       'content-length': Buffer.byteLength(body),
       ...echoRetryToken(request),
-      ...(drain.begun && { connection: 'close' }),
+      ...(drain.announced && { connection: 'close' }),
     });
     // Pass a string, because Node sends it in the same write as the headers. A buffer would need a second write.
     response.end(body);
@@ -70,7 +70,7 @@ export function refuseEarly(
     // or Retry-After.
     const preflight = request.method === 'OPTIONS' ? cors.preflightHeaders(request) : null;
     if (preflight !== null) {
-      response.writeHead(204, { ...preflight, ...(drain.begun && { connection: 'close' }) }).end();
+      response.writeHead(204, { ...preflight, ...(drain.announced && { connection: 'close' }) }).end();
       return;
     }
     if (!admission.isLimited(request)) return handle!(request, response);

@@ -70,6 +70,7 @@ import { ProblemFilter } from './problem.filter.js';
     AchievedLevels,
     Admission,
     Drain,
+    Listener,
     ListPages,
     Pages,
     Readiness,

@@ -151,7 +151,7 @@ export class HttpLayer implements OnModuleInit {
     // Responses contain the client's session token, so caches must not store them unless caching.ts allows it.
     void reply.header('trace-id', request.id).header('served-by', this.#servedBy).header('cache-control', 'no-store');
     void reply.headers(this.#cors.headersFor(request.headers));
-    if (this.drain.begun) void reply.header('connection', 'close');
+    if (this.drain.announced) void reply.header('connection', 'close');
     // A device resolves the name again only when it opens a new connection.
     if (this.settings.current.isDrained) void reply.headers({ connection: 'close', 'served-by': this.#servedBy + DRAINED });
     const fault = faultOf(request.raw);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { MetricsText } from '@app/metrics';
-import { hostMetrics } from './host-metrics.js';
+import { hostMetrics, podObstacleOf } from './host-metrics.js';
 
 const workersThatReply = (...replies: (string | null | undefined)[]) =>
   replies.map((reply, at) => ({
@@ -53,4 +53,13 @@ it.each([
   const [first, ...others] = workersThatReply(...replies);
   const ask = async (question: string) => (question === 'store members' ? JSON.stringify(members) : first!.ask(question));
   expect(await hostMetrics('store', () => [{ ...first!, ask }, ...others]).obstacle()).toBe(obstacle);
+});
+
+it.each([
+  [[null, null], [undefined, null], null],
+  [[null, 'it is syncing'], [null, null], 'worker 2: it is syncing'],
+  [[null], ['it is warming up'], 'worker 1: it is warming up'],
+  [[null], [], null],
+])('a pod whose store nodes report %j and whose gateways report %j has the obstacle %j', async (store, gateway, obstacle) => {
+  expect(await podObstacleOf((role) => workersThatReply(...{ store, gateway }[role]))).toBe(obstacle);
 });

@@ -1,16 +1,14 @@
 /** The metrics ports of a host with several workers. Each serves the metrics and the health of all workers in one role. */
 import type { Role } from '@app/host';
-import { type MetricsPorts, MetricsText } from '@app/metrics';
+import { firstObstacle, type MetricsPorts, MetricsText } from '@app/metrics';
 import type { WorkerProcess } from './worker-process.js';
 
 type Worker = Pick<WorkerProcess, 'number' | 'start' | 'ask' | 'restartCount'>;
 
 export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<MetricsPorts, 'log'> {
-  const askAll = (what: 'metrics' | 'obstacle'): Promise<{ number: number; text: string | null | undefined }[]> =>
-    Promise.all(workers().map(async (worker) => ({ number: worker.number, text: await worker.ask(`${role} ${what}`) })));
   return {
     async metrics() {
-      const texts = (await askAll('metrics')).flatMap(({ number, text }) => (text ? { number, text } : []));
+      const texts = (await askAll(workers(), `${role} metrics`)).flatMap(({ number, text }) => (text ? { number, text } : []));
       // An empty response would count as a successful scrape, so no alert would fire for this host.
       if (texts.length === 0) throw new Error('no worker responds');
       const restarts = workers().map(({ number, restartCount }) => [{ worker: String(number) }, restartCount] as const);
@@ -21,16 +19,31 @@ export function hostMetrics(role: Role, workers: () => readonly Worker[]): Omit<
       );
       return mergedMetrics(texts) + String(own);
     },
-    /** Any gateway can serve any request, whereas each store node holds rows that the host's other workers lack. */
-    async obstacle() {
-      const [all, spares] = await Promise.all([askAll('obstacle'), role === 'store' ? sparesAmong(workers()) : undefined]);
-      const replies = all.filter(({ number }) => !spares?.includes(number));
-      const unready = replies.filter(({ text }) => text !== null);
-      const [first] = unready;
-      if (first === undefined || (role === 'gateway' && unready.length < replies.length)) return null;
-      return `worker ${first.number}: ${first.text ?? 'it does not respond'}`;
-    },
+    obstacle: () => obstacleOf(role, workers(), 'obstacle'),
   };
+}
+
+/** Returns why the host fails `/health/ready?scope=pod`, which covers both roles, or null. */
+export const podObstacleOf = (workersIn: (role: Role) => readonly Worker[]): Promise<string | null> =>
+  firstObstacle((['store', 'gateway'] as const).map((role) => () => obstacleOf(role, workersIn(role), 'pod obstacle')));
+
+const askAll = (
+  workers: readonly Worker[],
+  question: Parameters<Worker['ask']>[0],
+): Promise<{ number: number; text: string | null | undefined }[]> =>
+  Promise.all(workers.map(async (worker) => ({ number: worker.number, text: await worker.ask(question) })));
+
+/** Any gateway can serve any request, whereas each store node holds rows that the host's other workers lack. */
+async function obstacleOf(role: Role, workers: readonly Worker[], what: 'obstacle' | 'pod obstacle'): Promise<string | null> {
+  const [all, spares] = await Promise.all([
+    askAll(workers, `${role} ${what}`),
+    role === 'store' ? sparesAmong(workers) : undefined,
+  ]);
+  const replies = all.filter(({ number }) => !spares?.includes(number));
+  const unready = replies.filter(({ text }) => text !== null);
+  const [first] = unready;
+  if (first === undefined || (role === 'gateway' && unready.length < replies.length)) return null;
+  return `worker ${first.number}: ${first.text ?? 'it does not respond'}`;
 }
 
 /**

@@ -10,7 +10,7 @@ import { createLogger } from '@app/logging';
 import { serveMetrics } from '@app/metrics';
 import type { WorkerMessage, WorkerTerms } from '@app/runtime';
 import { UsageError } from '@app/terminal';
-import { hostMetrics } from './host-metrics.js';
+import { hostMetrics, podObstacleOf } from './host-metrics.js';
 import { Registration } from './registration.js';
 import { resize } from './resize.js';
 import { furtherWorkersOf, rolesIn, variablesOf } from './worker-layout.js';
@@ -48,8 +48,10 @@ export async function superviseWorkers(
   const { role, nodeId: node, zone, logLevel } = configurations[0]!;
   const log = createLogger({ role, node, zone }, logLevel);
   const supervisor = new Supervisor(first, variables, count, program, isUpgraded, log);
+  const podObstacle = (): Promise<string | null> => podObstacleOf((one) => supervisor.workersIn(one));
   for (const { role: served, metrics } of configurations)
-    if (metrics !== undefined) serveMetrics(metrics, { ...hostMetrics(served, () => supervisor.workersIn(served)), log });
+    if (metrics !== undefined)
+      serveMetrics(metrics, { ...hostMetrics(served, () => supervisor.workersIn(served)), podObstacle, log });
   process.on('SIGTERM', () => supervisor.stop('SIGTERM'));
   for (const event of ['SIGINT', 'disconnect']) process.on(event, () => supervisor.stop('SIGINT'));
 }

@@ -1,6 +1,7 @@
 /**
  * In production, commands cannot start or stop processes. To add a host, the command creates an invitation, and the host adds
- * itself once the operator has started it. To remove a host, the command revokes its keys, and the host exits.
+ * itself once the operator has started it. To remove a host, the command drains its gateway and revokes its keys,
+ * and the host exits.
  */
 import type { StoreReport } from '@app/admin-api';
 import type { ClusterDescription, CreatedInvitation, NamedProcess } from '@app/cluster-agent';
@@ -16,6 +17,7 @@ import type { MemberCommand } from '../supervisor-protocol.js';
 import { type ChangeWait, NO_RESPONSE, POLL_MS, waitForChange } from '../wait-for-change.js';
 import { changeMembers, type NodeLifecycle } from './change-members.js';
 import { beginJoin, deleteProcess, type NewNode, RESPONSE_TIMEOUT_MS } from './change-steps.js';
+import { drainGateways } from './drain-gateways.js';
 import { includes, type MembersState, newcomerIn, pollMembers, readMembers } from './read-members.js';
 
 /** How long to wait for a store node that the operator has just started, such as a new pod. */
@@ -100,12 +102,13 @@ class HostNodes implements NodeLifecycle {
   }
 
   /**
-   * Revokes the processes, and replaces the CA. The CA must be replaced because every store node knows the CA's private key, and
-   * because a revoked certificate would become valid again if the name of its process were reused.
+   * Drains and revokes the processes, and replaces the CA. The CA must be replaced because every store node knows its private key,
+   * and because a revoked certificate would become valid again if the name of its process were reused.
    */
   async #revoke(names: readonly string[]): Promise<void> {
     const { cluster, output } = this;
     const { tls, managesCertificates, isWaitingForZones } = await describe(cluster);
+    await drainGateways({ cluster, output }, names);
     for (const name of names) await deleteProcess(cluster, name);
     output.print(`revoked ${names.join(' and ')}`);
     if (tls !== 'off' && !managesCertificates)

@@ -47,6 +47,11 @@ export function findingsOf(survey: Survey): Finding[] {
 export const workerChangesOf = (survey: Survey): Finding[] =>
   workerFindings(survey).filter(({ process }) => survey.stores.get(process)?.isResizeCancelled !== true);
 
+/** Returns what `status --wait` still waits for although the verdict may be positive. */
+export const pendingOf = (survey: Survey): string | undefined =>
+  workerChangesOf(survey)[0]?.detail ??
+  [...survey.gateways].flatMap(([name, { draining }]) => (draining ? `${name} is shutting down` : []))[0];
+
 /** Lists the hosts that do not have their configured number of workers. */
 function workerFindings(survey: Survey): Finding[] {
   const { members = [] } = membershipOf(survey) ?? {};

@@ -4,7 +4,7 @@ import { ringOf, type Survival, type Token } from '@app/store';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ProcessRecord } from '../cluster-file.js';
-import { workerChangesOf } from './findings.js';
+import { pendingOf, workerChangesOf } from './findings.js';
 import { lastBackupLine, lastBackupOf, productionLines } from './process-table.js';
 import type { Survey } from './survey.js';
 import { stopVerdict, survivalVerdict, verdictLines } from './verdicts.js';
@@ -381,4 +381,11 @@ describe('a host with several workers', () => {
     expect(stopVerdict(surveyOf(silent('a1-w2')), ['b1']).ok).toBe(false);
     expect(summaryOf({ ...silent('b1'), survive: 'node' })).toBe('does not survive the loss of node a1 or node c1');
   });
+});
+
+it('status waits for a gateway that is shutting down, although the cluster would survive without it', () => {
+  const survey = surveyOf({});
+  const gateways = new Map(survey.gateways).set('gateway-a1', { ...survey.gateways.get('gateway-a1')!, draining: true });
+  expect(survivalVerdict({ ...survey, gateways }).ok).toBe(true);
+  expect([pendingOf(survey), pendingOf({ ...survey, gateways })]).toEqual([undefined, 'gateway-a1 is shutting down']);
 });

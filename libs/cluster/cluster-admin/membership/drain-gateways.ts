@@ -1,0 +1,26 @@
+import { pollProcesses, runningProcesses } from '../poll-processes.js';
+import { RESPONSE_TIMEOUT_MS, type StepPorts } from './change-steps.js';
+
+/**
+ * Waits until the named gateways and their workers have lost their clients, because a revoked gateway fails every request that it
+ * still receives. Skips a gateway that does not respond or cannot drain, such as one of an earlier release.
+ */
+export async function drainGateways({ cluster, output }: StepPorts, names: readonly string[]): Promise<void> {
+  const named = (await runningProcesses(cluster, 'gateway')).filter(({ name, workerOf = name }) =>
+    [name, workerOf].some((one) => names.includes(one)),
+  );
+  const states = await pollProcesses(cluster, named, 'state');
+  const responding = named.filter((_, at) => states[at] !== null);
+  if (responding.length === 0) return;
+  output.print(`draining ${responding.map(({ name }) => name).join(', ')}`);
+  const call = { method: 'POST', path: 'drain', timeoutMs: RESPONSE_TIMEOUT_MS } as const;
+  await Promise.all(
+    responding.map(async (gateway) => {
+      try {
+        while (!(await cluster.admin<{ readonly isDrained: boolean }>(gateway, call)).isDrained);
+      } catch (error) {
+        output.warn(`could not drain ${gateway.name}: ${(error as Error).message}`);
+      }
+    }),
+  );
+}
