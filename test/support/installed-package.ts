@@ -63,12 +63,13 @@ export async function installPackage(): Promise<InstalledPackage> {
 
 /**
  * Returns a project that has installed the package from the git URL of this clone.
+ * @param commit the commit to install; by default, the one that is checked out
  * @throws Error if npm cannot install it
  */
-export async function installFromGit(): Promise<InstalledPackage> {
+export async function installFromGit(commit?: string): Promise<InstalledPackage> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-installed-'));
   try {
-    return await installProject(directory, 'module', ['--allow-git=root', `git+file://${ROOT}`]);
+    return await installProject(directory, 'module', ['--allow-git=root', `git+file://${ROOT}${commit ? `#${commit}` : ''}`]);
   } catch (error) {
     rmSync(directory, { recursive: true, force: true });
     throw error;

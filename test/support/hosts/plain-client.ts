@@ -1,0 +1,87 @@
+/**
+ * A client that knows nothing about Triptych: it has one URL, sends no session or retry tokens, and never repeats a request. It sends at
+ * a fixed rate, however slowly the responses come.
+ */
+import type { FailedRequest } from '../failed-requests.js';
+import type { DeviceRequest } from '../recorded-devices.js';
+
+const USERS = Array.from({ length: 40 }, (_, index) => `plain-${index}`);
+const TIMEOUT_MS = 10_000;
+/** Lists stay this short, so that one page holds a whole list. */
+const FILMS_MAX = 10;
+
+export type Send = (path: string, request: DeviceRequest) => Promise<Response>;
+
+export interface Tally {
+  readonly sent: number;
+  readonly slowestMs: number;
+  readonly failures: readonly FailedRequest[];
+}
+
+export class PlainClient {
+  /** For each user, the films whose add was acknowledged and whose removal has not begun, oldest first. */
+  readonly #kept = new Map(USERS.map((user) => [user, [] as string[]]));
+  /** The films whose removal was acknowledged. A film is added only once, and to one list. */
+  readonly #removed = new Set<string>();
+  #count = 0;
+
+  constructor(
+    private readonly send: Send,
+    private readonly perSecond: number,
+  ) {}
+
+  /** Sends requests until `procedure` has ended, and waits for their responses. Half of the requests are writes. */
+  async during(procedure: () => Promise<unknown>): Promise<Tally> {
+    const failures: FailedRequest[] = [];
+    const durations: Promise<number>[] = [];
+    const timed = async (): Promise<number> => {
+      const fromMs = Date.now();
+      await this.#next().catch(({ message }: Error) => failures.push({ fromMs, toMs: Date.now(), what: message }));
+      return Date.now() - fromMs;
+    };
+    const timer = setInterval(() => durations.push(timed()), 1_000 / this.perSecond);
+    await procedure().finally(() => clearInterval(timer));
+    const slowestMs = Math.max(...(await Promise.all(durations)));
+    return { sent: durations.length, slowestMs, failures };
+  }
+
+  /** Reads every list, and describes each acknowledged write that it does not show. */
+  async lostWrites(): Promise<string[]> {
+    const lost: string[] = [];
+    for (const [user, kept] of this.#kept) {
+      const { items } = JSON.parse(await this.#request('GET', `${user}/favorites?limit=100`)) as { items: { filmId: string }[] };
+      const shown = items.map(({ filmId }) => filmId);
+      lost.push(...kept.filter((film) => !shown.includes(film)).map((film) => `${user} lost ${film}`));
+      lost.push(...shown.filter((film) => this.#removed.has(film)).map((film) => `${user} has the removed ${film}`));
+    }
+    return lost;
+  }
+
+  async #next(): Promise<void> {
+    const number = this.#count++;
+    const user = USERS[(number >> 1) % USERS.length]!;
+    const kept = this.#kept.get(user)!;
+    if (number % 2 === 0) await this.#request('GET', `${user}/favorites`);
+    else if (kept.length < FILMS_MAX) {
+      await this.#request('PUT', `${user}/favorites/film-${number}`);
+      kept.push(`film-${number}`);
+    } else {
+      const film = kept.shift()!;
+      await this.#request('DELETE', `${user}/favorites/${film}`);
+      this.#removed.add(film);
+    }
+  }
+
+  /** @throws Error unless the response is complete and has a 2xx status */
+  async #request(method: string, path: string): Promise<string> {
+    try {
+      const response = await this.send(`/v1/users/${path}`, { method, headers: {}, signal: AbortSignal.timeout(TIMEOUT_MS) });
+      const body = await response.text();
+      if (!response.ok) throw new Error(`${response.status} from ${response.headers.get('served-by')}: ${body.slice(0, 300)}`);
+      return body;
+    } catch (error) {
+      const { message, cause } = error as Error;
+      throw new Error(`${method} ${path}: ${cause instanceof Error ? cause.message : message}`, { cause: error });
+    }
+  }
+}
