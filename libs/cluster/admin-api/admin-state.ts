@@ -36,6 +36,8 @@ export interface StoreNodeState extends CommonState {
   readonly workers?: number;
   /** Whether an operator has cancelled the change to that number since the host started. Only the first worker reports this. */
   readonly isResizeCancelled?: boolean;
+  /** Why the members reject the change to that number until an operator intervenes, or null. Only the first worker reports this. */
+  readonly resizeObstacle?: string | null;
   readonly faults: 'on' | 'off';
   /** What recovery found at startup, including how the previous run ended. */
   readonly recovery: object;

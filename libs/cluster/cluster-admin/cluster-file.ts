@@ -45,6 +45,8 @@ export interface ProcessRecord extends PlannedProcess {
   readonly release?: string;
   /** Set for a further worker of a host: the name of the host's first process in the same role. */
   readonly workerOf?: string;
+  /** In production: set for an invited store node until its request to join has been granted. */
+  readonly isJoining?: true;
   /** In production: the `NAME@VERSION` of the team's program that a gateway ran when it last started. */
   readonly application?: string;
   /** In production: set if that program is an existing application, which does not serve the REST API. */

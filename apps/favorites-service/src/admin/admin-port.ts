@@ -16,6 +16,7 @@ import { markRoutes } from './mark-route.js';
 import { memberRoutes } from './member-routes.js';
 import { possibleLossRoute } from './possible-loss-route.js';
 import { regionRoutes } from './region-routes.js';
+import { ResizeObstacle } from './resize-obstacle.js';
 import { rowRoutes } from './row-route.js';
 import { reloadKeys } from './store-keys.js';
 
@@ -46,10 +47,11 @@ export class AdminPort implements OnApplicationShutdown {
   async #listen(): Promise<void> {
     const { running, options, agent } = this;
     const { configuration, release, adminToken, log } = options;
+    const resize = new ResizeObstacle(running.node);
     const routes = [
-      adminState(configuration, release, running, this.network.tls, this.health),
+      adminState(configuration, release, running, this.network.tls, this.health, resize),
       ...rowRoutes(running.node),
-      ...memberRoutes(running.node, configuration.region),
+      ...memberRoutes(running.node, configuration.region, resize),
       ...regionRoutes(running.node, configuration.tls?.mode === 'required'),
       possibleLossRoute(running.node),
       ...markRoutes(running),

@@ -7,6 +7,7 @@ import { diskSpaceOf, setAsideDirectories } from '@app/store/adapters';
 import type { RunningNode } from '@app/store/server';
 import { systemClock } from '@app/time';
 import type { TlsNetwork } from '@app/wire';
+import type { ResizeObstacle } from './resize-obstacle.js';
 
 export function adminState(
   configuration: StoreConfiguration,
@@ -14,6 +15,7 @@ export function adminState(
   { node, recovery, restorePoint, engine, purges, server, peerMessages, peerCalls }: RunningNode,
   network: TlsNetwork | null,
   monitor: Pick<ProcessMonitor, 'status'>,
+  resize: ResizeObstacle,
 ): AdminRoute {
   const { nodeId, zone, region, clusterId, replicationFactor, faults } = configuration;
   const channel = workerChannel();
@@ -43,6 +45,7 @@ export function adminState(
         replicationFactor,
         workers: channel?.count ?? 1,
         isResizeCancelled,
+        resizeObstacle: resize.reason,
         faults: faults ? 'on' : 'off',
         tls: network?.state() ?? null,
         draining: server.draining,

@@ -4,6 +4,7 @@ import { type AdminRoute, authorOf } from '@app/admin-api';
 import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';
 import { WORKERS_MAX } from '@app/environment';
 import { imbalancesOf, type ChangeAnswer, type MemberChange, type StoreNode } from '@app/store';
+import type { ResizeObstacle } from './resize-obstacle.js';
 
 /** How long to wait for a majority of the members to accept a change. */
 export const AGREEMENT_TIMEOUT_MS = 10_000;
@@ -35,7 +36,7 @@ const Request = z.strictObject({
   ifEpoch: z.int().optional(),
 });
 
-export function memberRoutes(node: StoreNode, region: string): AdminRoute[] {
+export function memberRoutes(node: StoreNode, region: string, resize?: ResizeObstacle): AdminRoute[] {
   const post: AdminRoute<{ change: MemberChange; by: string; ifEpoch?: number | undefined }> = {
     method: 'POST',
     path: 'members',
@@ -59,7 +60,12 @@ export function memberRoutes(node: StoreNode, region: string): AdminRoute[] {
         );
       // If the caller is a store node, keep `by`: the node acts for the operator who invited it, or for a user on its host.
       const author = caller.role === 'store' ? by : authorOf(caller, by);
-      return epochOf((settle) => node.members.change(change, author, AGREEMENT_TIMEOUT_MS, settle));
+      return epochOf((settle) =>
+        node.members.change(change, author, AGREEMENT_TIMEOUT_MS, (answer) => {
+          if (change.kind === 'workers' && change.node === node.id) resize?.record(answer);
+          settle(answer);
+        }),
+      );
     },
   };
   return [

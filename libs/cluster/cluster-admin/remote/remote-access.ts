@@ -44,11 +44,23 @@ export function fail(error: unknown): never {
 
 /** No supervisor watches these processes, so each one counts as running until a call to it fails. */
 function recordOf({ clusterId, replicationFactor, tls, processes }: ClusterDescription): ClusterRecord {
-  const started = processes.flatMap(({ name, role, zone, address, workerOf, program }): ProcessRecord[] => {
+  const started = processes.flatMap(({ name, role, zone, address, workerOf, program, join }): ProcessRecord[] => {
     const unknown = { region: '', dataDirectory: null, pid: null, since: '', exit: null };
     return address === null
       ? []
-      : [{ name, role, zone: zoneId(zone), ...address, state: 'running', ...unknown, ...(workerOf && { workerOf }), ...program }];
+      : [
+          {
+            name,
+            role,
+            zone: zoneId(zone),
+            ...address,
+            state: 'running',
+            ...unknown,
+            ...(workerOf && { workerOf }),
+            ...(join && { isJoining: true as const }),
+            ...program,
+          },
+        ];
   });
   // A host starts its workers itself.
   const neverStarted = processes.flatMap(({ name, role, zone, address, workerOf }) =>

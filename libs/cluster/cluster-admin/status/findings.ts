@@ -43,13 +43,24 @@ export function findingsOf(survey: Survey): Finding[] {
   ];
 }
 
+/** Lists the hosts that begin a membership change by themselves: to join the cluster, or to change their number of workers. */
+export function pendingChangesOf(survey: Survey): Finding[] {
+  const { members = [], next } = membershipOf(survey) ?? {};
+  const joins = survey.record.processes.flatMap(({ name, isJoining }) =>
+    isJoining && survey.stores.has(name) && ![...members, ...(next ?? [])].some(({ node }) => node === name)
+      ? { process: name, detail: `${name} is about to join`, remedy: null }
+      : [],
+  );
+  return [...workerChangesOf(survey), ...joins];
+}
+
 /** Lists the hosts that are still changing their number of workers. */
 export const workerChangesOf = (survey: Survey): Finding[] =>
   workerFindings(survey).filter(({ process }) => survey.stores.get(process)?.isResizeCancelled !== true);
 
 /** Returns what `status --wait` still waits for although the verdict may be positive. */
 export const pendingOf = (survey: Survey): string | undefined =>
-  workerChangesOf(survey)[0]?.detail ??
+  pendingChangesOf(survey)[0]?.detail ??
   [...survey.gateways].flatMap(([name, { draining }]) => (draining ? `${name} is shutting down` : []))[0];
 
 /** Lists the hosts that do not have their configured number of workers. */
@@ -57,7 +68,7 @@ function workerFindings(survey: Survey): Finding[] {
   const { members = [] } = membershipOf(survey) ?? {};
   return hostsIn(members).flatMap(({ node }) => {
     const count = 1 + workersIn(members, node).length;
-    const { workers = count, isResizeCancelled } = survey.stores.get(node) ?? {};
+    const { workers = count, isResizeCancelled, resizeObstacle } = survey.stores.get(node) ?? {};
     if (workers === count) return [];
     const change = `from ${count} to ${counted(workers, 'worker')}`;
     const [detail, remedy] = isResizeCancelled
@@ -65,7 +76,7 @@ function workerFindings(survey: Survey): Finding[] {
           `the change of ${node} ${change} was cancelled`,
           `the change begins again when ${node} restarts, unless you pass --workers ${count}`,
         ]
-      : [`${node} is changing ${change}`, `if this takes long, the log of ${node} says what it is waiting for`];
+      : [`${node} is changing ${change}`, resizeObstacle ?? `if this takes long, the log of ${node} says what it is waiting for`];
     return { process: node, detail, remedy };
   });
 }

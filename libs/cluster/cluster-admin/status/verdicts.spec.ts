@@ -189,6 +189,16 @@ describe('the verdict of ok-to-stop', () => {
     expect(stopLines(world, 'c1')).toEqual(['ok to stop c1']);
   });
 
+  it('waits for a host that is about to join, unless that host is down', () => {
+    const { record, gateways, stores } = surveyOf({});
+    const processes = [...record.processes, { ...processOf('a2', 'store'), isJoining: true as const }];
+    const current = new Map([...stores].map(([name, report]) => [name, { ...report, workers: 1 }]));
+    const down: Survey = { record: { ...record, processes }, gateways, stores: current };
+    const up = { ...down, stores: new Map(down.stores).set('a2', { notReadyReason: 'it has not joined' }) };
+    expect(stopVerdict(up, ['b1']).summary).toBe('not ok to stop b1: a2 is about to join');
+    expect([stopVerdict(up, ['a']).ok, stopVerdict(down, ['b1']).ok]).toEqual([true, true]);
+  });
+
   it('needs a quorum of both the old and the new replicas during a membership change', () => {
     const world: World = { next: ['a1', 'b1', 'c2'], faults: { c2: 'syncing' } };
     expect(stopLines(world, 'a1').at(-1)).toMatch(/^not ok/);
@@ -372,7 +382,14 @@ describe('a host with several workers', () => {
     expect(stopVerdict(pending, ['b1']).summary).toBe('not ok to stop b1: a1 is changing from 3 to 4 workers');
     expect([stopVerdict(pending, ['a1']).ok, stopVerdict(pending, ['gateway-b1']).ok]).toEqual([true, true]);
     expect(stopVerdict(wanting({ a1: 3, b1: 1, c1: 1 }), ['b1']).ok).toBe(true);
-    expect(stopVerdict(wanting({ a1: 4, b1: 2, c1: 1 }), ['b1']).ok, 'to revert its own change').toBe(true);
+    const both = wanting({ a1: 4, b1: 2, c1: 1 });
+    expect(stopVerdict(both, ['b1']).ok).toBe(false);
+    const stuck = { ...both, stores: new Map(both.stores).set('a1', { ...both.stores.get('a1'), resizeObstacle: 'a firewall' }) };
+    expect(stopVerdict(stuck, ['b1']), 'to revert its own change').toMatchObject({
+      ok: true,
+      findings: [{ remedy: 'a firewall' }],
+    });
+    expect(stopVerdict(stuck, ['c1']).ok).toBe(false);
     expect(stopVerdict(wanting({ a1: 4, b1: 1, c1: undefined }), ['c1']).ok, 'c1 awaits its upgrade').toBe(true);
   });
 

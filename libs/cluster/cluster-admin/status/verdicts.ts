@@ -4,7 +4,7 @@ import { checkLayout, type Survival } from '@app/store';
 import { UsageError } from '@app/terminal';
 import { apiGatewaysOf, applicationsOf } from './applications.js';
 import { cassandraRingOf, hasGateways, type OutageCheck, outageCheckOf } from './availability.js';
-import { type Finding, findingsOf, workerChangesOf } from './findings.js';
+import { type Finding, findingsOf, pendingChangesOf } from './findings.js';
 import { catchUpProblem, gatewayFault, storeFault } from './process-faults.js';
 import { membershipOf, type Survey } from './survey.js';
 
@@ -137,16 +137,18 @@ function applicationsInterrupted(
 }
 
 /**
- * A host begins its change of workers by itself, and needs both other zones until the change has ended. The change cannot begin
- * while a store node is down or runs a release without workers, so stopping such a node must remain possible. So must
- * stopping a host whose own change is stuck.
+ * A host begins to join or to change its workers by itself, and needs both other zones until that change has ended. A change of workers
+ * cannot begin while a store node is down or runs a release without workers, so stopping such a node must remain possible. If the
+ * changes of several hosts are stuck, it must also be possible to revert them one by one.
  */
 function imminentChange(survey: Survey, stopping: readonly string[]): string | null {
   const members = membershipOf(survey)?.members ?? [];
   if (!members.some(({ node }) => stopping.includes(node))) return null;
   if (members.some(({ node }) => survey.stores.get(node)?.workers === undefined)) return null;
-  const changes = workerChangesOf(survey);
-  return changes.some(({ process }) => stopping.includes(process)) ? null : (changes[0]?.detail ?? null);
+  const changes = pendingChangesOf(survey);
+  const isReverting = changes.some(({ process }) => stopping.includes(process));
+  const mayBegin = ({ process }: Finding): boolean => !(isReverting && survey.stores.get(process)?.resizeObstacle);
+  return changes.find((change) => !stopping.includes(change.process) && mayBegin(change))?.detail ?? null;
 }
 
 function survivalOf(survey: Survey): Survival {
