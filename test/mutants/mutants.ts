@@ -2,6 +2,7 @@ import { ABANDONED_WRITE_MUTANTS } from './abandoned-write-mutants.js';
 import { BACKUP_MUTANTS } from './backup-mutants.js';
 import { BATCH_MUTANTS } from './batch-mutants.js';
 import { CACHE_MUTANTS } from './cache-mutants.js';
+import { CONTROL_PLANE_MUTANTS } from './control-plane-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
 import { DNS_MUTANTS } from './dns-mutants.js';
 import { ERASURE_MUTANTS } from './erasure-mutants.js';
@@ -51,4 +52,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...CACHE_MUTANTS,
   ...DNS_MUTANTS,
   ...ABANDONED_WRITE_MUTANTS,
+  ...CONTROL_PLANE_MUTANTS,
 ];

@@ -29,6 +29,8 @@ export interface TestClusterOptions {
   readonly zones?: readonly string[];
   readonly nodesPerZone?: number;
   readonly replicationFactor?: number;
+  /** The loss that the cluster must survive. Default: nothing. */
+  readonly survive?: Membership['survive'];
   /** Number of peers to which a node reports its log position. At least 3. */
   readonly witnesses?: number;
   /** Overrides for the storage engines. */
@@ -119,6 +121,7 @@ export class TestMachines {
     zones = ['a', 'b', 'c'],
     nodesPerZone = 1,
     replicationFactor = 3,
+    survive = 'nothing',
     witnesses,
     settings = {},
     tablesOf = () => undefined,
@@ -149,7 +152,7 @@ export class TestMachines {
         weight: 1,
       })),
     );
-    this.founding = initialMembership(members, replicationFactor, 'nothing');
+    this.founding = initialMembership(members, replicationFactor, survive);
     for (const member of members) this.#machines.set(member.node, new Machine(member, this.clock, this.random));
     for (const name of this.#machines.keys()) this.start(name);
     // New nodes start serving once their witnesses have recorded them, which takes a few milliseconds.
@@ -390,10 +393,14 @@ export class TestMachines {
     let number = 1;
     while (this.#machines.has(`${zone}${number}`) || this.#discarded.has(`${zone}${number}`)) number++;
     const name = `${zone}${number}`;
-    const member: RingMember = { node: nodeId(name), zone: zoneId(`zone-${zone}`), region: 'local', host: name, port: 1, weight };
-    this.#machines.set(name, new Machine(member, this.clock, this.random));
+    this.addMachine({ node: nodeId(name), zone: zoneId(`zone-${zone}`), region: 'local', host: name, port: 1, weight });
     this.start(name);
     return name;
+  }
+
+  /** Adds a machine with an empty disk, without starting its node. */
+  addMachine(member: RingMember): void {
+    this.#machines.set(member.node, new Machine(member, this.clock, this.random));
   }
 
   /** Returns the node's entry for the member list, even if it has not joined yet. */
