@@ -1,6 +1,6 @@
 /** The simulator's faults must do harm, or surviving them would prove nothing. */
 import { TriptychError } from '@app/contracts';
-import { NEVER } from 'rxjs';
+import { NEVER, Subscription } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { testCluster } from './test-cluster.js';
 import { GOOD_LINK } from './sim-network.js';
@@ -86,6 +86,19 @@ describe('links', () => {
     expect(cluster.network.openCalls).toBeGreaterThan(0);
     cluster.crash('a1');
     cluster.advance(20_000);
+    expect(cluster.network.openCalls).toBe(0);
+  });
+
+  it('count a failed call that its caller still holds, until that caller dies', () => {
+    const cluster = testCluster();
+    for (const name of cluster.nodes) cluster.node(name).stop();
+    cluster.isolate('a1');
+    // A node holds a call in this way while it catches up with the epoch of its peer.
+    const holder = Object.assign(new Subscription(), { next() {}, error() {}, complete() {} });
+    cluster.network.call('a1', 'b1', 'any', {}, cluster.context()).subscribe(holder);
+    cluster.advance(20_000);
+    expect(cluster.network.openCalls).toBe(1);
+    cluster.crash('a1');
     expect(cluster.network.openCalls).toBe(0);
   });
 });

@@ -48,7 +48,8 @@ export class SimNetwork {
   readonly #stalled = new Map<string, Backlog>();
   readonly #links = new Map<string, LinkQuality>();
   readonly #stopped = new Map<string, Backlog>();
-  #openCalls = 0;
+  /** Returns, for each call that has not been unsubscribed, whether it still counts. */
+  readonly #openCalls = new Set<() => boolean>();
   #held: (() => void)[] = [];
 
   constructor(
@@ -120,7 +121,7 @@ export class SimNetwork {
 
   /** Number of calls in flight, for leak tests. */
   get openCalls(): number {
-    return this.#openCalls;
+    return [...this.#openCalls].filter((counts) => counts()).length;
   }
 
   /** Delivers the messages held back, in the order in which they were sent. */
@@ -203,9 +204,11 @@ export class SimNetwork {
       this.#send({ from, to, kind: kindOf(payload, pattern), isReply: false }, deliver);
       const late = (): void => this.#awake(from, () => fail('WIRE_DEADLINE'));
       const cancelDeadline = this.clock.after(Math.max(0, context.deadlineMs - this.clock.monotonicMs()), late);
-      this.#openCalls++;
+      // A process that dies after the deadline can no longer unsubscribe.
+      const counts = (): boolean => !isOver() || this.clock.monotonicMs() < context.deadlineMs;
+      this.#openCalls.add(counts);
       return () => {
-        this.#openCalls--;
+        this.#openCalls.delete(counts);
         cancelDeadline();
         for (const answer of running) answer.unsubscribe();
       };
