@@ -17,6 +17,8 @@ export interface RemoteListener {
   readonly key: string;
   /** Returns whether the peer has a known key. Other peers get only a few seconds in which to enroll. */
   isKnown(socket: TLSSocket): boolean;
+  /** Accepts TLS from the other processes of the host, too. Returns a function that stops accepting. */
+  readonly listenLocally?: (port: number, accept: (socket: Socket) => void) => (() => void) | undefined;
 }
 
 export interface AdminListener {
@@ -40,9 +42,15 @@ export async function listenAdmin(server: FastifyInstance, port: number, remote:
   }
   await server.ready();
   const sockets = new Set<Socket>();
-  const accept = acceptor(server, remote);
+  const handle = acceptor(server, remote);
+  const accept = (socket: Socket): void => {
+    sockets.add(socket.once('close', () => sockets.delete(socket)));
+    handle(socket);
+  };
+  let closeLocal: (() => void) | undefined;
   const listeners: Server[] = [];
   const close = async (): Promise<void> => {
+    closeLocal?.();
     for (const listener of listeners) listener.close();
     for (const socket of sockets) socket.destroy();
     await server.close();
@@ -50,10 +58,7 @@ export async function listenAdmin(server: FastifyInstance, port: number, remote:
   let bound = port;
   try {
     for (const host of INCLUDES_LOOPBACK.has(remote.host) ? [remote.host] : [remote.host, ADMIN_HOST]) {
-      const listener = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_AFTER_MS }, (socket) => {
-        sockets.add(socket.once('close', () => sockets.delete(socket)));
-        accept(socket);
-      });
+      const listener = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_AFTER_MS }, accept);
       listener.maxConnections = CONNECTIONS_MAX;
       await once(listener.listen({ host, port: bound }), 'listening');
       listeners.push(listener);
@@ -66,6 +71,7 @@ export async function listenAdmin(server: FastifyInstance, port: number, remote:
     await close();
     throw error;
   }
+  closeLocal = remote.listenLocally?.(bound, accept);
   return { port: bound, close };
 }
 

@@ -4,13 +4,15 @@
  */
 import { once } from 'node:events';
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { Agent, request as httpsRequest, type RequestOptions } from 'node:https';
+import { Agent, type AgentOptions, request as httpsRequest, type RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { createSecureContext, type TLSSocket } from 'node:tls';
 import { type CertifiedKey, fingerprintOf } from '@app/certificates';
 import { ERRORS, type ErrorCode, knownReasonCode, TriptychError } from '@app/contracts';
 import { type Address, textOfAddresses } from '@app/environment';
+import type { LocalSockets } from '@app/runtime';
 
 export interface AdminCall {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -58,15 +60,34 @@ export function peerKeyOf(socket: TLSSocket): string {
   return peerKeys.get(socket)!;
 }
 
+/** Prefers the Unix socket of a port. TLS runs over it too, because the keys identify both ends. */
+class HostAgent extends Agent {
+  constructor(
+    private readonly localSockets: LocalSockets | undefined,
+    options: AgentOptions,
+  ) {
+    super(options);
+  }
+
+  override createConnection(options: RequestOptions, created?: (error: null, stream: Duplex) => void): Duplex | null | undefined {
+    const socket = this.localSockets?.connect({ host: options.host!, port: Number(options.port) });
+    if (!socket) return super.createConnection(options);
+    const secure = (over: object): void => created!(null, super.createConnection({ ...options, ...over })!);
+    const failed = (): void => secure({});
+    socket.once('error', failed).once('connect', () => secure({ socket: socket.off('error', failed) }));
+    return undefined;
+  }
+}
+
 export class AdminClient {
   /** The fingerprint of this client's key. */
   readonly key: string;
   readonly #agent: Agent;
   #isClosed = false;
 
-  constructor({ certificate, key }: CertifiedKey) {
+  constructor({ certificate, key }: CertifiedKey, sockets?: LocalSockets) {
     this.key = fingerprintOf(certificate);
-    this.#agent = new Agent({
+    this.#agent = new HostAgent(sockets, {
       // Given a key, Node would parse it again for every connection.
       secureContext: createSecureContext({ cert: certificate, key, minVersion: 'TLSv1.3' }),
       ...{ keepAlive: true, timeout: IDLE_MS },

@@ -2,6 +2,8 @@
 import { hostname } from 'node:os';
 import { secretsIn } from '@app/admin-api';
 import type { Address, GatewayConfiguration, StoreConfiguration, TlsMode } from '@app/environment';
+import type { LocalSockets } from '@app/runtime';
+import { hostSockets } from './host-sockets.js';
 import type { ProcessAddress, ProcessRole, Program } from './state-keys.js';
 
 export interface AgentOptions {
@@ -14,6 +16,8 @@ export interface AgentOptions {
   readonly replicationFactor: number;
   /** Where other processes reach this one. */
   readonly address: ProcessAddress;
+  /** Where the other processes of this host reach this one. Default: at `address`. */
+  readonly sockets?: LocalSockets | undefined;
   /** The Unix time at which the OS process started. It distinguishes this process from a copy that has the same key. */
   readonly startedAtMs: number;
   /** Absent for Triptych's own programs. */
@@ -55,6 +59,7 @@ export function agentOptionsOf(
     seeds: agent.seeds,
     managesCertificates: agent.managesCertificates,
     address: { host: advertised, port, adminPort, ...(metrics && { metricsPort: metrics.port }) },
+    sockets: hostSockets(agent.directory, role, advertised),
     startedAtMs: performance.timeOrigin,
     listenHost: host,
     tls: tls?.mode ?? 'off',

@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { type CertifiedKey, fingerprintOf, newCredential } from '@app/certificates';
 import { replaceFile } from '@app/files';
+import type { LocalSockets } from '@app/runtime';
 import { type Clock, type Random, systemClock, systemRandom } from '@app/time';
 import { AdminClient } from './admin-client.js';
 
@@ -30,7 +31,7 @@ export interface AgentPorts {
   readonly newCredential: (nowMs: number) => CertifiedKey;
   readonly fingerprintOf: (certificate: string) => string;
   /** Returns a client that calls admin ports with this credential. */
-  readonly clientOf: (credential: CertifiedKey) => AdminCaller;
+  readonly clientOf: (credential: CertifiedKey, sockets?: LocalSockets) => AdminCaller;
 }
 
 export const systemFiles: AgentFiles = {
@@ -54,5 +55,5 @@ export const systemPorts: AgentPorts = {
   files: systemFiles,
   newCredential,
   fingerprintOf,
-  clientOf: (credential) => new AdminClient(credential),
+  clientOf: (credential, sockets) => new AdminClient(credential, sockets),
 };

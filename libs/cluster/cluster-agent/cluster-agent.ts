@@ -91,7 +91,7 @@ export class ClusterAgent {
     this.#openedAtMs = clock.monotonicMs();
     // A process with seeds can enroll again, so it may start with an empty state if state.json is missing or damaged.
     this.state = openState(directory, clock, { mayStartEmpty: options.seeds.length > 0, files });
-    this.#client = clientOf(credential);
+    this.#client = clientOf(credential, options.sockets);
     const context = { options, state: this.state, client: this.#client, log, clock, random };
     this.#pulls = new StatePulls(context);
     this.#pushes = new StatePushes(context);

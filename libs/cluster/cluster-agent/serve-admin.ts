@@ -76,7 +76,16 @@ export function serveAdmin(own: readonly AdminRoute[], { port, agent, ...ports }
   const server = adminServer(routes, { ...ports, audit, onCall, callerOf: callerOfRequest });
   if (isStore) server.server.on('connect', (request, socket, head) => openTunnel(agent, request.url ?? '', socket, head));
   const isKnown = (socket: TLSSocket): boolean => callerWith(agent.state, peerKeyOf(socket)).role !== 'anonymous';
-  return listenAdmin(server, port, { ...agent.credential, host: agent.options.listenHost, isKnown });
+  const { listenHost: host, sockets } = agent.options;
+  const failed = ({ message }: Error): void =>
+    ports.log.warn(
+      { reason: message },
+      'cannot create a Unix socket; the processes of this host must reach its advertised address',
+    );
+  return listenAdmin(server, port, {
+    ...{ ...agent.credential, host, isKnown },
+    listenLocally: (bound, accept) => sockets?.listen(bound, accept, failed),
+  });
 }
 
 /**

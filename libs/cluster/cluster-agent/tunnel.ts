@@ -24,7 +24,8 @@ export function openTunnel(agent: ClusterAgent, destination: string, socket: Dup
   const failed = (): void => reject('502 Bad Gateway');
   // A host cannot always reach its own advertised address.
   const { name, listenHost } = agent.options;
-  const host = store.name !== name ? store.address.host : /^[0.:]+$/.test(listenHost) ? '127.0.0.1' : listenHost;
+  const isOwn = (store.workerOf ?? store.name) === (state.get(`process/${name}`)?.workerOf ?? name);
+  const host = !isOwn ? store.address.host : /^[0.:]+$/.test(listenHost) ? '127.0.0.1' : listenHost;
   const upstream = connect({ host, port: store.address.port, noDelay: true }, () => {
     socket.write('HTTP/1.1 200 OK\r\n\r\n');
     upstream.off('error', failed).write(head);

@@ -1,5 +1,6 @@
 export { concurrently } from './concurrently.js';
 export { saveMemoryWhenIdle } from './idle-memory.js';
+export { LocalSockets } from './local-sockets.js';
 export { nodeVersionProblem, requireRecentNode } from './node-version.js';
 export { releaseIn } from './release.js';
 export { ignoreHangUps, onStopSignals, STOP_SIGNALS } from './stop-signals.js';

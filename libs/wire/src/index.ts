@@ -8,6 +8,7 @@ export type { Peer, WireIdentity } from './handshake.js';
 export { LinkFaults, type LinkFault, type LinkRule, type SlowLink } from './link-faults.js';
 export type { WireHandler, WireReport } from './wire-handler.js';
 export { tlsNetwork, type TlsNetwork, type TlsNetworkOptions, type TlsState } from './adapters/tls-network.js';
+export { withLocalSockets } from './adapters/local-network.js';
 export { certificateProblem } from './adapters/certificate-problem.js';
 export { plainSockets, tcpNetwork, type SocketFactory } from './adapters/tcp-channel.js';
 export { sumOfAccounts, type CallAccount, type CallCounts, type CallInFlight, type PatternCalls } from './wire-calls.js';

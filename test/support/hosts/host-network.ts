@@ -102,6 +102,14 @@ export class HostNetwork {
     return this.bridge.shell(`nft add rule bridge faults firewall ${this.#between(from, to)} ${others} drop`);
   }
 
+  /** From now on, the host's packets to its own address are silently dropped, as they are behind NAT without hairpin. */
+  dropHairpin(host: Host): Promise<void> {
+    return host.shell(`
+      nft add table ip hairpin
+      nft add chain ip hairpin input '{ type filter hook input priority 0; }'
+      nft add rule ip hairpin input iifname lo ip daddr 192.0.2.0/24 drop`);
+  }
+
   heal(): Promise<void> {
     return this.bridge.shell('nft flush chain bridge faults forward');
   }

@@ -3,7 +3,7 @@ import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { InvariantViolation } from '@app/contracts';
 import { ConnectionLog } from '@app/logging';
 import { systemClock } from '@app/time';
-import { tlsNetwork, type TlsNetwork, type WireReport } from '@app/wire';
+import { tcpNetwork, tlsNetwork, type TlsNetwork, type WireNetwork, type WireReport, withLocalSockets } from '@app/wire';
 import { Inject, Injectable } from '@nestjs/common';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 
@@ -12,6 +12,8 @@ import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options
 export class NodeNetwork {
   /** Null if TLS is off. */
   readonly tls: TlsNetwork | null;
+  /** The network for connections within this cluster. */
+  readonly wire: WireNetwork;
   readonly connections: ConnectionLog;
   readonly #regions = new Map<string, TlsNetwork>();
 
@@ -21,6 +23,7 @@ export class NodeNetwork {
   ) {
     const { tls } = options.configuration;
     this.tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });
+    this.wire = withLocalSockets(this.tls ?? tcpNetwork(), agent?.options.sockets);
     agent?.tlsChanges$.subscribe(() => [this.tls, ...this.#regions.values()].forEach((network) => network?.reload()));
     this.connections = new ConnectionLog(options.log, systemClock);
   }

@@ -22,7 +22,7 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
   async create(): Promise<StartNodeOptions> {
     const { configuration, release, tracing, log, signal } = this.options;
     const { nodeId: node, wirePort: port, dataDirectory: directory, durability } = configuration;
-    const { tls, connections } = this.network;
+    const { tls, wire, connections } = this.network;
     const clock = this.faults.injectable?.clock ?? systemClock;
     this.#checkLayout();
     const opened = this.#openStorage(clock);
@@ -40,7 +40,7 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
       opened,
       clock,
       release: release ?? undefined,
-      network: tls ?? undefined,
+      network: wire,
       ...(tls && { regionNetworkOf: (clusterId) => this.network.tlsTo(clusterId) }),
       tracing: tracing ?? undefined,
       faults: this.faults.injectable?.links,

@@ -19,7 +19,7 @@ import { followSettings, LiveSettings } from '@app/settings';
 import { processIdentity } from '@app/store';
 import type { LocalNode } from '@app/store-client';
 import { systemClock, systemRandom } from '@app/time';
-import { LinkFaults, tcpNetwork, tlsNetwork, type TlsNetwork, type TlsState } from '@app/wire';
+import { LinkFaults, tcpNetwork, tlsNetwork, type TlsNetwork, type TlsState, withLocalSockets } from '@app/wire';
 import { LOCAL_NODE, LOG, type Log, ProcessName, TRACING } from '../tokens.js';
 import { afterFirstCertificate } from './first-certificate.js';
 import { FirstSettings } from './first-settings.js';
@@ -64,7 +64,7 @@ export class ClusterConnection implements StoreConnection, OnModuleInit, OnAppli
     agent?.tlsChanges$.subscribe(() => this.reloadTls());
     this.connections = new ConnectionLog(log, systemClock);
     this.cache = gatewayCache(options, log);
-    const network = this.#tls ?? tcpNetwork();
+    const network = withLocalSockets(this.#tls ?? tcpNetwork(), agent?.options.sockets);
     const link = {
       network: agent?.awaitsCertificate ? afterFirstCertificate(network, agent) : network,
       onConnection: this.connections.outgoing,

@@ -42,7 +42,7 @@ export class Registration {
     try {
       for (const { key, address, ...store } of [...stores.filter(isOwn), ...stores.filter((one) => !isOwn(one))]) {
         // A host cannot always reach its own advertised address.
-        const host = (store.workerOf ?? store.name) === identity.name ? '127.0.0.1' : address.host;
+        const host = isOwn({ name: store.workerOf ?? store.name }) ? '127.0.0.1' : address.host;
         try {
           return await client.call<T>({ host, port: address.adminPort, isTrusted: (shown) => shown === key }, call);
         } catch (error) {

@@ -31,14 +31,17 @@ export class TlsChannel extends TcpChannel {
   /** Undefined if the cluster's CA did not sign the peer's certificate. Such a peer is accepted only when TLS is optional. */
   get certificate(): PeerCertificate | undefined {
     if (!this.#tls.authorized) return undefined;
-    const shown = this.shown();
-    // Node 20 lacks `validToDate`.
-    const validUntilMs = shown === undefined ? 0 : Math.min(Date.parse(shown.validTo), Date.parse(this.own.validTo));
-    return { uris: urisOf(shown), validUntilMs };
+    return peerCertificateOf(this.shown(), this.own);
   }
 }
 
-abstract class Delegating implements ByteChannel {
+export function peerCertificateOf(shown: X509Certificate | undefined, own: X509Certificate): PeerCertificate {
+  // Node 20 lacks `validToDate`.
+  const validUntilMs = shown === undefined ? 0 : Math.min(Date.parse(shown.validTo), Date.parse(own.validTo));
+  return { uris: urisOf(shown), validUntilMs };
+}
+
+export abstract class Delegating implements ByteChannel {
   protected abstract readonly channel: ByteChannel | null;
   abstract destroy(): void;
 

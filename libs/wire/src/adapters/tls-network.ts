@@ -9,16 +9,16 @@
  *
  * Both kinds of connection share one port. TLS starts with the byte 22, and plaintext with 0, the first byte of HELLO's length.
  */
-import type { X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { connect as connectSocket, createServer, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { disableFastApiCalls } from '@app/runtime';
 import type { Clock } from '@app/time';
-import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
+import type { ByteChannel, ChannelEvents, PeerCertificate, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 import { refusal } from '../handshake.js';
 import { afterThisTurn, listening, TcpChannel } from './tcp-channel.js';
-import { EitherChannel, PendingChannel, TlsChannel } from './tls-channels.js';
+import { EitherChannel, peerCertificateOf, PendingChannel, TlsChannel } from './tls-channels.js';
 import { TlsConnections } from './tls-connections.js';
 import { authorityName, TlsFiles, urisOf, type TlsCredentials } from './tls-files.js';
 import { ArrivedTls } from './tls-server.js';
@@ -69,6 +69,35 @@ export function tlsNetwork(options: TlsNetworkOptions): TlsNetwork {
   // See `tcpNetwork`.
   disableFastApiCalls();
   return new TlsSockets(options);
+}
+
+/** The certificates of a network, for connections that exchange them without TLS (local-network.ts). */
+export interface LocalTrust {
+  /** This process's certificate, in DER format. */
+  readonly own: Buffer;
+  /** Returns null unless the certificate is valid now, and a trusted CA has signed it directly. */
+  readonly check: (shown: Buffer) => TrustedPeer | null;
+}
+
+export interface TrustedPeer {
+  readonly certificate: PeerCertificate | undefined;
+  /** Applies revocations and changes of the CA to the connection, from now until it closes. */
+  watch(socket: Socket, events: ChannelEvents): void;
+}
+
+/** Returns null for a network without TLS. */
+export const localTrustOf = (network: WireNetwork): LocalTrust | null =>
+  network instanceof TlsSockets ? network.localTrust() : null;
+
+function trustedCertificate(der: Buffer, authorities: readonly X509Certificate[]): X509Certificate | null {
+  const isCurrent = ({ validFrom, validTo }: X509Certificate): boolean =>
+    Date.parse(validFrom) <= Date.now() && Date.now() < Date.parse(validTo);
+  try {
+    const shown = new X509Certificate(der);
+    return isCurrent(shown) && authorities.some((ca) => isCurrent(ca) && shown.verify(ca.publicKey)) ? shown : null;
+  } catch {
+    return null;
+  }
 }
 
 interface TlsSession {
@@ -155,6 +184,21 @@ class TlsSockets implements TlsNetwork {
       issuer: authorityName(certificate.issuer),
       authorities: authorities.map(({ subject }) => authorityName(subject)),
       issuersInUse: this.#connections.issuers(),
+    };
+  }
+
+  localTrust(): LocalTrust {
+    const credentials = this.#files.current;
+    return {
+      own: credentials.certificate.raw,
+      check: (shown) => {
+        const peer = trustedCertificate(shown, credentials.authorities);
+        if (peer === null) return null;
+        return {
+          certificate: peerCertificateOf(peer, credentials.certificate),
+          watch: (socket, events) => this.#connections.add({ socket, events, credentials, peer }),
+        };
+      },
     };
   }
 
