@@ -96,6 +96,20 @@ export class HostNetwork {
     return this.bridge.shell(`nft add rule bridge faults forward ${this.#between(from, to)} 'tcp flags & syn == 0' drop`);
   }
 
+  async useJumboFrames(...hosts: Host[]): Promise<void> {
+    for (const host of hosts) {
+      await this.bridge.shell(`ip link set port${this.#hosts.indexOf(host)} mtu 9000`);
+      // With segmentation offload, the bridge would see packets that are larger than the MTU.
+      await host.shell('ip link set eth0 mtu 9000 gso_max_segs 1');
+    }
+  }
+
+  /** Silently drops the packets between two groups of hosts that are larger than `maxBytes`, until `heal`. */
+  async dropLargePackets(left: readonly Host[], right: readonly Host[], maxBytes: number): Promise<void> {
+    for (const between of [this.#between(left, right), this.#between(right, left)])
+      await this.bridge.shell(`nft add rule bridge faults forward ${between} 'meta length > ${maxBytes}' drop`);
+  }
+
   /** From now on, the hosts in `from` can connect only to these TCP ports of the hosts in `to`. */
   allowOnly(from: readonly Host[], to: readonly Host[], ports: readonly number[]): Promise<void> {
     const others = `'tcp flags & (syn | ack) == syn tcp dport != { ${ports.join(', ')} }'`;

@@ -49,7 +49,7 @@ export class AdminPort implements OnApplicationShutdown {
     const { configuration, release, adminToken, log } = options;
     const resize = new ResizeObstacle(running.node);
     const routes = [
-      adminState(configuration, release, running, this.network.tls, this.health, resize),
+      adminState(configuration, release, running, this.network, this.health, resize),
       ...rowRoutes(running.node),
       ...memberRoutes(running.node, configuration.region, resize),
       ...regionRoutes(running.node, configuration.tls?.mode === 'required'),

@@ -6,14 +6,14 @@ import { lastBackupMs } from '@app/store';
 import { diskSpaceOf, setAsideDirectories } from '@app/store/adapters';
 import type { RunningNode } from '@app/store/server';
 import { systemClock } from '@app/time';
-import type { TlsNetwork } from '@app/wire';
+import type { NodeNetwork } from '../node/node-network.js';
 import type { ResizeObstacle } from './resize-obstacle.js';
 
 export function adminState(
   configuration: StoreConfiguration,
   release: string | null,
   { node, recovery, restorePoint, engine, purges, server, peerMessages, peerCalls }: RunningNode,
-  network: TlsNetwork | null,
+  { tls, blackHoles }: Pick<NodeNetwork, 'tls' | 'blackHoles'>,
   monitor: Pick<ProcessMonitor, 'status'>,
   resize: ResizeObstacle,
 ): AdminRoute {
@@ -36,6 +36,12 @@ export function adminState(
       '`hints.targets.NAME.waitingCount`, and `membership.features` with the `active` and `waiting` features.',
     handle: (): Current<StoreNodeState> => {
       const { peers, ...store } = node.stats();
+      // The failure detector's messages are small, so it sees a peer behind a black hole as up most of the time.
+      const lost = blackHoles?.peers ?? [];
+      const behind = store.membership.members.filter(
+        ({ node: name, workerOf = name }) => name in peers && lost.includes(workerOf),
+      );
+      const down = Object.fromEntries(behind.map(({ node: name }) => [name, { ...peers[name]!, state: 'down' as const }]));
       return {
         node: nodeId,
         release,
@@ -47,7 +53,7 @@ export function adminState(
         isResizeCancelled,
         resizeObstacle: resize.reason,
         faults: faults ? 'on' : 'off',
-        tls: network?.state() ?? null,
+        tls: tls?.state() ?? null,
         draining: server.draining,
         ...monitor.status(),
         wallMs: systemClock.wallMs(),
@@ -65,7 +71,7 @@ export function adminState(
           served: server.account(),
           made: peerCalls(),
         },
-        peers,
+        peers: { ...peers, ...down },
       };
     },
   };

@@ -53,12 +53,12 @@ export class HealthService {
   #start(): void {
     const { running, options } = this;
     const { configuration, log, die } = options;
-    const { tls: network, connections } = this.network;
+    const { tls: network, connections, blackHoles } = this.network;
     const joinObstacle = (): string | null => this.membership.joinObstacle;
     this.#monitor = storeMonitor({
       running,
       joinObstacle,
-      otherProblems: () => [...this.backups.problems(), ...(this.agent?.problems() ?? [])],
+      otherProblems: () => [...this.backups.problems(), ...(this.agent?.problems() ?? []), ...(blackHoles?.problems() ?? [])],
       zone: configuration.zone,
       network,
       connections,
@@ -69,6 +69,7 @@ export class HealthService {
     const unwatch = watchStorage({ engine: running.engine, directory: configuration.dataDirectory, isFull, log, die });
     this.transport.onDraining(() => {
       unwatch();
+      blackHoles?.stop();
       this.#monitor.stop();
     });
   }

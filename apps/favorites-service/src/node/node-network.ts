@@ -1,10 +1,20 @@
 import path from 'node:path';
 import { CLUSTER_AGENT, type ClusterAgent } from '@app/cluster-agent';
 import { InvariantViolation } from '@app/contracts';
+import { isLoopback } from '@app/environment';
 import { ConnectionLog } from '@app/logging';
 import { systemClock } from '@app/time';
-import { tcpNetwork, tlsNetwork, type TlsNetwork, type WireNetwork, type WireReport, withLocalSockets } from '@app/wire';
+import {
+  type ConnectionEvent,
+  tcpNetwork,
+  tlsNetwork,
+  type TlsNetwork,
+  type WireNetwork,
+  type WireReport,
+  withLocalSockets,
+} from '@app/wire';
 import { Inject, Injectable } from '@nestjs/common';
+import { BlackHoles } from '../health/black-holes.js';
 import { STORE_NODE_OPTIONS, type StoreNodeOptions } from '../store-node-options.js';
 
 /** Loads the node's certificates, and logs the events of its connections. */
@@ -15,17 +25,32 @@ export class NodeNetwork {
   /** The network for connections within this cluster. */
   readonly wire: WireNetwork;
   readonly connections: ConnectionLog;
+  /** Null without an agent, and on loopback. */
+  readonly blackHoles: BlackHoles | null;
   readonly #regions = new Map<string, TlsNetwork>();
 
   constructor(
     @Inject(STORE_NODE_OPTIONS) private readonly options: StoreNodeOptions,
-    @Inject(CLUSTER_AGENT.store) agent: ClusterAgent | null,
+    @Inject(CLUSTER_AGENT.store) private readonly agent: ClusterAgent | null,
   ) {
     const { tls } = options.configuration;
     this.tls = tls === undefined ? null : tlsNetwork({ ...tls, clock: systemClock });
     this.wire = withLocalSockets(this.tls ?? tcpNetwork(), agent?.options.sockets);
     agent?.tlsChanges$.subscribe(() => [this.tls, ...this.#regions.values()].forEach((network) => network?.reload()));
     this.connections = new ConnectionLog(options.log, systemClock);
+    this.blackHoles = agent === null || isLoopback(agent.options.address.host) ? null : new BlackHoles(agent, systemClock);
+  }
+
+  onOutgoing(event: ConnectionEvent): void {
+    this.connections.outgoing(event);
+    if (event.kind !== 'up' || this.agent === null) return;
+    // The workers of a host share its links, so only the first workers probe each other.
+    const { state, options } = this.agent;
+    const isHost = (name: string): boolean => {
+      const process = state.get(`process/${name}`);
+      return process !== undefined && process.workerOf === undefined;
+    };
+    if (isHost(options.name) && isHost(event.peer)) this.blackHoles?.suspect(event.peer);
   }
 
   /**

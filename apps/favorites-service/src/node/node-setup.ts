@@ -22,7 +22,7 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
   async create(): Promise<StartNodeOptions> {
     const { configuration, release, tracing, log, signal } = this.options;
     const { nodeId: node, wirePort: port, dataDirectory: directory, durability } = configuration;
-    const { tls, wire, connections } = this.network;
+    const { tls, wire } = this.network;
     const clock = this.faults.injectable?.clock ?? systemClock;
     this.#checkLayout();
     const opened = this.#openStorage(clock);
@@ -44,7 +44,7 @@ export class NodeSetup implements ConfigurableModuleOptionsFactory<StartNodeOpti
       ...(tls && { regionNetworkOf: (clusterId) => this.network.tlsTo(clusterId) }),
       tracing: tracing ?? undefined,
       faults: this.faults.injectable?.links,
-      onConnection: connections.outgoing,
+      onConnection: (event) => this.network.onOutgoing(event),
       report: (report) => this.network.report(report),
     };
   }
