@@ -17,6 +17,7 @@ export {
 } from './problem.js';
 export { ProtocolErrors } from './protocol-errors.js';
 export { isSafeMethod, keepRequestOrder } from './request-order.js';
+export { PortShare } from './port-share.js';
 export { listenOnSharedPort, requireFreePort } from './shared-port.js';
 export { type TraceIdOf, traceIds, traceParentOf } from './trace-id.js';
 export { sendWarmUpRequests, type WarmUpCounts } from './warm-up-requests.js';

@@ -16,6 +16,7 @@ import { connectionLimits, limitConnections } from './connection-limit.js';
 const SOCKETS = process.platform === 'linux' ? 16 : 1;
 /** The backlog of each socket. The total is about as many connections as a gateway serves per second. */
 const BACKLOG = 64;
+export const SOCKET_OPTIONS = { backlog: BACKLOG, reusePort: SOCKETS > 1 };
 
 export type SharedPortOptions = ListenOptions & { readonly host: string; readonly port: number };
 
@@ -31,7 +32,7 @@ export async function listenOnSharedPort(
   { host, port, isShared = false }: { readonly host: string; readonly port: number; readonly isShared?: boolean },
   listen = (options: SharedPortOptions): Promise<unknown> => once(http.listen(options), 'listening'),
 ): Promise<readonly Server[]> {
-  const options = { host, backlog: BACKLOG, reusePort: SOCKETS > 1 };
+  const options = { host, ...SOCKET_OPTIONS };
   if (options.reusePort && port !== 0 && !isShared) await requireFreePort({ host, port });
   limitConnections(http, connectionLimits());
   await listen({ ...options, port });

@@ -24,6 +24,10 @@ export interface WorkerMessages {
   readonly reply: { readonly id: number; readonly text: string | null };
   /** From the supervisor, whenever a worker starts to listen or exits. */
   readonly siblings: { readonly pids: readonly number[] };
+  /** From a gateway that listens, when its readiness has changed. */
+  readonly readiness: { readonly isReady: boolean };
+  /** From the supervisor to a gateway that listens: whether it should leave the HTTP port to the other workers. */
+  readonly withdraw: { readonly isWithdrawn: boolean };
   /** From the supervisor to the first worker, if an operator has cancelled the change to `WorkerTerms.count` workers. */
   readonly 'resize-cancelled': object;
   /** From a worker to all the others: its requests since the last message, and its open event streams. */

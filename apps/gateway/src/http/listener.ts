@@ -2,12 +2,13 @@ import type { Server as HttpServer } from 'node:http';
 import type { AddressInfo, Server } from 'node:net';
 import { Injectable } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { listenOnSharedPort } from '@app/http';
+import { listenOnSharedPort, PortShare } from '@app/http';
 import { Drain } from './drain.js';
 
 /** Listens with several sockets on one port, so that the gateway accepts connections quickly under overload. */
 @Injectable()
 export class Listener {
+  #share: PortShare | undefined;
   #extraSockets: readonly Server[] = [];
   #server: HttpServer | undefined;
   #notice: Promise<void> | undefined;
@@ -23,13 +24,23 @@ export class Listener {
   async listen(app: NestFastifyApplication, address: Parameters<typeof listenOnSharedPort>[1]): Promise<number> {
     const server = (this.#server = app.getHttpServer() as HttpServer);
     this.#extraSockets = await listenOnSharedPort(server, address, (options) => app.listen(options));
+    this.#share = new PortShare(server, this.#extraSockets);
     return (server.address() as AddressInfo).port;
+  }
+
+  /** Leaves the port to the other workers of the host, or returns to it. It does nothing once a drain has been announced. */
+  setWithdrawn(isWithdrawn: boolean): void {
+    if (this.draining.announced) return;
+    if (isWithdrawn) this.#share?.withdraw();
+    else this.#share?.rejoin();
   }
 
   /** Resolves when the last connection has closed, or immediately if the server is not listening. */
   drain(server: HttpServer): Promise<void> {
+    const isOpen = server.listening || this.#share?.isAbsent === true;
+    this.#share?.end();
     return (this.#drained ??= new Promise((resolve) =>
-      server.listening ? this.draining.begin(server, resolve, this.#extraSockets) : resolve(),
+      isOpen ? this.draining.begin(server, resolve, this.#extraSockets) : resolve(),
     ));
   }
 

@@ -22,6 +22,7 @@ import { Listener } from '../http/listener.js';
 import { ProcessName } from '../tokens.js';
 import { createGateway } from './create-gateway.js';
 import { ProcessModule } from './process.module.js';
+import { shareWhileReady } from './share-while-ready.js';
 import { stopOnSignals } from './stop-on-signals.js';
 
 /**
@@ -71,6 +72,7 @@ export async function startGateway(app: NestFastifyApplication, finish?: () => P
   disablePretenuring();
   log.info({ host, ...ports, release: app.get(ProcessName).release }, 'listening');
   process.send?.({ type: 'listening', ports });
+  if (channel !== null) shareWhileReady(channel, app.get(Readiness), app.get(Listener));
 }
 
 /** The kernel gives each listening worker its share of the connections, even if the worker is not ready. */

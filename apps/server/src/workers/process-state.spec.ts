@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ticksIfAsleep } from './process-state.js';
+import { mainThreadMs, ticksIfAsleep } from './process-state.js';
 
 const POLL = { timeout: 30_000 };
 
@@ -17,6 +17,11 @@ describe.runIf(process.platform === 'linux')('a process', () => {
   it('has ticks if it is blocked', async () => {
     const pid = await shell('echo; read');
     await expect.poll(() => ticksIfAsleep(pid), POLL).toBeGreaterThanOrEqual(0);
+  });
+
+  it('accumulates time on its main thread in a busy loop', async () => {
+    const pid = await shell('echo; while :; do :; done');
+    await expect.poll(() => mainThreadMs(pid), POLL).toBeGreaterThanOrEqual(50);
   });
 
   it.each([

@@ -105,6 +105,18 @@ class Supervisor implements WorkerOwner {
     if (worker.number === 1 && !this.#isResizing) this.#resize();
   }
 
+  /** The kernel gives each listening worker its share of the connections, so an unready one withdraws while another is ready. */
+  onReadiness(): void {
+    const listening = this.workersIn('gateway').filter(({ isListening }) => isListening);
+    const isServed = listening.some(({ isReady }) => isReady);
+    for (const worker of listening) worker.send({ type: 'withdraw', isWithdrawn: isServed && !worker.isReady });
+  }
+
+  hasStandIn(worker: WorkerProcess): boolean {
+    const gateways = this.workersIn('gateway');
+    return gateways.includes(worker) && gateways.some((other) => other !== worker && other.isReady && !other.isSilent);
+  }
+
   onUsage(sender: WorkerProcess, message: WorkerMessage): void {
     for (const worker of this.workersIn('gateway')) if (worker !== sender && worker.isListening) worker.send(message);
   }
@@ -115,6 +127,7 @@ class Supervisor implements WorkerOwner {
    */
   onExit({ number, hasListened, hasHung }: WorkerProcess, code: number): boolean {
     this.#announceSiblings();
+    this.onReadiness();
     if (number > 1 || hasHung || (hasListened && code !== 2)) return true;
     this.stop('SIGTERM', code);
     return false;

@@ -22,7 +22,7 @@ class Child extends EventEmitter {
   }
 }
 
-function supervised(ticksIfAsleep: () => number | null, mayStart = true) {
+function supervised(ticksIfAsleep: () => number | null, mayStart = true, { coreShare = 0, hasStandIn = true } = {}) {
   const clock = new SimClock();
   const children: Child[] = [];
   const hungAtExit: boolean[] = [];
@@ -32,11 +32,14 @@ function supervised(ticksIfAsleep: () => number | null, mayStart = true) {
     termsFor: () => ({ count: 2, listensWhenReady: true }),
     mayStart: () => mayStart,
     onListening: () => {},
+    onReadiness: () => {},
+    hasStandIn: () => hasStandIn,
     onUsage: () => {},
     onExit: ({ hasHung }: WorkerProcess) => hungAtExit.push(hasHung) > 0,
   };
   const fork = (): ChildProcess => (children[children.length] = new Child()) as unknown as ChildProcess;
-  const worker = new WorkerProcess(2, { application: undefined }, owner, { clock, fork, ticksIfAsleep });
+  const mainThreadMs = (): number => coreShare * clock.monotonicMs();
+  const worker = new WorkerProcess(2, { application: undefined }, owner, { clock, fork, ticksIfAsleep, mainThreadMs });
   const pass = async (seconds: number): Promise<void> => {
     for (let second = 0; second < seconds; second++) {
       clock.advance(1_000);
@@ -91,6 +94,22 @@ it('a worker that listens is restarted within 3 seconds if it is frozen', async 
   expect(child.killedBy).toBe('SIGKILL');
   await pass(1);
   expect([children.length, worker.restartCount]).toEqual([2, 1]);
+});
+
+it.each([
+  ['within 3 seconds', { coreShare: 1 }, 3],
+  ['later if it gets only part of a core', { coreShare: 0.2 }, 10],
+  ['only after a minute if no other worker can take its connections', { coreShare: 1, hasStandIn: false }, 61],
+])('a worker in a busy loop is killed %s', async (_, machine, seconds) => {
+  const { child, pass } = supervised(() => null, true, machine);
+  child.responds = true;
+  child.emit('message', { type: 'listening' });
+  await pass(300);
+  child.responds = false;
+  await pass(seconds - 1);
+  expect(child.killedBy).toBeUndefined();
+  await pass(1);
+  expect(child.killedBy).toBe('SIGKILL');
 });
 
 it('a worker whose responses are slow is not killed', async () => {

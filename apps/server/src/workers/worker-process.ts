@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import type { RoleVariables } from '@app/host';
 import { WORKER_VARIABLE, type WorkerMessage, type WorkerMessages, type WorkerTerms } from '@app/runtime';
 import { backoffMs, type Cancel, type Clock, repeat, systemClock, systemRandom } from '@app/time';
-import { ticksIfAsleep } from './process-state.js';
+import { mainThreadMs, ticksIfAsleep } from './process-state.js';
 
 /** The first message to a worker. */
 export interface WorkerStart extends RoleVariables {
@@ -20,6 +20,10 @@ export interface WorkerOwner {
   /** Called just before a worker is restarted. */
   mayStart(): boolean;
   onListening(worker: WorkerProcess): void;
+  /** Called when `isReady` has changed. */
+  onReadiness(): void;
+  /** Returns whether the worker receives HTTP connections that another worker could serve. */
+  hasStandIn(worker: WorkerProcess): boolean;
   onUsage(worker: WorkerProcess, message: WorkerMessage): void;
   /** Called if the worker exits without having been stopped. Returns whether to restart it. */
   onExit(worker: WorkerProcess, code: number): boolean;
@@ -29,6 +33,7 @@ interface WorkerPorts {
   readonly clock: Clock;
   readonly fork: typeof fork;
   readonly ticksIfAsleep: typeof ticksIfAsleep;
+  readonly mainThreadMs: typeof mainThreadMs;
 }
 
 const RESTART_MS = [250, 30_000] as const;
@@ -42,11 +47,18 @@ const CHECK_EVERY_MS = 750;
  * may only be overloaded. Recovery blocks the event loop of a starting worker for a time that depends on the table.
  */
 const LIMITS = { listening: { silent: 80, asleep: 3 }, starting: { silent: Infinity, asleep: 800 } };
+/**
+ * A worker is in a busy loop if it has been silent for this many checks, and its main thread has run for this long meanwhile. An
+ * overloaded worker responds between its requests, and a worker that waits for a core does not accumulate the time.
+ */
+const BUSY = { silent: 3, mainThreadMs: 1_800 };
 const REPLY_TIMEOUT_MS = 3_000;
 
 export class WorkerProcess {
   isListening = false;
   hasListened = false;
+  /** Whether the worker's gateway listens, and has last reported that it is ready. */
+  isReady = false;
   /** Whether the latest process was killed because it did not respond. */
   hasHung = false;
   restartCount = 0;
@@ -54,6 +66,7 @@ export class WorkerProcess {
   #isStopping = false;
   /** Whether the worker has sent nothing since it was pinged. */
   #isAwaited = false;
+  #silentCount = 0;
   #failures = 0;
   #lastId = 0;
   #cancelTimer: Cancel = () => {};
@@ -64,13 +77,18 @@ export class WorkerProcess {
     readonly number: number,
     readonly start: WorkerStart,
     private readonly owner: WorkerOwner,
-    private readonly ports: WorkerPorts = { clock: systemClock, fork, ticksIfAsleep },
+    private readonly ports: WorkerPorts = { clock: systemClock, fork, ticksIfAsleep, mainThreadMs },
   ) {
     this.#fork();
   }
 
   get pid(): number | undefined {
     return this.#child?.pid;
+  }
+
+  /** Whether the worker has left a ping without a response for a whole check. */
+  get isSilent(): boolean {
+    return this.#isAwaited && this.#silentCount > 0;
   }
 
   /** Drops the message if the worker is not running. */
@@ -118,10 +136,11 @@ export class WorkerProcess {
       if (message.type === 'listening') this.#onListening();
       else if (message.type === 'reply') this.#replies.get(message.id)?.(message.text);
       else if (message.type === 'usage') owner.onUsage(this, message);
+      else if (message.type === 'readiness') this.#onReadiness(message.isReady);
     });
     child.on('error', (error) => owner.log.error({ worker: this.number, err: error }, 'could not run a worker'));
     child.on('close', (code, signal) => {
-      [this.#child, this.isListening] = [undefined, false];
+      [this.#child, this.isListening, this.isReady] = [undefined, false, false];
       // A worker that is still loading has no signal handlers yet.
       if (this.#isStopping) return this.#end(code ?? (signal === 'SIGTERM' || signal === 'SIGINT' ? 0 : 1));
       this.#cancelTimer();
@@ -147,25 +166,38 @@ export class WorkerProcess {
     this.owner.onListening(this);
   }
 
+  #onReadiness(isReady: boolean): void {
+    this.isReady = isReady;
+    this.owner.onReadiness();
+  }
+
   #killIfHung(child: ChildProcess): void {
-    let [silentCount, asleepCount] = [0, 0];
+    const ranMs = (): number => (child.pid === undefined ? 0 : this.ports.mainThreadMs(child.pid));
+    let [asleepCount, ranBeforeMs] = [0, 0];
     let lastTicks: number | null = null;
     const ping = (): void => this.send({ type: 'ask', id: 0, question: 'ping' });
     const check = (): void => {
       if (!this.#isAwaited) {
-        [silentCount, asleepCount, lastTicks] = [0, 0, null];
+        [this.#silentCount, asleepCount, lastTicks, ranBeforeMs] = [0, 0, null, ranMs()];
         this.#isAwaited = true;
         return ping();
       }
       ping();
       const ticks = child.pid === undefined ? null : this.ports.ticksIfAsleep(child.pid);
-      silentCount++;
+      const silentCount = ++this.#silentCount;
       asleepCount = ticks === null ? 0 : ticks === lastTicks ? asleepCount + 1 : 1;
       lastTicks = ticks;
       const limits = LIMITS[this.isListening ? 'listening' : 'starting'];
       // A worker that is stopping may be waiting for its threads to close the store.
       const isBlocked = asleepCount >= limits.asleep && !(this.#isStopping && this.isListening);
-      if (silentCount < limits.silent && !isBlocked) return;
+      // If all workers compute, as they do for a scheduled job, killing them would make the outage longer.
+      const isLooping =
+        this.isListening &&
+        !this.#isStopping &&
+        silentCount >= BUSY.silent &&
+        ranMs() - ranBeforeMs >= BUSY.mainThreadMs &&
+        this.owner.hasStandIn(this);
+      if (silentCount < limits.silent && !isBlocked && !isLooping) return;
       this.owner.log.error({ worker: this.number }, 'killing an unresponsive worker');
       this.hasHung = true;
       child.kill('SIGKILL');
