@@ -2,11 +2,11 @@
  * Performs each routine procedure of the manual on hosts with two workers, from the installed package. A plain client behind the shipped
  * HAProxy configuration must see no failed request. Prints a row for each procedure. Each test depends on those before it.
  */
-import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { text } from 'node:stream/consumers';
 import { SeededRandom } from '@app/time';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';
@@ -120,7 +120,8 @@ function startUnit(name: string, letter: string, file: string): void {
 /** Adds a host to the load balancer, or takes it out. */
 async function balance(letter: string, state: 'ready' | 'maint'): Promise<void> {
   const socket = connect(path.join(balancer.directory, 'admin'));
-  await once(socket.end(`set server gateways/zone-${letter} state ${state}\n`).resume(), 'close');
+  const commands = ['gateways', 'live'].map((backend) => `set server ${backend}/zone-${letter} state ${state}`);
+  expect((await text(socket.end(`${commands.join('; ')}\n`))).trim()).toBe('');
 }
 
 const isSkipped = [
@@ -168,13 +169,16 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
     await operate('triptych context add films TOKEN', { TOKEN: await invite(`triptych invite --operator ann ${DATA}`) });
 
     const shipped = readFileSync(path.join(current.project, 'node_modules/@triptych-queue/triptych/deploy/haproxy.cfg'), 'utf8');
-    const spares = ['d', 'e'].map((letter) => `    server zone-${letter} ${letter}.example:3000 disabled\n`).join('');
+    const withSpares = shipped.replaceAll(/^ +server .*GATEWAY_C.*\n/gm, (line) =>
+      ['c', 'd', 'e'].map((letter) => line.replaceAll(/-c\b/g, `-${letter}`).replace('_C', `_${letter.toUpperCase()}`)).join(''),
+    );
     const socket = `global\n    stats socket ${balancer.directory}/admin level admin\n`;
-    writeFileSync(path.join(balancer.directory, 'haproxy.cfg'), socket + shipped + spares);
-    const gateways = Object.keys(zones).map((zone) => `GATEWAY_${zone.toUpperCase()}=${zone}.example:3000`);
+    writeFileSync(path.join(balancer.directory, 'haproxy.cfg'), socket + withSpares);
+    const gateways = Object.keys(hosts).map((letter) => `GATEWAY_${letter.toUpperCase()}=${letter}.example:3000`);
     running.set('haproxy', balancer.start('env', 'BALANCER=:80', ...gateways, 'haproxy', '-db', '-f', 'haproxy.cfg'));
     // The first requests of each worker run cold code.
     await patientCall(() => client.lostWrites(), POLL.timeout);
+    for (const spare of 'de') await balance(spare, 'maint');
   }, 30 * 60_000);
 
   afterAll(async () => {

@@ -36,11 +36,11 @@ export function stopOnSignals(
   process.once('SIGTERM', () => {
     process.once('SIGTERM', () => stop('a second SIGTERM', 'SIGTERM'));
     if (drainNoticeMs === 0 || isStopping) return stop('SIGTERM', 'SIGTERM');
-    // An operator has started the drain.
-    if (drain.announced) return void drain.onBegin(() => queueMicrotask(() => stop('SIGTERM', 'SIGTERM')));
     log.info({ drainNoticeMs }, 'reporting not ready, still serving');
     const cancelNotice = drain.announce(drainNoticeMs, () => stop('SIGTERM', 'SIGTERM'));
     drain.onBegin(cancelNotice);
+    // An operator may have announced a drain earlier.
+    drain.onBegin(() => queueMicrotask(() => stop('SIGTERM', 'SIGTERM')));
   });
   process.once('SIGINT', () => stop('SIGINT', 'SIGINT'));
   process.once('disconnect', () => stop('the supervisor disconnected'));

@@ -1,6 +1,9 @@
 import { pollProcesses, runningProcesses } from '../poll-processes.js';
 import { RESPONSE_TIMEOUT_MS, type StepPorts } from './change-steps.js';
 
+/** A call waits up to 10 seconds. Without a limit, a compromised gateway could prevent its own revocation. */
+const CALLS_MAX = 12;
+
 /**
  * Waits until the named gateways and their workers have lost their clients, because a revoked gateway fails every request that it
  * still receives. Skips a gateway that does not respond or cannot drain, such as one of an earlier release.
@@ -17,7 +20,9 @@ export async function drainGateways({ cluster, output }: StepPorts, names: reado
   await Promise.all(
     responding.map(async (gateway) => {
       try {
-        while (!(await cluster.admin<{ readonly isDrained: boolean }>(gateway, call)).isDrained);
+        for (let calls = 0; calls < CALLS_MAX; calls++)
+          if ((await cluster.admin<{ readonly isDrained: boolean }>(gateway, call)).isDrained) return;
+        output.warn(`${gateway.name} has not finished its drain`);
       } catch (error) {
         output.warn(`could not drain ${gateway.name}: ${(error as Error).message}`);
       }

@@ -48,7 +48,11 @@ export function pendingChangesOf(survey: Survey): Finding[] {
   const { members = [], next } = membershipOf(survey) ?? {};
   const joins = survey.record.processes.flatMap(({ name, isJoining }) =>
     isJoining && survey.stores.has(name) && ![...members, ...(next ?? [])].some(({ node }) => node === name)
-      ? { process: name, detail: `${name} is about to join`, remedy: null }
+      ? {
+          process: name,
+          detail: `${name} is about to join`,
+          remedy: `if this takes long, read the log of ${name}, or stop that host`,
+        }
       : [],
   );
   return [...workerChangesOf(survey), ...joins];

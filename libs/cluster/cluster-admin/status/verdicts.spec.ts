@@ -376,7 +376,9 @@ describe('a host with several workers', () => {
     const survey = surveyOf(world);
     const wanting = (counts: Record<string, number | undefined>): Survey => ({
       ...survey,
-      stores: new Map([...survey.stores].map(([name, report]) => [name, { ...report, workers: counts[hostIn(name)]! }])),
+      stores: new Map(
+        [...survey.stores].map(([name, report]) => [name, { ...report, workers: counts[hostIn(name)]!, resizeObstacle: null }]),
+      ),
     });
     const pending = wanting({ a1: 4, b1: 1, c1: 1 });
     expect(stopVerdict(pending, ['b1']).summary).toBe('not ok to stop b1: a1 is changing from 3 to 4 workers');
@@ -390,6 +392,8 @@ describe('a host with several workers', () => {
       findings: [{ remedy: 'a firewall' }],
     });
     expect(stopVerdict(stuck, ['c1']).ok).toBe(false);
+    const { resizeObstacle: _, ...ofEarlierRelease } = both.stores.get('a1')!;
+    expect(stopVerdict({ ...both, stores: new Map(both.stores).set('a1', ofEarlierRelease) }, ['b1']).ok).toBe(true);
     expect(stopVerdict(wanting({ a1: 4, b1: 1, c1: undefined }), ['c1']).ok, 'c1 awaits its upgrade').toBe(true);
   });
 
