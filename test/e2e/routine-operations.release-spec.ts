@@ -130,11 +130,11 @@ const isSkipped = [
   lacks('release', whyNoRelease(FORMER_RELEASE)),
 ].includes(true);
 
-describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request during', () => {
+describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request', () => {
   let isBroken = false;
 
   function procedure(title: string, steps: () => Promise<unknown>): void {
-    it(title, async ({ skip }) => {
+    it(`during ${title}`, async ({ skip }) => {
       skip(isBroken, 'an earlier procedure did not end');
       isBroken = true;
       const { sent, failures, slowestMs } = await client.during(steps);

@@ -24,11 +24,12 @@ export function compressLongAnswers(server: FastifyInstance): void {
     const accepted = acceptedEncodings(String(headers['accept-encoding'] ?? ''));
     const encoding = Object.keys(ENCODINGS).find((each) => accepted.includes(each));
     if (encoding === undefined) return done(null, payload);
+    const sendPlain = (): void => done(null, payload);
     const sendCompressed = (bytes: Buffer): void => {
       void reply.header('content-encoding', encoding).removeHeader('content-length');
       done(null, bytes);
     };
-    onThreadPool(() => ENCODINGS[encoding]!(payload)).then(sendCompressed, () => done(null, payload));
+    onThreadPool(() => ENCODINGS[encoding]!(payload)).then(sendCompressed, sendPlain);
   });
 }
 
