@@ -68,11 +68,15 @@ export class Deployment {
     return next === null ? this.upcomingChange() : `a change is in progress: ${history.at(-1)!.what}`;
   }
 
-  /** Returns how the latest members differ from the hosts and their configured workers, or null. It reads no report. */
-  upcomingChange(): string | null {
+  /**
+   * Returns how the latest members differ from the hosts and their configured workers, or null. It reads no report.
+   * @param silent hosts that need not be members
+   */
+  upcomingChange(silent: readonly string[] = []): string | null {
     const members = this.world.store.membership.next ?? this.world.store.membership.members;
     const actual = hostsIn(members).map(({ node }) => `${node} x${1 + workersIn(members, node).length}`);
-    const wanted = [...this.hosts].map(({ name, count }) => `${name} x${count}`);
+    const isExpected = (name: string): boolean => !silent.includes(name) || members.some(({ node }) => node === name);
+    const wanted = [...this.hosts].flatMap(({ name, count }) => (isExpected(name) ? `${name} x${count}` : []));
     return String(actual.sort()) === String(wanted.sort())
       ? null
       : `the members are ${actual.join()} instead of ${wanted.join()}`;

@@ -96,10 +96,12 @@ export class Operator implements Record<Procedure, () => Promise<void>> {
   }
 
   async awaitStatus(): Promise<void> {
-    const { summary } = await this.commands.status();
+    const { summary, findings } = await this.commands.status();
     this.requests.relyOn(summary, 'untrue-verdict');
-    // `status --wait` also waits for the changes that hosts make by themselves.
-    const upcoming = this.deployment.upcomingChange();
+    // `status --wait` also waits for the changes that hosts make by themselves. It cannot tell whether an invited host that does not
+    // respond will ever join, so it only reports that host.
+    const silent = findings.flatMap(({ process, detail }) => (detail === `${process} does not respond` ? process : []));
+    const upcoming = this.deployment.upcomingChange(silent);
     if (upcoming !== null) this.world.violate('untrue-verdict', `status --wait has ended, but ${upcoming}`);
   }
 
