@@ -203,7 +203,7 @@ describe('a drill', () => {
     );
     expect(await code, said()).toBe(1);
     expect(said()).toMatch(/promises\.addsLost +[1-9]\d* +<= 0 +MISSED/);
-    expect(said()).toMatch(/BROKEN {2}add-lost: kept-\d+ is missing/);
+    expect(said(), said()).toMatch(/BROKEN {2}add-lost: kept-\d+ is missing/);
   });
 
   it('finds late writes behind a proxy that ignores hang-ups, and exits with 1', async () => {

@@ -193,6 +193,12 @@ describe('broken promises', () => {
     expect(figures({ history })[figure]).toBeGreaterThan(0);
     expect(figures()[figure]).toBe(0);
   });
+  it('many violations of one rule do not hide those of another', () => {
+    const unseen = Array.from({ length: 60 }, (_, index) => read([], { id: `r${index}`, keptToken: true, level: 'SESSION' }));
+    const lost = [add({ user: 'eve' }), read([], { user: 'eve' })];
+    const { violations } = judge(evidence({ history: [add({ keptToken: true, level: 'ONE' }), ...unseen, ...lost] }));
+    expect(violations.slice(0, 2).map(({ rule }) => rule)).toEqual(['own-write-unseen', 'add-lost']);
+  });
   it('false claims, diverged lists, faults not undone and unreadable lists are counted', () => {
     const absences = [{ zone: 'zone-c', nodes: ['c1'], fromMs: 0, toMs: 1e9 }];
     expect(figures({ more: { absences } })['promises.falseClaims']).toBe(3);

@@ -120,7 +120,7 @@ export function judge(evidence: Evidence): Verdict {
   return {
     figures,
     bounds: service.bounds,
-    violations: violations.slice(0, VIOLATIONS_KEPT),
+    violations: byRuleInTurn(violations).slice(0, VIOLATIONS_KEPT),
     faultsOfTheDrill: [...faultsOfTheDrill(evidence), ...regionGaps(evidence), ...cacheGaps(evidence)],
     ...(evidence.stopReason !== undefined && { stopReason: evidence.stopReason }),
     notes: notesOn(evidence),
@@ -128,6 +128,13 @@ export function judge(evidence: Evidence): Verdict {
     operations: notable([...devices, ...survivors], cutOff, evidence),
   };
 }
+
+/** Reports show only the first violations, and the many of one rule must not hide that another was broken. */
+const byRuleInTurn = (violations: readonly Violation[]): Violation[] =>
+  [...Map.groupBy(violations, ({ rule }) => rule).values()]
+    .flatMap((ofRule) => ofRule.slice(0, VIOLATIONS_KEPT).map((violation, rank) => ({ violation, rank })))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ violation }) => violation);
 
 function notable(surviving: readonly Sample[], cutOff: readonly Sample[], evidence: Evidence): NotableOperation[] {
   const failed = surviving
