@@ -247,7 +247,7 @@ describe('an overloaded gateway', () => {
     gateway.store.delayMs = 0;
     const bounds = new Set<number>();
     let lateMs = 150;
-    gateway.admission.eventLoopLag.hasExceeded = (boundMs) => bounds.add(boundMs) && lateMs > boundMs;
+    gateway.admission.eventLoopLag.sheds = (boundMs) => bounds.add(boundMs) && lateMs > boundMs;
     const asked = [device(WRITE, 'Content-Length: 0\r\n'), device(READ), device(READ, 'Priority: u=5\r\n')];
     await until(() => asked.every((answer) => status(answer) > 0));
     expect(asked.map(status)).toEqual([200, 503, 503]);
@@ -262,7 +262,7 @@ describe('an overloaded gateway', () => {
 
   it('refuses before the body is read', async () => {
     await open();
-    gateway.admission.eventLoopLag.hasExceeded = () => true;
+    gateway.admission.eventLoopLag.sheds = () => true;
     const answer = device(WRITE, 'Content-Type: application/json\r\nContent-Length: 5000\r\n', '{"position":');
     await until(() => status(answer) > 0);
     expect(status(answer)).toBe(503);

@@ -169,7 +169,7 @@ export class Admission {
 
   /** Returns the reason to reject a request immediately, or null. */
   #refusalReason(priority: AdmissionPriority, isStream: boolean): RefusalReason | null {
-    if (this.eventLoopLag.hasExceeded(this.policy.maxLagMs[priority])) {
+    if (this.eventLoopLag.sheds(this.policy.maxLagMs[priority])) {
       this.#refusedLate[priority]++;
       return 'late';
     }

@@ -76,7 +76,7 @@ describe('a page of an allowed origin', () => {
 
   it('can read refusals for overload, and its preflights are never refused', async () => {
     await gatewayWith();
-    gateway.admission.eventLoopLag.hasExceeded = () => true;
+    gateway.admission.eventLoopLag.sheds = () => true;
     const refused = await ask('GET', LIST);
     expect([refused.status, refused.headers['retry-after']]).toEqual([503, expect.stringMatching(/^[1-3]$/)]);
     expect(refused.headers).toMatchObject(READABLE);

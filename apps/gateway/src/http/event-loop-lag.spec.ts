@@ -33,6 +33,22 @@ it('lag counts once it has lasted half a second, and ends with the first timer o
   expect(lateness.hasExceeded(100)).toBe(false);
 });
 
+it('sheds only the requests beyond the first few of each turn', () => {
+  const { clock, lateness, pass } = scene();
+  const shedOf = (count: number) => Array.from({ length: count }, () => lateness.sheds(100)).filter(Boolean).length;
+  expect(shedOf(100)).toBe(0);
+  clock.lateMs = 300;
+  pass(2_000);
+  for (const [arrivals, shed] of [
+    [3, 0],
+    [100, 92],
+    [8, 0],
+  ] as const) {
+    expect(shedOf(arrivals)).toBe(shed);
+    pass(320);
+  }
+});
+
 it('a single pause does not count, however long', () => {
   const { clock, lateness, pass } = scene();
   pass(100);

@@ -9,10 +9,16 @@ import { type Cancel, type Clock, pollTimers } from '@app/time';
 
 /** Timer interval. Fifty runs per second cost half a percent of a core, so the timer stops while the process is idle. */
 const PERIOD_MS = 20;
+/**
+ * So few requests per run of the timer do not cause lag. It then comes from elsewhere, such as a starting process that takes the
+ * cores, and rejecting them would not relieve it.
+ */
+const ALWAYS_ADMITTED = 8;
 
 export class EventLoopLag {
   #dueMs = 0;
   #lastMs = 0;
+  #arrivalCount = 0;
   /** For each threshold in use, the time since which the lag has continuously exceeded it. */
   readonly #sinceMs = new Map<number, number>();
   #cancel: Cancel | null = null;
@@ -41,6 +47,12 @@ export class EventLoopLag {
     return Math.max(0, this.#lastMs, this.clock.monotonicMs() - this.#dueMs);
   }
 
+  /** Counts the arrival of a request that tolerates `boundMs` of lag, and returns whether to reject it. */
+  sheds(boundMs: number): boolean {
+    const isLagging = this.hasExceeded(boundMs);
+    return ++this.#arrivalCount > ALWAYS_ADMITTED && isLagging;
+  }
+
   hasExceeded(boundMs: number): boolean {
     const sinceMs = this.#sinceMs.get(boundMs);
     if (sinceMs === undefined) {
@@ -52,6 +64,7 @@ export class EventLoopLag {
 
   #run(): void {
     const nowMs = this.clock.monotonicMs();
+    this.#arrivalCount = 0;
     if (this.#cancel !== null) this.#lastMs = Math.max(0, nowMs - this.#dueMs);
     for (const [boundMs, sinceMs] of this.#sinceMs) {
       if (this.#lastMs <= boundMs) this.#sinceMs.set(boundMs, Infinity);
