@@ -159,8 +159,9 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
     const add = (name: string): Promise<Host> => network.add(`${name}.example`, environmentOf(current));
     for (const letter of 'abcde') hosts[letter] = await add(letter);
     [laptop, balancer] = [await add('laptop'), await add('balancer')];
+    for (const host of [...Object.values(hosts), laptop, balancer]) host.hasCpuShare = true;
     const devices = await RemoteDevices.create(new Dialer(laptop), path.join(directory, 'keys.json'), new SeededRandom(1));
-    client = new PlainClient((url, request) => devices.send(`http://balancer.example${url}`, request), REQUESTS_PER_SECOND);
+    client = new PlainClient((url, request) => devices.send(`http://balancer.example:8080${url}`, request), REQUESTS_PER_SECOND);
 
     await setUp('a', `triptych init --zone a --advertise a.example ${DATA} ${AUTH}`);
     const invite = async (command: string): Promise<string> => (await guide.run(hosts['a']!, command)).stdout.trim();
@@ -175,7 +176,7 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
     const socket = `global\n    stats socket ${balancer.directory}/admin level admin\n`;
     writeFileSync(path.join(balancer.directory, 'haproxy.cfg'), socket + withSpares);
     const gateways = Object.keys(hosts).map((letter) => `GATEWAY_${letter.toUpperCase()}=${letter}.example:3000`);
-    running.set('haproxy', balancer.start('env', 'BALANCER=:80', ...gateways, 'haproxy', '-db', '-f', 'haproxy.cfg'));
+    running.set('haproxy', balancer.start('env', 'BALANCER=:8080', ...gateways, 'haproxy', '-db', '-f', 'haproxy.cfg'));
     // The first requests of each worker run cold code.
     await patientCall(() => client.lostWrites(), POLL.timeout);
     for (const spare of 'de') await balance(spare, 'maint');
@@ -212,13 +213,13 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
   for (const count of [3, 2])
     procedure(`a change to ${count} workers`, async () => {
       await restartWith(current, `${SERVE} --workers 8`, { 8: String(count) });
-      const members = await operate('triptych members');
-      expect(members.includes('a1-w3'), members).toBe(count === 3);
+      const status = await operate('triptych status --json');
+      expect(status.includes('"a1-w3"'), status).toBe(count === 3);
     });
 
   procedure('the addition of a host', async () => {
     await join('d', 'b', await operate('triptych invite --expires 1h'));
-    await expect.poll(() => operate('triptych members'), POLL).toContain('b2-w2');
+    await expect.poll(() => operate('triptych members'), POLL).toMatch(/^b2 .* member$/m);
     await untilHealthy();
     await balance('d', 'ready');
   });
@@ -226,13 +227,12 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
   procedure('the drain of a node', () => operate('triptych members drain b2'));
 
   procedure('the removal of a host', async () => {
-    await balance('d', 'maint');
     await operate('triptych members remove b1', { b1: 'b2' });
     await running.get('d')!.ended;
+    await balance('d', 'maint');
   });
 
   procedure('the replacement of a host', async () => {
-    await balance('a', 'maint');
     const replace = guide.start(laptop, 'triptych members replace a1');
     const token = (): string | undefined => /triptych join (\S+)/.exec(replace.output())?.[1];
     await expect.poll(token, POLL).toBeDefined();
@@ -240,6 +240,7 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
     expect(await replace.ended).toMatchObject({ code: 0 });
     await untilHealthy();
     await balance('e', 'ready');
+    await balance('a', 'maint');
     zones['a'] = 'e';
   });
 

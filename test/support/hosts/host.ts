@@ -31,6 +31,8 @@ export class Host {
   readonly #gone: Promise<unknown>;
   /** Removes the host from its network. */
   unplug = (): Promise<void> => Promise.resolve();
+  /** Starts each command in its own session. Linux divides the CPU between sessions first, so a busy host cannot starve the others. */
+  hasCpuShare = false;
 
   private constructor(
     readonly name: string,
@@ -58,7 +60,7 @@ export class Host {
   spawn(command: readonly string[], stdio: StdioOptions): ChildProcess {
     const { pid } = this.holder;
     const enter = [`--target=${pid}`, '--net', '--mount', `--pid=/proc/${pid}/ns/pid_for_children`];
-    return spawn('nsenter', [...enter, 'env', `--chdir=${this.directory}`, ...command], { env: this.environment, stdio });
+    return spawn('nsenter', [...enter, 'env', `--chdir=${this.directory}`, ...command], { env: this.environment, stdio, detached: this.hasCpuShare });
   }
 
   start(...command: string[]): RunningCommand {
