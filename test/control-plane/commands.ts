@@ -83,7 +83,10 @@ export class Commands {
         if (reason !== this.current.reason) this.world.note(`> ${(this.current.reason = reason)}`);
         return result;
       };
-      return (await waitForVerdict(noted, HOUR_MS, QUIET, this.world.clock)).verdict;
+      const { verdict, pending } = await waitForVerdict(noted, HOUR_MS, QUIET, this.world.clock);
+      if (!verdict.ok || pending !== undefined)
+        this.world.violate('change-never-ends', `triptych ${line} timed out: ${pending ?? verdict.summary}`);
+      return verdict;
     });
   }
 

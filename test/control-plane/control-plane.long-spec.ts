@@ -11,6 +11,7 @@ const { TRIPTYCH_CONTROL_SEEDS: chosen, TRIPTYCH_RELEASE_TESTS: isRelease } = pr
 const PAST_SEEDS = [
   871, // ok-to-stop approved a host with a pending change of workers, although another host had one too
   1169, // ok-to-stop approved a host while an invited host was about to join
+  509, // an invited host began to join while another zone was stopped
 ];
 
 function seeds(): number[] {

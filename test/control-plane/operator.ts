@@ -52,9 +52,12 @@ export class Operator implements Record<Procedure, () => Promise<void>> {
   /** The host adds itself, so no command waits for its change, and the operator continues with a restart. */
   async inviteHost(): Promise<void> {
     await this.awaitStatus();
-    const host = await this.#joinAndServe(await this.commands.invite(), this.#anyHost().zone);
-    await waitUntil(() => host.isListening, { intervalMs: 100, clock: this.world.clock });
     const other = this.#anyHost();
+    const host = await this.#join(await this.commands.invite(), this.#anyHost().zone);
+    // A machine that boots slowly comes up while the other host is stopped.
+    if (this.world.random.below(3) === 0) return this.#restart(other.name, [other], undefined, () => this.#serve(host));
+    this.#serve(host);
+    await waitUntil(() => host.isListening, { intervalMs: 100, clock: this.world.clock });
     await this.#restart(other.name, [other], undefined);
   }
 
@@ -105,31 +108,40 @@ export class Operator implements Record<Procedure, () => Promise<void>> {
     if (upcoming !== null) this.world.violate('untrue-verdict', `status --wait has ended, but ${upcoming}`);
   }
 
-  async #restart(target: string, hosts: readonly Host[], count: number | undefined): Promise<void> {
+  async #restart(
+    target: string,
+    hosts: readonly Host[],
+    count: number | undefined,
+    whileStopped = (): void => {},
+  ): Promise<void> {
     const { world } = this;
     const { summary } = await this.commands.okToStop([target]);
     this.requests.relyOn(summary, 'quorum-lost');
     await world.sleep(world.between(0, 2_000));
     const drainMs = world.between(0, 5_000);
     await Promise.all(hosts.map((host) => host.stop(drainMs)));
+    whileStopped();
     await world.sleep(world.between(500, 8_000));
     for (const host of hosts) host.serve(count);
   }
 
   /** The operator has one new machine, and uses the first token that the command prints. */
   async #withNewHost(command: MemberCommand, zone: string): Promise<void> {
-    let joined: Promise<Host> | undefined;
+    let joined: Promise<void> | undefined;
     await this.commands.members(command, (token) => {
-      if (joined === undefined) this.world.spawn((joined = this.#joinAndServe(token, zone)));
+      if (joined === undefined) this.world.spawn((joined = this.#join(token, zone).then((host) => this.#serve(host))));
     });
   }
 
-  async #joinAndServe(token: string, zone: string): Promise<Host> {
+  async #join(token: string, zone: string): Promise<Host> {
     const host = this.deployment.newHost(zone);
     await this.commands.join(token, host);
+    return host;
+  }
+
+  #serve(host: Host): void {
     this.deployment.hosts.add(host);
     host.serve(this.#anyCount());
-    return host;
   }
 
   #retire(host: Host): void {

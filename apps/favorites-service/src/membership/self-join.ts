@@ -79,6 +79,12 @@ export class SelfJoin {
     if (views.some(({ history }) => isInHistory(history, node))) return;
     const view = views.find(({ from, members }) => from !== replaces && members.some((member) => member.node === from));
     if (view === undefined) throw new Error('no member responds');
+    // The rows that move need both other zones. A replacement is a repair, so it does not wait.
+    const silent = view.members.find(
+      (member) => member.zone !== zone && member.workerOf === undefined && !views.some(({ from }) => from === member.node),
+    );
+    if (silent !== undefined && replaces === undefined && !gone.includes(silent.node))
+      throw new Error(`${silent.node} does not respond: start it, or remove or replace it`);
     const wanted = {
       ...(replaces === undefined ? { kind: 'join' } : { kind: 'replace', node: replaces }),
       member: { node, zone, region, host: address.host, port: address.port, weight: 1 },

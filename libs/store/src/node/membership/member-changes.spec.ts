@@ -23,6 +23,14 @@ it('[M30] a node cannot join a zone other than the one it runs in', () => {
   expect(cluster.membership).toMatchObject({ epoch: 1, next: null });
 });
 
+it('[M31] a node cannot join while another member cannot reach it', () => {
+  const cluster = testCluster();
+  const member = cluster.memberOf(cluster.newNode('b'));
+  cluster.network.cut('c1', member.node);
+  expect(() => cluster.changeMembers({ kind: 'join', member })).toThrow(/^c1 reports that b2 does not respond/);
+  expect(cluster.membership).toMatchObject({ epoch: 1, next: null });
+});
+
 describe('[M30] a node that does not respond', () => {
   it.each(['join', 'replace'] as const)('cannot %s, and the cluster still survives the loss of a node', (kind) => {
     const cluster = testCluster();

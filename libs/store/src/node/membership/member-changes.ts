@@ -108,7 +108,7 @@ export class MemberChanges {
       };
       this.#checkNodes(known, verdict.membership, newcomers, excused, (problem) => {
         const isResize = change.kind === 'workers';
-        if (problem !== null || !(isResize || newcomers.length > 1)) return propose(problem);
+        if (problem !== null || !(isResize || newcomers.length > 0)) return propose(problem);
         const peers = members.filter(({ node }) => node !== this.ports.self && !excused.has(node));
         // A host begins a change of workers by itself, perhaps while another zone is restarting. Both together would cost a quorum.
         checkWithPeers(this.ports.ask, peers, newcomers, isResize, propose);

@@ -1,6 +1,6 @@
 /**
- * Asks the other hosts whether they can reach the new workers of a host. The node that proposes the change is usually on the same
- * host as those workers, so its own check says nothing about the firewalls between the zones.
+ * Asks the other hosts whether they can reach the new store nodes. The node that proposes the change may be on the same
+ * host or in the same zone, so its own check says nothing about the firewalls between the zones.
  */
 import type { RingMember } from '@app/contracts';
 import { type ChangeRejection, rejected } from '../../core/membership/membership.js';
