@@ -213,8 +213,8 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
   for (const count of [3, 2])
     procedure(`a change to ${count} workers`, async () => {
       await restartWith(current, `${SERVE} --workers 8`, { 8: String(count) });
-      const status = await operate('triptych status --json');
-      expect(status.includes('"a1-w3"'), status).toBe(count === 3);
+      const { stdout } = await laptop.start('triptych', 'status', '--json').ended;
+      expect(stdout.includes('"a1-w3"'), stdout).toBe(count === 3);
     });
 
   procedure('the addition of a host', async () => {
