@@ -1,5 +1,6 @@
 /** The service as a process: how it starts, fails to start, and stops. */
 import { execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
   closeSync,
   existsSync,
@@ -11,7 +12,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
+import { connect, createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
@@ -247,6 +248,18 @@ describe('a favorites-service that cannot start', () => {
       const { code, err } = await (await run({}, undefined, limit)).ended;
       expect([code, err]).toEqual([1, expect.stringMatching(/^a1: the address space is limited to 8192 MiB.*ulimit -v.*\n$/)]);
       expect(statSync(table).size).toBe(6 * 2 ** 30);
+    },
+  );
+
+  it.skipIf(spawnSync('prlimit', ['--version']).error !== undefined)(
+    'keeps file descriptors free during a burst of connections to its wire port',
+    async () => {
+      const { wire, admin } = await (await run({}, undefined, '--nofile=256')).listening;
+      const sockets = Array.from({ length: 400 }, () => connect(wire, HOST).on('error', () => {}));
+      // The node closes the last one only after it has accepted all that it can.
+      await Promise.allSettled([once(sockets.at(-1)!.resume(), 'close')]);
+      expect(await stateOf(admin)).toMatchObject({ storage: { state: 'open' } });
+      for (const socket of sockets) socket.destroy();
     },
   );
 

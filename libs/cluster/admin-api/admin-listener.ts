@@ -7,6 +7,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import type { FastifyInstance } from 'fastify';
 import { isLoopback } from '@app/environment';
+import { descriptorLimit } from '@app/runtime';
 import { ADMIN_HOST } from './admin-server.js';
 
 export interface RemoteListener {
@@ -29,6 +30,8 @@ export interface AdminListener {
 const TLS_HANDSHAKE = 22;
 const UNKNOWN_PEER_MS = 10_000;
 const CONNECTIONS_MAX = 2_000;
+/** The share of the process's file descriptors that one listener may use. */
+const DESCRIPTOR_SHARE = 1 / 16;
 const PROBE_AFTER_MS = 30_000;
 const INCLUDES_LOOPBACK = new Set([ADMIN_HOST, '0.0.0.0', '::']);
 /** A dual-stack listener reports IPv4 clients as IPv4-mapped IPv6 addresses. */
@@ -59,7 +62,7 @@ export async function listenAdmin(server: FastifyInstance, port: number, remote:
   try {
     for (const host of INCLUDES_LOOPBACK.has(remote.host) ? [remote.host] : [remote.host, ADMIN_HOST]) {
       const listener = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: PROBE_AFTER_MS }, accept);
-      listener.maxConnections = CONNECTIONS_MAX;
+      listener.maxConnections = Math.min(CONNECTIONS_MAX, descriptorLimit() * DESCRIPTOR_SHARE);
       await once(listener.listen({ host, port: bound }), 'listening');
       listeners.push(listener);
       const address = listener.address() as AddressInfo;

@@ -2,11 +2,10 @@
  * Keeps clients from using up the file descriptors or the memory of a process, which its store node needs too.
  * Node's `maxConnections` counts each listening socket separately, and closes an excess connection without a response.
  */
-import { readFileSync } from 'node:fs';
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { TriptychError } from '@app/contracts';
-import { usableMemoryBytes, workerChannel } from '@app/runtime';
+import { descriptorLimit, usableMemoryBytes, workerChannel } from '@app/runtime';
 import { PROBLEM_JSON, problemOf } from './problem.js';
 
 /** Enough for the files of a store node, and its connections in the largest cluster. */
@@ -39,11 +38,6 @@ export function connectionLimits(
   const rejected = Math.floor(reserved / 4);
   const affordable = Math.max(AFFORDABLE_MIN, Math.floor((memoryBytes - RESERVED_BYTES) / CONNECTION_BYTES));
   return { served: Math.min(descriptorCount - reserved - rejected, affordable), rejected };
-}
-
-function descriptorLimit(): number {
-  if (process.platform !== 'linux') return Infinity;
-  return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
 }
 
 /** The server's listeners never see an excess connection, so none of its requests can run. */

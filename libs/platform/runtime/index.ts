@@ -1,4 +1,5 @@
 export { concurrently } from './concurrently.js';
+export { descriptorLimit } from './descriptor-limit.js';
 export { saveMemoryWhenIdle } from './idle-memory.js';
 export { LocalSockets } from './local-sockets.js';
 export { nodeVersionProblem, requireRecentNode } from './node-version.js';

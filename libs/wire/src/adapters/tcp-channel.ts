@@ -1,10 +1,12 @@
 /** WireNetwork over TCP. `noDelay` is enabled because the wire protocol batches its own writes. */
 import { connect as connectSocket, createServer, type AddressInfo, type Server, Socket } from 'node:net';
-import { disableFastApiCalls } from '@app/runtime';
+import { descriptorLimit, disableFastApiCalls } from '@app/runtime';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 
 /** How long a closing connection may take to flush. The limit is needed because a paused peer never reads. */
 const LINGER_MS = 1000;
+/** The share of the process's file descriptors that incoming connections may use, so that a store node can still open its files. */
+const DESCRIPTOR_SHARE = 1 / 4;
 
 /** A read buffer shared by all outgoing connections. */
 const READ_MEMORY = new ArrayBuffer(64 * 1024);
@@ -117,6 +119,7 @@ export function listening(
   settled: (error: Error | undefined, port: number) => void,
 ): WireListener {
   const failed = (error: Error) => settled(error, 0);
+  server.maxConnections = descriptorLimit() * DESCRIPTOR_SHARE;
   server.once('error', failed);
   server.listen(address, () => {
     server.off('error', failed);
