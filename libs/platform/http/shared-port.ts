@@ -41,7 +41,9 @@ export async function listenOnSharedPort(
 }
 
 async function extraSocket(http: HttpServer, options: ListenOptions): Promise<Server> {
-  const server = createServer({ noDelay: true }, (socket) => http.emit('connection', socket)); // as in Node's HTTP server
+  // A connection must behave the same on every socket.
+  const { allowHalfOpen } = http as HttpServer & { readonly allowHalfOpen: boolean };
+  const server = createServer({ noDelay: true, allowHalfOpen }, (socket) => http.emit('connection', socket));
   await once(server.listen(options), 'listening');
   return server;
 }

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import type { AddressInfo, Server } from 'node:net';
+import { type AddressInfo, connect, type Server } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { listenOnSharedPort } from '@app/http';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
@@ -46,6 +47,11 @@ describe('the sockets of a gateway', () => {
   it("send data immediately (TCP_NODELAY) like Node's own, so that events are not delayed", () => {
     const sockets = [gateway.app.getHttpServer(), ...extraServers] as { noDelay?: boolean }[];
     expect(sockets.map(({ noDelay }) => noDelay)).toEqual(sockets.map(() => true));
+  });
+
+  it('all respond to a read after a half-close', async () => {
+    const read = () => text(connect(port, '127.0.0.1').end('GET /v1/users/ada/favorites HTTP/1.0\r\n\r\n'));
+    for (let i = 0; i < 32; i++) expect(await read()).toMatch(/^HTTP\/1\.1 200/);
   });
 
   it('are refused if the port is in use, also by another gateway', async () => {
