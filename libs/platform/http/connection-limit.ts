@@ -40,13 +40,21 @@ export function connectionLimits(
   return { served: Math.min(descriptorCount - reserved - rejected, affordable), rejected };
 }
 
+const fullnessOf = new WeakMap<Server, () => boolean>();
+
+/** Returns why `limitConnections` would reject the server's next connection, or null. */
+export const connectionObstacle = (server: Server): TriptychError | null =>
+  fullnessOf.get(server)?.() ? tooManyConnections() : null;
+
 /** The server's listeners never see an excess connection, so none of its requests can run. */
 export function limitConnections(server: Server, limits: ConnectionLimits): void {
   const open = { served: 0, rejected: 0 };
+  const isFull = (): boolean => open.served >= limits.served;
+  fullnessOf.set(server, isFull);
   const refusal = refusalText();
   const listeners = server.listeners('connection') as ((socket: Socket) => void)[];
   server.removeAllListeners('connection').on('connection', (socket: Socket) => {
-    const kind = open.served < limits.served ? 'served' : 'rejected';
+    const kind = isFull() ? 'rejected' : 'served';
     if (open[kind] >= limits[kind]) return void socket.destroy();
     open[kind]++;
     socket.once('close', () => open[kind]--);
@@ -57,9 +65,11 @@ export function limitConnections(server: Server, limits: ConnectionLimits): void
   });
 }
 
+const tooManyConnections = (): TriptychError =>
+  new TriptychError('GATEWAY_OVERLOADED', 'too many connections are open', { why: 'connections' });
+
 function refusalText(): string {
-  const error = new TriptychError('GATEWAY_OVERLOADED', 'too many connections are open', { why: 'connections' });
-  const body = JSON.stringify(problemOf(error, 503, '0'.repeat(32)));
+  const body = JSON.stringify(problemOf(tooManyConnections(), 503, '0'.repeat(32)));
   const headers = [
     `Content-Type: ${PROBLEM_JSON}`,
     `Content-Length: ${Buffer.byteLength(body)}`,

@@ -2,6 +2,7 @@ import { ClusterState, RESTORE_PENDING } from '@app/cluster-agent';
 import { TriptychError } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { afterEach, describe, expect, it } from 'vitest';
+import { Listener } from '../http/listener.js';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { Readiness } from './readiness.js';
 
@@ -28,6 +29,13 @@ describe('the health of a gateway', () => {
     expect([reaching(1), null, reaching(1), reaching(0)].map(podWith)).toEqual(['too few', undefined, undefined, 'too few']);
     gateway.drain.announce(5_000, () => {});
     expect(podWith(reaching(1))).toBe('this gateway is shutting down');
+  });
+
+  it('is not ready while it rejects new connections', async () => {
+    gateway = await testGateway();
+    gateway.app.get(Listener).obstacle = () => new TriptychError('GATEWAY_OVERLOADED', 'too many connections are open');
+    expect(gateway.app.get(Readiness).notReadyReason()?.code).toBe('GATEWAY_OVERLOADED');
+    expect((await gateway.ask('PUT', '/v1/users/ann/favorites/heat-1995')).status).toBe(200);
   });
 
   it('is not ready before a drain, while requests are still served, so that load balancers turn away first', async () => {

@@ -3,6 +3,7 @@ import { CLUSTER_AGENT, type ClusterAgent, isRestorePending, RESTORE_PENDING } f
 import { TriptychError } from '@app/contracts';
 import { AccessControl } from '../access/access-control.js';
 import { Drain } from '../http/drain.js';
+import { Listener } from '../http/listener.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { ReadinessChecks } from './readiness-checks.js';
 
@@ -17,6 +18,7 @@ export class Readiness {
     private readonly drain: Drain,
     @Optional() @Inject(CLUSTER_AGENT.gateway) private readonly agent?: ClusterAgent | null,
     @Optional() @Inject(ReadinessChecks) private readonly checks?: ReadinessChecks,
+    @Optional() @Inject(Listener) private readonly listener?: Listener,
   ) {}
 
   /** Returns an error while the cluster waits for a restore, and otherwise null. */
@@ -43,7 +45,7 @@ export class Readiness {
    * stop sending requests.
    */
   notReadyReason(): TriptychError | null {
-    const reason = this.#reasonWith(this.obstacle());
+    const reason = this.#reasonWith(this.obstacle() ?? this.listener?.obstacle() ?? null);
     this.#hasBeenReady ||= reason === null;
     return reason;
   }

@@ -2,7 +2,8 @@ import type { Server as HttpServer } from 'node:http';
 import type { AddressInfo, Server } from 'node:net';
 import { Injectable } from '@nestjs/common';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { listenOnSharedPort, PortShare } from '@app/http';
+import type { TriptychError } from '@app/contracts';
+import { connectionObstacle, listenOnSharedPort, PortShare } from '@app/http';
 import { Drain } from './drain.js';
 
 /** Listens with several sockets on one port, so that the gateway accepts connections quickly under overload. */
@@ -26,6 +27,11 @@ export class Listener {
     this.#extraSockets = await listenOnSharedPort(server, address, (options) => app.listen(options));
     this.#share = new PortShare(server, this.#extraSockets);
     return (server.address() as AddressInfo).port;
+  }
+
+  /** Returns why a new connection would be rejected, or null. */
+  obstacle(): TriptychError | null {
+    return this.#server === undefined ? null : connectionObstacle(this.#server);
   }
 
   /** Leaves the port to the other workers of the host, or returns to it. It does nothing once a drain has been announced. */
