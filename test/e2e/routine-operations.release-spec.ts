@@ -117,6 +117,9 @@ function startUnit(name: string, letter: string, file: string): void {
   running.set(name, hosts[letter]!.start(...command.split(' ')));
 }
 
+const untilGatewayReady = (letter: string): Promise<void> =>
+  hosts[letter]!.shell(/^curl .*health\/ready$/m.exec(readFileSync('docs/extend/ship.md', 'utf8'))![0]);
+
 /** Adds a host to the load balancer, or takes it out. */
 async function balance(letter: string, state: 'ready' | 'maint'): Promise<void> {
   const socket = connect(path.join(balancer.directory, 'admin'));
@@ -245,11 +248,12 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
   });
 
   procedure("the move to a team's gateway", async () => {
-    const status = await restartZones((letter) => {
+    await restartZones((letter) => {
       startUnit(letter, letter, 'store-only.conf');
       startUnit(`gateway-${letter}`, letter, 'my-gateway.service');
     });
-    expect(status.match(/my-gateway@0\.0\.1/g)).toHaveLength(3);
+    for (const letter of Object.values(zones)) await untilGatewayReady(letter);
+    expect((await untilHealthy()).match(/my-gateway@0\.0\.1/g)).toHaveLength(3);
   });
 
   procedure("the rollout of a team's gateway", async () => {
@@ -257,7 +261,7 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
     for (const letter of Object.values(zones)) {
       await stop(`gateway-${letter}`);
       startUnit(`gateway-${letter}`, letter, 'my-gateway.service');
-      await untilHealthy();
+      await untilGatewayReady(letter);
     }
     expect((await untilHealthy()).match(/my-gateway@0\.0\.2/g)).toHaveLength(3);
   });
