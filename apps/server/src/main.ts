@@ -11,6 +11,7 @@ import { openHost, readServeFlags, rolesOfVariables } from '@app/host';
 import { disableFastApiCalls, ignoreHangUps, releaseIn, respondTo, type WorkerChannel, workerChannel } from '@app/runtime';
 import { CommandError, UsageError } from '@app/terminal';
 import { runServer } from './run-server.js';
+import { feedWatchdog } from './systemd-watchdog.js';
 import { needsSupervisor, superviseWorkers } from './workers/supervisor.js';
 import type { WorkerStart } from './workers/worker-process.js';
 
@@ -85,3 +86,4 @@ ignoreHangUps();
 const channel = workerChannel();
 const start = await (channel === null ? prepare() : startOfWorker(channel));
 if (start !== null) await run(start);
+if (channel === null) feedWatchdog(process.env);
