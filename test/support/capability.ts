@@ -22,6 +22,7 @@ export type Capability =
   | 'namespaces'
   | 'sshd'
   | 'kubernetes'
+  | 'kubelets'
   | 'schemathesis'
   | 'python'
   | 'java'

@@ -13,6 +13,7 @@ const AFTERMATH_MS = 1_000;
 /** A brief stall can fail one attempt, but stalls must cover half of a longer outage. */
 const ATTEMPT_MAX_MS = 4_000;
 const FAILURES_SHOWN = 10;
+const EXCUSED_MAX = 5;
 
 const noCounts = () => ({ repeats: 0, failovers: 0, excused: 0, claims: 0 });
 
@@ -39,6 +40,12 @@ export async function expectNoFailures(failures: readonly FailedRequest[]): Prom
   if (unexcused.length === 0) return;
   const heading = `${unexcused.length} of ${failures.length} failed requests overlap no stall of the machine:`;
   throw new Error([heading, ...unexcused.slice(0, FAILURES_SHOWN)].join('\n'));
+}
+
+/** For tests that start many processes. The machine then stalls most of the time, which would excuse any outage. */
+export async function expectServed(failures: readonly FailedRequest[]): Promise<void> {
+  await expectNoFailures(failures);
+  if (failures.length > EXCUSED_MAX) throw new Error(`${failures.length} requests failed during stalls of the machine`);
 }
 
 /** Describes and resets the counts. Returns null if no request was repeated, and no availability was claimed. */

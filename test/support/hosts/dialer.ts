@@ -26,7 +26,7 @@ export class Dialer {
   /** Sends the requests of `fetch` from the host. */
   readonly dispatcher = new Agent({
     connect: ({ hostname, port }, settle) =>
-      void this.connect(hostname, Number(port)).then(
+      void this.connect(hostname, Number(port || 80)).then(
         (socket) => settle(null, socket),
         (error: Error) => settle(error, null),
       ),
