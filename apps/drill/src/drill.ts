@@ -1,6 +1,7 @@
 /** Runs one drill: injects faults under load, waits for recovery, reads every list back, and returns the evidence. */
-import { unlessAborted, waitUntil } from '@app/runtime';
+import { unlessAborted } from '@app/runtime';
 import { addTestUsers } from './clean-up.js';
+import { converged } from './convergence.js';
 import type { DrillOptions } from './drill-options.js';
 import { type DrillPorts, inPhase } from './drill-ports.js';
 import { ErrorRateLimit } from './error-rate-limit.js';
@@ -8,11 +9,10 @@ import { FaultInjector } from './faults/fault-injector.js';
 import { timetableOf } from './faults/operator-faults.js';
 import { tracePrefixFor } from './faults/service-fault.js';
 import { startGenerator } from './generator-process.js';
-import { divergentLists } from './judge/divergence.js';
 import type { Evidence } from './judge/evidence.js';
 import { WINDOW_MS } from './judge/windows.js';
 import { liveView } from './live-view.js';
-import type { ListsByGateway, RunRecord } from './load/generator-calls.js';
+import type { RunRecord } from './load/generator-calls.js';
 import type { LoadPlan } from './load/load-plan.js';
 import { machineClock as clock } from './load/machine-clock.js';
 import { allUsers } from './load/population.js';
@@ -26,8 +26,6 @@ import { requestTimeoutOf } from './target/request-timeout.js';
 import type { TestedCluster } from './target/tested-cluster.js';
 import { difference, volumesOf } from './target/volumes.js';
 
-const CONVERGE_WITHIN_MS = 45_000;
-const CONVERGE_POLL_MS = 500;
 const COMPARED_MAX = 1_000;
 
 /** @throws the reason of `signal`. Faults may still be active at that point, but no injection is in flight. */
@@ -56,8 +54,8 @@ export async function runDrill(
   const stores = processes.filter(({ role }) => role === 'store');
   const compared = allUsers(plan).slice(0, COMPARED_MAX);
   const notCompared = await whyNoCopies(cluster, stores, compared[0]!);
-  const copiesNow = async (): Promise<ListCopies[]> =>
-    notCompared === null ? copiesOf(cluster!, stores, plan.list, compared, plan.setUpPerS) : [];
+  const copiesNow = async (users: readonly string[]): Promise<ListCopies[]> =>
+    notCompared === null ? copiesOf(cluster!, stores, plan.list, users, plan.setUpPerS) : [];
   const phase = <T>(label: string, work: Promise<T>): Promise<T> => inPhase(output, label, unlessAborted(work, signal));
   const generator = startGenerator(build, access);
   let injector: FaultInjector | null = null;
@@ -67,7 +65,7 @@ export async function runDrill(
   try {
     const { lists, films } = await phase('filling lists', generator.prepare(plan));
     output.print(`      filled ${lists} lists with ${films} ${plan.list === undefined ? 'films' : 'items'}`);
-    const copiesBefore = await unlessAborted(copiesNow(), signal);
+    const copiesBefore = await unlessAborted(copiesNow(compared), signal);
     const volumesBefore = cluster && (await volumesOf(cluster, processes));
     const view = liveView(script, zones, output);
     injector = new FaultInjector(cluster, processes, undoList, view.onEvent, signal, tested.isZoneBack);
@@ -129,22 +127,4 @@ function shortened(script: DrillScript, plan: LoadPlan, { samples, startMs }: Ru
   const lastMs = samples.reduce((ms, { dueMs }) => Math.max(ms, dueMs - startMs), 0);
   const durationMs = Math.min(plan.durationMs, WINDOW_MS * Math.ceil(lastMs / WINDOW_MS));
   return { script: { ...script, durationS: durationMs / 1_000 }, plan: { ...plan, durationMs } };
-}
-
-function converged(
-  copiesBefore: readonly ListCopies[],
-  read: () => Promise<readonly ListsByGateway[]>,
-  copiesNow: () => Promise<readonly ListCopies[]>,
-  signal: AbortSignal,
-): Promise<Pick<Evidence, 'lists' | 'copies' | 'convergedAfterMs'>> {
-  const startMs = clock.monotonicMs();
-  const check = async () => {
-    // Reading many lists can outlast the timeout, so give up only after a round that started after the timeout.
-    const isLast = clock.monotonicMs() - startMs > CONVERGE_WITHIN_MS;
-    const [lists, copies] = await unlessAborted(Promise.all([read(), copiesNow()]), signal);
-    const tookMs = clock.monotonicMs() - startMs;
-    if (divergentLists({ lists, copies, copiesBefore }).size === 0) return { lists, copies, convergedAfterMs: tookMs };
-    return isLast && { lists, copies, convergedAfterMs: null };
-  };
-  return waitUntil(check, { intervalMs: CONVERGE_POLL_MS, signal });
 }
