@@ -22,14 +22,14 @@ import { StoreNodeModule } from './store-node.module.js';
 const BUILD = path.join(import.meta.dirname, '../..');
 
 /** Runs until SIGTERM or SIGINT, and then exits the process. A failed start exits with code 2 or 1, as a gateway's does. */
-export async function runStoreNode(environment: Environment): Promise<never> {
+export async function runStoreNode(environment: Environment, onListening = (): void => {}): Promise<never> {
   let configuration: StoreConfiguration | null = null;
   try {
     saveMemoryWhenIdle();
     ignoreHangUps();
     systemClock.activity.start();
     configuration = storeConfiguration(environment);
-    await run(configuration, environment);
+    await run(configuration, environment, onListening);
     process.exit(0);
   } catch (error) {
     process.stderr.write(`${startFailure(error, configuration)}\n`);
@@ -37,7 +37,7 @@ export async function runStoreNode(environment: Environment): Promise<never> {
   }
 }
 
-async function run(configuration: StoreConfiguration, environment: Environment): Promise<void> {
+async function run(configuration: StoreConfiguration, environment: Environment, onListening: () => void): Promise<void> {
   const { options, stop } = await prepareStoreNode(configuration, environment);
   const app = await NestFactory.createMicroservice<AsyncMicroserviceOptions>(StoreNodeModule.forRoot(options), {
     inject: [StoreTransport],
@@ -59,6 +59,7 @@ async function run(configuration: StoreConfiguration, environment: Environment):
   if (!stop.signal.aborted) {
     tuneV8();
     const ports = logListening(app);
+    onListening();
     // The `disconnect` event is missed if the supervisor exits while this program is loading. In that case this send fails.
     process.send?.({ type: 'listening', ports }, (error) => error !== null && stop.supervisorDisconnected());
   }

@@ -65,14 +65,15 @@ async function startOfWorker(channel: WorkerChannel): Promise<WorkerStart> {
   return start;
 }
 
-function run({ store, gateway, application }: WorkerStart): unknown {
+/** @param onOpen called once a store node has recovered its data, which may block the event loop for many minutes */
+function run({ store, gateway, application }: WorkerStart, onOpen: () => void): unknown {
   // A gateway application and libraries such as the S3 client read `process.env`.
   for (const [name, value] of Object.entries((store ?? gateway)!)) {
     if (value === undefined) delete process.env[name];
     else process.env[name] = value;
   }
 
-  if (store !== undefined) return gateway === undefined ? runStoreNode(store) : runServer(store, gateway);
+  if (store !== undefined) return gateway === undefined ? runStoreNode(store, onOpen) : runServer(store, gateway).then(onOpen);
   if (application === undefined) return runGateway(AppModule);
   // Run the user's application in this process, because this process holds the lock on the data directory.
   process.argv.splice(1, Infinity, application);
@@ -85,5 +86,6 @@ disableFastApiCalls();
 ignoreHangUps();
 const channel = workerChannel();
 const start = await (channel === null ? prepare() : startOfWorker(channel));
-if (start !== null) await run(start);
-if (channel === null) feedWatchdog(process.env);
+const watch = (): void => (channel === null ? feedWatchdog(process.env) : undefined);
+if (start?.store === undefined) watch();
+if (start !== null) await run(start, watch);
