@@ -115,8 +115,10 @@ describe.skipIf(lacksMemcached())('with real memcached', { timeout: 30_000 }, ()
     const others = Array.from({ length: 30 }, () => connect(port, '127.0.0.1').on('error', () => {}));
     onTestFinished(() => others.forEach((socket) => socket.destroy()));
     await Promise.any(others.map((socket) => once(socket, 'data')));
-    const cache = cacheOf({ zone: 'a', nodes: `a=${address}` });
-    await expect.poll(() => cache.state().zones[0]!.nodes[0]!.lastFailure, { timeout: 10_000 }).toContain('connection limit');
+    // The server may only now free the slot of the connection that probed its start, so one cache may still get in.
+    const caches = [1, 2].map(() => cacheOf({ zone: 'a', nodes: `a=${address}` }));
+    const failures = () => caches.map((cache) => cache.state().zones[0]!.nodes[0]!.lastFailure).join();
+    await expect.poll(failures, { timeout: 10_000 }).toContain('connection limit');
   });
 
   it('starts no quarantine when the server closes an idle connection', async () => {
