@@ -60,7 +60,11 @@ export class Host {
   spawn(command: readonly string[], stdio: StdioOptions): ChildProcess {
     const { pid } = this.holder;
     const enter = [`--target=${pid}`, '--net', '--mount', `--pid=/proc/${pid}/ns/pid_for_children`];
-    return spawn('nsenter', [...enter, 'env', `--chdir=${this.directory}`, ...command], { env: this.environment, stdio, detached: this.hasCpuShare });
+    return spawn('nsenter', [...enter, 'env', `--chdir=${this.directory}`, ...command], {
+      env: this.environment,
+      stdio,
+      detached: this.hasCpuShare,
+    });
   }
 
   start(...command: string[]): RunningCommand {
