@@ -1,4 +1,7 @@
-/** Drills the loss of a zone on three hosts with many workers each. TRIPTYCH_DRILL_WORKERS sets their number. */
+/**
+ * Drills the loss of a zone on three hosts with many workers each. TRIPTYCH_DRILL_WORKERS sets their number. The default of 8
+ * saturates a machine with two cores, on which this test fails.
+ */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
