@@ -335,9 +335,8 @@ describe.skipIf(lacks('kubelets', whyNot()))('the Kubernetes guides on real kube
   it('change the workers', async () => {
     setVariable('TRIPTYCH_WORKERS=2');
     await expectUnnoticed('Change of workers', restartZones);
-    expect(
-      (await run('kubectl exec store-a-0 -- triptych status --json')).match(/"store-.-0-w2"/g)?.length,
-    ).toBeGreaterThanOrEqual(3);
+    const status = await run('kubectl exec store-a-0 -- triptych status --json');
+    expect(new Set(status.match(/"store-.-0-w2"/g)).size).toBe(3);
     await expectStored(added);
   });
 });

@@ -7,11 +7,13 @@ import { feedWatchdog } from './systemd-watchdog.js';
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setInterval'] }));
 afterEach(() => void vi.useRealTimers());
 
-it('turns the watchdog on, and feeds it four times per timeout', async () => {
+it('turns the watchdog on, and feeds it four times per timeout, also after SIGHUP', async () => {
   const PATH = mkdtempSync(path.join(tmpdir(), 'triptych-watchdog-'));
   onTestFinished(() => rmSync(PATH, { recursive: true }));
   const NOTIFY_SOCKET = path.join(PATH, 'messages');
-  writeFileSync(path.join(PATH, 'systemd-notify'), '#!/bin/sh\necho "$1" >> "$NOTIFY_SOCKET"\n', { mode: 0o755 });
+  writeFileSync(path.join(PATH, 'systemd-notify'), '#!/bin/sh\nkill -s HUP $PPID\necho "$1" >> "$NOTIFY_SOCKET"\n', {
+    mode: 0o755,
+  });
   feedWatchdog({ PATH, NOTIFY_SOCKET, SYSTEMD_EXEC_PID: String(process.ppid) });
   vi.advanceTimersByTime(60_000);
   vi.useRealTimers();

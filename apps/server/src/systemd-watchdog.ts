@@ -10,8 +10,11 @@ import type { Socket } from 'node:net';
 const TIMEOUT_MS = 60_000;
 const PING_MS = TIMEOUT_MS / 4;
 
-/** Node cannot send datagrams on Unix sockets. One shell sends all messages, because each fork of this process would block it. */
-const NOTIFIER = 'while read -r message; do systemd-notify "$message"; done';
+/**
+ * Node cannot send datagrams on Unix sockets. One shell sends all messages, because each fork of this process would block it. The
+ * shell ignores SIGHUP, which `systemctl kill` sends to every process of the service.
+ */
+const NOTIFIER = 'trap "" HUP; while read -r message; do systemd-notify "$message"; done';
 
 /**
  * Does nothing unless systemd has started this process or its launcher. A process that has merely inherited `NOTIFY_SOCKET` would

@@ -80,10 +80,11 @@ export class SelfJoin {
     const view = views.find(({ from, members }) => from !== replaces && members.some((member) => member.node === from));
     if (view === undefined) throw new Error('no member responds');
     // The rows that move need both other zones. A replacement is a repair, so it does not wait.
-    const silent = view.members.find(
+    const awaited = view.members.filter((member) => !gone.includes(member.node));
+    const silent = awaited.find(
       (member) => member.zone !== zone && member.workerOf === undefined && !views.some(({ from }) => from === member.node),
     );
-    if (silent !== undefined && replaces === undefined && !gone.includes(silent.node))
+    if (silent !== undefined && replaces === undefined)
       throw new Error(`${silent.node} does not respond: start it, or remove or replace it`);
     const wanted = {
       ...(replaces === undefined ? { kind: 'join' } : { kind: 'replace', node: replaces }),

@@ -35,6 +35,7 @@ describe('the health of a gateway', () => {
     gateway = await testGateway();
     gateway.app.get(Listener).obstacle = () => new TriptychError('GATEWAY_OVERLOADED', 'too many connections are open');
     expect(gateway.app.get(Readiness).notReadyReason()?.code).toBe('GATEWAY_OVERLOADED');
+    expect(gateway.app.get(Readiness).podObstacle()).toBeNull();
     expect((await gateway.ask('PUT', '/v1/users/ann/favorites/heat-1995')).status).toBe(200);
   });
 

@@ -50,11 +50,14 @@ export class Readiness {
     return reason;
   }
 
-  /** Like `notReadyReason`, but a gateway that has lost its quorum passes while it can serve reads at `one`. */
+  /**
+   * Like `notReadyReason`, but a gateway that has lost its quorum passes while it can serve reads at `one`. So does one at its
+   * connection limit, because its clients would fill the other pods until the Service had no endpoint.
+   */
   podObstacle(): TriptychError | null {
     const reason = this.notReadyReason();
     const canRead = this.#hasBeenReady && reason?.code === 'STORE_QUORUM_UNAVAILABLE' && Number(reason.details['alive']) > 0;
-    return canRead ? this.#reasonWith(null) : reason;
+    return canRead || reason?.code === 'GATEWAY_OVERLOADED' ? this.#reasonWith(null) : reason;
   }
 
   #reasonWith(obstacle: TriptychError | null): TriptychError | null {
