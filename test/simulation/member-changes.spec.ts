@@ -134,12 +134,13 @@ function simulateChanges(
     const { epoch } = cluster.membership;
     clock.runUntil(() => cluster.isSettled, 120_000);
     // The message that completes the previous change, or one that checks a new node, may be lost too. Then this change is
-    // rejected, and requested again.
-    for (let attempt = 0; attempt < 30 && cluster.membership.epoch === epoch; attempt++) {
+    // rejected, and requested again. A change of workers needs a message from every node, so only a few percent of the attempts succeed.
+    for (let attempt = 0; attempt < 300 && cluster.membership.epoch === epoch; attempt++) {
       const up = cluster.membership.members.filter(({ node }) => cluster.isUp(node));
       const answer = cluster.beginChange(wanted, { via: random.pick(up).node });
       clock.runUntil(() => answer() !== null, 30_000);
     }
+    expect(cluster.membership.epoch, 'the change has begun').toBeGreaterThan(epoch);
     meanwhile?.();
     expect(clock.runUntil(() => cluster.isSettled && cluster.membership.epoch > epoch, 120_000)).toBe(true);
     cluster.advance(2_000);
