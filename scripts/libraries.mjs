@@ -57,6 +57,7 @@ function emitDeclarations(outDir) {
     noEmit: false,
     declaration: true,
     emitDeclarationOnly: true,
+    stripInternal: true,
     sourceMap: false,
     rootDir: root,
     outDir,

@@ -230,8 +230,8 @@ export const ERASURE_MUTANTS: readonly Mutant[] = [
     name: 'rewrite-misses-writes',
     breaks: 'the copy of a table receives every write',
     file: 'libs/store/src/adapters/lmdb-table.ts',
-    find: 'copy.table.apply(mutations, lsn);',
-    replace: '',
+    find: 'Buffer.compare(key, copy.cursor) < 0',
+    replace: 'false',
     foundBy: PURGE_SPEC,
   },
   {

@@ -198,7 +198,7 @@ export const DEFINITIONS = {
   'rebuild-rate': {
     kind: byteRate,
     about:
-      'The maximum rate at which each store node fetches rows after a disk loss or a membership change, measured before compression. A node that is busy with client requests uses a quarter of this rate.',
+      'The maximum rate at which each store node fetches rows after a disk loss or a membership change, measured before compression. A node that serves clients may fetch more slowly.',
     byDefault: () => REBUILD_BYTES_PER_SECOND_MAX,
   },
   'purge-within': {

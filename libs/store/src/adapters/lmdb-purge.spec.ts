@@ -152,3 +152,40 @@ it('a purge does not rename its copy over a file, because ext4 would first flush
   await purge(engine);
   expect(isReplacing).toEqual([false]);
 });
+
+it('a purge copies at most 64 KiB in a step', async () => {
+  const table = new LmdbTables(dataDirectory().directory).create();
+  table.apply(records(640, () => 'v'.repeat(1_024)));
+  expect([...table.rewrite!()].length).toBeGreaterThanOrEqual(10);
+  await new Promise((resolve) => table.close(null, resolve));
+});
+
+it('a purge syncs its copy as it grows, and discards a copy whose sync has failed', async () => {
+  const { directory, open } = dataDirectory();
+  const { engine } = open();
+  await write(
+    engine,
+    records(3_500, () => 'v'.repeat(1_024)),
+  );
+  const inode = (): number => fs.statSync(join(directory, 'live.table')).ino;
+  const before = inode();
+  const { fdatasync } = fs;
+  let syncCount = 0;
+  vi.spyOn(fs, 'fdatasync').mockImplementation((descriptor, done) => {
+    const isCopy = fs.readdirSync(directory).some((name) => name.startsWith('copy.'));
+    fdatasync(descriptor, isCopy && ++syncCount === 2 ? () => done(new Error('EIO')) : done);
+  });
+  expect([await purge(engine), inode()]).toEqual([new Error('EIO'), before]);
+  expect(await purge(engine)).toBeTypeOf('number');
+  expect(contentOf(engine)).toHaveLength(3_500);
+});
+
+it('a write is acknowledged before the table is flushed', async () => {
+  const { open, holding } = dataDirectory();
+  await write(
+    open().engine,
+    records(40, () => 'fresh'),
+  );
+  expect(holding('fresh')).toEqual(['log-0000000000000001']);
+  await expect.poll(() => holding('fresh'), { timeout: 20_000 }).toContain('live.table');
+});

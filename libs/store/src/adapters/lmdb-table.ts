@@ -8,6 +8,7 @@
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { open, type RootDatabase, type Transaction } from 'lmdb';
+import { ByteWriter } from '../core/codec/byte-writer.js';
 import type { Mutation } from '../core/codec/log-record.js';
 import type { Settled } from '../ports/disk.js';
 import type { OrderedTable, TableCache, TableFiles } from '../ports/ordered-table.js';
@@ -15,11 +16,13 @@ import { MAX_KEY_BYTES, type KeyRange } from '../ports/storage-engine.js';
 import { diskSpaceOf } from './disk-space.js';
 import { MapSize } from './map-size.js';
 import { cacheOf, checkWriteBack } from './page-cache.js';
+import { PagePrefetcher } from './page-prefetcher.js';
+import { WriteBack } from './write-back.js';
 
 export const LIVE_FILE = 'live.table';
 /** Names the copy during a rewrite. A number follows, because the lmdb package would take a reused name for the open table. */
 const COPY_PREFIX = 'copy.table-';
-const COPIED_AT_ONCE = { records: 500, bytes: 256 * 1024 };
+const COPIED_AT_ONCE = { records: 200, bytes: 64 * 1024 };
 /** A rewrite leaves this much space for the commit log. */
 const RESERVE_BYTES = 128 * 1024 * 1024;
 /** Key of the table's LSN. It is longer than any record key, and sorts last. */
@@ -85,6 +88,8 @@ export class LmdbTables implements TableFiles {
 
 interface Copy {
   readonly table: LmdbTable;
+  /** The first key that has not been copied yet. */
+  cursor: Uint8Array;
   failure?: unknown;
 }
 
@@ -98,9 +103,15 @@ class LmdbTable implements OrderedTable {
    */
   #reading: { readonly transaction: Transaction } | null = null;
 
-  /** The new file during a rewrite. It receives every write, until one fails. */
+  /** The new file during a rewrite. It receives every write to the keys that it has copied, until one fails. */
   #copy: Copy | null = null;
   readonly #held: number[] = [];
+  #isShut = false;
+  readonly prefetcher = new PagePrefetcher({
+    touch: (keys, done) => void (this.#isShut ? setImmediate(done) : this.#database.prefetch(keys, done)),
+    majorFaults: () => process.resourceUsage().majorPageFault,
+    monotonicMs: () => performance.now(),
+  });
 
   constructor(private readonly path: string) {
     this.#map.checkRoomFor(path);
@@ -151,8 +162,13 @@ class LmdbTable implements OrderedTable {
     }, SYNCHRONOUS_COMMIT);
     const copy = this.#copy;
     if (copy === null || copy.failure !== undefined) return;
+    // Keys beyond the cursor would make the copy insert instead of append, which leaves its pages half empty.
+    const isCopied = (key: Uint8Array): boolean => Buffer.compare(key, copy.cursor) < 0;
     try {
-      copy.table.apply(mutations, lsn);
+      copy.table.apply(
+        mutations.filter(({ key }) => isCopied(key)),
+        isCopied(LSN_KEY) ? lsn : undefined,
+      );
     } catch (error) {
       copy.failure = error;
     }
@@ -161,15 +177,20 @@ class LmdbTable implements OrderedTable {
   *rewrite(): Generator<void> {
     const directory = dirname(this.path);
     requireRoom(directory, fs.statSync(this.path).size);
-    const copy: Copy = { table: new LmdbTable(join(directory, `${COPY_PREFIX}${++LmdbTable.#copyCount}`)) };
+    const copy: Copy = { table: new LmdbTable(join(directory, `${COPY_PREFIX}${++LmdbTable.#copyCount}`)), cursor: FIRST_KEY };
     this.#copy = copy;
+    const writeBack = new WriteBack(copy.table.path);
+    // New buffers for each step would cause full garbage collections.
+    const buffer = new ByteWriter(2 * COPIED_AT_ONCE.bytes);
     try {
-      for (let records = this.#recordsFrom(FIRST_KEY); records.length > 0;) {
+      for (let records = this.#recordsFrom(FIRST_KEY, buffer); records.length > 0;) {
         requireRoom(directory, 0);
         copy.table.apply(records);
+        copy.cursor = Buffer.concat([records.at(-1)!.key, FIRST_KEY]);
         yield;
+        yield* writeBack.wrote(buffer.length);
         if (copy.failure !== undefined) throw copy.failure;
-        records = this.#recordsFrom(Buffer.concat([records.at(-1)!.key, FIRST_KEY]));
+        records = this.#recordsFrom(copy.cursor, buffer);
       }
       this.#exchangeWith(copy.table);
     } finally {
@@ -177,13 +198,13 @@ class LmdbTable implements OrderedTable {
     }
   }
 
-  /** Returns copies of the next few records, including the LSN. */
-  #recordsFrom(start: Uint8Array): Mutation[] {
+  /** Returns copies of the next few records, including the LSN. They replace the contents of `buffer`. */
+  #recordsFrom(start: Uint8Array, buffer: ByteWriter): Mutation[] {
     const records: Mutation[] = [];
-    let byteCount = 0;
+    buffer.clear();
     for (const { key, value } of this.#database.getRange({ start, limit: COPIED_AT_ONCE.records })) {
-      records.push({ key: Buffer.from(key), value: Buffer.from(value) });
-      if ((byteCount += value.length) >= COPIED_AT_ONCE.bytes) break;
+      records.push({ key: buffer.kept(key), value: buffer.kept(value) });
+      if (buffer.length >= COPIED_AT_ONCE.bytes) break;
     }
     return records;
   }
@@ -232,7 +253,10 @@ class LmdbTable implements OrderedTable {
     this.#endReading();
     this.#dropCopy();
     if (lsn !== null) this.apply([], lsn);
-    await this.#database.close();
+    this.#isShut = true;
+    // Unlike the promise, the callback waits for the prefetches in flight. The package's types lack it.
+    const database: { close(closed: () => void): Promise<void> } = this.#database;
+    await new Promise<void>((resolve, reject) => void database.close(resolve).catch(reject));
     if (lsn === null) return;
     const file = await fs.promises.open(this.path, 'r+');
     try {

@@ -11,6 +11,7 @@ import { markBatch } from '../core/backup/mark.js';
 import { encodeFileHeader, GroupWriter } from '../core/codec/log-record.js';
 import { RemoteNode } from './remote-node.js';
 import { ServedBackups, type ServedBackupsPorts } from './served-backups.js';
+import { BackgroundScheduler } from '../node/background/background-scheduler.js';
 
 const MINUTE_MS = 60_000;
 const FILE = 'checkpoint-0000000000000007';
@@ -20,7 +21,13 @@ it('[B7] a node holds the files of a run for as long as others are copied, and h
   const directory = fs.mkdtempSync(path.join(tmpdir(), 'remote-node-'));
   fs.writeFileSync(path.join(directory, FILE), 'a checkpoint');
   const clock = new SimClock();
-  const served = new ServedBackups({ directory, clock, node: {}, engine: {} } as unknown as ServedBackupsPorts);
+  const served = new ServedBackups({
+    directory,
+    clock,
+    scheduler: new BackgroundScheduler(clock),
+    node: {},
+    engine: {},
+  } as unknown as ServedBackupsPorts);
   const server = new WireServer({
     identity: identityOf('a1', 'store'),
     network: tcpNetwork(),

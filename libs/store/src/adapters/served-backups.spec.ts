@@ -8,6 +8,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { errorWith } from '../../../contracts/src/testing/error-with.js';
 import { PIECE_MAX_BYTES } from '../core/backup/backup-messages.js';
 import { ServedBackups, type ServedBackupsPorts } from './served-backups.js';
+import { BackgroundScheduler } from '../node/background/background-scheduler.js';
 
 const FILE = 'checkpoint-0000000000000007';
 const CONTENT = Buffer.from('a checkpoint');
@@ -19,7 +20,13 @@ beforeEach(() => {
   fs.writeFileSync(path.join(directory, FILE), CONTENT);
   fs.writeFileSync(path.join(directory, 'identity.json'), '{}');
   clock = new SimClock();
-  backups = new ServedBackups({ directory, clock, node: {}, engine: {} } as unknown as ServedBackupsPorts);
+  backups = new ServedBackups({
+    directory,
+    clock,
+    scheduler: new BackgroundScheduler(clock),
+    node: {},
+    engine: {},
+  } as unknown as ServedBackupsPorts);
 });
 afterEach(() => {
   backups.close();

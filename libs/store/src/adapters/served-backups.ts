@@ -18,6 +18,8 @@ import { isCheckpoint, offeredCheckpoints } from '../node/backup/copy-files.js';
 import { listSegments } from '../node/storage/log-recovery.js';
 import { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 import { HeldFiles } from './held-files.js';
+import { beginLater } from '../node/background/begin-later.js';
+import type { Scheduler } from '../ports/scheduler.js';
 
 /**
  * Idle time after which a run's files are released. The timeout is long because the backup process may be busy verifying a large
@@ -39,6 +41,7 @@ export interface ServedBackupsPorts extends MarkedNode {
   /** The node's data directory. */
   readonly directory: string;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
 }
 
 export class ServedBackups {
@@ -60,7 +63,11 @@ export class ServedBackups {
       return of(null);
     }
     const { files } = this.#runOf(request.run);
-    return request.kind === 'mark' ? this.#mark(files, request) : readPiece(files, request);
+    if (request.kind === 'mark') return this.#mark(files, request);
+    return beginLater(
+      (ready) => this.ports.scheduler.run('backup', ready),
+      () => readPiece(files, request),
+    );
   }
 
   close(): void {
@@ -138,7 +145,6 @@ function readPiece(
   files: HeldFiles,
   { name, offset, length, known }: Extract<BackupRequest, { kind: 'read' }>,
 ): Observable<Uint8Array | null> {
-  // Copy the hash, because the request is a view of a buffer that will be reused.
   const hash = known === undefined ? null : Buffer.from(known);
   return files
     .readLater(name, offset, length)

@@ -18,6 +18,7 @@ import type { OpenedEngine } from '../node/storage/log-engine.js';
 import { MemoryTable } from '../testing/memory-table.js';
 import { SimDisk } from '../testing/sim-disk.js';
 import { openLmdbEngine } from './lmdb-engine.js';
+import { BackgroundScheduler } from '../node/background/background-scheduler.js';
 
 const GOLDEN = fileURLToPath(new URL('../../../../test/golden/storage', import.meta.url));
 const NEWEST = join(GOLDEN, 'v4');
@@ -129,6 +130,7 @@ describe('the formats on disk', () => {
         onDamage: () => {},
         wallMs: () => WALL_MS,
         atTurnEnd,
+        scheduler: () => new BackgroundScheduler(clock),
       },
       (error) => (outcome = error),
     );

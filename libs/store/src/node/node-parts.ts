@@ -44,6 +44,7 @@ import { Witness } from './membership/witness.js';
 import { SCRUB_SETTINGS, Scrubber } from './repair/scrubber.js';
 import type { StoreNodeOptions } from './store-node-options.js';
 import type { StoreNodeStats } from './store-node-stats.js';
+import { BackgroundScheduler } from './background/background-scheduler.js';
 
 /** At most one read in twenty is hedged. The burst covers the reads that go to a slow replica before the snitch demotes it. */
 const HEDGE_BUDGET: TokenBucketPolicy = { perRequest: 0.05, burst: 20 };
@@ -64,8 +65,7 @@ export class NodeParts {
   readonly #confirmations: WriteConfirmations;
   readonly #relay: WriteRelay;
   readonly summary: RowSummary;
-  /** Requests from clients and peers so far. Background work yields to them. */
-  requestCount = 0;
+  readonly scheduler: BackgroundScheduler;
   readonly #antiEntropy: AntiEntropy;
   readonly #scrubber: Scrubber;
   readonly slotSync: SlotSync;
@@ -86,6 +86,12 @@ export class NodeParts {
     list: (request: ListRequest, context: CallContext) => Observable<ListReply>,
   ) {
     const { view, engine, transport, clock, random } = options;
+    const scheduler = (this.scheduler = new BackgroundScheduler(clock));
+    engine.useScheduler?.(scheduler);
+    const membersChanged = (): void => {
+      scheduler.takeTurnsWith(view.membership?.members.map(({ zone }) => zone) ?? [], view.zone);
+      options.onMembers?.();
+    };
     const tables = (this.#tables = new Map((options.tables ?? TABLES).map((table) => [table.name, table])));
     const waitingTables = new Set(tables.keys());
     const useTables = (): void => {
@@ -128,7 +134,7 @@ export class NodeParts {
       },
       beginSync: (slots, record, settled) => this.slotSync.markUnsynced(slots, 'joining', { beside: [record], settled }),
       onEpoch: () => {
-        options.onMembers?.();
+        membersChanged();
         useTables();
         this.regions.links.epochChanged();
         this.slotSync.sourcesChanged();
@@ -138,7 +144,7 @@ export class NodeParts {
         this.watches.recheckAll();
       },
     });
-    if (view.membership !== null) options.onMembers?.();
+    if (view.membership !== null) membersChanged();
     useTables();
     const siblingRuleOf = (table: string): TableSchema['siblings'] => tables.get(table)?.siblings ?? 'latest';
     const roundTimes = new RoundTimes(engine, [...tables.keys()]);
@@ -178,12 +184,12 @@ export class NodeParts {
         hasVoteForAll: (slots) => this.slotSync.hasVoteForAll(slots),
         damagedRows: () => this.rebuild.damagedRows,
         isAwaited: () => this.slotSync.waitingSlots > 0,
-        requestCount: () => this.requestCount,
+        scheduler,
       },
       options.summary,
     );
     const { tree } = this.summary;
-    const shared = { view, rows: this.rows, clock, ask, hasTable: this.hasTable };
+    const shared = { view, rows: this.rows, clock, scheduler, ask, hasTable: this.hasTable };
     this.detector = new FailureDetector(
       {
         clock,
@@ -259,6 +265,7 @@ export class NodeParts {
       {
         engine,
         clock,
+        scheduler,
         random,
         send,
         view,
@@ -436,6 +443,7 @@ export class NodeParts {
 
   /** Stops all background work. The caller closes the engine. */
   stop(): void {
+    this.scheduler.stop();
     this.regions.stop();
     this.watches.stop();
     this.members.stop();

@@ -2,7 +2,7 @@
  * The API that a store node offers to clients, peers and administrators. The components that do the work are in node-parts.ts.
  * startNode (server/start-node.ts) runs a node over TCP and LMDB.
  */
-import { Observable, throwError } from 'rxjs';
+import { type Observable, throwError } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import type {
   AddAllRequest,
@@ -52,13 +52,32 @@ import type { RowStore } from './rows/row-store.js';
 import { UNLIMITED_DEMAND, type Demand } from './rows/row-watch.js';
 import type { RowSummary } from './summary/row-summary.js';
 import type { Standing } from './membership/witness.js';
+import type { Scheduler, WorkKind } from '../ports/scheduler.js';
+import { beginLater } from './background/begin-later.js';
+import { ColdRows } from './rows/cold-rows.js';
+
+/** The peer requests that wait for the scheduler. Requests for single rows are paced by their sender. */
+const BULK_REQUESTS: ReadonlyMap<PeerRequest['kind'], WorkKind> = new Map([
+  ['hints', 'hints'],
+  ['tree', 'anti-entropy'],
+  ['leaves', 'anti-entropy'],
+  ['slots', 'rebuild'],
+  ['stream', 'rebuild'],
+]);
 
 export class StoreNode {
   readonly #parts: NodeParts;
+  readonly #coldRows: ColdRows;
   #rejectionOf: ((table: string) => TriptychError | null) | null = null;
 
   constructor(private readonly options: StoreNodeOptions) {
+    this.#coldRows = new ColdRows(options.engine.prefetcher);
     this.#parts = new NodeParts(options, this.list);
+  }
+
+  /** @internal */
+  get scheduler(): Scheduler {
+    return this.#parts.scheduler;
   }
 
   get rows(): RowStore {
@@ -84,19 +103,22 @@ export class StoreNode {
   }
 
   list = (request: ListRequest, context: CallContext): Observable<ListReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.list(request, context, call), 'read');
+    this.#coordinate(request, context, (call) => this.#parts.coordinator.list(request, context, call), 'read');
   get = (request: GetRequest, context: CallContext): Observable<GetReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.get(request, context, call), 'read');
+    this.#coordinate(request, context, (call) => this.#parts.coordinator.get(request, context, call), 'read');
   prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> =>
-    this.#prepare(request, (call) => this.#parts.coordinator.prepare(request, context, call));
+    this.#prepare(request, context, (call) => this.#parts.coordinator.prepare(request, context, call));
   prepareBatch = (request: PrepareBatchRequest, context: CallContext): Observable<PrepareBatchReply> =>
-    this.#prepare(request, (call) => this.#parts.coordinator.prepareBatch(request, context, call));
-  prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> =>
-    this.#prepare(request, (call) => this.#parts.coordinator.prepareAll(request, context, call));
+    this.#prepare(request, context, (call) => this.#parts.coordinator.prepareBatch(request, context, call));
+  prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> => {
+    const begin = (): Observable<PrepareAllReply> =>
+      this.#prepare(request, context, (call) => this.#parts.coordinator.prepareAll(request, context, call));
+    return context.priority === 'background' ? this.#inSlice('import', begin) : begin();
+  };
   commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.commits.commitAll(request, context, call), 'commit');
+    this.#coordinate(request, context, (call) => this.#parts.coordinator.commits.commitAll(request, context, call), 'commit');
   commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> =>
-    this.#coordinate(request, (call) => this.#parts.coordinator.commits.commit(request, context, call), 'commit');
+    this.#coordinate(request, context, (call) => this.#parts.coordinator.commits.commit(request, context, call), 'commit');
 
   /**
    * Streams changes to this replica's copy of a row (row-watch.ts), and never completes. Fails with WATCH_LIMIT or
@@ -128,11 +150,15 @@ export class StoreNode {
     this.#parts.watches.end(new TriptychError('STORE_DRAINING', `${this.id} is about to stop`, { node: this.id }));
   }
 
-  peer = (request: PeerRequest, { deadlineMs }: CallContext): Observable<PeerReply> => {
-    this.#parts.requestCount++;
+  peer = (request: PeerRequest, context: CallContext): Observable<PeerReply> => {
     if ('from' in request) this.#parts.detector.requestReceived(request.from);
     const { answers } = this.#parts;
-    return isFenced(request) ? this.#whenKnown(() => answers.answer(request, deadlineMs)) : answers.answer(request);
+    if (!isFenced(request)) return answers.answer(request);
+    const reply$ = this.#whenKnown(() => answers.answer(request, context.deadlineMs));
+    if ('table' in request) return this.#forRow(request, context, reply$);
+    // A relay has the form of hints, but has a client's priority and must not wait (F24).
+    const kind = context.priority === 'background' ? BULK_REQUESTS.get(request.kind) : undefined;
+    return kind === undefined ? reply$ : this.#inSlice(kind, () => reply$);
   };
 
   /** Responds to a node of another region. The caller must have verified that node's `clusterId`. */
@@ -239,7 +265,7 @@ export class StoreNode {
    * Adds `waitingSlots` to a rejection if the node is rebuilding. Clients then prefer other coordinators (node-standing.ts). A node
    * that has only restarted omits the field, so that clients do not avoid it.
    */
-  #prepare<T>(key: RowKey, begin: (call: ClientCall<T>) => void): Observable<T> {
+  #prepare<T>(key: RowKey, context: CallContext, begin: (call: ClientCall<T>) => void): Observable<T> {
     const beginOrExplain = (call: ClientCall<T>): void => {
       try {
         begin(call);
@@ -249,26 +275,42 @@ export class StoreNode {
         throw waitingSlots === 0 ? error : new TriptychError(error.code, error.message, { ...error.details, waitingSlots });
       }
     };
-    return this.#coordinate(key, beginOrExplain, 'prepare');
+    return this.#coordinate(key, context, beginOrExplain, 'prepare');
   }
 
-  #coordinate<T>(key: RowKey, begin: (call: ClientCall<T>) => void, step: 'read' | 'prepare' | 'commit'): Observable<T> {
+  #coordinate<T>(
+    key: RowKey,
+    context: CallContext,
+    begin: (call: ClientCall<T>) => void,
+    step: 'read' | 'prepare' | 'commit',
+  ): Observable<T> {
     const rejection$ = this.#rejection(key, step === 'read');
     if (rejection$ !== null) return rejection$;
-    this.#parts.requestCount++;
     const { operations, witness } = this.#parts;
-    return operations.run<T>(
+    const reply$ = operations.run<T>(
       (call) => (witness.isHoldingRequests ? call.onCancel(witness.whenKnown(() => call.attempt(begin))) : begin(call)),
       step === 'commit',
     );
+    return this.#forRow(key, context, reply$);
+  }
+
+  /** Makes background work yield to a client's request, and starts any request once its row is in memory. */
+  #forRow<T>(key: RowKey, { priority }: CallContext, reply$: Observable<T>): Observable<T> {
+    if (priority !== 'background') this.#parts.scheduler.requestArrived();
+    if (!this.#coldRows.mayBeCold(key)) return reply$;
+    return beginLater(
+      (ready) => this.#coldRows.load(key, ready),
+      () => reply$,
+    );
+  }
+
+  #inSlice<T>(kind: WorkKind, begin: () => Observable<T>): Observable<T> {
+    return beginLater((ready) => this.scheduler.run(kind, ready), begin);
   }
 
   /** Holds requests after startup until the peers have reported whether they recognise this node's disk. */
   #whenKnown<T>(begin: () => Observable<T>): Observable<T> {
-    if (!this.#parts.witness.isHoldingRequests) return begin();
-    return new Observable((subscriber) => {
-      const cancel = this.#parts.witness.whenKnown(() => subscriber.add(begin().subscribe(subscriber)));
-      return cancel;
-    });
+    const { witness } = this.#parts;
+    return witness.isHoldingRequests ? beginLater((ready) => witness.whenKnown(ready), begin) : begin();
   }
 }

@@ -6,6 +6,7 @@
  * Values are opaque to the table. They include the record's checksum, which the engine verifies.
  */
 import type { Settled } from './disk.js';
+import type { Prefetcher } from './prefetcher.js';
 import type { KeyRange, Mutation } from './storage-engine.js';
 
 export interface OrderedTable {
@@ -26,10 +27,14 @@ export interface OrderedTable {
   close(lsn: number | null, settled: Settled): void;
   /**
    * Copies the records into a new file, which replaces the table's file in the last step. The free space of the old file may still
-   * hold deleted records. The table remains usable between steps. If a step throws, the old file remains. A table without such free
-   * space can omit this method.
+   * hold deleted records. The table remains usable between steps, and the event loop must run between them. If a step throws, the old
+   * file remains. A table without such free space can omit this method.
    */
   rewrite?(): Iterable<void>;
+  /** Whether the buffer should be written soon, by a call of `apply` without mutations. @internal */
+  readonly isFlushDue?: boolean;
+  /** Absent if reads never wait for a disk. @internal */
+  readonly prefetcher?: Prefetcher | undefined;
 }
 
 /** Creates or opens a data directory's single live table. */

@@ -7,6 +7,8 @@
  * bytes, compared as unsigned bytes. Values are at most 1 MiB.
  */
 import type { Mutation, WriteBatch } from '../core/codec/log-record.js';
+import type { Prefetcher } from './prefetcher.js';
+import type { Scheduler } from './scheduler.js';
 
 export type { Mutation, WriteBatch };
 
@@ -41,8 +43,12 @@ export interface StorageEngine {
   /** Log sequence number (LSN) of the last durable batch, starting at 1 in a new directory. The node's witnesses record it. */
   readonly durableLsn: number;
   stats(): EngineStats;
+  /** Makes later checkpoints and purges yield to a node's clients. Until then, they run at full speed. @internal */
+  useScheduler?(scheduler: Scheduler): void;
+  /** @internal */
+  readonly prefetcher?: Prefetcher | undefined;
   /**
-   * Verifies the files that the next recovery would use, and returns any damage found. Each step reads up to 256 KiB, or one
+   * Verifies the files that the next recovery would use, and returns any damage found. Each step reads about 64 KiB, or one
    * group if that is larger, and yields the number of bytes read, so that the caller can limit the rate.
    */
   checkFiles(): Generator<number, readonly FileDamage[]>;

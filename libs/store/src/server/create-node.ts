@@ -233,7 +233,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
   }
   const counts = new PeerMessageCounts();
   handleHotMessages(checkingRoles(server), node, counts);
-  const backups = new ServedBackups({ node, engine, directory, clock });
+  const backups = new ServedBackups({ node, engine, directory, clock, scheduler: node.scheduler });
   const purges = new PurgeRounds({
     engine,
     clock,
@@ -242,6 +242,7 @@ export async function createNode(options: StartNodeOptions): Promise<CreatedNode
     save: (history) => writePurges(directory, history),
     stagger: systemRandom.fraction(),
   });
+  for (const kind of ['hints', 'checkpoint', 'purge'] as const) node.scheduler.watchLag(kind, purges.lag);
 
   const drain = once(async (graceMs = DRAIN_GRACE_MS) => {
     const drained = lastValueFrom(server.drain(graceMs), { defaultValue: undefined });

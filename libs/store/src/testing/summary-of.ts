@@ -1,6 +1,7 @@
 /** Builds the summary of a row store that is tested without a node. */
 import { nodeId } from '@app/contracts';
 import { RowSummary, SUMMARY_SETTINGS, type RowSummaryPorts } from '../node/summary/row-summary.js';
+import { BackgroundScheduler } from '../node/background/background-scheduler.js';
 
 type Required = 'engine' | 'rows' | 'hasher' | 'hashKey' | 'clock';
 
@@ -14,7 +15,7 @@ export const summaryOf = (ports: Pick<RowSummaryPorts, Required> & Partial<RowSu
       hasVoteForAll: () => true,
       damagedRows: () => [],
       isAwaited: () => false,
-      requestCount: () => 0,
+      scheduler: new BackgroundScheduler(ports.clock),
       ...ports,
     },
     { ...SUMMARY_SETTINGS, stepBytes: 4_096 },

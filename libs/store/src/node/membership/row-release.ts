@@ -18,9 +18,11 @@ import { backgroundCall, type AskPeer, type RowPeerPorts } from '../ask-peer.js'
 import { isEmpty } from '../rows/row-store.js';
 import type { ClusterView } from './cluster-view.js';
 import { rethrowViolation } from '../store-error.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface RowReleasePorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'epoch' | 'membership' | 'ownSlots' | 'replicasOf' | 'replicationFactor'>;
+  readonly scheduler: Scheduler;
   /** Whether the next epoch is being written to disk. That epoch may assign rows back to this node. */
   readonly isEnteringEpoch: () => boolean;
 }
@@ -45,7 +47,6 @@ const ROWS_AT_ONCE = 64;
  * block the event loop for tens of milliseconds.
  */
 const RANGES_AT_ONCE = 32;
-const PAUSE_MS = 10;
 const ANSWER_TIMEOUT_MS = 2_000;
 /** Maximum number of messages per row and owner. A large row needs several. */
 const ROUNDS_MAX = 64;
@@ -76,7 +77,7 @@ export class RowRelease {
 
   #schedule(delayMs: number, task: () => void): void {
     this.#cancelTimer();
-    if (!this.#isStopped) this.#cancelTimer = this.ports.clock.after(delayMs, task);
+    if (!this.#isStopped) this.#cancelTimer = this.ports.scheduler.after('release', delayMs, task);
   }
 
   /** @param from the row to resume after, or the slot to start at */
@@ -93,9 +94,7 @@ export class RowRelease {
     }
     const { keys, next } = page;
     this.#releaseEach(keys, () =>
-      next === null
-        ? this.#schedule(EVERY_MS, () => this.#releasePage())
-        : this.#schedule(PAUSE_MS, () => this.#releasePage(next)),
+      next === null ? this.#schedule(EVERY_MS, () => this.#releasePage()) : this.#schedule(1, () => this.#releasePage(next)),
     );
   }
 

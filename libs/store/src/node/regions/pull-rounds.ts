@@ -24,7 +24,7 @@ import type { RoundTimes } from './round-times.js';
 
 export interface PullRoundsPorts extends ComparisonPorts {
   readonly view: ClusterView;
-  readonly slotSync: Pick<SlotSync, 'hasVoteForAll' | 'load'>;
+  readonly slotSync: Pick<SlotSync, 'hasVoteForAll'>;
   readonly rebuild: Pick<RowRebuild, 'waitingCount'>;
   readonly roundTimes: RoundTimes;
 }
@@ -48,11 +48,10 @@ const FIRST_ROUND_EVERY_MS = 3_000;
 const COMPARE_EVERY_MS = 1_000;
 /** For each node and linked region. About 4,000 small rows a second. */
 const BYTES_PER_SECOND = 4 * 1024 * 1024;
-const BUSY_SHARE = 1 / 2;
 
 export class PullRounds {
   readonly #counts = { rounds: 0, incompleteRounds: 0, rowsPulled: 0, pulledBytes: 0 };
-  readonly #pace: Pace;
+  readonly #pace = new Pace(BYTES_PER_SECOND);
   #round = Subscription.EMPTY;
   /** The local epoch in which the running round began. */
   #epoch = 0;
@@ -65,9 +64,7 @@ export class PullRounds {
   constructor(
     private readonly ports: PullRoundsPorts,
     private readonly region: LinkedRegion,
-  ) {
-    this.#pace = new Pace(BYTES_PER_SECOND, () => (ports.slotSync.load.isBusy() ? BUSY_SHARE : 1));
-  }
+  ) {}
 
   report(): RoundReport {
     const { clusterId } = this.region;

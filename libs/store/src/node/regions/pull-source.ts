@@ -3,6 +3,7 @@
  * in those slots are damaged, it serves the other rows, but reports that it does not count as a source (G7).
  */
 import { TriptychError, type RowKey } from '@app/contracts';
+import type { Cancel } from '@app/time';
 import { sipHash128 } from '../../core/codec/sip-hash.js';
 import { decodeLeaves, encodeLeafRows } from '../../core/merkle/leaf-rows.js';
 import { slotOfLeaf } from '../../core/merkle/merkle-tree.js';
@@ -18,12 +19,14 @@ import type { RowTree } from '../repair/row-tree.js';
 import type { SlotSync } from '../repair/slot-sync.js';
 import type { RowStore } from '../rows/row-store.js';
 import { failureOf } from '../store-error.js';
-import type { RegionAnswers } from './region-answers.js';
+import type { RegionAnswers, RegionHandler } from './region-answers.js';
 import type { RegionLinks } from './region-links.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface PullSourcePorts {
   readonly view: Pick<ClusterView, 'self' | 'ownSlots'>;
   readonly rows: RowStore;
+  readonly scheduler: Scheduler;
   readonly tree: RowTree;
   readonly answers: Pick<RegionAnswers, 'on' | 'rowRejection'>;
   readonly links: Pick<RegionLinks, 'regionalRows'>;
@@ -58,10 +61,18 @@ export class PullSource {
   constructor(private readonly ports: PullSourcePorts) {}
 
   serve(): void {
-    const { answers } = this.ports;
-    answers.on('compare', (request, _from, settle) => settle(this.#compare(request)));
-    answers.on('list', (request, _from, settle) => settle(this.#list(request)));
-    answers.on('pull', (request, _from, settle) => settle(this.#pull(request)));
+    const { answers, scheduler } = this.ports;
+    const inSlice = (settle: Parameters<RegionHandler>[2], reply: () => PullReplyBody): Cancel =>
+      scheduler.run('regions', () => {
+        try {
+          settle(reply());
+        } catch (error) {
+          settle(null, error as Error);
+        }
+      });
+    answers.on('compare', (request, _from, settle) => inSlice(settle, () => this.#compare(request)));
+    answers.on('list', (request, _from, settle) => inSlice(settle, () => this.#list(request)));
+    answers.on('pull', (request, _from, settle) => inSlice(settle, () => this.#pull(request)));
   }
 
   #compare({ slots: given, hashes }: Request<'compare'>): PullReplyBody {

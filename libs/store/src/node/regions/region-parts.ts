@@ -21,9 +21,11 @@ import { RegionLinks, type RegionLinksPorts } from './region-links.js';
 import { RegionPulls, type PullStats } from './region-pulls.js';
 import type { RoundTimes } from './round-times.js';
 import { RowFetch, type RowFetchPorts } from './row-fetch.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface RegionPartsPorts extends RegionLinksPorts, RowPeerPorts {
   readonly engine: StorageEngine;
+  readonly scheduler: Scheduler;
   readonly send: SendToPeer;
   readonly isDown: (node: NodeId) => boolean;
   readonly members: ClusterMembers;

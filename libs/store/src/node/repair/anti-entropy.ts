@@ -68,6 +68,9 @@ interface Peer {
 }
 
 const ROWS_PER_PAGE = 256;
+const ROWS_PER_PAGE_WHILE_SERVING = 32;
+/** An exchange that takes this long no longer yields to clients. */
+const EXCHANGE_ALLOWANCE_MS = 30 * 60_000;
 const LEAVES_PER_ANSWER = 64;
 const RETRY_MS = 5_000;
 const IDLE_ROUND_EVERY_MS = 10_000;
@@ -76,10 +79,12 @@ export class AntiEntropy {
   readonly #peers = new Map<NodeId, Peer>();
   readonly #counts = { rowsCompared: 0, rowsRepaired: 0, messages: 0, bytes: 0, rounds: 0, equalRounds: 0, failedRounds: 0 };
   readonly #pace: Pace;
-  readonly #rowsPerPage: number;
+  readonly #rowsPerPage = (): number =>
+    Math.min(this.settings.rowsPerPage ?? ROWS_PER_PAGE, this.ports.scheduler.isServing ? ROWS_PER_PAGE_WHILE_SERVING : Infinity);
 
   #nextRoundMs: number;
   #exchange: TreeExchange | null = null;
+  #exchangeStartMs = 0;
   readonly #cancelChecks: Cancel;
 
   constructor(
@@ -87,7 +92,9 @@ export class AntiEntropy {
     private readonly settings: AntiEntropySettings = ANTI_ENTROPY_SETTINGS,
   ) {
     this.#pace = new Pace(settings.bytesPerSecond);
-    this.#rowsPerPage = settings.rowsPerPage ?? ROWS_PER_PAGE;
+    ports.scheduler.watchLag('anti-entropy', () =>
+      this.#exchange === null ? 0 : (ports.clock.monotonicMs() - this.#exchangeStartMs) / EXCHANGE_ALLOWANCE_MS,
+    );
     this.#nextRoundMs = ports.clock.monotonicMs() + settings.roundEveryMs * ports.random.fraction();
     this.#cancelChecks = repeat(
       pollTimers(ports.clock, IDLE_ROUND_EVERY_MS),
@@ -114,7 +121,7 @@ export class AntiEntropy {
       };
     const leaves = decodeLeaves(request.leaves).slice(0, LEAVES_PER_ANSWER);
     const shared = leaves.filter((leaf) => slots[slotOfLeaf(leaf)] === 1);
-    const { rows, more } = tree.list(shared, request.after, null, this.#rowsPerPage);
+    const { rows, more } = tree.list(shared, request.after, null, this.#rowsPerPage());
     return { kind: 'leaves', rows: encodeLeafRows(rows), more };
   }
 
@@ -175,6 +182,7 @@ export class AntiEntropy {
     peer.lastRound = ++this.#counts.rounds;
     peer.isRequested = false;
     const { clock } = this.ports;
+    this.#exchangeStartMs = clock.monotonicMs();
     const ended = (outcome: ExchangeOutcome): void => {
       this.#exchange = null;
       peer.isUnwritable = outcome === 'unwritable';

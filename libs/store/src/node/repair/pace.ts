@@ -1,14 +1,10 @@
-/** Limits background work to a number of bytes per second, allowing short bursts. */
+/** Limits the network or disk traffic of background work to a number of bytes per second, allowing short bursts. */
 const BURST_MS = 100;
 
 export class Pace {
   #paidUntilMs = 0;
 
-  /** @param share returns the fraction of the rate that may be used at the moment */
-  constructor(
-    public bytesPerSecond: number,
-    private readonly share: () => number = () => 1,
-  ) {}
+  constructor(public bytesPerSecond: number) {}
 
   /** Raising the rate also shortens the delay caused by bytes that were already sent. */
   setRate(bytesPerSecond: number, nowMs: number): void {
@@ -22,6 +18,6 @@ export class Pace {
   }
 
   sent(byteCount: number, nowMs: number): void {
-    this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + (byteCount / (this.bytesPerSecond * this.share())) * 1_000;
+    this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs) + (byteCount / this.bytesPerSecond) * 1_000;
   }
 }

@@ -21,7 +21,7 @@ import { tokenIndexKey } from '../../core/row/token-index.js';
 import { isEmpty, type RowStore } from '../rows/row-store.js';
 
 /** The approximate number of rows that one call of `recheck` reads. */
-const RECHECK_ROWS = 256;
+const RECHECK_ROWS = 48;
 
 export interface LeafPage {
   readonly rows: LeafRow[];

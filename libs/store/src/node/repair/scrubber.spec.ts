@@ -29,6 +29,7 @@ import type { RowTree } from './row-tree.js';
 import type { RowSummary } from '../summary/row-summary.js';
 import { summaryOf } from '../../testing/summary-of.js';
 import { SCRUB_SETTINGS, Scrubber, type ScrubSettings, type ScrubStats } from './scrubber.js';
+import { BackgroundScheduler } from '../background/background-scheduler.js';
 
 const KEY = new Uint8Array(16).fill(1);
 const ALL = new Uint8Array(SLOT_COUNT).fill(1);
@@ -93,6 +94,7 @@ class Scrubbed {
     this.scrubber = new Scrubber(
       {
         ...ports,
+        scheduler: new BackgroundScheduler(this.clock),
         isReplica: (key) => this.ours(key),
         indexesRewritten: (key) => this.summary.damaged(key),
         rewriteNodeRecords: () => {},

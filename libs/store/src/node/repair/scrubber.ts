@@ -33,6 +33,7 @@ import {
   type ScrubPhase,
   type ScrubPosition,
 } from './scrub-position.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface ScrubSettings {
   /** Average rate during the first half of `passEveryMs`. Each record is charged its size plus 64 bytes. */
@@ -60,6 +61,7 @@ export interface ScrubberPorts extends RowCheckPorts {
   readonly rows: RowStore;
   readonly tree: RowTree;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly isReplica: (key: RowKey) => boolean;
   readonly indexesRewritten: (key: RowKey) => void;
   /**
@@ -87,7 +89,7 @@ export interface ScrubStats {
   readonly unreadable: number;
 }
 
-/** Bytes read per event loop turn (about 0.4 ms of work). */
+/** Bytes read in one slice (about 0.4 ms of work). */
 const STEP_BYTES = 4 * 1024;
 const STEP_PAUSE_MS = 5;
 const RECORD_COST_BYTES = 64;
@@ -159,7 +161,7 @@ export class Scrubber {
     const pace = this.#isHurried() ? this.#hurriedPace : this.#pace;
     pace.sent(this.#cost() - before, nowMs);
     if (nowMs - this.#savedAtMs >= this.settings.savePositionEveryMs && this.#at?.phase !== 'done') this.#save();
-    this.#cancelTimer = clock.after(Math.max(pauseMs, pace.delayMs(nowMs)), () => this.#turn());
+    this.#cancelTimer = this.ports.scheduler.after('scrub', Math.max(pauseMs, pace.delayMs(nowMs)), () => this.#turn());
   }
 
   #step(at: ScrubPosition): number {

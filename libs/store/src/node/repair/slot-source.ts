@@ -15,9 +15,11 @@ import type { StoredRow } from '../rows/stored-row.js';
 import type { LeafPage, RowTree } from './row-tree.js';
 import { rowsInRanges } from './rows-in-ranges.js';
 import { encodePage } from './stream-page.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface SlotSourcePorts {
   readonly rows: RowStore;
+  readonly scheduler: Scheduler;
   readonly tree: Pick<RowTree, 'isComplete'>;
   readonly compressor: Compressor | undefined;
   readonly isDirectoryKnown: () => boolean;
@@ -38,17 +40,15 @@ const SLOTS_PER_ANSWER = 256;
 const ROWS_PER_ANSWER = 256;
 /** A row larger than this many pages is not streamed. The receiver pulls it in parts instead. */
 const PAGES_PER_ROW = 4;
+/** While clients are using the node, a page has this fraction of its full size. */
+const SERVING_SHARE = 1 / 4;
 
 export class SlotSource {
-  /**
-   * @param pageBytes the total size of records at which a page is full, before compression
-   * @param share returns the fraction of `pageBytes` to use at the moment, because requests wait while a page is read
-   */
+  /** @param pageBytes the total size of records at which a page is full, before compression */
   constructor(
     private readonly ports: SlotSourcePorts,
     private readonly standingIn: (slots: readonly number[]) => Standing,
     private readonly pageBytes: number,
-    private readonly share: () => number,
   ) {}
 
   /**
@@ -93,7 +93,8 @@ export class SlotSource {
     const whole: StoredRow[] = [];
     const listed: LeafRow[] = [];
     const examined: LeafRow[] = [];
-    const fullBytes = this.pageBytes * this.share();
+    const share = this.ports.scheduler.isServing ? SERVING_SHARE : 1;
+    const fullBytes = this.pageBytes * share;
     let byteCount = 0;
     let last: RowKey | null = null;
     for (const key of rowsInRanges(rows, ranges, request.after)) {
@@ -106,7 +107,7 @@ export class SlotSource {
         byteCount += row?.byteCount ?? 0;
         examined.push(row === null ? listed.at(-1)! : rows.listed(key, row.header));
       } else examined.push({ key, digest: theirs });
-      if (examined.length < ROWS_PER_ANSWER && byteCount < fullBytes) continue;
+      if (examined.length < ROWS_PER_ANSWER * share && byteCount < fullBytes) continue;
       last = key;
       break;
     }

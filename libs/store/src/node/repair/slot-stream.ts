@@ -17,14 +17,17 @@ import { RowPulls, type RowPullsPorts } from './row-pulls.js';
 import { rowsInRanges } from './rows-in-ranges.js';
 import type { SourceSession } from './source-session.js';
 import { decodePage } from './stream-page.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface SlotStreamPorts extends RowPullsPorts {
+  readonly scheduler: Scheduler;
   readonly engine: Pick<StorageEngine, 'deferCheckpoint'>;
 }
 
 const RANGES_PER_WINDOW = 64;
 /** Once a window contains this many local rows, it ends with the current leaf. */
 const HELD_PER_WINDOW = 128;
+const HELD_PER_WINDOW_WHILE_SERVING = 32;
 /** Caps the request size if one leaf has very many rows. The source resends unlisted rows, which is wasteful but safe. */
 const HELD_MAX = 2_048;
 /** Maximum number of unwritten pages. Limits memory use, and the time for which one log group blocks other requests. */
@@ -63,7 +66,7 @@ export class SlotStream {
     session.askSlots(request, (reply) => {
       if (reply?.kind !== 'page') return session.end(false);
       this.#request = reply.last === null ? null : { ...request, after: reply.last };
-      this.#take(reply);
+      session.inSlice(() => this.#take(reply));
     });
   }
 
@@ -92,14 +95,15 @@ export class SlotStream {
   }
 
   #nextWindow(): StreamRequestBody {
-    const { rows } = this.ports;
+    const { rows, scheduler } = this.ports;
+    const heldPerWindow = scheduler.isServing ? HELD_PER_WINDOW_WHILE_SERVING : HELD_PER_WINDOW;
     const candidates = this.#ranges.slice(0, RANGES_PER_WINDOW);
     const held: RowKey[] = [];
     let end = candidates.at(-1)!.end;
     for (const key of rowsInRanges(rows, candidates)) {
       const leaf = leafOf(tokenOf(key.table, key.row));
       if (leaf >= end || held.length === HELD_MAX) break;
-      if (held.push(key) === HELD_PER_WINDOW) end = leaf + 1;
+      if (held.push(key) === heldPerWindow) end = leaf + 1;
     }
     const window = candidates.filter(({ start }) => start < end).map((range) => ({ ...range, end: Math.min(range.end, end) }));
     assert(window.length > 0, 'each window of a stream makes progress');

@@ -43,7 +43,6 @@ import type { ClusterView } from '../membership/cluster-view.js';
 import { Pace } from './pace.js';
 import { PossibleLoss, type LossReport } from './possible-loss.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
-import { RequestLoad } from './request-load.js';
 import { SlotPull, type SlotPullPorts } from './slot-pull.js';
 import { SlotSource, type SlotSourcePorts } from './slot-source.js';
 import type { SyncCounts } from './source-session.js';
@@ -87,8 +86,6 @@ const RECORD_KEY = nodeKey('n\0unsynced');
  * isolated. The size is reset once all slots are synced.
  */
 const SLOTS_AT_ONCE = 256;
-/** While clients are using the node, it reduces its rate and the size of its pages to this fraction. */
-const BUSY_SHARE = 1 / 4;
 const RETRY_MS = 1_000;
 /** How often to check whether the directory is confirmed and the Merkle tree is ready. */
 const LOOK_MS = 100;
@@ -98,7 +95,6 @@ const TREE_PATIENCE_MS = 60_000;
 export class SlotSync {
   readonly possibleLoss: PossibleLoss;
   readonly source: SlotSource;
-  readonly load: RequestLoad;
   #slots: Uint8Array;
   #unsyncedCount: number;
   #reason: UnsyncedReason;
@@ -124,14 +120,11 @@ export class SlotSync {
     settings: Partial<SlotSyncSettings> = {},
   ) {
     const { bytesPerSecond, pageBytes } = { ...SLOT_SYNC_SETTINGS, ...settings };
-    this.load = new RequestLoad(ports.clock);
-    const share = (): number => (this.load.isBusy() ? BUSY_SHARE : 1);
-    this.#pace = new Pace(bytesPerSecond, share);
+    this.#pace = new Pace(bytesPerSecond);
     this.source = new SlotSource(
       ports,
       (slots) => ({ vote: this.hasVoteForAll(slotMap(slots)), isKept: !this.#hasLost(slots) }),
       pageBytes,
-      share,
     );
     this.possibleLoss = new PossibleLoss(ports.engine, ports.clock);
     ({ slots: this.#slots, reason: this.#reason } = loadUnsynced(ports.engine));

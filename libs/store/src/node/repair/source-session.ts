@@ -6,8 +6,10 @@ import type { PeerReply, RowRequestBody, SlotsRequestBody, StreamRequestBody } f
 import { backgroundCall, type RowPeerPorts, type SendToPeer, type SettleReply } from '../ask-peer.js';
 import { failureOf } from '../store-error.js';
 import type { Pace } from './pace.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface SourceSessionPorts extends RowPeerPorts {
+  readonly scheduler: Scheduler;
   readonly askSlots: SendToPeer<SlotsRequestBody | StreamRequestBody>;
 }
 
@@ -71,7 +73,12 @@ export class SourceSession {
   /** Runs a step in a later event loop turn. Replaces any step that is still waiting. */
   after(delayMs: number, step: () => void): void {
     this.#cancelTimer();
-    if (!this.#calls.closed) this.#cancelTimer = this.ports.clock.after(delayMs, () => this.attempt(step));
+    if (!this.#calls.closed) this.#cancelTimer = this.ports.scheduler.after('rebuild', delayMs, () => this.attempt(step));
+  }
+
+  /** Runs a step as soon as the scheduler allows, which may be at once. */
+  inSlice(step: () => void): void {
+    this.ports.scheduler.run('rebuild', () => this.attempt(step));
   }
 
   /** Runs a step unless the session has ended. Fails the session if a reply cannot be decoded or the table cannot be read. */

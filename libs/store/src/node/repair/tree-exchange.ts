@@ -22,10 +22,12 @@ import type { Pace } from './pace.js';
 import { ReadRepair } from './read-repair.js';
 import { rowId } from '../rows/row-records.js';
 import type { RowTree } from './row-tree.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface TreeExchangePorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'self'>;
   readonly tree: RowTree;
+  readonly scheduler: Scheduler;
   readonly askTree: SendToPeer<TreeRequestBody>;
   /** Whether this node has the table. A peer that runs another release may have more tables. */
   readonly hasTable: (table: string) => boolean;
@@ -75,7 +77,7 @@ export class TreeExchange {
     private readonly peer: NodeId,
     slots: Uint8Array,
     private readonly pace: Pace,
-    private readonly rowsPerPage: number,
+    private readonly rowsPerPage: () => number,
     private readonly counts: ExchangeCounts,
     private readonly isBrief: boolean,
     private readonly settle: (outcome: ExchangeOutcome) => void,
@@ -119,7 +121,7 @@ export class TreeExchange {
       let theirs = decodeLeafRows(reply.rows);
       let last = reply.more ? (theirs.at(-1)?.key ?? null) : null;
       // This node may have many more rows in the range than the peer. The page then ends at the last local row listed.
-      const ours = this.ports.tree.list(leaves, after, last, 2 * this.rowsPerPage);
+      const ours = this.ports.tree.list(leaves, after, last, 2 * this.rowsPerPage());
       if (ours.more) {
         last = ours.rows.at(-1)!.key;
         const end = tokenIndexKey(last);
@@ -152,7 +154,7 @@ export class TreeExchange {
   }
 
   #repairSome(): void {
-    while (this.#differing.length > 0 && this.#repairs.size < REPAIRS_AT_ONCE) {
+    while (this.#differing.length > 0 && this.#repairs.size < (this.ports.scheduler.isServing ? 1 : REPAIRS_AT_ONCE)) {
       const delayMs = this.pace.delayMs(this.ports.clock.monotonicMs());
       if (delayMs > 0) return this.#after(delayMs, () => this.#repairSome());
       this.#repair(this.#differing.shift()!);
@@ -226,7 +228,7 @@ export class TreeExchange {
 
   #after(delayMs: number, task: () => void): void {
     this.#cancelTimer();
-    this.#cancelTimer = this.ports.clock.after(delayMs, task);
+    this.#cancelTimer = this.ports.scheduler.after('anti-entropy', delayMs, task);
   }
 
   #end(outcome: ExchangeOutcome): void {

@@ -15,6 +15,7 @@ import { addOf, favorites, type Pending } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import { HintQueue } from './hint-queue.js';
 import { HINT_SETTINGS, HintedHandoff, type HintSettings, type HintStats } from './hinted-handoff.js';
+import { BackgroundScheduler } from '../background/background-scheduler.js';
 
 const hints = (cluster: TestCluster, name: string): HintStats => cluster.node(name).stats().hints;
 
@@ -300,6 +301,7 @@ class Holder {
       {
         engine: this.engine.engine,
         clock: this.clock,
+        scheduler: new BackgroundScheduler(this.clock),
         random: new SeededRandom(1),
         send: (to, message, context, settle) => {
           expect(this.members).toContain(to);

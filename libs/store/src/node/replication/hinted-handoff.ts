@@ -30,6 +30,7 @@ import type { RowStore } from '../rows/row-store.js';
 import { HintQueue, type HintBudget, type QueuedHint, type SentDelta } from './hint-queue.js';
 import { Pace } from '../repair/pace.js';
 import { rethrowViolation } from '../store-error.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface HintSettings extends HintBudget {
   readonly maxInFlight: number;
@@ -46,6 +47,7 @@ export const HINT_SETTINGS: HintSettings = {
 export interface HintedHandoffPorts {
   readonly engine: StorageEngine;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly send: SendToPeer;
   readonly view: Pick<ClusterView, 'self' | 'isMember' | 'replicasOf'>;
@@ -99,6 +101,8 @@ const BUSY_POLL_MS = 100;
 const RETRY_MAX_MS = 10_000;
 const REPLAY_TIMEOUT_MS = 2_000;
 const PAGE_MAX_COUNT = 64;
+/** The target applies a message in one slice. */
+const HINTS_WHILE_SERVING = 16;
 const MESSAGE_MAX_BYTES = 256 * 1024;
 
 export class HintedHandoff {
@@ -165,7 +169,7 @@ export class HintedHandoff {
   discard(isObsolete: (key: RowKey, delta: Delta) => boolean, done: () => void): void {
     const queue = this.#queue;
     const later = (delayMs: number, task: () => void): void =>
-      void this.ports.clock.after(delayMs, () => {
+      void this.ports.scheduler.after('purge', delayMs, () => {
         try {
           if (!this.#isStopped && this.ports.engine.state === 'open') task();
         } catch (error) {
@@ -228,7 +232,7 @@ export class HintedHandoff {
 
   #schedule(delayMs: number): void {
     if (this.#isStopped || this.#cancelTimer !== null) return;
-    this.#cancelTimer = this.ports.clock.after(delayMs, () => {
+    this.#cancelTimer = this.ports.scheduler.after('hints', delayMs, () => {
       this.#cancelTimer = null;
       this.#poll();
     });
@@ -393,7 +397,7 @@ class HintReplay {
   start(): void {
     const delayMs = this.pace.delayMs(this.ports.clock.monotonicMs());
     if (delayMs > 0) this.#cancelTimer = this.ports.clock.after(delayMs, () => this.start());
-    else this.#sendSome();
+    else this.ports.scheduler.run('hints', () => this.#sendSome());
   }
 
   stop(): void {
@@ -403,10 +407,12 @@ class HintReplay {
   }
 
   #sendSome(): void {
-    const { clock, send } = this.ports;
+    if (this.#isStopped) return;
+    const { clock, send, scheduler } = this.ports;
+    const count = Math.min(this.maxInFlight, scheduler.isServing ? HINTS_WHILE_SERVING : Infinity);
     let page: QueuedHint[];
     try {
-      page = this.queue.page(this.target, this.after, this.maxInFlight, MESSAGE_MAX_BYTES);
+      page = this.queue.page(this.target, this.after, count, MESSAGE_MAX_BYTES);
     } catch (error) {
       rethrowViolation(error);
       return this.events.ended(this.after);

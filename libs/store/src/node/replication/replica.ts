@@ -30,7 +30,7 @@ export class Replica {
     private readonly antiEntropy: Pick<AntiEntropy, 'answer'>,
     private readonly hlc: HybridLogicalClock,
     private readonly clock: Clock,
-    private readonly slotSync: Pick<SlotSync, 'hasVote' | 'hasKept' | 'source' | 'load'>,
+    private readonly slotSync: Pick<SlotSync, 'hasVote' | 'hasKept' | 'source'>,
     private readonly witness: Pick<Witness, 'mayAcknowledge' | 'answer'>,
     private readonly keep: HintedHandoff['storeAsStandIn'],
     private readonly hasTable: (table: string) => boolean,
@@ -46,7 +46,6 @@ export class Replica {
     if ('table' in request && !this.hasTable(request.table)) return answer(null, tableUnknown(request.table));
     switch (request.kind) {
       case 'apply': {
-        this.slotSync.load.requestCount++;
         if (!this.witness.mayAcknowledge) return answer(null, notSynced(request));
         const delta = decodeDelta(request.delta);
         this.hlc.observe(delta.hlc, this.clock.wallMs());
@@ -74,7 +73,6 @@ export class Replica {
           );
         return this.#takeHints(request.hints, (refused) => answer({ kind: 'taken', refused }));
       case 'digest': {
-        this.slotSync.load.requestCount++;
         const vote = !this.rows.header(request).isDamaged && this.slotSync.hasVote(request);
         return answer({ kind: 'digest', vote, digest: this.rows.digest(request) });
       }

@@ -14,6 +14,7 @@ import type { Mutation } from '../../core/codec/log-record.js';
 import { sameBytes } from '../../core/row/row-header.js';
 import type { Settled } from '../../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
+import type { Prefetcher } from '../../ports/prefetcher.js';
 import type { KeyRange } from '../../ports/storage-engine.js';
 
 export interface BufferLimits {
@@ -23,8 +24,10 @@ export interface BufferLimits {
   readonly bytes: number;
 }
 
-/** About 40 adds. A larger buffer would save little, and each flush would block the process for over a millisecond. */
+/** A full buffer is flushed within `apply`, and so before the writes are acknowledged. That should happen only under a heavy load. */
 const LIMITS: BufferLimits = { mutations: 128, bytes: 96 * 1024 };
+/** A flush is due at this fraction of the limits. It then takes about a millisecond. */
+const DUE_SHARE = 1 / 4;
 
 export const bufferedTables = (tables: TableFiles, limits?: BufferLimits): TableFiles => ({
   create: () => new BufferedTable(tables.create(), limits),
@@ -51,6 +54,14 @@ export class BufferedTable implements OrderedTable {
   ) {
     this.#slots = new Array<Mutation | null>(2 * limits.mutations).fill(null);
     this.#copies = new ByteWriter(limits.bytes);
+  }
+
+  get isFlushDue(): boolean {
+    return this.#count >= DUE_SHARE * this.limits.mutations || this.#copies.length >= DUE_SHARE * this.limits.bytes;
+  }
+
+  get prefetcher(): Prefetcher | undefined {
+    return this.table.prefetcher;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {

@@ -16,6 +16,7 @@ import { MemoryTable } from '../../testing/memory-table.js';
 import { SimDisk } from '../../testing/sim-disk.js';
 import { CheckpointWriter, readCheckpoint, readCheckpointEnd } from './checkpoint-file.js';
 import { listCheckpoints, removeOtherCheckpoints } from './checkpoints.js';
+import { BackgroundScheduler } from '../background/background-scheduler.js';
 
 const NAME = 'checkpoint-0000000000000007';
 
@@ -67,6 +68,7 @@ describe('a checkpoint', () => {
         onDamage,
         wallMs: () => clock.wallMs(),
         atTurnEnd,
+        scheduler: () => new BackgroundScheduler(clock),
       },
       (error, groupBytes) => Object.assign(outcome, { error, done: true, groupBytes }),
     );

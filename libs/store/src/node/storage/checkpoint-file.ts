@@ -33,10 +33,13 @@ import type { Disk, ReadableFiles } from '../../ports/disk.js';
 import type { OrderedTable } from '../../ports/ordered-table.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import { rethrowViolation } from '../store-error.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 const READ_BYTES = 256 * 1024;
-/** Uncompressed bytes read per event loop turn (0.5 to 1 ms of work). */
-export const STEP_BYTES = 128 * 1024;
+/** Uncompressed bytes read in one slice. */
+export const STEP_BYTES = 64 * 1024;
+/** The most records that one slice scans. A group of small records takes several slices. */
+const STEP_RECORDS = 256;
 /** Upper bound on a framed group (one piece plus one record). Compression barely enlarges incompressible data. */
 const LARGEST_GROUP_BYTES = 2 * 1024 * 1024;
 /** The file is synced each time it grows by this much, so that a log sync never has to wait for one large checkpoint sync. */
@@ -50,7 +53,7 @@ export interface CheckpointSource {
   readonly compressor: Compressor;
   readonly table: OrderedTable;
   readonly name: string;
-  /** Bytes written per event loop turn. At most 512 KiB. */
+  /** The size of a group. At most 512 KiB. */
   readonly pieceBytes: number;
   readonly reserveBytes: number;
   durableLsn(): number;
@@ -60,6 +63,7 @@ export interface CheckpointSource {
   readonly onDamage: (keys: readonly Uint8Array[]) => void;
   readonly wallMs: () => number;
   readonly atTurnEnd: (task: () => void) => void;
+  readonly scheduler: () => Scheduler;
 }
 
 export type CheckpointWritten = (error: Error | undefined, groupBytes: number) => void;
@@ -80,34 +84,45 @@ export class CheckpointWriter {
     private readonly done: CheckpointWritten,
   ) {
     source.disk.remove(source.name); // may be left over from an earlier attempt
-    this.#append(encodeFileHeader('checkpoint', source.durableLsn()), () => this.#walk());
+    this.#append(encodeFileHeader('checkpoint', source.durableLsn()), () => this.#beginGroup());
   }
 
   stop(): void {
     this.#isStopped = true;
   }
 
+  #inSlice(slice: () => void): void {
+    this.source.scheduler().run('checkpoint', () => {
+      if (!this.#isStopped) slice();
+    });
+  }
+
+  #beginGroup(): void {
+    this.#group.open(this.#recordCount + 1, this.source.wallMs());
+    this.#inSlice(() => this.#walk());
+  }
+
   #walk(): void {
     assert(!this.#isStopped, 'a stopped checkpoint does not read the table');
     const group = this.#group;
-    group.open(this.#recordCount + 1, this.source.wallMs());
+    const lastCount = this.#recordCount + STEP_RECORDS;
     let next = null as Uint8Array | null;
     const damagedKeys: Uint8Array[] = [];
     this.source.table.scan({ start: this.#from, end: END_OF_KEYS }, (key, sealed) => {
       if (unseal(key, sealed) === null) damagedKeys.push(new Uint8Array(key));
       group.addSealed(key, sealed);
-      if (group.byteLength < this.source.pieceBytes) return true;
+      if (++this.#recordCount < lastCount && group.byteLength < this.source.pieceBytes) return true;
       next = Buffer.concat([key, Buffer.alloc(1)]); // the next possible key
       return false;
     });
-    this.#recordCount += group.batchCount;
     this.#damagedCount += damagedKeys.length;
     if (damagedKeys.length > 0) this.source.onDamage(damagedKeys);
     if (next === null) {
       this.#append(group.batchCount > 0 ? this.#framed(group.finish()) : new Uint8Array(0), () => this.#end());
     } else {
       this.#from = next;
-      this.#append(this.#framed(group.finish()), () => this.#walk());
+      if (group.byteLength < this.source.pieceBytes) this.#inSlice(() => this.#walk());
+      else this.#append(this.#framed(group.finish()), () => this.#beginGroup());
     }
   }
 
@@ -135,7 +150,7 @@ export class CheckpointWriter {
   #verify(reading: ReturnType<typeof readCheckpoint>): void {
     if (this.#isStopped) return;
     try {
-      if (!reading.next().done) this.source.atTurnEnd(() => this.#verify(reading));
+      if (!reading.next().done) this.source.atTurnEnd(() => this.#inSlice(() => this.#verify(reading)));
       else this.done(undefined, this.#groupBytes);
     } catch (error) {
       rethrowViolation(error);

@@ -22,6 +22,8 @@ import { rethrowViolation } from '../store-error.js';
 const KEPT_COUNT = 2;
 /** After a failure, or when disk space is low, a checkpoint is due after this fraction of the normal interval. */
 const EARLY_SHARE = 1 / 4;
+/** A checkpoint should end before the log has grown by this fraction of the interval. It then no longer yields to clients. */
+const ALLOWANCE_SHARE = 1 / 2;
 const RESERVE_MAX_BYTES = 64 * 1024 * 1024;
 
 export interface Checkpoint {
@@ -139,6 +141,7 @@ export class Checkpoints {
     assert(this.#stopRunning === null, 'only one checkpoint is written at a time');
     const name = checkpointName(lsn);
     const beganAtBytes = this.#grownBytes;
+    const expectedBytes = this.#newestBytes + this.deferredBytes;
     this.deferredBytes = 0;
     const failed = (hasRoom: boolean): void => {
       this.failures++;
@@ -152,9 +155,14 @@ export class Checkpoints {
     const reserveBytes = this.#reserveBytes;
     if (!hasRoomFor(this.source.disk, this.#newestBytes + reserveBytes)) return failed(false);
     this.log.endSegment();
+    const allowedBytes = this.#intervalBytes * ALLOWANCE_SHARE;
+    const canWait = hasRoomFor(this.source.disk, expectedBytes + 2 * (reserveBytes + allowedBytes));
+    const lag = (): number => (canWait ? (this.#grownBytes - beganAtBytes) / allowedBytes : 1);
+    const stopWatching = this.source.scheduler().watchLag('checkpoint', lag);
     const writer = new CheckpointWriter(
       { ...this.source, name, pieceBytes: this.policy.pieceBytes, reserveBytes },
       (error, groupBytes) => {
+        stopWatching();
         this.#stopRunning = null;
         if (error === undefined) {
           this.#retain({ name, lsn, groupBytes });
@@ -167,6 +175,7 @@ export class Checkpoints {
       },
     );
     this.#stopRunning = () => {
+      stopWatching();
       writer.stop();
       this.source.disk.remove(name);
     };
@@ -218,9 +227,13 @@ export class Checkpoints {
   }
 
   #scheduleAfter(beganAtBytes: number): void {
-    const intervalBytes = Math.max(this.policy.minLogBytes, this.policy.sizeShare * (this.kept[0]?.groupBytes ?? 0));
+    const intervalBytes = this.#intervalBytes;
     this.#dueAtBytes = beganAtBytes + intervalBytes;
     this.#lookAtBytes = beganAtBytes + intervalBytes * EARLY_SHARE;
+  }
+
+  get #intervalBytes(): number {
+    return Math.max(this.policy.minLogBytes, this.policy.sizeShare * (this.kept[0]?.groupBytes ?? 0));
   }
 
   get #reserveBytes(): number {

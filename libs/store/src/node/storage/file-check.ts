@@ -7,8 +7,6 @@ import type { ReadableFiles } from '../../ports/disk.js';
 import type { FileDamage } from '../../ports/storage-engine.js';
 import { damaged, readCheckpoint, STEP_BYTES, type CheckpointFiles } from './checkpoint-file.js';
 
-const PIECE_BYTES = 256 * 1024;
-
 export interface CheckedFiles extends CheckpointFiles {
   /** Returns the current file names. A file that drops off the list was deleted, and is not reported as damaged. */
   readonly checkpoints: () => readonly string[];
@@ -50,8 +48,10 @@ export function* readThroughSegment(
   if (header === null) throw damaged(name, 0);
   let expectedLsn = header;
   for (let offset = FILE_HEADER_BYTES; offset < sizeBytes;) {
-    let piece = disk.read(name, offset, PIECE_BYTES);
-    if (decodeGroup(piece, 0) === null) piece = disk.read(name, offset); // a group larger than a piece, or damage
+    let piece = disk.read(name, offset, STEP_BYTES);
+    // The group is larger than the piece, or damaged.
+    for (let length = STEP_BYTES; offset + length < sizeBytes && decodeGroup(piece, 0) === null;)
+      piece = disk.read(name, offset, (length *= 4));
     let end = 0;
     for (let group = decodeGroup(piece, 0); group !== null && group.firstLsn === expectedLsn; group = decodeGroup(piece, end)) {
       visit(group);

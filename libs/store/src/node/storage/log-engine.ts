@@ -13,6 +13,7 @@ import { unseal, type Mutation, type WriteBatch } from '../../core/codec/log-rec
 import type { Compressor } from '../../ports/compressor.js';
 import type { Disk, Settled } from '../../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
+import type { Prefetcher } from '../../ports/prefetcher.js';
 import {
   MAX_KEY_BYTES,
   MAX_VALUE_BYTES,
@@ -31,7 +32,9 @@ import { listSegments } from './log-recovery.js';
 import { consumeStopNote, writeStopNote } from './stop-note.js';
 import { recoverTable, type RecoveredTable } from './table-recovery.js';
 import { TableTrust } from './table-trust.js';
-import { rethrowViolation } from '../store-error.js';
+import { failureOf, rethrowViolation } from '../store-error.js';
+import type { Scheduler } from '../../ports/scheduler.js';
+import { BackgroundScheduler } from '../background/background-scheduler.js';
 
 export interface EngineSettings {
   readonly segmentBytes: number;
@@ -71,8 +74,7 @@ export interface OpenedEngine {
  */
 const SEGMENTS_MAX = 1_000;
 const CHECKPOINT_POLL_MS = 100;
-/** Leaves most of the time to requests. */
-const REWRITE_PAUSE_MS = 4;
+const FLUSH_AFTER_MS = 2;
 
 /**
  * Opens a data directory, recovering it if the last stop was unclean.
@@ -102,6 +104,9 @@ class LogEngine implements StorageEngine {
   readonly #log: CommitLog;
   readonly #checkpoints: Checkpoints;
   readonly #openedLsn: number;
+  readonly prefetcher: Prefetcher | undefined;
+  #scheduler: Scheduler;
+  #isFlushScheduled = false;
   state: StorageEngine['state'] = 'open';
   failure: Error | null = null;
   #isTableOpen = true;
@@ -124,6 +129,8 @@ class LogEngine implements StorageEngine {
     const settings = { ...DEFAULT_SETTINGS, ...options.settings };
 
     this.#table = found.table;
+    this.prefetcher = found.table.prefetcher;
+    this.#scheduler = new BackgroundScheduler(clock);
     this.#openedLsn = found.durableLsn;
     this.#log = new CommitLog({
       disk,
@@ -138,6 +145,7 @@ class LogEngine implements StorageEngine {
       onDurable: (mutations, byteLength) => {
         this.#applyToTable(mutations);
         this.#checkpoints.logGrew(byteLength);
+        if (this.#table.isFlushDue === true && !this.#isFlushScheduled) this.#flushSoon();
       },
       onFailure: (error) => this.#fail(error),
     });
@@ -155,6 +163,7 @@ class LogEngine implements StorageEngine {
       },
       wallMs: () => clock.wallMs(),
       atTurnEnd,
+      scheduler: () => this.#scheduler,
     };
     this.#checkpoints = new Checkpoints(
       source,
@@ -232,6 +241,10 @@ class LogEngine implements StorageEngine {
     };
   }
 
+  useScheduler(scheduler: Scheduler): void {
+    this.#scheduler = scheduler;
+  }
+
   checkFiles(): Generator<number, readonly FileDamage[]> {
     return checkFiles({
       disk: this.options.disk,
@@ -280,7 +293,7 @@ class LogEngine implements StorageEngine {
         return settled(error as Error);
       }
       if (step.done) settled(step.value);
-      else this.options.clock.after(step.value, () => run(steps));
+      else this.#scheduler.after('purge', step.value, () => run(steps));
     };
     // A checkpoint needs a new LSN, and the log can be trimmed only up to the start of a later segment.
     this.write([], (error) => {
@@ -305,7 +318,7 @@ class LogEngine implements StorageEngine {
   *#rewriteSteps(): Generator<number, void> {
     this.#isRewriteUnfinished = true;
     this.#table.apply([], this.#log.settledLsn);
-    for (const _ of this.#table.rewrite?.() ?? []) yield REWRITE_PAUSE_MS;
+    for (const _ of this.#table.rewrite?.() ?? []) yield 0;
     this.trust.renew(this.#table, this.#log.settledLsn);
     this.#isRewriteUnfinished = false;
   }
@@ -383,6 +396,17 @@ class LogEngine implements StorageEngine {
       this.#fail(error);
       throw error;
     }
+  }
+
+  /** The timer fires after this event loop turn has sent its acknowledgements. */
+  #flushSoon(): void {
+    this.#isFlushScheduled = true;
+    this.options.clock.after(FLUSH_AFTER_MS, () => {
+      this.#isFlushScheduled = false;
+      if (this.state !== 'open' || this.#table.isFlushDue !== true) return;
+      const failure = failureOf(() => this.#applyToTable([]));
+      if (failure !== undefined) this.#log.fail(failure);
+    });
   }
 
   /** If the table rejects a logged write, for example on a full disk, the next start recovers the write from the log. */

@@ -50,6 +50,7 @@ export class PurgeRounds {
   #withinMs = PURGE_WITHIN_MS;
   #failure: string | null = null;
   #phase: 'waiting' | 'running' | 'stopped' = 'waiting';
+  #roundStartMs = 0;
   #cancelTimer: Cancel = () => {};
 
   constructor(private readonly ports: PurgePorts) {
@@ -72,6 +73,10 @@ export class PurgeRounds {
     const isOverdue = this.ports.clock.wallMs() - (purgedBeforeMs ?? this.#history.sinceMs) > this.#withinMs;
     return { purgedBeforeMs, withinMs: this.#withinMs, isOverdue, failure: this.#failure };
   }
+
+  /** The running round's lag, for the scheduler. A round has a twentieth of the limit, and may yield to clients for half of that. */
+  readonly lag = (): number =>
+    this.#phase === 'running' ? (this.ports.clock.monotonicMs() - this.#roundStartMs) / (this.#withinMs / 40) : 0;
 
   stop(): void {
     this.#phase = 'stopped';
@@ -108,6 +113,7 @@ export class PurgeRounds {
     const dueMs = Math.min(lastMs + intervalMs, catchUpMs);
     if (nowMs < dueMs && nowMs >= lastMs) return this.#lookIn(dueMs - nowMs);
     this.#phase = 'running';
+    this.#roundStartMs = this.ports.clock.monotonicMs();
     this.ports.discardHints(() => this.ports.engine.purge?.((outcome) => this.#ended(nowMs, outcome)));
   }
 

@@ -7,7 +7,7 @@
  * and bringing a hash or a count up to date needs the old one too.
  *
  * A scan also runs when the replica sets change, one minute after damage is found, and after a stored summary is loaded. The scan
- * after a load is throttled. It prevents an error from persisting across restarts, and finds rows that were corrupted while the
+ * after a load prevents an error from persisting across restarts, and finds rows that were corrupted while the
  * node was down. If the tree and the token index disagree, a scan repairs both. The previous values are served until a scan ends.
  */
 import { TriptychError, type CountReply, type CountRequest, type NodeId, type RowKey } from '@app/contracts';
@@ -23,10 +23,12 @@ import { unlessCorrupt } from '../rows/row-records.js';
 import { ItemCounts, type CountScope } from './item-counts.js';
 import { decodeSummary, encodeSummary } from './stored-summary.js';
 import { SummaryScan, type SummaryScanPorts } from './summary-scan.js';
+import type { Scheduler } from '../../ports/scheduler.js';
 
 export interface RowSummaryPorts extends SummaryScanPorts {
   readonly engine: Pick<StorageEngine, 'scan' | 'onCleanStop' | 'takeStopNote'>;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly self: NodeId;
   readonly ring: () => TokenRing | null;
   readonly countedTables: readonly string[];
@@ -35,12 +37,10 @@ export interface RowSummaryPorts extends SummaryScanPorts {
   readonly damagedRows: () => readonly RowKey[];
   /** Whether the node needs the tree before it can vote. */
   readonly isAwaited: () => boolean;
-  /** The number of requests that the node has received so far. */
-  readonly requestCount: () => number;
 }
 
 export interface SummarySettings {
-  /** Bytes of records to scan per event loop turn. A scan uses a quarter of this if the summary is already available. */
+  /** Bytes of records to scan in one slice, or an eighth of this while the scan yields to clients. */
   readonly stepBytes: number;
   /** The delay between loading a stored summary and verifying it. */
   readonly verifyAfterMs: number;
@@ -63,10 +63,8 @@ export interface SummaryStats {
   readonly countsCorrected: number;
 }
 
-/** The pause between steps grows by a millisecond for each request since the previous step. */
-const PAUSE_MIN_MS = 1;
-const PAUSE_MAX_MS = 10;
-const SLOW_PAUSE_MS = 25;
+/** Anti-entropy and item counts wait for the first scan, so it counts as somewhat behind from the start. */
+const FIRST_SCAN_LAG = 0.6;
 const RETRY_MS = 1_000;
 /** By this time, a damaged row has usually been rebuilt, and any related damage has been found. */
 const RECOUNT_AFTER_MS = 60_000;
@@ -80,7 +78,6 @@ export class RowSummary {
   #damageCount = 0;
   #countedAtDamage = 0;
   #scan: SummaryScan | null = null;
-  #requestsSeen = 0;
   #cancelStep: Cancel = () => {};
   #cancelRescan: Cancel | null = null;
   #isStopped = false;
@@ -102,6 +99,7 @@ export class RowSummary {
       this.#counts = stored.counts;
       this.#stats.loads++;
     }
+    ports.scheduler.watchLag('summary', () => (this.#isUrgent ? 1 : this.#isReady ? 0 : FIRST_SCAN_LAG));
     engine.onCleanStop(() => unlessCorrupt(() => this.#encode(), null));
     this.#cancelStep = clock.after(this.#isReady ? settings.verifyAfterMs : 0, () => this.#beginScan());
   }
@@ -180,20 +178,22 @@ export class RowSummary {
 
   #stepAfter(delayMs: number, scan: SummaryScan, damageCount: number): void {
     this.#cancelStep();
-    this.#cancelStep = this.ports.clock.after(delayMs, () => {
+    const { scheduler } = this.ports;
+    this.#cancelStep = scheduler.after('summary', delayMs, () => {
       const { rowCount } = scan;
-      const isDone = unlessCorrupt(() => scan.step(this.settings.stepBytes / (this.#isReady ? 4 : 1)), null);
+      const isDone = unlessCorrupt(
+        () => scan.step(this.settings.stepBytes / (scheduler.isServing && !this.#isUrgent ? 8 : 1)),
+        null,
+      );
       this.#stats.rowsScanned += scan.rowCount - rowCount;
       if (isDone === true) this.#endScan(scan, damageCount);
-      else this.#stepAfter(isDone === null ? RETRY_MS : this.#pauseMs(), scan, damageCount);
+      else this.#stepAfter(isDone === null ? RETRY_MS : 1, scan, damageCount);
     });
   }
 
-  #pauseMs(): number {
-    const requests = this.ports.requestCount() - this.#requestsSeen;
-    this.#requestsSeen += requests;
-    if (this.#isReady) return SLOW_PAUSE_MS;
-    return !this.tree.isReady && this.ports.isAwaited() ? PAUSE_MIN_MS : Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS + requests);
+  /** Whether this node or a rebuilding peer may be unable to vote until the scan ends. */
+  get #isUrgent(): boolean {
+    return this.#scan?.repairsIndex === true || (!this.tree.isReady && this.ports.isAwaited());
   }
 
   /** @param damageCount the value of `#damageCount` when the scan began */
