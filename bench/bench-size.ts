@@ -17,6 +17,9 @@ const SIZES = {
   /** The larger user count and the fixed request rate of the comparison with PostgreSQL. */
   comparedUsers: [100_000, 100],
   comparedPerSecond: [300, 50],
+  /** The request rate of `housekeeping`, and the longest time for which it measures each kind of work. */
+  housekeepingPerSecond: [150, 30],
+  housekeepingSeconds: [15, 1],
   /** How often each fault of `failover` is injected, and its shortest duration. */
   faultRuns: [3, 1],
   faultSeconds: [3, 2],

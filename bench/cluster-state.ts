@@ -2,6 +2,7 @@
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Current, StoreNodeState } from '@app/admin-api';
+import type { StoreNodeStats } from '@app/store';
 import { adminCall } from '../libs/cluster/cluster-admin/admin-call.js';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 
@@ -37,7 +38,7 @@ export async function untilNone(what: string, withinMs: number, count: () => Pro
   }
 }
 
-export type StoreState = Current<StoreNodeState>;
+export type StoreState = Current<StoreNodeState> & { readonly store: Pick<StoreNodeStats, 'engine' | 'summary'> };
 
 /** Returns whether a node takes part in reads of all its rows. */
 export const votes = ({ store }: StoreState): boolean =>

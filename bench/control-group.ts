@@ -1,6 +1,6 @@
-/** Limits the memory or the CPU time of processes with a Linux control group, of version 1 or 2. */
+/** Limits the memory, CPU time or disk reads of processes with a Linux control group, of version 1 or 2. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 const ROOT = '/sys/fs/cgroup';
@@ -23,6 +23,19 @@ export class ControlGroup {
     const quotaUs = Math.round(cores * PERIOD_US);
     const version1 = { 'cpu.cfs_period_us': PERIOD_US, 'cpu.cfs_quota_us': quotaUs };
     return new ControlGroup(name, 'cpu', version1, { 'cpu.max': `${quotaUs} ${PERIOD_US}` });
+  }
+
+  /** Limits the reads from the disk that holds `directory`. */
+  static withReads(name: string, directory: string, perSecond: number): ControlGroup {
+    const volume = execFileSync('findmnt', ['-nro', 'MAJ:MIN', '-T', directory], { encoding: 'utf8' }).trim();
+    const isPartition = existsSync(`/sys/dev/block/${volume}/partition`);
+    const disk = isPartition ? readFileSync(`/sys/dev/block/${volume}/../dev`, 'utf8').trim() : volume;
+    return new ControlGroup(
+      name,
+      'blkio',
+      { 'blkio.throttle.read_iops_device': `${disk} ${perSecond}` },
+      { 'io.max': `${disk} riops=${perSecond}` },
+    );
   }
 
   /** @throws Error if this user may not create a control group */

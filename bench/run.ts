@@ -20,6 +20,7 @@ import { catchUp } from './catch-up.js';
 import { comparison } from './comparison/comparison.js';
 import { diskPerFavorite } from './disk-per-favorite.js';
 import { drills } from './drills.js';
+import { housekeeping } from './housekeeping/housekeeping.js';
 import { idleHosts, manyNodes } from './idle.js';
 import { largeCatalog } from './large-catalog.js';
 import { largeNode } from './large-node/large-node.js';
@@ -43,6 +44,7 @@ const PARTS: Parts = {
   'cross-zone': crossZone,
   postgres: comparison,
   load: requestCosts,
+  housekeeping,
   'catch-up': catchUp,
   drills,
   start: startTime,

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { finished } from 'node:stream/promises';
 import { LIVE_FILE } from '../../libs/store/src/adapters/lmdb-table.js';
 import type { Bench } from '../bench.js';
-import { startHosts } from '../hosts.js';
+import { type Hosts, startHosts } from '../hosts.js';
 import { endProgram, type Server, startProgram } from '../targets.js';
 import { fillPostgres } from './postgres-favorites.js';
 import { startPostgresGroup } from './postgres-group.js';
@@ -24,7 +24,7 @@ export async function startFilledHosts(
   place: Pick<Bench, 'programs' | 'directory'>,
   name: string,
   workload: Workload,
-): Promise<FilledServer> {
+): Promise<FilledServer & Hosts> {
   const hosts = await startHosts(place, name);
   try {
     const [catalog, lists] = ['films.json', 'lists.csv'].map((file) => path.join(place.directory, file));
