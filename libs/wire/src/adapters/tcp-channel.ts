@@ -7,6 +7,8 @@ import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork
 const LINGER_MS = 1000;
 /** The share of the process's file descriptors that incoming connections may use, so that a store node can still open its files. */
 const DESCRIPTOR_SHARE = 1 / 4;
+/** Half of what a gateway in the same process reserves at most. */
+const CONNECTIONS_MAX = 4_096;
 
 /** A read buffer shared by all outgoing connections. */
 const READ_MEMORY = new ArrayBuffer(64 * 1024);
@@ -119,7 +121,7 @@ export function listening(
   settled: (error: Error | undefined, port: number) => void,
 ): WireListener {
   const failed = (error: Error) => settled(error, 0);
-  server.maxConnections = descriptorLimit() * DESCRIPTOR_SHARE;
+  server.maxConnections = Math.min(CONNECTIONS_MAX, descriptorLimit() * DESCRIPTOR_SHARE);
   server.once('error', failed);
   server.listen(address, () => {
     server.off('error', failed);
