@@ -1,4 +1,6 @@
 /** Hosts behind NAT without hairpin: each advertises an address that only the other hosts can reach. */
+import { readdirSync } from 'node:fs';
+import path from 'node:path';
 import { fetch } from 'undici';
 import { expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';
@@ -41,6 +43,11 @@ it.skipIf(lacks('namespaces', whyNoNamespaces()))(
       await expect.poll(findings, POLL).toEqual([]);
     }
     await triptych(a, 'backup', '--to', 'backup');
+    const scheduled = path.join(laptop.directory, 'scheduled');
+    await triptych(a, 'backup', 'schedule', '--to', scheduled, '--every', '1h', '--key-file', 'backup.key');
+    const lastRun = async () => JSON.parse((await start(a, 'backup', 'schedule', '--json').ended).stdout).lastRun;
+    await expect.poll(lastRun, { ...POLL, interval: 2_000 }).toMatchObject({ failure: null });
+    expect(readdirSync(scheduled)).toEqual(expect.arrayContaining(['a1-000001', 'b1-000001', 'c1-000001']));
 
     await c.destroy();
     // The worker leaves its sockets behind.

@@ -2,10 +2,10 @@
 import type { GatewayReport } from '@app/admin-api';
 import { type ClusterDescription, type CreatedInvitation, NoResponse } from '@app/cluster-agent';
 import { backupConfiguration, type Environment } from '@app/environment';
-import { retried } from '@app/runtime';
+import { LocalSockets, retried } from '@app/runtime';
 import { CommandError } from '@app/terminal';
 import { systemClock } from '@app/time';
-import { tcpNetwork, tlsNetwork } from '@app/wire';
+import { tcpNetwork, tlsNetwork, withLocalSockets } from '@app/wire';
 import type { ClusterAccess } from './admin-call.js';
 import { readDeployment } from './backup/backed-up-cluster.js';
 import type { ClusterConnection, Origin } from './cluster-connection.js';
@@ -112,7 +112,8 @@ export function seedsAccess(environment: Environment): ClusterAccess {
     variables: () => environment,
     network() {
       const { tls } = backupConfiguration(environment);
-      return tls === undefined ? tcpNetwork() : tlsNetwork({ ...tls, clock: systemClock });
+      const network = tls === undefined ? tcpNetwork() : tlsNetwork({ ...tls, clock: systemClock });
+      return withLocalSockets(network, LocalSockets.inherited(environment));
     },
     status: reject,
     admin: reject,

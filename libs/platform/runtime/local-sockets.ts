@@ -6,8 +6,19 @@ import { chmodSync, closeSync, constants, fstatSync, mkdirSync, openSync, rmSync
 import { connect, createServer, type Socket } from 'node:net';
 import type { Cancel } from '@app/time';
 
+/** Passes the sockets to a child process. It is not a setting. */
+const VARIABLE = 'PARENT_LOCAL_SOCKETS';
+
 export class LocalSockets {
   #opened: string | undefined;
+
+  /** Returns the sockets of the parent process, if it has passed its `variables`. */
+  static inherited(environment: Readonly<Record<string, string | undefined>>): LocalSockets | undefined {
+    const text = environment[VARIABLE];
+    if (text === undefined) return undefined;
+    const { host, directory } = JSON.parse(text) as { host: string; directory?: string };
+    return new LocalSockets(host, () => directory);
+  }
 
   /**
    * @param host the address that the host advertises
@@ -17,6 +28,11 @@ export class LocalSockets {
     private readonly host: string,
     private readonly directory: () => string | undefined,
   ) {}
+
+  /** Returns the environment variables with which a child process can use these sockets. */
+  variables(): Record<string, string> {
+    return { [VARIABLE]: JSON.stringify({ host: this.host, directory: this.directory() }) };
+  }
 
   /**
    * Accepts the local connections to a port. Bind the port first, because this replaces the socket of its previous owner.

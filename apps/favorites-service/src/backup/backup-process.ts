@@ -81,6 +81,7 @@ export class BackupProcess {
     const certificates = this.#certificates(directory);
     return {
       ...Object.fromEntries(inherited),
+      ...this.agent.options.sockets?.variables(),
       TRIPTYCH_CLUSTER_ID: clusterId,
       TRIPTYCH_NODE_ID: nodeId,
       TRIPTYCH_SEEDS: textOfAddresses(this.node.ring().members),
