@@ -55,6 +55,10 @@ const guide = new DeploymentGuide(
 
 const operate = async (command: string, values = {}): Promise<string> => (await guide.run(laptop, command, values)).stdout.trim();
 const untilHealthy = (): Promise<string> => operate('triptych status --wait 5m');
+/** A verdict can be positive while a gateway's worker is starting, and such a worker has a row of its own. */
+async function expectRows(pattern: RegExp, count: number): Promise<void> {
+  await expect.poll(async () => (await untilHealthy()).match(pattern), POLL).toHaveLength(count);
+}
 
 function environmentOf({ project, environment }: InstalledPackage): NodeJS.ProcessEnv {
   return {
@@ -206,7 +210,8 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
   procedure('a rolling restart', () => restartWith(current));
 
   procedure('a rollback to the former release', async () => {
-    expect((await restartWith(former)).match(/ 0\.3\.0/g)).toHaveLength(6);
+    await restartWith(former);
+    await expectRows(/ 0\.3\.0/g, 6);
   });
 
   procedure('an upgrade from the former release', async () => {
@@ -253,7 +258,7 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
       startUnit(`gateway-${letter}`, letter, 'my-gateway.service');
     });
     for (const letter of Object.values(zones)) await untilGatewayReady(letter);
-    expect((await untilHealthy()).match(/my-gateway@0\.0\.1/g)).toHaveLength(3);
+    await expectRows(/my-gateway@0\.0\.1/g, 3);
   });
 
   procedure("the rollout of a team's gateway", async () => {
@@ -263,7 +268,7 @@ describe.skipIf(isSkipped)('a plain client behind HAProxy sees no failed request
       startUnit(`gateway-${letter}`, letter, 'my-gateway.service');
       await untilGatewayReady(letter);
     }
-    expect((await untilHealthy()).match(/my-gateway@0\.0\.2/g)).toHaveLength(3);
+    await expectRows(/my-gateway@0\.0\.2/g, 3);
   });
 
   it('and no acknowledged write is lost', async ({ skip }) => {
