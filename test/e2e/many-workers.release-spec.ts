@@ -1,6 +1,6 @@
 /**
  * Drills the loss of a zone on three hosts with many workers each. TRIPTYCH_DRILL_WORKERS sets their number. The default of 8
- * saturates a machine with two cores, on which this test fails.
+ * saturates a machine with two cores, so this test can fail on a slow one.
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
