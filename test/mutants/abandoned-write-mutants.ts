@@ -58,7 +58,7 @@ export const ABANDONED_WRITE_MUTANTS: readonly Mutant[] = [
     name: 'waiting-restarts-deadline',
     breaks: 'HTTP: the deadline of a write counts from its arrival',
     file: 'apps/gateway/src/http/admission.ts',
-    find: 'request.write?.waitingSinceMs ?? ',
+    find: 'if (!exchange.isWrite) ',
     replace: '',
     foundBy: GATEWAY_SPEC,
     test: 'its deadline passed',

@@ -45,6 +45,7 @@ export { FilmDetails, FilmDetailsModule } from './films/film-details.js';
 export { Film } from './films/film-view.js';
 export { FilmsModule } from './films/films.module.js';
 export { type GatewayFeatures, GatewayModule } from './gateway.module.js';
+export { HealthModule } from './health/health.module.js';
 export { ReadinessChecks } from './health/readiness-checks.js';
 export { HomeModule } from './home/home.module.js';
 export { Id, NextCursor, Page } from './http/schemas.js';

@@ -1,6 +1,6 @@
 /** Validation and handling of unknown outcomes for `ListStore.writeAll` and `ListStore.clear`, shared by all engines. */
 import { hash } from 'node:crypto';
-import { BATCH_ITEMS_MAX, type ErrorDetails, TriptychError } from '@app/contracts';
+import { BATCH_ITEMS_MAX, type ErrorDetails, type RowKey, TriptychError } from '@app/contracts';
 import type { ClearRequest, PendingBatch, WriteAllRequest } from './list-store.js';
 
 /** The error for a batch or a clear that may have taken effect, fully or in part. Any other error means that nothing changed. */
@@ -51,7 +51,13 @@ export function batchItems({ add = [], remove = [] }: Pick<WriteAllRequest, 'add
   return names;
 }
 
-function requestHashOf({ table, row, add = [], remove = [] }: WriteAllRequest): Uint8Array {
+/** The items that a batch names. A clear has neither field. */
+export interface BatchItems {
+  readonly add?: readonly { readonly item: string }[];
+  readonly remove?: readonly string[];
+}
+
+export function requestHashOf({ table, row, add = [], remove = [] }: RowKey & BatchItems): Uint8Array {
   const digest = hash('sha256', JSON.stringify([table, row, add.map(({ item }) => item), remove]), 'buffer');
   return Uint8Array.from(digest.subarray(0, REQUEST_HASH_BYTES));
 }

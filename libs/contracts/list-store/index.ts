@@ -28,7 +28,15 @@ export { seal, type SealSecret, unseal } from './seal.js';
 export type { SeenRow, SeenRows, SessionMemory } from './session-memory.js';
 export { SESSION_TOKEN_MAX_LENGTH, SessionToken } from './session-token.js';
 export { sameOperation, UncertainWrite } from './uncertain-write.js';
-export { batchItems, isUncertainBatch, pendingBatch, resumedState, UncertainBatch } from './batch.js';
+export {
+  type BatchItems,
+  batchItems,
+  isUncertainBatch,
+  pendingBatch,
+  requestHashOf,
+  resumedState,
+  UncertainBatch,
+} from './batch.js';
 export { BATCH_TOKEN_MAX_LENGTH, openBatchToken, sealBatchToken } from './batch-token.js';
 export { foreignCursorError, POSITIONS } from './foreign-cursor.js';
 export { type PackedResult, packResult, unpackResult } from './packed-results.js';

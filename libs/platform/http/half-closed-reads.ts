@@ -7,11 +7,11 @@
  *
  * Source: RFC 9112, 9.6.
  */
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Clock } from '@app/time';
 import { acceptsEvents } from './event-stream.js';
-import { isSafeMethod } from './request-order.js';
+import { isSafeMethod, lastResponseOn } from './request-order.js';
 
 /** Long enough for a user's export. It also ends a custom route's endless response, whose client may have left. */
 const HALF_CLOSED_MAX_MS = 30_000;
@@ -22,17 +22,13 @@ const EVENTS = /\/events\/?(?:\?|$)/;
 const isAwaited = ({ req, socket }: ServerResponse): boolean =>
   socket !== null && isSafeMethod(req.method!) && !acceptsEvents(req.headers) && !EVENTS.test(req.url!);
 
-/** Call it before the server listens, and after its request listeners have been wrapped. */
+/** Call it before the server listens. The server needs `keepRequestOrder`. */
 export function respondAfterHalfClose(server: Server, clock: Clock): void {
-  const lastOf = new WeakMap<Socket, ServerResponse>();
   Object.assign(server, { httpAllowHalfOpen: true });
-  server.prependListener('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
-    if (!response.shouldKeepAlive) lastOf.set(socket, response);
-  });
   server.on('connection', (socket: Socket) =>
     socket.once('end', () => {
-      const last = lastOf.get(socket);
-      if (last === undefined || !isAwaited(last)) return void socket.end();
+      const last = lastResponseOn(socket);
+      if (last === undefined || last.shouldKeepAlive || !isAwaited(last)) return void socket.end();
       socket.once(
         'close',
         clock.after(HALF_CLOSED_MAX_MS, () => socket.destroy()),

@@ -4,19 +4,14 @@ import type { Socket } from 'node:net';
 import { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { PROBLEM_JSON, problemOf } from './problem.js';
+import { lastResponseOn } from './request-order.js';
 
 /** How long a client has to read the response before its connection is closed. */
 const CLOSE_AFTER_MS = 1_000;
 
 export type ClientErrorHandler = (error: Error & { code?: string }, socket: Socket) => void;
 
-interface Exchange {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-}
-
 export class ProtocolErrors {
-  readonly #lastOf = new WeakMap<Socket, Exchange>();
   readonly #closing = new WeakSet<Socket>();
 
   constructor(
@@ -24,9 +19,8 @@ export class ProtocolErrors {
     private readonly newTraceId: () => string,
   ) {}
 
-  /** Starts tracking the server's requests. */
+  /** The server needs `keepRequestOrder`. */
   follow(server: Server): void {
-    server.on('request', (request, response) => this.#lastOf.set(request.socket, { request, response }));
     // Node would reject an unknown `Expect` header without a body, so leave that to the request handler.
     server.on('checkExpectation', (request: IncomingMessage, response: ServerResponse) =>
       server.emit('request', request, response),
@@ -36,7 +30,7 @@ export class ProtocolErrors {
   /** Handles a request that Node could not parse, or that did not arrive in time. */
   readonly answer: ClientErrorHandler = (error, socket) => {
     if (this.#closing.has(socket)) return;
-    const last = this.#lastOf.get(socket);
+    const last = lastResponseOn(socket);
     // The error response must not replace, interrupt or duplicate the response to the last request.
     const isAnswered = last !== undefined && isAnswering(last);
     // Browsers open connections in advance, and would mistake an error for the response to their first request.
@@ -54,7 +48,8 @@ export class ProtocolErrors {
 }
 
 /** Returns whether the client is waiting for the response to this request, or has received it and is still sending. */
-function isAnswering({ request, response }: Exchange): boolean {
+function isAnswering(response: ServerResponse): boolean {
+  const { req: request } = response;
   return response.writableFinished ? !request.complete : request.complete || response.headersSent;
 }
 

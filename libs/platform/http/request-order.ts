@@ -18,15 +18,23 @@ interface Latest {
   write: ServerResponse | undefined;
 }
 
-/** Wraps the server's request listeners, so call this after adding them. */
-export function keepRequestOrder(server: Server): void {
+const latestOf = new WeakMap<Socket, Latest>();
+
+/** Returns the response to a connection's last request, on a server with `keepRequestOrder`. */
+export const lastResponseOn = (socket: Socket): ServerResponse | undefined => latestOf.get(socket)?.any;
+
+/**
+ * Replaces the server's request listeners with one that calls them, so call this after adding them.
+ * @param arrived called for each request before it waits
+ */
+export function keepRequestOrder(server: Server, arrived?: RequestListener): void {
   const listeners = server.listeners('request') as RequestListener[];
-  const latestOf = new WeakMap<Socket, Latest>();
   const start: RequestListener = (request, response) => {
     for (const listen of listeners) listen.call(server, request, response);
   };
   server.removeAllListeners('request');
   server.on('request', (request: IncomingMessage, response) => {
+    arrived?.(request, response);
     const { socket } = request;
     const isWrite = !isSafeMethod(request.method!);
     const latest = latestOf.get(socket);

@@ -1,6 +1,7 @@
 /** A user's favorites: a queue of films in the user's own order. */
 import type { ErrorCode, Placement } from '@app/contracts';
-import type { ItemCount, PendingBatch, PendingWrite } from '@app/list-store';
+import type { ItemCount, PendingWrite } from '@app/list-store';
+import type { ListClear, ListWatch } from './lists/list-service.js';
 import type { ConsistencyOptions, LookupReply, PageReply, PageRequest, ReplyMetadata, ServiceCall } from './service.js';
 
 export interface Favorite {
@@ -38,14 +39,7 @@ export interface AddFavorite extends FavoriteWrite {
 
 export type FavoriteReply = ReplyMetadata & { readonly favorite: Favorite };
 
-export interface FavoritesClear extends ConsistencyOptions {
-  readonly user: string;
-  /**
-   * The `pending` from the error of an earlier attempt of this request. The request takes effect only once, however often it is
-   * retried.
-   */
-  readonly pending?: PendingBatch;
-}
+export type FavoritesClear = ListClear;
 
 /** Names 1 to 500 distinct films, in `add` and `remove` together. */
 export interface FavoritesBatch extends FavoritesClear {
@@ -69,13 +63,7 @@ export type FavoritesBatchReply = ReplyMetadata & { readonly results: readonly F
 
 export type ClearedFavorites = ReplyMetadata & { readonly removed: number };
 
-export interface FavoritesWatch {
-  readonly user: string;
-  /** The `seen` of the last event received, from any gateway. If omitted, the stream starts with the whole list. */
-  readonly seen?: Uint8Array;
-  /** The session's `seen` for the list. The first event is at least as recent, provided that a quorum has that state. */
-  readonly atLeast?: Uint8Array;
-}
+export type FavoritesWatch = ListWatch;
 
 /** A favorite with its position. Sort the list by `position` and then `film`, comparing both as ASCII. */
 export interface PlacedFavorite extends Favorite {

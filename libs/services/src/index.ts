@@ -30,6 +30,7 @@ export type {
 export type { FilmsLookup, FilmsPage, FilmsPageRequest, FilmsService } from './films-service.js';
 export { defineList, isListDeclaration, type ListDeclaration, listRow } from './lists/list-declaration.js';
 export type { ListEntry, ListEvent, ListResult, MapService, PlacedEntry, SetService } from './lists/list-service.js';
+export { LIST_NAMES, type ListCalls, type ListNames, type Named } from './lists/list-methods.js';
 export { LIST_VALUE_MAX_BYTES } from './lists/list-value.js';
 export { storedList } from './lists/stored-list.js';
 export { readInPages } from './read-in-pages.js';
@@ -47,12 +48,13 @@ export {
 export type { Services } from './services.js';
 export { type GenreLookup, type GenreOf, genreLookup, knownGenresFirst } from './stored/genre-lookup.js';
 export { encodeAddedFrom } from './stored/favorite-value.js';
-export { favoritesRow, storedFavorites, type StoredFavoritesOptions } from './stored/stored-favorites.js';
+export { FAVORITE_NAMES, favoritesRow, storedFavorites, type StoredFavoritesOptions } from './stored/stored-favorites.js';
 export { catalogOf } from './stored/service-catalog.js';
 export { storedCatalogOf, storedFilms } from './stored/stored-films.js';
 export {
   BOOKMARKS,
   encodeMark,
+  MARK_NAMES,
   type MarkKind,
   marksRow,
   RATINGS,

@@ -11,9 +11,14 @@ import { TokenAuthenticator } from './token-authenticator.js';
 export abstract class AccessControl {
   /** Undefined if access control is off. */
   abstract readonly authenticator: Authenticator | undefined;
+  /** True in an existing application, which authenticates its callers itself. */
+  declare readonly isExternal?: true;
   /** Returns the reason why tokens cannot be verified at the moment, or null. */
   abstract obstacle(): TriptychError | null;
 }
+
+/** Whether this is a gateway without access control, which has no users. */
+export const isOpen = ({ authenticator, isExternal }: AccessControl): boolean => authenticator === undefined && !isExternal;
 
 /** Rejects with a one-line Error if the keys are unusable. An unreachable key URL is retried in the background instead. */
 export async function startAccessControl(

@@ -8,6 +8,7 @@
 import type { FastifyReply, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify';
 import { TriptychError } from '@app/contracts';
 import { preparedProblem, refusalOf, sendRefusal } from '../http/refusal.js';
+import { exchangeOf } from '../request/exchange.js';
 import { ANYONE, type Authenticator, type Caller, NOBODY } from './caller.js';
 import type { FairUse } from './fair-use.js';
 import { mayActFor } from './policy.js';
@@ -44,7 +45,7 @@ function authenticate(
     // Stop if the client has already disconnected. The `close` event has fired by then, so an admission permit or a stream slot
     // acquired now would never be released.
     if (request.raw.socket.destroyed) return;
-    request.caller = caller;
+    request.caller = exchangeOf(request).caller = caller;
     const { principal } = caller;
     // Anonymous callers are not one user, so only the per-address rate limit applies to them.
     if (principal === NOBODY) return done();

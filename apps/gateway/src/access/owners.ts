@@ -6,19 +6,24 @@
  * During the rollout of access control, the reverse can also happen: a gateway without access control receives a value that was
  * sealed for a named caller. Such a gateway allows everything anyway, so it trusts the identity that the client claims.
  */
-import type { FastifyRequest } from 'fastify';
+import type { IncomingHttpHeaders } from 'node:http';
 import type { Principal } from '@app/contracts';
-import { ANONYMOUS, NOBODY } from './caller.js';
+import { ANONYMOUS, type Caller, NOBODY } from './caller.js';
 import { namesIn } from './claims.js';
 import { unverifiedClaims } from './token-authenticator.js';
 
-type Request = Pick<FastifyRequest, 'caller' | 'params' | 'headers'>;
+/** The parts of a request that tell who sent it. */
+export interface Sender {
+  readonly caller: Caller;
+  readonly params: unknown;
+  readonly headers: IncomingHttpHeaders;
+}
 
 /** Returns the owner for which to seal a value. The values of an anonymous caller remain valid after the caller has signed in. */
 export const ownerOf = ({ name }: Principal): string => (name === NOBODY.name ? ANONYMOUS : name);
 
 /** Yields the owners for which a value in this request may have been sealed, most likely first. */
-export function* ownersOf({ caller, params, headers }: Request): Generator<string> {
+export function* ownersOf({ caller, params, headers }: Sender): Generator<string> {
   const name = ownerOf(caller.principal);
   yield name;
   if (name !== ANONYMOUS) {

@@ -1,4 +1,4 @@
-import { Inject, Injectable, type OnApplicationShutdown, type OnModuleInit } from '@nestjs/common';
+import { Inject, Injectable, type OnApplicationShutdown, type OnModuleInit, Optional } from '@nestjs/common';
 import type { Logger } from 'pino';
 import { type AdminRoute, faultRoutes, keysRoute, loopDelayRoute, reloadedAdminToken } from '@app/admin-api';
 import { CLUSTER_AGENT, type ClusterAgent, serveAdmin } from '@app/cluster-agent';
@@ -31,13 +31,11 @@ import { settingsRoutes } from './settings-routes.js';
 /** Runs the interfaces for operators: the health monitor, the admin API and the metrics endpoint. */
 @Injectable()
 export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
-  /** Whether the process is an existing application instead of a gateway. */
-  isEmbedded = false;
   #stop = async (): Promise<void> => {};
 
   constructor(
     @Inject(CONFIGURATION) private readonly configuration: GatewayConfiguration,
-    @Inject(GATEWAY_OPTIONS) private readonly options: GatewayModuleOptions,
+    @Optional() @Inject(GATEWAY_OPTIONS) private readonly options: GatewayModuleOptions | undefined,
     @Inject(StoreConnection) private readonly connection: ClusterConnection,
     @Inject(SECRETS) private readonly secrets: readonly SealSecret[],
     @Inject(CLOCK) private readonly clock: Clock,
@@ -54,11 +52,13 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
     private readonly drain: Drain,
     private readonly live: LiveConfiguration,
     /** An existing application has its own HTTP server. */
-    private readonly listener?: Listener,
+    @Optional() @Inject(Listener) private readonly listener?: Listener,
   ) {}
 
   async onModuleInit(): Promise<void> {
     const { configuration, connection, secrets, clock, random, log, services, admission, counters } = this;
+    // An existing application has these ports only if it has joined the cluster.
+    if (!configuration) return;
     const token = reloadedAdminToken(configuration.adminTokenFile, log);
     if (connection.faults !== null) log.warn('faults can be injected through the admin port: do not use this in production');
     const notReadyReason = (): string | null => this.readiness.notReadyReason()?.message ?? null;
@@ -108,7 +108,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       adminState({
         process: this.process,
         application: applicationOf(),
-        isEmbedded: this.isEmbedded,
+        isEmbedded: this.listener === undefined,
         connection,
         settings,
         readiness,
@@ -121,7 +121,7 @@ export class OperatorInterfaces implements OnModuleInit, OnApplicationShutdown {
       keysRoute(() => this.live.reloadKeys()),
       loopDelayRoute(),
       ...(this.listener ? [drainRoute(this.listener, this.configuration.drainNoticeMs, clock)] : []),
-      ...settingsRoutes(settings, this.options.environment ?? process.env, { store, clock, random, copies, isSharedByRegions }),
+      ...settingsRoutes(settings, this.options?.environment ?? process.env, { store, clock, random, copies, isSharedByRegions }),
       ...catalogRoutes({ store: engine.store, clock, followed: this.services.catalog.source }),
       ...faultRoutes(hasFaults ? { links: faults ?? undefined, services: this.services.registry.faults } : null, this.log, clock),
     ];

@@ -1,25 +1,25 @@
 /** Gives an existing application what `GatewayModule` gives a gateway: cluster membership, and the guarantees for devices. */
-import { Global, Module, type NestModule } from '@nestjs/common';
+import { Global, Inject, Module, type NestModule } from '@nestjs/common';
 import type { Logger } from 'pino';
 import { adminToken } from '@app/admin-api';
 import { agentOptionsOf, CLUSTER_AGENT, ClusterAgent, currentSecrets } from '@app/cluster-agent';
 import { createLogger } from '@app/logging';
-import type { Clock } from '@app/time';
+import { AccessControl } from '../access/access-control.js';
 import { ownLists } from '../access/policy.js';
-import { AchievedLevels } from '../admin/achieved-levels.js';
-import { RequestCounters } from '../admin/request-counters.js';
-import { LOGGER, SECRETS } from '../configuration/gateway-options.js';
+import { OperatorInterfaces } from '../admin/operator-interfaces.js';
+import { CONFIGURATION, LOGGER, SECRETS } from '../configuration/gateway-options.js';
 import { applicationOf } from '../configuration/package-files.js';
-import { LateArrivals } from '../http/late-arrivals.js';
-import { RequestContexts } from '../request/request-contexts.js';
+import { LiveConfiguration } from '../process/live-configuration.js';
+import { RequestLayerModule } from '../request/request-layer.module.js';
 import { GIVEN_OPTIONS, type JoinedOptions, TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
-import { CLOCK, LOG, type Log } from '../tokens.js';
-import { DeviceRequests } from './device-requests.js';
-import { Membership } from './membership.js';
+import { LOG, type Log } from '../tokens.js';
+import { ApplicationDrain } from './application-drain.js';
+import { ApplicationRequests } from './application-requests.js';
 import { PLACEMENT, type Placement, placementOf } from './placement.js';
 
 @Global()
 @Module({
+  imports: [RequestLayerModule],
   providers: [
     { provide: PLACEMENT, inject: [GIVEN_OPTIONS], useFactory: placementOf },
     { provide: TRIPTYCH_OPTIONS, inject: [GIVEN_OPTIONS, PLACEMENT], useFactory: completeOptions },
@@ -45,17 +45,24 @@ import { PLACEMENT, type Placement, placementOf } from './placement.js';
       useFactory: ({ connection: { secretFile } }: Placement, agent: ClusterAgent | null) =>
         secretFile === undefined ? [] : currentSecrets(agent, secretFile),
     },
-    { provide: RequestCounters, inject: [CLOCK], useFactory: (clock: Clock) => new RequestCounters(clock) },
-    AchievedLevels,
-    DeviceRequests,
-    LateArrivals,
-    Membership,
-    RequestContexts,
+    { provide: CONFIGURATION, inject: [PLACEMENT], useFactory: ({ host }: Placement) => host },
+    { provide: AccessControl, useValue: { authenticator: undefined, isExternal: true, obstacle: () => null } },
+    ApplicationDrain,
+    ApplicationRequests,
+    LiveConfiguration,
+    OperatorInterfaces,
   ],
-  exports: [TRIPTYCH_OPTIONS, CLUSTER_AGENT.gateway],
+  exports: [TRIPTYCH_OPTIONS, CLUSTER_AGENT.gateway, SECRETS, AccessControl],
 })
 export class ApplicationModule implements NestModule {
-  constructor(private readonly requests: DeviceRequests) {}
+  constructor(
+    private readonly requests: ApplicationRequests,
+    @Inject(CLUSTER_AGENT.gateway) agent: ClusterAgent | null,
+    @Inject(LOG) log: Log,
+  ) {
+    // Unlike a gateway, the application keeps running, because it may have other work.
+    agent?.expelled$.subscribe((reason) => log.error({ reason }, 'this process can no longer use the cluster'));
+  }
 
   /** Nest calls this method in an HTTP application, just before it registers the routes. */
   configure(): void {

@@ -1,5 +1,5 @@
 /** Streams the changes to a row as server-sent events. A client can resume the stream on any gateway. */
-import type { OutgoingHttpHeaders } from 'node:http';
+import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { Inject, Injectable } from '@nestjs/common';
 import type { ParameterObject } from '@nestjs/swagger';
 import type { FastifyReply } from 'fastify';
@@ -11,13 +11,14 @@ import { acceptsEvents, EVENT_STREAM_HEADERS, refusalOf } from '@app/http';
 import type { SealSecret } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import type { Cancel, Clock, Random } from '@app/time';
-import { AccessControl } from '../access/access-control.js';
+import { AccessControl, isOpen } from '../access/access-control.js';
 import { ownerOf } from '../access/owners.js';
 import { requireAccess } from '../access/policy.js';
 import { SECRETS } from '../configuration/gateway-options.js';
 import { Readiness } from '../health/readiness.js';
 import { Drain } from '../http/drain.js';
 import { SESSION_TOKEN_HEADER } from '../openapi/documented-headers.js';
+import { type Exchange, exchangeOf } from '../request/exchange.js';
 import type { OperationOptions } from '../request/operation.js';
 import { RequestContext } from '../request/request-context.js';
 import { RequestScope } from '../request/request-scope.js';
@@ -88,6 +89,9 @@ export interface RowFeed<E extends { readonly seen: Uint8Array }> {
   eventsOf(event: E, context: RequestContext): Observable<ClientEvents>;
 }
 
+const exchangeOfReply = (reply: FastifyReply | ServerResponse): Exchange =>
+  exchangeOf('hijack' in reply ? reply.request : reply.req);
+
 @Injectable()
 export class RowEvents {
   /** These two are injected as properties, because the constructor's signature was released. */
@@ -115,20 +119,20 @@ export class RowEvents {
   }
 
   /**
-   * Writes the stream to `reply`. Cold; emits once when the stream ends. Unsubscribing ends the watch.
+   * Writes the stream to `reply`, which can also be a response of Express. Cold; emits once when the stream ends. Unsubscribing ends the watch.
    * @throws ACCESS_DENIED
    */
   serve<E extends { readonly seen: Uint8Array }>(
     feed: RowFeed<E>,
     context: RequestContext,
-    reply: FastifyReply,
+    reply: FastifyReply | ServerResponse,
   ): Observable<null> {
     if (sharedListOf(feed.row) === null) {
       requireAccess(this.accessPolicy, 'read', feed.row, context);
       return this.#stream(feed, context, reply);
     }
     // The watch checks access too, but the stream may have sent its status by the time that a slow policy denies it.
-    const { request } = reply;
+    const { raw: request } = exchangeOfReply(reply);
     return this.layer.sharedLists.check('read', feed.row, context).pipe(
       map(() => feed),
       catchError((error: unknown) => {
@@ -136,23 +140,25 @@ export class RowEvents {
         // The stream reports a temporary failure in a way that lets an EventSource reconnect.
         return of<RowFeed<E>>({ ...feed, watch: () => throwError(() => error) });
       }),
-      concatMap((allowed) => (request.raw.socket.destroyed ? of(null) : this.#stream(allowed, context, reply))),
+      concatMap((allowed) => (request.socket.destroyed ? of(null) : this.#stream(allowed, context, reply))),
     );
   }
 
   #stream<E extends { readonly seen: Uint8Array }>(
     feed: RowFeed<E>,
     context: RequestContext,
-    reply: FastifyReply,
+    reply: FastifyReply | ServerResponse,
   ): Observable<null> {
     const { clock, random } = this;
-    const { request } = reply;
+    const { raw: request, response, caller, traceId } = exchangeOfReply(reply);
     const takeOver = (): OutgoingHttpHeaders => {
-      reply.hijack();
+      if ('hijack' in reply) reply.hijack();
+      // An application's server does not close a connection that becomes idle during its shutdown.
+      if (this.access.isExternal) response.shouldKeepAlive = false;
       return reply.getHeaders() as OutgoingHttpHeaders;
     };
     if (request.method === 'HEAD') {
-      reply.raw.writeHead(200, { ...takeOver(), ...EVENT_STREAM_HEADERS }).end();
+      response.writeHead(200, { ...takeOver(), ...EVENT_STREAM_HEADERS }).end();
       return of(null);
     }
     const header = request.headers['last-event-id'];
@@ -161,13 +167,13 @@ export class RowEvents {
     const obstacle = this.readiness.obstacle();
     const steps$ =
       obstacle === null ? this.#stepsOf(feed, this.#lastSeenOf(lastId, feed.row, context), context) : throwError(() => obstacle);
-    const feed$ = acceptsEvents(request.headers) ? steps$.pipe(endWithUnavailable(request.id, this.log)) : steps$;
+    const feed$ = acceptsEvents(request.headers) ? steps$.pipe(endWithUnavailable(traceId!, this.log)) : steps$;
     const [least, most] = CHECKED_AFTER_MS;
-    const checkedInMs = this.access.authenticator === undefined ? Infinity : least + random.fraction() * (most - least);
+    const checkedInMs = isOpen(this.access) ? Infinity : least + random.fraction() * (most - least);
     const drainedInMs = this.settings.current.isDrained ? DRAINED_MS : Infinity;
-    const endsInMs = Math.min(request.caller.expiresAtMs - clock.wallMs(), checkedInMs, drainedInMs);
+    const endsInMs = Math.min(caller.expiresAtMs - clock.wallMs(), checkedInMs, drainedInMs);
     const drain = { onBegin: (end: () => void) => this.#endOnDrain(end) };
-    return defer(() => new EventStream(reply.raw, { clock, random, drain, feed: () => feed$, endsInMs }).start(takeOver)).pipe(
+    return defer(() => new EventStream(response, { clock, random, drain, feed: () => feed$, endsInMs }).start(takeOver)).pipe(
       ignoreElements(),
       defaultIfEmpty(null),
     );

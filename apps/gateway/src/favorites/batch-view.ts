@@ -1,9 +1,8 @@
 /** Schemas of batches and clears of favorites in the REST API. */
 import { z } from 'zod';
-import type { FavoriteResult } from '@app/services';
 import { Id } from '../http/schemas.js';
 import { batchArray, batchBody, batchResponse, resultFields } from '../lists/batch-schemas.js';
-import { Device, Favorite, viewOf } from './favorite-view.js';
+import { Device, Favorite } from './favorite-view.js';
 
 const Films = batchArray(Id, 'film');
 
@@ -23,9 +22,3 @@ const FilmResult = z
   .meta({ id: 'FavoriteResult', description: 'The outcome of a batch for one film.' });
 
 export const FavoritesChanged = batchResponse('FavoritesChanged', 'film', FilmResult);
-
-export function resultView(one: FavoriteResult): object {
-  const { film: filmId, result } = one;
-  if (one.result === 'absent') return { filmId, result };
-  return one.result === 'rejected' ? { filmId, result, error: one.error } : { filmId, result, favorite: viewOf(one.favorite) };
-}

@@ -281,7 +281,9 @@ describe('limits', () => {
   });
 
   it('a batch is admitted as a write', () => {
-    expect(priorityOf({ method: 'POST', url: newList().url, headers: { priority: 'u=7' } } as never)).toBe('write');
+    expect(priorityOf({ method: 'POST', url: newList().url, headers: { priority: 'u=7' } } as never, ['favorites'])).toBe(
+      'write',
+    );
   });
 });
 

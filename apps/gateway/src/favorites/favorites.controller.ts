@@ -1,112 +1,68 @@
-import { Body, Controller, Delete, Get, Param, Patch, Put, Query } from '@nestjs/common';
-import { map, type Observable } from 'rxjs';
-import { favoritesRow } from '@app/services';
-import { CatalogReader } from '../catalog/catalog-reader.js';
-import { FilmDetails } from '../films/film-details.js';
-import { UserFilmPath, UserPath } from '../http/schemas.js';
-import { ListPages } from '../paging/list-pages.js';
-import { Context } from '../request/context.decorator.js';
-import { foundItem } from '../request/found-item.js';
-import { Operation } from '../request/operation.js';
-import type { RequestContext } from '../request/request-context.js';
+import { z } from 'zod';
+import { FAVORITE_NAMES } from '@app/services';
+import { LastEventId } from '../events/row-events.js';
+import { FilmItems, Include } from '../films/film-details.js';
+import { listController } from '../lists/list.controller.js';
 import { FavoritesService } from '../services/built-in-services.js';
+import { FavoritesBatch, FavoritesChanged } from './batch-view.js';
+import { FAVORITES_EVENTS } from './event-views.js';
 import { AddBody, Favorite, FavoriteQuery, FavoritesPage, FoundFavorite, ListQuery, MoveBody, viewOf } from './favorite-view.js';
 
-@Controller('v1/users/:userId/favorites')
-export class FavoritesController {
-  constructor(
-    private readonly favorites: FavoritesService,
-    private readonly catalog: CatalogReader,
-    private readonly details: FilmDetails,
-    private readonly pages: ListPages,
-  ) {}
-
-  @Get()
-  @Operation({
-    summary: 'Returns a page of the list, optionally sorted, or filtered by ids, device or genre',
-    description:
-      'A filter, `sort=added` and `sort=title` read the whole list for each page. The `genre` filter uses the genre that a film ' +
-      'had when it was added. A filtered `linearizable` page may be short, or empty, and still have a `nextCursor`.',
-    output: FavoritesPage,
-    cache: 'private',
-    direct: true,
-  })
-  listFavorites(
-    @Param({ schema: UserPath }) { userId: user }: UserPath,
-    @Query({ schema: ListQuery }) query: ListQuery,
-    @Context() context: RequestContext,
-  ): Observable<FavoritesPage> {
-    const { device, include } = query;
-    const genre = query.genre === undefined ? undefined : this.catalog.genreKeyOf(query.genre);
-    return this.pages
-      .read(
-        {
-          row: favoritesRow(user),
-          isFiltered: (device ?? genre) !== undefined,
-          page: (request) => this.favorites.page({ user, device, genre, ...request }, context),
-          lookup: (films) => this.favorites.lookup({ user, films }, context),
-          idOf: ({ film }) => film,
-          dateOf: ({ addedAt }) => addedAt,
-          viewOf,
-        },
-        query,
-        context,
-      )
-      .pipe(this.details.ofPage(include, context));
-  }
-
-  @Get(':filmId')
-  @Operation({
-    summary: 'Returns the entry of a film, or 404 if the film is not in the list',
-    description: 'The path of a film with the id `events` is the event stream. Look that film up with `?ids=events`.',
-    output: FoundFavorite,
-    refusals: [404],
-    cache: 'private',
-    direct: true,
-  })
-  getFavorite(
-    @Param({ schema: UserFilmPath }) { userId: user, filmId }: UserFilmPath,
-    @Query({ schema: FavoriteQuery }) { include }: FavoriteQuery,
-    @Context() context: RequestContext,
-  ): Observable<FoundFavorite> {
-    return this.favorites
-      .lookup({ user, films: [filmId] }, context)
-      .pipe(foundItem('this film is not in the list', { filmId }), map(viewOf), this.details.ofItem(include, context));
-  }
-
-  @Put(':filmId')
-  @Operation({
-    summary: 'Adds a film; a film already in the list keeps its position unless a position is given',
-    output: Favorite,
-    refusals: [409],
-    direct: true,
-  })
-  addFavorite(
-    @Param({ schema: UserFilmPath }) { userId: user, filmId: film }: UserFilmPath,
-    @Body({ schema: AddBody }) { position, device }: AddBody,
-    @Context() context: RequestContext,
-  ): Observable<Favorite> {
-    return this.favorites
-      .add({ user, film, position: position ?? undefined, device: device ?? undefined }, context)
-      .pipe(map(({ favorite }) => viewOf(favorite)));
-  }
-
-  @Delete(':filmId')
-  @Operation({ summary: 'Removes a film; succeeds if it is not in the list', output: null, direct: true })
-  removeFavorite(
-    @Param({ schema: UserFilmPath }) { userId: user, filmId: film }: UserFilmPath,
-    @Context() context: RequestContext,
-  ): Observable<void> {
-    return this.favorites.remove({ user, film }, context).pipe(map(() => {}));
-  }
-
-  @Patch(':filmId')
-  @Operation({ summary: 'Moves a film within the list', output: Favorite, refusals: [404, 409], direct: true })
-  moveFavorite(
-    @Param({ schema: UserFilmPath }) { userId: user, filmId: film }: UserFilmPath,
-    @Body({ schema: MoveBody }) { position }: MoveBody,
-    @Context() context: RequestContext,
-  ): Observable<Favorite> {
-    return this.favorites.move({ user, film, position }, context).pipe(map(({ favorite }) => viewOf(favorite)));
-  }
-}
+export const FavoritesController = listController({
+  service: FavoritesService,
+  title: 'Favorites',
+  names: FAVORITE_NAMES,
+  details: FilmItems,
+  notFound: 'this film is not in the list',
+  viewOf,
+  dateOf: ({ addedAt }) => addedAt,
+  writeOf: ({ position, device }: AddBody) => ({ position: position ?? undefined, device: device ?? undefined }),
+  batchOf: ({ add, device }) => ({ add, device: device ?? undefined }),
+  operations: {
+    page: {
+      operationId: 'listFavorites',
+      summary: 'Returns a page of the list, optionally sorted, or filtered by ids, device or genre',
+      description:
+        'A filter, `sort=added` and `sort=title` read the whole list for each page. The `genre` filter uses the genre that a film ' +
+        'had when it was added. A filtered `linearizable` page may be short, or empty, and still have a `nextCursor`.',
+      output: FavoritesPage,
+      query: ListQuery,
+    },
+    get: {
+      operationId: 'getFavorite',
+      summary: 'Returns the entry of a film, or 404 if the film is not in the list',
+      description: 'The path of a film with the id `events` is the event stream. Look that film up with `?ids=events`.',
+      query: FavoriteQuery,
+      output: FoundFavorite,
+    },
+    put: {
+      operationId: 'addFavorite',
+      summary: 'Adds a film; a film already in the list keeps its position unless a position is given',
+      body: AddBody,
+      output: Favorite,
+    },
+    remove: { operationId: 'removeFavorite', summary: 'Removes a film; succeeds if it is not in the list' },
+    patch: { operationId: 'moveFavorite', summary: 'Moves a film within the list', body: MoveBody, output: Favorite },
+    change: {
+      operationId: 'changeFavorites',
+      summary: 'Adds and removes up to 500 films, or clears the list',
+      body: FavoritesBatch,
+      output: FavoritesChanged,
+    },
+    watch: {
+      operationId: 'watchFavorites',
+      summary: 'Streams changes to the list as server-sent events',
+      description:
+        'The first event is `list`, with `{"items": [favorite, ...]}`. It is followed by `added` and `moved`, each with a ' +
+        'favorite, and `removed`, with `{"filmId"}`. Favorites have an additional `position`: sort the list by `position`, then ' +
+        '`filmId`, both as plain ASCII. `added` replaces a film that is already known. After a reconnect with the id of the last ' +
+        'event, the stream continues with the changes missed, or starts again with `list` if they are no longer known. Requests ' +
+        'with `Accept: text/event-stream`, which EventSource sends, receive temporary errors (5xx) as status 200 with an ' +
+        '`unavailable` event that contains the problem and ends the stream; `retry` gives the reconnection delay. With ' +
+        '`include=film` each favorite has its `film`, and the data has `degraded`: true if the catalog was not available. Such a ' +
+        'stream ends after ten seconds, and the next one starts with `list`.',
+      events: FAVORITES_EVENTS,
+      query: z.strictObject({ include: Include, lastEventId: LastEventId }),
+    },
+  },
+});

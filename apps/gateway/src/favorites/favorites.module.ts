@@ -1,9 +1,7 @@
 import { Module } from '@nestjs/common';
 import { FilmDetailsModule } from '../films/film-details.js';
-import { FavoriteBatchesController } from './favorite-batches.controller.js';
-import { FavoriteEventsController } from './favorite-events.controller.js';
 import { FavoritesController } from './favorites.controller.js';
 
 /** Serves the routes of a user's favorites, including batches and events. */
-@Module({ imports: [FilmDetailsModule], controllers: [FavoritesController, FavoriteBatchesController, FavoriteEventsController] })
+@Module({ imports: [FilmDetailsModule], controllers: [FavoritesController] })
 export class FavoritesModule {}

@@ -5,7 +5,11 @@
 import { Injectable, Module } from '@nestjs/common';
 import { identity, map, type MonoTypeOperatorFunction, type Observable, switchMap } from 'rxjs';
 import { z } from 'zod';
-import { FilmSort, ItemListQuery } from '../paging/list-query.js';
+import { TriptychError } from '@app/contracts';
+import { ALL_FILMS } from '@app/films';
+import type { Named } from '@app/services';
+import type { ItemDetails } from '../lists/list-routes.js';
+import { ItemListQuery } from '../paging/list-query.js';
 import type { RowPage } from '../request/pages.js';
 import type { RequestContext } from '../request/request-context.js';
 import { servicesFor } from '../services/bound-services.js';
@@ -14,6 +18,14 @@ import { ServiceLayer } from '../services/service-layer.js';
 import { Film } from './film-view.js';
 
 export const Include = z.literal('film', 'must be "film"').optional().describe('`film` adds the data of each film.');
+
+const FilmSort = z
+  .enum(['position', 'added', 'title'])
+  .optional()
+  .describe(
+    '`position` (the default) is the order of the list, and `added` is the date of the entry. `title` ignores case and accents, ' +
+      'compares numbers by value, and puts films that are not in the catalog after all others.',
+  );
 
 export const FilmListQuery = ItemListQuery.extend({ sort: FilmSort, include: Include });
 export type FilmListQuery = z.output<typeof FilmListQuery>;
@@ -65,6 +77,46 @@ export class FilmDetails {
   }
 }
 
+/** @internal What the routes of favorites, bookmarks and ratings take from the catalog. */
+@Injectable()
+export class FilmItems implements ItemDetails {
+  readonly of: ItemDetails['of'];
+
+  constructor(
+    details: FilmDetails,
+    private readonly layer: ServiceLayer,
+  ) {
+    this.of = (views, context) => details.of(views, context);
+  }
+
+  filterOf({ device, genre }: Named): object | undefined {
+    return (device ?? genre) === undefined ? undefined : { device, genre: genre && this.layer.catalog.genreKeyOf(genre) };
+  }
+
+  /** Uses the gateway's copy of the catalog, and fails if it is incomplete or outdated, because the order could be wrong. */
+  titles(context: RequestContext): Observable<(film: string) => string | null> {
+    const { catalog } = this.layer;
+    this.layer.requireAccess('read', ALL_FILMS, context);
+    if (catalog.isUnreadable) throw noTitles();
+    return catalog.films(context).pipe(
+      map(() => {
+        const films = catalog.fresh;
+        if (films === null) throw noTitles();
+        return (id) => {
+          const film = films.entry(id)?.film;
+          // A custom films service may omit the title.
+          return film === undefined ? null : String(film.title ?? '');
+        };
+      }),
+    );
+  }
+}
+
+const noTitles = (): TriptychError =>
+  new TriptychError('SERVICE_UNREACHABLE', 'cannot sort by title, because this gateway cannot read the catalog', {
+    service: 'films',
+  });
+
 /** Provides `FilmDetails`, with which a controller adds catalog data to its items for `include=film`. */
-@Module({ providers: [FilmDetails], exports: [FilmDetails] })
+@Module({ providers: [FilmDetails, FilmItems], exports: [FilmDetails, FilmItems] })
 export class FilmDetailsModule {}

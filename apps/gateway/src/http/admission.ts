@@ -22,10 +22,11 @@ import {
   type Visit,
   type VisitEnd,
 } from '@app/circuit';
-import { TriptychError, writeTimeoutMs } from '@app/contracts';
+import { TriptychError } from '@app/contracts';
 import { acceptsEvents } from '@app/http';
-import type { Settings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
+import { timeLimitOf, type TimeSettings } from '../request/deadline-header.js';
+import { type Exchange, exchangeOf } from '../request/exchange.js';
 import { EventLoopLag } from './event-loop-lag.js';
 import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, refusalOf, sendRefusal } from './refusal.js';
 import { isPublic, routedPath } from './routed-path.js';
@@ -52,7 +53,6 @@ export const defaultAdmission: GatewayAdmissionPolicy = Object.freeze({
 /** The priority is chosen before the route is known. Custom routes use POST for long queries, so it usually counts as a read. */
 const READS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'POST']);
 const USER_ROUTE = /\/v1\/users\/[^/]+\/([^/]+)$/;
-const BUILT_IN_BULK_WRITES: readonly string[] = ['favorites', 'erase'];
 
 type RefusalReason = AdmissionRefusal | 'late' | 'streams';
 
@@ -62,23 +62,11 @@ export interface GatewayAdmissionState extends AdmissionState {
   readonly streams: { readonly open: number; readonly refused: number };
 }
 
-type TimeSettings = Pick<Settings, 'requestTimeoutMs' | 'pageTime'>;
-
 export interface AdmissionPorts {
   readonly clock: Clock;
   readonly random: Random;
   /** A request's timeout is counted from its arrival. */
   readonly settings: { readonly current: TimeSettings };
-}
-
-declare module 'fastify' {
-  interface FastifyRequest {
-    /**
-     * Monotonic time at which the headers arrived, updated when the body arrives. The deadline is counted from this time. For a
-     * write, a wait inside the gateway does not postpone it.
-     */
-    arrivedMs: number;
-  }
 }
 
 export class Admission {
@@ -87,7 +75,7 @@ export class Admission {
   readonly #refusedLate: Record<AdmissionPriority, number> = { write: 0, read: 0, prefetch: 0 };
   readonly #streams = { open: 0, refused: 0 };
   /** The names under `/v1/users/:userId` at which a POST writes, such as those of declared lists. */
-  readonly #bulkWrites: string[] = [...BUILT_IN_BULK_WRITES];
+  readonly #bulkWrites: string[] = [];
   readonly #problems: Readonly<Record<AdmissionPriority, Readonly<Record<RefusalReason, PreparedProblem>>>>;
 
   constructor(
@@ -114,10 +102,11 @@ export class Admission {
     const { settings } = this.ports;
     const atBody = (request: FastifyRequest, reply: FastifyReply, done: () => void): void => {
       const priority = priorityOf(request.raw, this.#bulkWrites);
-      request.arrivedMs = request.write?.waitingSinceMs ?? this.ports.clock.monotonicMs();
-      const timeMs = timeLimitOf(route, request, settings.current);
+      const exchange = exchangeOf(request);
+      if (!exchange.isWrite) exchange.arrivedMs = this.ports.clock.monotonicMs();
+      const timeMs = timeLimitOf(exchange, settings.current);
       const patienceMs = timeoutMsOf(request, timeMs);
-      const visit = this.#queue.enter(priority, request.arrivedMs + patienceMs, (why) => {
+      const visit = this.#queue.enter(priority, exchange.arrivedMs + patienceMs, (why) => {
         if (why !== null) return sendRefusal(request, reply, this.#refusal(priority, why, request.raw));
         // A client disconnect also ends the other requests on the connection, which can free a permit for this one. Do not run
         // the request in that case.
@@ -126,8 +115,8 @@ export class Admission {
       const { raw } = reply;
       const isWeighty = weight !== undefined && weight(request.body) > 1;
       raw.on('close', () => {
-        const isHeavy = isWeighty || request.requestContext?.scope.isHeavy === true;
-        const isImpatient = patienceMs < timeMs || (request.write?.expiresMs ?? Infinity) < request.arrivedMs + timeMs;
+        const isHeavy = isWeighty || exchange.context?.scope.isHeavy === true;
+        const isImpatient = patienceMs < timeMs || exchange.expiresMs < exchange.arrivedMs + timeMs;
         visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, isImpatient, isHeavy) : 'left');
       });
       if (isStream || acceptsEvents(request.headers)) this.#followStream(reply, visit);
@@ -136,9 +125,9 @@ export class Admission {
   }
 
   /** Rejects a request whose deadline has passed before its handler began, and returns whether it did. */
-  refuseIfLate(route: RouteOptions, request: FastifyRequest, reply: FastifyReply): boolean {
+  refuseIfLate(exchange: Exchange, request: FastifyRequest, reply: FastifyReply): boolean {
     const { clock, settings } = this.ports;
-    if (clock.monotonicMs() < request.arrivedMs + timeLimitOf(route, request, settings.current)) return false;
+    if (clock.monotonicMs() < exchange.arrivedMs + timeLimitOf(exchange, settings.current)) return false;
     const priority = priorityOf(request.raw, this.#bulkWrites);
     this.#refusedLate[priority]++;
     sendRefusal(request, reply, this.#refusal(priority, 'deadline', request.raw));
@@ -221,7 +210,7 @@ function refusalError(priority: AdmissionPriority, why: RefusalReason): Triptych
   return new TriptychError('GATEWAY_OVERLOADED', DETAILS[why], { priority, why });
 }
 
-export function priorityOf(request: IncomingMessage, bulkWrites = BUILT_IN_BULK_WRITES): AdmissionPriority {
+export function priorityOf(request: IncomingMessage, bulkWrites: readonly string[] = []): AdmissionPriority {
   const { method, url } = request;
   if (!READS.has(method!) || (method === 'POST' && bulkWrites.includes(USER_ROUTE.exec(routedPath(url!))?.[1] ?? '')))
     return 'write';
@@ -236,11 +225,6 @@ export function priorityOf(request: IncomingMessage, bulkWrites = BUILT_IN_BULK_
 function visitEndOf(status: number, isImpatient: boolean, isHeavy: boolean): VisitEnd {
   if (status === 504) return isImpatient ? 'left' : 'dropped';
   return status < 400 && !isHeavy ? 'served' : 'declined';
-}
-
-function timeLimitOf({ config }: RouteOptions, { write }: FastifyRequest, { requestTimeoutMs, pageTime }: TimeSettings): number {
-  if (config?.operation?.deadlineMs !== undefined) return pageTime * config.operation.deadlineMs;
-  return write === undefined ? requestTimeoutMs : writeTimeoutMs(requestTimeoutMs);
 }
 
 /** Returns the client's timeout or `timeMs`, whichever is shorter. The route validates the header later. */

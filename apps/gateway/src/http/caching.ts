@@ -5,7 +5,11 @@
  *
  * Source: RFC 9110, 15.4.5 (304); RFC 9111, 3.5 (authenticated requests) and 4.1 (Vary).
  */
-import type { FastifyReply, FastifyRequest, onSendHookHandler, preSerializationHookHandler, RouteOptions } from 'fastify';
+import type { IncomingMessage } from 'node:http';
+import type { onSendHookHandler, preSerializationHookHandler, RouteOptions } from 'fastify';
+import { type Exchange, exchangeOf } from '../request/exchange.js';
+import type { RequestContext } from '../request/request-context.js';
+import type { ReplyHeaders } from '../request/response-head.js';
 import { addVary, isCompressible } from './compression.js';
 import { entityTagOf, isTagListed, preconditionFailed } from './entity-tags.js';
 
@@ -31,28 +35,38 @@ export function allowCaching(route: RouteOptions): void {
   if (policy === undefined || (route.method !== 'GET' && route.method !== 'HEAD')) return;
   const tag: preSerializationHookHandler = (request, reply, body, done) => {
     if (reply.statusCode !== 200) return done(null, body);
-    const text = isDegraded(body, request) ? undefined : (reply.serialize(body) as string);
-    const current = text === undefined ? undefined : entityTagOf(text);
-    const required = request.headers['if-match'];
-    if (required && !isTagListed(required, current)) return done(preconditionFailed('If-Match'));
-    if (text !== undefined) validate(policy, text, current!, request, reply);
+    const text = reply.serialize(body) as string;
+    const status = validate(policy, exchangeOf(request), body, text, reply);
+    if (status === 412) return done(preconditionFailed('If-Match'));
+    if (status === 304 && isCompressible(text)) addVary(reply, 'Accept-Encoding');
+    void reply.code(status).serializer(() => (status === 304 ? '' : text));
     done(null, body);
   };
   route.preSerialization = [...[route.preSerialization ?? []].flat(), tag];
   route.onSend = [...[route.onSend ?? []].flat(), withoutContent];
 }
 
-function validate(policy: CachePolicy, text: string, tag: string, request: FastifyRequest, reply: FastifyReply): void {
-  const cacheControl = cacheControlOf(policy, request);
-  void reply.header('etag', tag).header('cache-control', cacheControl);
-  if (cacheControl === PUBLIC && request.requestContext !== undefined) request.requestContext.scope.isPublic = true;
+/** Tags the body of a successful read, whose JSON is `text`, and returns the status that the request's conditions call for. */
+export function validate(
+  policy: CachePolicy,
+  { raw, context }: Exchange,
+  body: unknown,
+  text: string,
+  reply: ReplyHeaders,
+): 200 | 304 | 412 {
+  const tag = isDegraded(body, context) ? undefined : entityTagOf(text);
+  const required = raw.headers['if-match'];
+  if (required && !isTagListed(required, tag)) return 412;
+  if (tag === undefined) return 200;
+  const cacheControl = cacheControlOf(policy, raw);
+  reply.header('etag', tag);
+  reply.header('cache-control', cacheControl);
+  if (cacheControl === PUBLIC && context !== undefined) context.scope.isPublic = true;
   addVary(reply, VARY[policy]);
-  if (!isTagListed(request.headers['if-none-match'], tag)) return void reply.serializer(() => text);
-  if (isCompressible(text)) addVary(reply, 'Accept-Encoding');
-  void reply.code(304).serializer(() => '');
+  return isTagListed(raw.headers['if-none-match'], tag) ? 304 : 200;
 }
 
-function cacheControlOf(policy: CachePolicy, { headers }: FastifyRequest): string {
+function cacheControlOf(policy: CachePolicy, { headers }: IncomingMessage): string {
   // A client that names a consistency level expects a read from the store, not from a cache.
   if (policy === 'private' || headers['consistency']) return REVALIDATE;
   const isPersonal = headers.authorization || headers.cookie || headers['session-token'];
@@ -60,9 +74,9 @@ function cacheControlOf(policy: CachePolicy, { headers }: FastifyRequest): strin
 }
 
 /** A body reports missing or stale parts in `degraded`, as `true` or as a list of the parts. */
-function isDegraded(body: unknown, { requestContext }: FastifyRequest): boolean {
+function isDegraded(body: unknown, context: RequestContext | undefined): boolean {
   const { degraded } = (body ?? {}) as { readonly degraded?: unknown };
-  return requestContext?.scope.isDegraded === true || degraded === true || (Array.isArray(degraded) && degraded.length > 0);
+  return context?.scope.isDegraded === true || degraded === true || (Array.isArray(degraded) && degraded.length > 0);
 }
 
 /** A cache copies the headers of a 304 to its stored response, so they must not describe an empty body. */

@@ -5,7 +5,8 @@
  */
 import { promisify } from 'node:util';
 import { constants, gzip, zstdCompress } from 'node:zlib';
-import type { FastifyInstance, FastifyReply } from 'fastify';
+import type { FastifyInstance } from 'fastify';
+import type { ReplyHeaders } from '../request/response-head.js';
 import { onThreadPool } from './thread-pool.js';
 
 export const COMPRESSED_FROM_BYTES = 8 * 1024;
@@ -36,8 +37,8 @@ export function compressLongAnswers(server: FastifyInstance): void {
 export const isCompressible = (payload: unknown): payload is string | Buffer =>
   (typeof payload === 'string' || Buffer.isBuffer(payload)) && payload.length >= COMPRESSED_FROM_BYTES;
 
-export function addVary(reply: FastifyReply, names: string): void {
-  const varied = reply.getHeader('vary');
+export function addVary(reply: ReplyHeaders, names: string): void {
+  const varied = reply.getHeader('vary') as string | string[] | undefined;
   void reply.header('vary', varied === undefined ? names : `${String(varied)}, ${names}`);
 }
 

@@ -6,10 +6,7 @@ import { consistencyAchieved, servedBy } from './consistency-header.js';
 it('the headers of an answer leave out what the store cannot know of it', () => {
   const gateway = { zone: 'zone-a', name: 'gateway-a' };
   const known = { level: 'QUORUM', fallback: true } as const;
-  expect([consistencyAchieved(known), servedBy(gateway, known)]).toEqual([
-    'quorum; fallback=yes',
-    'zone=zone-a; gateway=gateway-a',
-  ]);
+  expect([consistencyAchieved(known), servedBy(gateway)]).toEqual(['quorum; fallback=yes', 'zone=zone-a; gateway=gateway-a']);
   const more = {
     ...known,
     node: nodeId('a1'),
@@ -20,7 +17,6 @@ it('the headers of an answer leave out what the store cannot know of it', () => 
     repaired: false,
   };
   expect(consistencyAchieved(more)).toBe('quorum; replicas=1/3; zones=zone-a; versions=0; repaired=no; fallback=yes');
-  expect(servedBy(gateway, more)).toBe('zone=zone-a; gateway=gateway-a; node=a1');
 });
 
 it('an answer gets its own header, however little it differs from those before', () => {

@@ -52,11 +52,9 @@ function part(name: string, value: string | number | boolean | undefined): strin
   return `; ${name}=${typeof value === 'boolean' ? (value ? 'yes' : 'no') : value}`;
 }
 
-/** @param achieved omitted if no coordinator responded, in which case the header names only the gateway */
-export function servedBy({ zone, name }: { readonly zone: string; readonly name: string }, achieved?: Achieved): string {
-  const gateway = `zone=${zone}; gateway=${name}`;
-  return achieved?.node === undefined ? gateway : `${gateway}; node=${achieved.node}`;
-}
+/** Returns the part of `Served-By` that names this process. */
+export const servedBy = ({ zone, name }: { readonly zone: string; readonly name: string }): string =>
+  `zone=${zone}; gateway=${name}`;
 
 /** Appended to `Served-By` in a drained region, so that the device client prefers other gateways. */
 export const DRAINED = '; drained=yes';

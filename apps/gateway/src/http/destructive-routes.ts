@@ -8,10 +8,9 @@
  *
  * Source: RFC 3986, 6.2 (normalization); the Fetch standard, 3.2 (CORS protocol).
  */
-import type { IncomingHttpHeaders } from 'node:http';
-import type { onRequestHookHandler, RouteOptions } from 'fastify';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
-import type { Cors } from '@app/http';
+import type { ReplyHeaders } from '../request/response-head.js';
 
 /** Splits a request target into its path and the rest. The scheme and authority of an absolute target are optional. */
 const TARGET = /^(?:https?:\/\/[^/\\?#]+)?([^?#]*)(.*)$/is;
@@ -19,16 +18,18 @@ const TARGET = /^(?:https?:\/\/[^/\\?#]+)?([^?#]*)(.*)$/is;
 const HARMLESS_QUERY = /^(?:\?(?:_=[\w.-]*)?)?$/;
 const METHOD_OVERRIDES = ['x-http-method-override', 'x-http-method', 'x-method-override'];
 
-/** Adds the checks to a route whose `@Operation` is `destructive`. Call it when Fastify registers the route. */
-export function guardDestructive(route: RouteOptions, cors: Cors): void {
-  if (route.config?.operation?.destructive !== true) return;
-  const check: onRequestHookHandler = ({ raw, method, headers }, _, done) =>
-    done(targetError(route.url, raw.url!) ?? overrideError(method, headers) ?? originError(headers, cors));
-  route.onRequest = [...[route.onRequest ?? []].flat(), check];
-}
+/** Returns the reason to reject a request to a `destructive` route, if any. `reply` has the CORS headers of an allowed origin. */
+export const accidentOf = (
+  pattern: string,
+  { url, method, headers }: IncomingMessage,
+  reply: ReplyHeaders,
+): TriptychError | undefined =>
+  targetError(pattern, url!) ??
+  overrideError(method!, headers) ??
+  originError(headers, reply.getHeader('access-control-allow-origin'));
 
 /**
- * @param pattern a Fastify route, such as `/v1/users/:userId/erase`
+ * @param pattern a route, such as `/v1/users/:userId/erase`
  * @param target the target from the request line
  */
 function targetError(pattern: string, target: string): TriptychError | undefined {
@@ -51,11 +52,11 @@ function overrideError(method: string, headers: IncomingHttpHeaders): TriptychEr
   return name === undefined ? undefined : new TriptychError('REQUEST_INVALID', `the ${name} header is not supported`);
 }
 
-function originError(headers: IncomingHttpHeaders, cors: Cors): TriptychError | undefined {
+function originError(headers: IncomingHttpHeaders, allowed: unknown): TriptychError | undefined {
   const { origin, host, authorization = '', 'content-type': type = '', 'sec-fetch-site': site } = headers;
   // A browser sends either header to another origin only after a successful preflight.
   if (/^bearer /i.test(authorization) || /^application\/json\s*(?:;[^,]*)?$/i.test(type)) return undefined;
-  if (origin !== undefined && cors.allows(origin)) return undefined;
+  if (origin !== undefined && (allowed === origin || allowed === '*')) return undefined;
   // Browsers send Sec-Fetch-Site only to HTTPS and loopback addresses. Other clients send neither header.
   const isOwn = site === undefined ? origin === undefined || origin.replace(/^https?:\/\//, '') === host : site === 'same-origin';
   return isOwn ? undefined : new TriptychError('ACCESS_DENIED', 'the origin of this page is not listed in TRIPTYCH_CORS');

@@ -64,13 +64,18 @@ export class Drain {
     return this.#onBegin.size;
   }
 
+  /** Ends the event streams, and leaves the connections to the server's owner. */
+  endStreams(): void {
+    this.#announced = this.#begun = true;
+    for (const listener of [...this.#onBegin]) listener();
+  }
+
   /**
    * Starts the drain, and calls `drained` when the last connection has closed.
    * @param extraServers additional listening sockets that pass their connections to `server`
    */
   begin(server: Server, drained: () => void, extraServers: readonly NetServer[] = []): void {
-    this.#announced = this.#begun = true;
-    for (const listener of [...this.#onBegin]) listener();
+    this.endStreams();
     const beganMs = this.clock.monotonicMs();
     let cancelSweep = (): void => {};
     const sweep = (): void => {

@@ -12,10 +12,9 @@ import type { Cors, TraceIdOf } from '@app/http';
 import type { Authenticator } from '../access/caller.js';
 import type { FairUse } from '../access/fair-use.js';
 import type { RequestCounters } from '../admin/request-counters.js';
+import { exchangeOf } from '../request/exchange.js';
 import type { Admission } from './admission.js';
-import type { Drain } from './drain.js';
 import type { Refusal } from './refusal.js';
-import { echoRetryToken } from './retry-token-header.js';
 
 export interface EarlyRefusalPorts {
   readonly admission: Admission;
@@ -24,15 +23,13 @@ export interface EarlyRefusalPorts {
   readonly authenticator: Authenticator | undefined;
   readonly counters: RequestCounters;
   readonly traceIdOf: TraceIdOf;
-  readonly servedBy: string;
-  readonly drain: Pick<Drain, 'announced'>;
   readonly cors: Cors;
 }
 
 /** @param server Fastify's HTTP server, which must have exactly one request listener */
 export function refuseEarly(
   server: Server,
-  { admission, fairUse, authenticator, counters, traceIdOf, servedBy, drain, cors }: EarlyRefusalPorts,
+  { admission, fairUse, authenticator, counters, traceIdOf, cors }: EarlyRefusalPorts,
 ): void {
   const [handle] = server.listeners('request') as RequestListener[];
   server.removeAllListeners('request');
@@ -49,18 +46,13 @@ export function refuseEarly(
   const admitOrRefuse = (request: IncomingMessage, response: ServerResponse): void => {
     const refusal = fairUse.refusalOfAddress(request, response) ?? refusalOfUser(request) ?? admission.refusalAtHead(request);
     if (refusal === null) return handle!(request, response);
-    const traceId = traceIdOf(request.headers);
+    const traceId = (exchangeOf(request).traceId = traceIdOf(request.headers));
     counters.follow(response);
     const body = refusal.bodyFor(traceId);
     response.writeHead(refusal.status, {
       ...cors.headersFor(request.headers),
-      'trace-id': traceId,
-      'served-by': servedBy,
-      'cache-control': 'no-store',
       ...refusal.headers,
       'content-length': Buffer.byteLength(body),
-      ...echoRetryToken(request),
-      ...(drain.announced && { connection: 'close' }),
     });
     // Pass a string, because Node sends it in the same write as the headers. A buffer would need a second write.
     response.end(body);
@@ -70,7 +62,7 @@ export function refuseEarly(
     // or Retry-After.
     const preflight = request.method === 'OPTIONS' ? cors.preflightHeaders(request) : null;
     if (preflight !== null) {
-      response.writeHead(204, { ...preflight, ...(drain.announced && { connection: 'close' }) }).end();
+      response.writeHead(204, preflight).end();
       return;
     }
     if (!admission.isLimited(request)) return handle!(request, response);

@@ -5,41 +5,26 @@ import { asHttpException, OWN_ERROR_RESPONSES } from '@app/circuit/nest';
 import type { GatewayConfiguration } from '@app/environment';
 import { workerChannel } from '@app/runtime';
 import { LiveSettings } from '@app/settings';
-import type { Clock, Random } from '@app/time';
+import type { Clock } from '@app/time';
 import { AccessControl, startAccessControl } from '../access/access-control.js';
 import { FairUse } from '../access/fair-use.js';
-import { AchievedLevels } from '../admin/achieved-levels.js';
-import { RequestCounters } from '../admin/request-counters.js';
 import { CONFIGURATION, LOGGER } from '../configuration/gateway-options.js';
-import { RowEvents } from '../events/row-events.js';
-import { ReadinessChecks } from '../health/readiness-checks.js';
-import { Readiness } from '../health/readiness.js';
-import { ListPages } from '../paging/list-pages.js';
-import { Pages } from '../request/pages.js';
-import { RequestContexts } from '../request/request-contexts.js';
+import { LongTokenFilter } from '../request/long-token.filter.js';
+import { RequestLayerModule } from '../request/request-layer.module.js';
 import { SchemaPipe } from '../request/schema.pipe.js';
-import { CLOCK, RANDOM } from '../tokens.js';
-import { Admission } from './admission.js';
-import { Drain } from './drain.js';
+import { CLOCK } from '../tokens.js';
 import { HttpLayer } from './http-layer.js';
-import { LateArrivals } from './late-arrivals.js';
 import { Listener } from './listener.js';
 import { ProblemFilter } from './problem.filter.js';
 
-/** Provides the components that all routes of a gateway share. */
+/** Provides the components that only a gateway's routes have. */
 @Global()
 @Module({
+  imports: [RequestLayerModule],
   providers: [
-    { provide: APP_PIPE, useClass: SchemaPipe },
+    { provide: APP_PIPE, useValue: new SchemaPipe() },
     { provide: OWN_ERROR_RESPONSES, useValue: true },
     { provide: AccessControl, inject: [CONFIGURATION, CLOCK, LOGGER], useFactory: startAccessControl },
-    { provide: Drain, inject: [CLOCK], useFactory: (clock: Clock) => new Drain(clock) },
-    { provide: RequestCounters, inject: [CLOCK], useFactory: (clock: Clock) => new RequestCounters(clock) },
-    {
-      provide: Admission,
-      inject: [CLOCK, RANDOM, LiveSettings],
-      useFactory: (clock: Clock, random: Random, settings: LiveSettings) => new Admission({ clock, random, settings }),
-    },
     {
       provide: FairUse,
       inject: [CLOCK, LiveSettings, CONFIGURATION],
@@ -52,32 +37,11 @@ import { ProblemFilter } from './problem.filter.js';
           channel: workerChannel(),
         }),
     },
-    AchievedLevels,
     HttpLayer,
-    LateArrivals,
     Listener,
-    ListPages,
-    Pages,
     ProblemFilter,
-    Readiness,
-    ReadinessChecks,
-    RequestContexts,
-    RowEvents,
   ],
-  exports: [
-    OWN_ERROR_RESPONSES,
-    AccessControl,
-    AchievedLevels,
-    Admission,
-    Drain,
-    Listener,
-    ListPages,
-    Pages,
-    Readiness,
-    ReadinessChecks,
-    RequestCounters,
-    RowEvents,
-  ],
+  exports: [OWN_ERROR_RESPONSES, AccessControl, FairUse, Listener],
 })
 export class HttpLayerModule implements NestModule {
   constructor(private readonly application: ApplicationConfig) {}
@@ -89,6 +53,7 @@ export class HttpLayerModule implements NestModule {
    */
   configure(): void {
     if (this.application.getGlobalFilters().every((filter) => filter instanceof ProblemFilter)) return;
+    this.application.addGlobalFilter(new LongTokenFilter());
     this.application.addGlobalInterceptor({
       intercept: (execution, next) =>
         next.handle().pipe(catchError((error: unknown) => throwError(() => asHttpException(error, execution)))),

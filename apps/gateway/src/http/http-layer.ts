@@ -1,24 +1,24 @@
 /**
- * Every request passes through this layer before it reaches Nest. The layer handles counting, tracing, rate limits,
- * authentication, admission control, abandoned writes and the common response headers. It uses Fastify hooks instead of Nest
- * guards, so that a rejection is cheap and no controller can opt out.
+ * Binds the request layer to a gateway's Fastify, and adds what only a gateway has: tracing, rate limits, authentication and admission
+ * control. It uses hooks instead of Nest guards, so that a rejection is cheap and no controller can opt out.
  */
 import { isIP } from 'node:net';
 import { Inject, Injectable, MethodNotAllowedException, type OnModuleInit, Optional } from '@nestjs/common';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
 import type { Logger } from 'pino';
-import type { Tracing } from '@app/contracts';
+import { from } from 'rxjs';
+import type { Tracing, TriptychError } from '@app/contracts';
 import type { GatewayConfiguration } from '@app/environment';
 import {
   acceptJsonOnly,
   Cors,
-  keepRequestOrder,
+  isSafeMethod,
+  PROBLEM_JSON,
   ProtocolErrors,
   respondAfterHalfClose,
   type TraceIdOf,
   traceIds,
 } from '@app/http';
-import { LiveSettings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
 import { AccessControl } from '../access/access-control.js';
 import { lock } from '../access/authenticate.js';
@@ -27,19 +27,18 @@ import { clientAddressOf, FairUse } from '../access/fair-use.js';
 import { type CountedRequest, RequestCounters } from '../admin/request-counters.js';
 import { CONFIGURATION, GATEWAY_OPTIONS, type GatewayModuleOptions, LOGGER } from '../configuration/gateway-options.js';
 import { Readiness } from '../health/readiness.js';
+import { type Exchange, exchangeOf, type PlatformRequest, type RequestHost } from '../request/exchange.js';
+import type { RequestContext } from '../request/request-context.js';
 import { RequestContexts } from '../request/request-contexts.js';
-import { CLOCK, ProcessName, RANDOM, TRACING } from '../tokens.js';
+import { RequestLayer } from '../request/request-layer.js';
+import { CLOCK, RANDOM, TRACING } from '../tokens.js';
 import { AbandonedWrites } from './abandoned-writes.js';
 import { Admission } from './admission.js';
 import { allowCaching } from './caching.js';
 import { compressLongAnswers } from './compression.js';
-import { DRAINED, servedBy } from './consistency-header.js';
-import { guardDestructive } from './destructive-routes.js';
-import { Drain } from './drain.js';
-import { allowDroppedResponse } from './dropped-response.js';
+import { accidentOf } from './destructive-routes.js';
 import { refuseEarly } from './early-refusal.js';
 import { KnownRoutes } from './known-routes.js';
-import { LateArrivals } from './late-arrivals.js';
 import { Listener } from './listener.js';
 import { Preconditions } from './preconditions.js';
 import { ProblemFilter } from './problem.filter.js';
@@ -47,7 +46,6 @@ import { preparedProblem, refusalOf, sendRefusal } from './refusal.js';
 import { faultOf } from './request-fault.js';
 import { logRequest } from './request-log.js';
 import { traceRequest } from './request-trace.js';
-import { echoRetryToken } from './retry-token-header.js';
 import { isPublic } from './routed-path.js';
 
 declare module 'fastify' {
@@ -59,11 +57,10 @@ declare module 'fastify' {
 const RESTORE_RETRY_SECONDS = 5;
 
 @Injectable()
-export class HttpLayer implements OnModuleInit {
+export class HttpLayer implements RequestHost, OnModuleInit {
   readonly traceIdOf: TraceIdOf;
   readonly protocolErrors: ProtocolErrors;
   readonly #cors: Cors;
-  readonly #servedBy: string;
   readonly #routes = new KnownRoutes();
   #isInstalled = false;
 
@@ -73,24 +70,21 @@ export class HttpLayer implements OnModuleInit {
     @Inject(RANDOM) random: Random,
     @Inject(LOGGER) private readonly log: Logger,
     @Inject(TRACING) private readonly tracing: Tracing | null,
-    name: ProcessName,
+    private readonly requests: RequestLayer,
     private readonly access: AccessControl,
     private readonly fairUse: FairUse,
     private readonly admission: Admission,
     private readonly counters: RequestCounters,
     private readonly contexts: RequestContexts,
     private readonly filter: ProblemFilter,
-    private readonly drain: Drain,
     private readonly readiness: Readiness,
-    private readonly settings: LiveSettings,
-    private readonly lateArrivals: LateArrivals,
+    private readonly writes: AbandonedWrites,
     readonly listener: Listener,
     @Optional() @Inject(GATEWAY_OPTIONS) private readonly options?: GatewayModuleOptions,
   ) {
     this.traceIdOf = traceIds(random);
     this.protocolErrors = new ProtocolErrors(clock, () => this.traceIdOf({}));
     this.#cors = new Cors(configuration.corsOrigins);
-    this.#servedBy = servedBy(name);
   }
 
   /** Fails startup on any adapter other than `GatewayAdapter`, where the routes would be served without authentication. */
@@ -102,38 +96,56 @@ export class HttpLayer implements OnModuleInit {
   }
 
   install(server: FastifyInstance): void {
-    const { access, admission, fairUse, counters, traceIdOf, drain } = this;
+    const { access, admission, fairUse, counters, traceIdOf } = this;
     const { authenticator } = access;
-    const abandonedWrites = new AbandonedWrites(this.clock, admission, this.lateArrivals);
-    const preconditions = new Preconditions();
+    const preconditions = new Preconditions((raw, response) => server.routing(raw, response));
     this.#isInstalled = true;
     server.server.keepAliveTimeout = this.configuration.keepAliveMs;
-    server.decorateRequest('arrivedMs', 0);
     server.decorateRequest('caller');
     server.decorateRequest('counted');
-    server.decorateRequest('trace');
-    this.contexts.install(server);
+    server.decorateRequest('requestContext');
     compressLongAnswers(server);
     acceptJsonOnly(server);
     server.addHook('onRoute', (route) => {
       this.#routes.add(route.url, route.method);
       labelRequests(route, counters);
       route.bodyLimit = route.config?.operation?.bodyMaxBytes ?? route.bodyLimit;
-      abandonedWrites.guard(route);
-      fairUse.weigh(route);
-      preconditions.guard(route);
+      if (route.method === 'GET') preconditions.addRead(route.url, route.config?.operation);
+      if ([route.method].flat().every(isSafeMethod)) fairUse.weigh(route);
+      else this.#guardWrites(route, preconditions);
       admission.guard(route);
       allowCaching(route);
-      allowDroppedResponse(route);
       if (authenticator !== undefined && this.#needsToken(route.url)) lock(route, authenticator, fairUse);
-      guardDestructive(route, this.#cors);
+      if (route.config?.operation?.destructive) guardDestructive(route);
     });
-    const [cors, servedBy] = [this.#cors, this.#servedBy];
-    refuseEarly(server.server, { admission, fairUse, authenticator, counters, traceIdOf, servedBy, drain, cors });
-    keepRequestOrder(server.server);
+    refuseEarly(server.server, { admission, fairUse, authenticator, counters, traceIdOf, cors: this.#cors });
+    this.requests.attach(server.server, this);
     respondAfterHalfClose(server.server, this.clock);
     this.protocolErrors.follow(server.server);
-    abandonedWrites.install(server);
+  }
+
+  createContext(exchange: Exchange, request: PlatformRequest): RequestContext {
+    return this.contexts.create(exchange, request);
+  }
+
+  /** The first checks precede admission control: a delayed or expired write needs no permit, and a condition's read needs its own. */
+  #guardWrites(route: RouteOptions, preconditions: Preconditions): void {
+    const { writes, admission } = this;
+    addWriteHook(route, 'preValidation', (exchange, _, done) => writes.atBody(exchange, done));
+    this.fairUse.weigh(route);
+    addWriteHook(route, 'preValidation', (exchange, reply, done) => {
+      if (!preconditions.applyTo(exchange, route.url, reply.request)) return done();
+      from(preconditions.evaluate(exchange)).subscribe({
+        // After a disconnect, an admission permit would never be released.
+        next: (failure) => (failure === null ? exchange.isAbandoned() || done() : sendRefusal(reply.request, reply, failure)),
+        error: done,
+      });
+    });
+    addWriteHook(route, 'preHandler', (exchange, reply, done) =>
+      writes.beforeHandler(exchange, (error) => {
+        if (error !== undefined || !admission.refuseIfLate(exchange, reply.request, reply)) done(error);
+      }),
+    );
   }
 
   #needsToken(route: string): boolean {
@@ -142,18 +154,13 @@ export class HttpLayer implements OnModuleInit {
   }
 
   onRequest(request: FastifyRequest, reply: FastifyReply, done: (error?: Error) => void): void {
-    request.arrivedMs = this.clock.monotonicMs();
+    this.requests.begin(request.raw, reply.raw, this).traceId = request.id;
     request.caller = ANYONE;
     if (this.configuration.limits.addressHeader !== undefined) setClientAddress(request, this.configuration.limits);
     request.counted = this.counters.follow(reply.raw);
     logRequest(request, reply, this.clock, this.log);
     if (this.tracing !== null) traceRequest(request, reply, this.tracing, this.traceIdOf);
-    // Responses contain the client's session token, so caches must not store them unless caching.ts allows it.
-    void reply.header('trace-id', request.id).header('served-by', this.#servedBy).header('cache-control', 'no-store');
     void reply.headers(this.#cors.headersFor(request.headers));
-    if (this.drain.announced) void reply.header('connection', 'close');
-    // A device resolves the name again only when it opens a new connection.
-    if (this.settings.current.isDrained) void reply.headers({ connection: 'close', 'served-by': this.#servedBy + DRAINED });
     const fault = faultOf(request.raw);
     if (fault !== null) return done(fault);
     const restore = this.readiness.pendingRestore();
@@ -168,9 +175,30 @@ export class HttpLayer implements OnModuleInit {
 
   /** Responds to a request that Fastify rejects before any hook runs, such as one with a malformed URL. */
   onFrameworkError(error: Error, request: FastifyRequest, reply: FastifyReply): void {
-    void reply.header('trace-id', request.id).headers({ ...this.#cors.headersFor(request.headers), ...echoRetryToken(request) });
+    this.requests.begin(request.raw, reply.raw, this).traceId = request.id;
+    void reply.headers(this.#cors.headersFor(request.headers));
     this.filter.refuse(error, request, reply);
   }
+}
+
+type WriteHook = (exchange: Exchange, reply: FastifyReply, done: (error?: TriptychError) => void) => void;
+
+function addWriteHook(route: RouteOptions, stage: 'preValidation' | 'preHandler', hook: WriteHook): void {
+  const run = (request: FastifyRequest, reply: FastifyReply, done: (error?: Error) => void): void => {
+    const exchange = exchangeOf(request);
+    if (!exchange.isWrite) return done();
+    hook(exchange, reply, (error) => {
+      if (error?.code !== 'WRITE_EXPIRED') return done(error);
+      // Clients send expired writes on purpose, to learn the gateway's time, so these bypass the log and the exception filters.
+      const { status, textFor } = preparedProblem(error);
+      sendRefusal(request, reply, { status, headers: { 'content-type': PROBLEM_JSON }, bodyFor: textFor });
+    });
+  };
+  route[stage] = [...[route[stage] ?? []].flat(), run];
+}
+
+function guardDestructive(route: RouteOptions): void {
+  route.onRequest = [...[route.onRequest ?? []].flat(), ({ raw }, reply, done) => done(accidentOf(route.url, raw, reply))];
 }
 
 /** Makes `request.ip` the address that the rate limits use. Fastify's `trustProxy` would read only `X-Forwarded-For`. */
@@ -185,7 +213,7 @@ function labelRequests(route: RouteOptions, counters: RequestCounters): void {
   const terms = route.config?.operation;
   const label = (request: FastifyRequest, _: FastifyReply, done: () => void): void => {
     request.counted.route = counter;
-    request.terms = terms;
+    exchangeOf(request).terms = terms;
     done();
   };
   route.onRequest = [label, ...[route.onRequest ?? []].flat()];

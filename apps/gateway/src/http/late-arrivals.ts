@@ -14,6 +14,7 @@ import type { Socket } from 'node:net';
 import { Inject, Injectable } from '@nestjs/common';
 import { WRITE_BUDGET } from '@app/contracts';
 import type { Clock } from '@app/time';
+import type { Exchange } from '../request/exchange.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK, ProcessName } from '../tokens.js';
 import { PartitionWatch } from './partition-watch.js';
@@ -33,8 +34,6 @@ const sessionOf = (request: IncomingMessage | Http2ServerRequest): Http2Session 
 export class LateArrivals {
   readonly #partitions: PartitionWatch;
   readonly #connections = new WeakMap<Socket | Http2Session, Activity>();
-  /** The body of such a request can follow much later, and the hang-up follows the body. */
-  readonly #lateHeaders = new WeakSet<IncomingMessage>();
 
   constructor(
     @Inject(CLOCK) private readonly clock: Clock,
@@ -54,9 +53,6 @@ export class LateArrivals {
     // With HTTPS, a request refers to the TLS socket, which only `secureConnection` provides.
     server.on('getTicketKeys' in server ? 'secureConnection' : 'connection', (socket: Socket) => this.#add(socket));
     server.on('session', (session: Http2Session) => this.#add(session));
-    server.prependListener('request', (request: IncomingMessage) => {
-      if (this.#noteArrival(request) > 0) this.#lateHeaders.add(request);
-    });
   }
 
   /**
@@ -65,17 +61,18 @@ export class LateArrivals {
    * @param then called in the caller's async context once the client's disconnect has had time to arrive
    * @returns false if the write need not wait, in which case `then` is not called
    */
-  hold(request: IncomingMessage, then: () => void): boolean {
-    const leftMs = this.#noteArrival(request);
+  hold({ raw: request, hasLateHeaders }: Exchange, then: () => void): boolean {
+    const leftMs = this.noteArrival(request);
     const session = sessionOf(request);
     if (session !== undefined) return this.#connections.get(session)?.ping?.then(then) !== undefined;
-    const holdMs = this.#lateHeaders.has(request) ? WRITE_BUDGET.holdMs : leftMs;
+    // A body can follow late headers much later, and the hang-up follows the body.
+    const holdMs = hasLateHeaders ? WRITE_BUDGET.holdMs : leftMs;
     if (holdMs > 0) this.clock.after(holdMs, then);
     return holdMs > 0;
   }
 
   /** Returns for how much longer the writes on an HTTP/1 connection are held, in ms. */
-  #noteArrival(request: IncomingMessage): number {
+  noteArrival(request: IncomingMessage): number {
     const session = sessionOf(request);
     const activity = this.#connections.get(session ?? request.socket);
     if (activity === undefined) return 0;

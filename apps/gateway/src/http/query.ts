@@ -4,8 +4,10 @@
  */
 import { parse, type ParsedUrlQuery } from 'node:querystring';
 
-export function parseQuery(text: string): ParsedUrlQuery {
-  const query = parse(text);
+export const parseQuery = (text: string): ParsedUrlQuery => withoutUnset(parse(text));
+
+/** Applies the same rules, in place, to a query that another platform has parsed. */
+export function withoutUnset(query: ParsedUrlQuery): ParsedUrlQuery {
   for (const name in query) if (name === '_' || query[name] === '') delete query[name];
   return query;
 }

@@ -6,7 +6,6 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { acceptsEvents, EVENT_STREAM_HEADERS, PROBLEM_JSON, problemOf, PROBLEMS, unavailableStream } from '@app/http';
 import type { TriptychError } from '@app/contracts';
-import { echoRetryToken } from './retry-token-header.js';
 import { routedPath } from './routed-path.js';
 
 export interface Refusal {
@@ -50,10 +49,10 @@ export function refusalOf(request: IncomingMessage, { status, textFor }: Prepare
 }
 
 /** Sends the rejection, unless a response has already been sent. */
-export function sendRefusal({ id, raw }: FastifyRequest, reply: FastifyReply, { status, headers, bodyFor }: Refusal): void {
+export function sendRefusal({ id }: FastifyRequest, reply: FastifyReply, { status, headers, bodyFor }: Refusal): void {
   if (!reply.sent)
     void reply
       .code(status)
-      .headers({ ...headers, ...echoRetryToken(raw) })
+      .headers(headers)
       .send(Buffer.from(bodyFor(id)));
 }

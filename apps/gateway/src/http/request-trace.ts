@@ -2,6 +2,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type TraceIdOf, traceParentOf } from '@app/http';
 import type { Tracing } from '@app/contracts';
+import { exchangeOf } from '../request/exchange.js';
 
 const TRACE_ID = /^(?!0{32})[0-9a-f]{32}$/;
 
@@ -10,7 +11,7 @@ export function traceRequest(request: FastifyRequest, { raw }: FastifyReply, tra
   const parent = traceParentOf(request.headers) ?? { traceId: TRACE_ID.test(request.id) ? request.id : traceIdOf({}) };
   const span = tracing.begin(parent);
   if (span === null) return;
-  request.trace = { traceId: parent.traceId, span: span.id };
+  exchangeOf(request).trace = { traceId: parent.traceId, span: span.id };
   raw.once('close', () => {
     const { method, path } = request.counted.route;
     const attributes = {

@@ -47,20 +47,17 @@ const beside = <Shape extends z.ZodRawShape>(shape: Shape) =>
   z.strictObject(shape).meta({ required: undefined, minProperties: 1 });
 
 /** Returns the schema of a position in an ordered list of films or other items. */
-export const positionOf = (noun: 'film' | 'item') =>
+export const positionOf = (noun: string) =>
   z
     .union([z.literal('first'), z.literal('last'), beside({ before: Id }), beside({ after: Id })], {
       error: `must be "first", "last", {"before": ${noun}} or {"after": ${noun}}`,
     })
     .describe(
-      `Where to put the ${noun}. ${noun === 'film' ? 'A film' : 'An item'} named in \`before\` or \`after\` must be in the list.`,
+      `Where to put the ${noun}. ${/^[aeiou]/.test(noun) ? 'An' : 'A'} ${noun} named in \`before\` or \`after\` must be in the list.`,
     );
 
 export const UserPath = z.strictObject({ userId: Id });
 export type UserPath = z.output<typeof UserPath>;
-
-export const UserFilmPath = z.strictObject({ userId: Id, filmId: Id });
-export type UserFilmPath = z.output<typeof UserFilmPath>;
 
 /** Accepts both `ids=a,b` and `ids=a&ids=b`, because some generated clients can send only the latter. */
 const splitIds = (ids: unknown): string[] =>

@@ -1,10 +1,10 @@
-/** The parts of the schemas of batches and clears that favorites and declared lists share. */
+/** The parts of the schemas of batches and clears that all lists share. */
 import { z } from 'zod';
 import { BATCH_ITEMS_MAX } from '@app/contracts';
 import { BATCH_TOKEN_MAX_LENGTH } from '@app/list-store';
 
 /** What a list holds, for messages and descriptions. */
-type Noun = 'film' | 'item';
+type Noun = string;
 
 /** Null and false are treated as absent, because typed clients send every field. */
 export interface BatchBody<Add> {

@@ -1,23 +1,12 @@
-/**
- * Serves the batches and clears of favorites and declared lists.
- *
- * Their retry token travels in the bodies of requests and errors, because it is too large for a header. The signature binds it to
- * the caller and the device name, and its contents bind it to the row and the items.
- */
-import { catchError, defer, map, type Observable, of } from 'rxjs';
-import { BATCH_ITEMS_MAX, TriptychError } from '@app/contracts';
-import {
-  BATCH_TOKEN_MAX_LENGTH,
-  isUncertainBatch,
-  openBatchToken,
-  type PendingBatch,
-  sealBatchToken,
-  type SealSecret,
-} from '@app/list-store';
-import { openFor, ownerOf } from '../access/owners.js';
+/** Serves the batches and clears of a list. The request's scope handles their retry tokens (retried-batches.ts). */
+import { map, type Observable, of } from 'rxjs';
+import { BATCH_ITEMS_MAX } from '@app/contracts';
+import { BATCH_TOKEN_MAX_LENGTH } from '@app/list-store';
+import type { ListCalls, Named } from '@app/services';
 import { CONSISTENCY_HEADER, SESSION_TOKEN_HEADER } from '../openapi/documented-headers.js';
 import type { RequestContext } from '../request/request-context.js';
 import type { BatchBody } from './batch-schemas.js';
+import { idFieldOf, type ListRoutes } from './list-routes.js';
 
 /** Room for the longest retry token, and for 500 of the longest ids in indented JSON. */
 export const BATCH_BODY_MAX_BYTES = BATCH_TOKEN_MAX_LENGTH + 96 * 1024;
@@ -36,87 +25,45 @@ export const BATCH_OPERATION = {
   weight: weightOf,
 } as const;
 
-export type BatchResponse = { readonly results: readonly object[] } | { readonly removed: number };
-
-/** One user's list. `Add` is an element of the body's `add`. */
-export interface BatchTarget<Add, Result> {
-  readonly clear: (pending: PendingBatch | undefined) => Observable<{ readonly removed: number }>;
-  /** Receives distinct items, and emits a result for each. */
-  readonly writeAll: (batch: {
-    readonly add: readonly Add[];
-    readonly remove: readonly string[];
-    readonly pending: PendingBatch | undefined;
-  }) => Observable<{ readonly results: readonly Result[] }>;
-  readonly idOf: (add: Add) => string;
-  readonly viewOf: (result: Result) => object;
-  /** Returns the view of the result `absent`. */
-  readonly absent: (id: string) => object;
-}
-
-/** Cold. Errors: RETRY_TOKEN_INVALID, and those of the target. */
-export function writeBatch<Add, Result extends { readonly result: string }>(
-  target: BatchTarget<Add, Result>,
-  body: BatchBody<Add>,
+/** Cold. Errors: RETRY_TOKEN_INVALID, and those of the list. */
+export function writeBatch(
+  routes: ListRoutes,
+  list: ListCalls,
+  user: string,
+  body: BatchBody<Named | string>,
   context: RequestContext,
-  secrets: readonly SealSecret[],
-): Observable<BatchResponse> {
-  return resume(body, context, secrets, (pending): Observable<BatchResponse> => {
-    if (body.clear)
-      return target.clear(pending).pipe(
-        map(({ removed }) => {
-          context.scope.isHeavy ||= removed > ITEMS_PER_REQUEST;
-          return { removed };
-        }),
-      );
-    const ids = [...(body.add ?? []).map(target.idOf), ...(body.remove ?? [])];
-    // Every successful response has a session token, even if the request has nothing to do.
-    context.scope.isSessionNeeded ||= ids.length === 0;
-    if (ids.length === 0) return of({ results: [] });
-    const add = [...new Map(body.add?.map((one) => [target.idOf(one), one])).values()];
-    return target
-      .writeAll({ add, remove: [...new Set(body.remove)], pending })
-      .pipe(map(({ results }) => ({ results: resultsOf(ids, results, target) })));
-  });
-}
-
-/**
- * Calls `write` with the batch that the body's token resumes, if any. If the outcome is still unknown afterwards, the error has
- * a `retryToken` detail.
- */
-function resume<T>(
-  { retryToken, device }: BatchBody<unknown>,
-  { scope, principal }: RequestContext,
-  secrets: readonly SealSecret[],
-  write: (pending: PendingBatch | undefined) => Observable<T>,
-): Observable<T> {
-  const holder = (owner: string): string => JSON.stringify([owner, device ?? null]);
-  return defer(() =>
-    write(retryToken ? openFor(scope.owners(), (owner) => openBatchToken(retryToken, holder(owner), secrets)) : undefined),
-  ).pipe(
-    catchError((cause: unknown) => {
-      if (!(cause instanceof TriptychError) || cause.about === 'request') throw cause;
-      const newer = isUncertainBatch(cause) ? sealBatchToken(cause.pending, holder(ownerOf(principal)), secrets) : null;
-      const token = newer ?? retryToken;
-      throw token ? new TriptychError(cause.code, cause.message, { ...cause.details, retryToken: token }, { cause }) : cause;
-    }),
-  );
+): Observable<object> {
+  if (body.clear)
+    return list.clear({ user }, context).pipe(
+      map(({ removed }) => {
+        context.scope.isHeavy ||= removed > ITEMS_PER_REQUEST;
+        return { removed };
+      }),
+    );
+  const idOf = (add: Named | string): string => (typeof add === 'string' ? add : add[idFieldOf(routes)]);
+  const ids = [...(body.add ?? []).map(idOf), ...(body.remove ?? [])];
+  // Every successful response has a session token, even if the request has nothing to do.
+  context.scope.isSessionNeeded ||= ids.length === 0;
+  if (ids.length === 0) return of({ results: [] });
+  const add = [...new Map(body.add?.map((one) => [idOf(one), one])).values()];
+  return list
+    .writeAll({ user, ...routes.batchOf!({ ...body, add }), remove: [...new Set(body.remove)] }, context)
+    .pipe(map(({ results }) => ({ results: resultsOf(routes, ids, results) })));
 }
 
 /**
  * Returns one result for each of `ids`. A repeated item gets the result that a second request would get.
  * @param results one for each distinct item
  */
-function resultsOf<Result extends { readonly result: string }>(
-  ids: readonly string[],
-  results: readonly Result[],
-  { viewOf, absent }: Pick<BatchTarget<never, Result>, 'viewOf' | 'absent'>,
-): object[] {
+function resultsOf(routes: ListRoutes, ids: readonly string[], results: readonly Named[]): object[] {
+  const { names, viewOf } = routes;
   const repeats = new Map<string, object>();
   return ids.map((id) => {
     if (repeats.has(id)) return repeats.get(id)!;
-    const one = results[repeats.size]!;
-    const view = viewOf(one);
-    repeats.set(id, one.result === 'added' ? { ...view, result: 'present' } : one.result === 'removed' ? absent(id) : view);
+    const { result, error, [names.entry]: entry } = results[repeats.size]!;
+    const absent = { [idFieldOf(routes)]: id, result: 'absent' };
+    const view = { ...absent, result, ...(error && { error }), ...(entry && { [names.entry]: viewOf(entry) }) };
+    repeats.set(id, result === 'added' ? { ...view, result: 'present' } : result === 'removed' ? absent : view);
     return view;
   });
 }

@@ -1,184 +1,160 @@
-/** Creates the controller of a declared list. It is an ordinary controller, so guards, interceptors, pipes and filters apply. */
-import { Body, Controller, Delete, Get, Inject, Param, Patch, Post, Put, Query, Res, type Type } from '@nestjs/common';
-import type { FastifyReply } from 'fastify';
-import { map, type Observable, of } from 'rxjs';
-import { z } from 'zod';
-import { BATCH_ITEMS_MAX } from '@app/contracts';
-import type { SealSecret } from '@app/list-store';
+/** Creates the controller of any list. It is an ordinary controller, so guards, interceptors, pipes and filters apply. */
 import {
-  LIST_VALUE_MAX_BYTES,
-  type ListDeclaration,
-  type ListEvent,
-  listRow,
-  type MapService,
-  type SetService,
-} from '@app/services';
-import { SECRETS } from '../configuration/gateway-options.js';
-import { EVENTS_OPERATION, LastEventId, RowEvents, type RowFeed } from '../events/row-events.js';
-import { UserPath } from '../http/schemas.js';
-import { type CountedPage, ListPages } from '../paging/list-pages.js';
-import { ItemListQuery, type ListQuery } from '../paging/list-query.js';
+  applyDecorators,
+  Body,
+  Controller,
+  Delete,
+  Get,
+  Inject,
+  Optional,
+  Param,
+  Patch,
+  Post,
+  Put,
+  Query,
+  Res,
+  SetMetadata,
+  type Type,
+} from '@nestjs/common';
+import type { FastifyReply } from 'fastify';
+import { map, type Observable, switchMap } from 'rxjs';
+import { z } from 'zod';
+import type { ListCalls, Named } from '@app/services';
+import { EVENTS_OPERATION, RowEvents, type RowFeed } from '../events/row-events.js';
+import type { ListQuery } from '../favorites/favorite-view.js';
+import { Id, UserPath } from '../http/schemas.js';
+import { ListPages, type ListSource } from '../paging/list-pages.js';
 import { Context } from '../request/context.decorator.js';
 import { foundItem } from '../request/found-item.js';
-import { Operation } from '../request/operation.js';
+import { Operation, type OperationOptions } from '../request/operation.js';
 import type { RequestContext } from '../request/request-context.js';
+import { SchemaPipe } from '../request/schema.pipe.js';
 import type { BatchBody } from './batch-schemas.js';
-import { BATCH_BODY_MAX_BYTES, BATCH_OPERATION, type BatchResponse, writeBatch } from './list-batches.js';
-import { type EntryView, ListViews, MoveBody, type NewEntry, type PutBody, UserItemPath } from './list-views.js';
+import { BATCH_OPERATION, writeBatch } from './list-batches.js';
+import { clientEventsOf } from './list-events.js';
+import { idFieldOf, type ItemDetails, type ListOperation, type ListRoutes, SERVES_LIST } from './list-routes.js';
 
-const EventsQuery = z.strictObject({ lastEventId: LastEventId });
-type EventsQuery = z.output<typeof EventsQuery>;
+const NO_DETAILS = Symbol('no details');
+const omitted = (): void => {};
 
-/** @param service the list's client class */
-export function listController(service: Type & { readonly declaration: ListDeclaration }): Type {
-  const { declaration } = service;
-  const { name } = declaration;
-  const isSet = declaration.list.kind === 'set';
-  const views = new ListViews(declaration);
-  const named = (verb: string, noun: string) =>
-    ({ tag: name, operationId: `${verb}${views.title}${noun}`, direct: true }) as const;
+/** The pipe is explicit, because an existing application has no global pipe for schemas, and Nest 11 has no `schema` option. */
+const valid = (input: (pipe: SchemaPipe) => ParameterDecorator, schema: z.ZodType | undefined): ParameterDecorator =>
+  schema === undefined ? omitted : input(new SchemaPipe(schema));
+
+export function listController(routes: ListRoutes): Type {
+  const { service, names, operations, viewOf, dateOf } = routes;
+  const { name, methods, details: declared } = service.declaration;
+  const rowOf = declared!['page']!.row!;
+  const idField = idFieldOf(routes);
+  const idOf = (entry: Named): string => entry[names.item];
+  const entryView = map((reply: Named) => viewOf(reply[names.entry]));
+  const put = 'add' in methods ? 'add' : 'set';
+
+  const ListParam = valid(Param, UserPath);
+  const ItemParam = valid(Param, z.strictObject({ userId: Id, [idField]: Id }));
+  const Route = (method: MethodDecorator, own: ListOperation | undefined, usual: OperationOptions): MethodDecorator =>
+    own === undefined ? omitted : applyDecorators(Operation({ tag: name, direct: true, ...usual, ...own }), method);
 
   @Controller(`v1/users/:userId/${name}`)
+  @SetMetadata(SERVES_LIST, true)
   class ListController {
     constructor(
-      @Inject(service) private readonly list: SetService<unknown> & MapService<unknown>,
+      @Inject(service) private readonly list: ListCalls,
       private readonly pages: ListPages,
       private readonly events: RowEvents,
-      @Inject(SECRETS) private readonly secrets: readonly SealSecret[],
+      @Optional() @Inject(routes.details ?? NO_DETAILS) private readonly details?: ItemDetails,
     ) {}
 
-    @Get()
-    @Operation({ ...named('list', 'Entries'), summary: 'Returns a page of the list', output: views.page, cache: 'private' })
+    @Route(Get(), operations.page, { cache: 'private' })
     page(
-      @Param({ schema: UserPath }) { userId: user }: UserPath,
-      @Query({ schema: ItemListQuery }) query: ListQuery,
+      @ListParam { userId: user }: Named,
+      @valid(Query, operations.page?.query) query: Named<ListQuery>,
       @Context() context: RequestContext,
-    ): Observable<CountedPage<EntryView>> {
-      return this.pages.read(
-        {
-          row: listRow(declaration, user),
-          page: (request) => this.list.page({ user, ...request }, context),
-          lookup: (items) => this.list.lookup({ user, items }, context),
-          idOf: ({ item }) => item,
-          dateOf: ({ writtenAt }) => writtenAt,
-          viewOf: views.viewOf,
-        },
-        query,
-        context,
+    ): Observable<object> {
+      const { list, details } = this;
+      const filter = details?.filterOf(query);
+      const source: ListSource<Named, object> = {
+        row: rowOf({ user }),
+        isFiltered: filter !== undefined,
+        page: (request) => list.page({ user, ...filter, ...request }, context),
+        lookup: (items) => list.lookup({ user, [names.items]: items }, context),
+        idOf,
+        dateOf,
+        viewOf,
+        details,
+      };
+      const page$ = this.pages.read(source, query, context);
+      if (query['include'] === undefined) return page$;
+      return page$.pipe(
+        switchMap((page) => details!.of(page.items, context).pipe(map((included) => ({ ...page, ...included })))),
       );
     }
 
-    @Post()
-    @Operation({
-      ...BATCH_OPERATION,
-      ...named('change', 'Entries'),
-      summary: 'Adds and removes up to 500 items, or clears the list',
-      output: views.batchResponse,
-      bodyMaxBytes: BATCH_BODY_MAX_BYTES + (declaration.list.value === undefined ? 0 : BATCH_ITEMS_MAX * LIST_VALUE_MAX_BYTES),
-    })
+    @Route(Post(), operations.change, BATCH_OPERATION)
     change(
-      @Param({ schema: UserPath }) { userId: user }: UserPath,
-      @Body({ schema: views.batchBody }) body: BatchBody<NewEntry>,
+      @ListParam { userId: user }: Named,
+      @valid(Body, operations.change?.body) body: BatchBody<Named | string>,
       @Context() context: RequestContext,
-    ): Observable<BatchResponse> {
-      return writeBatch(
-        {
-          clear: (pending) => this.list.clear({ user, pending }, context),
-          writeAll: ({ add, ...rest }) =>
-            this.list.writeAll({ user, ...rest, add: add.map(({ itemId: item, value }) => ({ item, value })) }, context),
-          idOf: ({ itemId }: NewEntry) => itemId,
-          viewOf: views.resultView,
-          absent: (itemId) => ({ itemId, result: 'absent' }),
-        },
-        body,
-        context,
-        this.secrets,
-      );
+    ): Observable<object> {
+      return writeBatch(routes, this.list, user, body, context);
     }
 
-    @Get('events')
-    @Operation({
-      ...EVENTS_OPERATION,
-      ...named('watch', 'Entries'),
-      summary: 'Streams changes to the list as server-sent events',
-      description:
-        'The first event is `list`, with all entries. It is followed by `added`, `moved` and `removed`. `added` replaces an ' +
-        'entry that is already known. Reconnects and errors work as in the event stream of favorites.',
-      events: views.events,
-    })
+    @Route(Get('events'), operations.watch, EVENTS_OPERATION)
     watch(
-      @Param({ schema: UserPath }) { userId: user }: UserPath,
-      @Query({ schema: EventsQuery }) { lastEventId }: EventsQuery,
+      @ListParam { userId: user }: Named,
+      @valid(Query, operations.watch?.query) { lastEventId, include }: Named,
       @Context() context: RequestContext,
       @Res() reply: FastifyReply,
     ): Observable<null> {
-      const feed: RowFeed<ListEvent<unknown>> = {
-        row: listRow(declaration, user),
+      const feed: RowFeed<Named<{ readonly seen: Uint8Array }>> = {
+        row: rowOf({ user }),
         lastEventId,
         watch: (from, endless) => this.list.watch({ user, ...from }, endless),
-        lengthOf: (event) => (event.kind === 'list' ? event.entries.length : 0),
-        eventsOf: (event) => of({ events: views.eventsOf(event), degraded: false }),
+        lengthOf: (event) => event[names.entries]?.length ?? 0,
+        eventsOf: (event, renewed) => clientEventsOf(routes, event, include && this.details, renewed),
       };
       return this.events.serve(feed, context, reply);
     }
 
-    @Get(':itemId')
-    @Operation({
-      ...named('get', 'Entry'),
-      summary: 'Returns the entry of an item',
-      output: views.entry,
-      refusals: [404],
-      cache: 'private',
-    })
+    @Route(Get(`:${idField}`), operations.get, { refusals: [404], cache: 'private' })
     get(
-      @Param({ schema: UserItemPath }) { userId: user, itemId }: UserItemPath,
+      @ItemParam { userId: user, [idField]: item }: Named,
+      @valid(Query, operations.get?.query) query: Named | undefined,
       @Context() context: RequestContext,
-    ): Observable<EntryView> {
-      return this.list
-        .lookup({ user, items: [itemId] }, context)
-        .pipe(foundItem('this item is not in the list', { itemId }), map(views.viewOf));
+    ): Observable<object> {
+      const view$ = this.list
+        .lookup({ user, [names.items]: [item] }, context)
+        .pipe(foundItem(routes.notFound, { [idField]: item }), map(viewOf));
+      if (query?.['include'] === undefined) return view$;
+      return view$.pipe(
+        switchMap((view) => this.details!.of([view], context)),
+        map(({ items, degraded }) => ({ ...items[0], degraded })),
+      );
     }
 
-    @Put(':itemId')
-    @Operation({
-      ...named(isSet ? 'add' : 'set', 'Entry'),
-      summary: isSet
-        ? 'Adds an item; an item already in the list keeps its value, and its position unless a position is given'
-        : 'Sets or replaces the value of an item; the last write wins',
-      output: views.entry,
-      refusals: [409],
-    })
+    @Route(Put(`:${idField}`), operations.put, { refusals: [409] })
     put(
-      @Param({ schema: UserItemPath }) { userId: user, itemId: item }: UserItemPath,
-      @Body({ schema: views.putBody }) { value, position }: PutBody,
+      @ItemParam { userId: user, [idField]: item }: Named,
+      @valid(Body, operations.put?.body) body: Named,
       @Context() context: RequestContext,
-    ): Observable<EntryView> {
-      const reply$ = isSet
-        ? this.list.add({ user, item, value, position: position ?? undefined }, context)
-        : this.list.set({ user, item, value }, context);
-      return reply$.pipe(map(({ entry }) => views.viewOf(entry)));
+    ): Observable<object> {
+      return this.list[put]({ user, [names.item]: item, ...routes.writeOf(body) }, context).pipe(entryView);
     }
 
-    @Delete(':itemId')
-    @Operation({ ...named('remove', 'Entry'), summary: 'Removes an item; succeeds if it is not in the list', output: null })
-    remove(
-      @Param({ schema: UserItemPath }) { userId: user, itemId: item }: UserItemPath,
-      @Context() context: RequestContext,
-    ): Observable<void> {
-      return this.list.remove({ user, item }, context).pipe(map(() => {}));
+    @Route(Delete(`:${idField}`), operations.remove, { output: null })
+    remove(@ItemParam { userId: user, [idField]: item }: Named, @Context() context: RequestContext): Observable<void> {
+      return this.list.remove({ user, [names.item]: item }, context).pipe(map(() => {}));
     }
 
-    // Only a set has this route.
-    @(isSet ? Patch(':itemId') : () => {})
-    @Operation({ ...named('move', 'Entry'), summary: 'Moves an item within the list', output: views.entry, refusals: [404, 409] })
-    move(
-      @Param({ schema: UserItemPath }) { userId: user, itemId: item }: UserItemPath,
-      @Body({ schema: MoveBody }) { position }: MoveBody,
+    @Route(Patch(`:${idField}`), operations.patch, { refusals: [404, 409] })
+    patch(
+      @ItemParam { userId: user, [idField]: item }: Named,
+      @valid(Body, operations.patch?.body) { position }: Named,
       @Context() context: RequestContext,
-    ): Observable<EntryView> {
-      return this.list.move({ user, item, position }, context).pipe(map(({ entry }) => views.viewOf(entry)));
+    ): Observable<object> {
+      return this.list.move({ user, [names.item]: item, position }, context).pipe(entryView);
     }
   }
   // Nest identifies a controller by its name in logs and in the metadata cache.
-  return Object.defineProperty(ListController, 'name', { value: `${views.title}ListController` });
+  return Object.defineProperty(ListController, 'name', { value: `${routes.title}Controller` });
 }

@@ -295,8 +295,10 @@ describe('without a gateway', () => {
     expect(entry).toMatchObject({ item: 'a', value });
   });
 
-  it('explains that routes need a gateway', async () => {
-    await expect(compile(ListsModule.forFeature(notes))).rejects.toThrow('routes: false');
+  it('explains that routes must know their caller', async () => {
+    const app = (await compile(ListsModule.forFeature(notes))).createNestApplication({ logger: false });
+    onTestFinished(() => app.close());
+    await expect(app.init()).rejects.toThrow(/principalOf.*routes: false/);
   });
 
   it('rejects two lists with one name', async () => {

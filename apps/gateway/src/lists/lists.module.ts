@@ -2,14 +2,14 @@ import { type DynamicModule, Module, type ModuleMetadata, type Provider, type Ty
 import { assert } from '@app/contracts';
 import { clientOf, isListDeclaration, type ListDeclaration, storedList } from '@app/services';
 import type { Clock } from '@app/time';
-import { AccessControl } from '../access/access-control.js';
+import { AccessControl, isOpen } from '../access/access-control.js';
 import { forKnownCallers, SERVES_SHARED_LIST, type SharedListPolicy } from '../access/shared-lists.js';
-import { Pages } from '../request/pages.js';
 import { ServiceLayer } from '../services/service-layer.js';
 import { ServicesModule } from '../services/services.module.js';
 import { StoreConnection } from '../store/store-connection.js';
 import { CLOCK } from '../tokens.js';
 import { CutoverCheck } from './cutover-check.js';
+import { declaredRoutes } from './declared-routes.js';
 import { listController } from './list.controller.js';
 import { yieldToOwnRoutes } from './own-batch-route.js';
 import { TableActivation } from './table-activation.js';
@@ -21,7 +21,7 @@ type ListClass = Type & { readonly declaration: ListDeclaration };
 export interface ListFeature {
   /** The list's client class. You can pass the declaration instead if no class injects the client. */
   readonly service: ListClass | ListDeclaration;
-  /** Whether to serve the list at `/v1/users/:userId/NAME`, which needs `GatewayModule`. Default: true. */
+  /** Whether to serve the list at `/v1/users/:userId/NAME`. Default: true. */
   readonly routes?: boolean;
   /** Required for a shared list: the singleton provider that decides who may use the list. */
   readonly policy?: Type<SharedListPolicy>;
@@ -31,19 +31,8 @@ export interface ListFeature {
 
 type Feature = ListFeature & { readonly service: ListClass };
 
-/** Replaces Nest's error about the controller's dependencies with one that names the remedy. */
-const requireGateway: Provider = {
-  provide: Symbol('the gateway of list routes'),
-  inject: [{ token: Pages, optional: true }],
-  useFactory: (pages: Pages | undefined) =>
-    assert(
-      pages !== undefined,
-      'list routes need GatewayModule; without it, use ListsModule.forFeature({ service, routes: false })',
-    ),
-};
-
 /** Holds the controllers of one `forFeature` call. */
-@Module({ providers: [requireGateway] })
+@Module({})
 class ListRoutesModule {}
 
 /** Holds the policy of one shared list. */
@@ -55,11 +44,9 @@ function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
   const { name } = service.declaration;
   const registration: Provider = {
     provide: Symbol(`the policy of ${name}`),
-    inject: [ServiceLayer, policy, { token: AccessControl, optional: true }],
-    useFactory({ sharedLists }: ServiceLayer, instance: SharedListPolicy, access: AccessControl | undefined) {
-      // A gateway without access control has no users. An application without `GatewayModule` supplies its own principals.
-      const isOpen = access !== undefined && access.authenticator === undefined;
-      sharedLists.policies.set(name, isOpen ? { mayAccess: () => true } : forKnownCallers(instance));
+    inject: [ServiceLayer, policy, AccessControl],
+    useFactory({ sharedLists }: ServiceLayer, instance: SharedListPolicy, access: AccessControl) {
+      sharedLists.policies.set(name, isOpen(access) ? { mayAccess: () => true } : forKnownCallers(instance));
     },
   };
   const singletonCheck: Provider = {
@@ -74,7 +61,7 @@ function policyModule({ service, policy, imports }: Feature): DynamicModule[] {
 }
 
 function controllerOf({ service, policy }: Feature): Type {
-  const controller = listController(service);
+  const controller = listController(declaredRoutes(service));
   if (policy !== undefined) Reflect.defineMetadata(SERVES_SHARED_LIST, true, controller);
   return controller;
 }
@@ -96,7 +83,10 @@ export class ListsModule {
       ServicesModule.forFeature({
         service,
         inject: [StoreConnection, CLOCK],
-        useFactory: ({ store }: StoreConnection, clock: Clock) => storedList(service.declaration, store, clock) as object,
+        useFactory: ({ store, hostList }: StoreConnection, clock: Clock) => {
+          const list = storedList(service.declaration, store, clock) as object;
+          return hostList?.(service.declaration, list) ?? list;
+        },
       }),
     );
     const controllers = features.filter(({ routes }) => routes).map(controllerOf);

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { isPublic } from '../http/routed-path.js';
 import { DEADLINE_HEADER } from '../request/deadline-header.js';
 import { HTTP_CODE, type OperationHandler, type OperationOptions } from '../request/operation.js';
+import { SchemaPipe } from '../request/schema.pipe.js';
 import {
   ANSWER_HEADERS,
   CONSISTENCY_HEADER,
@@ -39,6 +40,7 @@ interface Parameter {
   /** The name in `@Param('userId')`. Undefined if the parameter takes the whole object. */
   readonly data?: string;
   readonly schema?: z.ZodType;
+  readonly pipes?: readonly unknown[];
 }
 
 /** Converts a Fastify pattern to an OpenAPI path. */
@@ -113,6 +115,10 @@ function parametersOf({ controller, method }: OperationHandler, place: keyof typ
   // Decorators run from the last parameter to the first.
   return Object.entries(all)
     .flatMap(([key, parameter]) => (key.startsWith(`${PARAMETER_TYPES[place]}:`) ? [parameter] : []))
+    .map(({ data, schema, pipes }) => ({
+      data,
+      schema: schema ?? (pipes?.find((pipe) => pipe instanceof SchemaPipe)?.schema as z.ZodType | undefined),
+    }))
     .toReversed();
 }
 

@@ -3,22 +3,20 @@
  * backwards, is one read. Any other page scans the list, because the store has no index by date or title, and because `total`
  * counts all matches of a filter.
  */
-import { Inject, Injectable } from '@nestjs/common';
+import { Inject, Injectable, Optional } from '@nestjs/common';
 import { catchError, concatMap, defer, last, map, type Observable, of } from 'rxjs';
 import { deferMap } from '@app/circuit';
 import { type RowKey, TriptychError } from '@app/contracts';
-import { ALL_FILMS } from '@app/films';
 import type { SealSecret } from '@app/list-store';
 import type { LookupReply, PageEnd, PageReply, PageRequest } from '@app/services';
 import type { Clock } from '@app/time';
 import { FairUse } from '../access/fair-use.js';
 import { openFor, ownerOf } from '../access/owners.js';
-import { CatalogReader } from '../catalog/catalog-reader.js';
 import { SECRETS } from '../configuration/gateway-options.js';
+import type { ItemDetails } from '../lists/list-routes.js';
 import { openCursor, sealCursor } from '../request/cursor.js';
 import type { RowPage } from '../request/pages.js';
 import type { RequestContext } from '../request/request-context.js';
-import { ServiceLayer } from '../services/service-layer.js';
 import { CLOCK } from '../tokens.js';
 import { type ListOrder, type SortKey, TITLE_KEY_LENGTH, trimmedTitle } from './list-order.js';
 import type { ListQuery } from './list-query.js';
@@ -36,6 +34,8 @@ export interface ListSource<T, V> {
   /** Returns the date for `sort=added`: ISO 8601, UTC, with milliseconds. */
   readonly dateOf: (entry: T) => string;
   readonly viewOf: (entry: T) => V;
+  /** Required for `sort=title`. */
+  readonly details?: ItemDetails | undefined;
 }
 
 export interface CountedPage<T> extends RowPage<T> {
@@ -69,9 +69,7 @@ export class ListPages {
   constructor(
     @Inject(SECRETS) private readonly secrets: readonly SealSecret[],
     @Inject(CLOCK) private readonly clock: Clock,
-    private readonly catalog: CatalogReader,
-    private readonly layer: ServiceLayer,
-    private readonly fairUse: FairUse,
+    @Optional() @Inject(FairUse) private readonly fairUse?: FairUse,
   ) {}
 
   /**
@@ -122,21 +120,13 @@ export class ListPages {
     );
   }
 
-  /** Takes the titles from the gateway's copy of the catalog. An incomplete or outdated copy could give a wrong order. */
   #byTitle<T>(source: ListSource<T, unknown>, wanted: Wanted, context: RequestContext): Observable<Found<T>> {
-    this.layer.requireAccess('read', ALL_FILMS, context);
-    if (this.catalog.isUnreadable) throw noTitles();
-    return this.catalog.films(context).pipe(
-      concatMap(() => {
-        const films = this.catalog.fresh;
-        if (films === null) throw noTitles();
+    return source.details!.titles(context).pipe(
+      concatMap((wholeTitleOf) => {
         const isTrimmed = wanted.after === undefined || wanted.after.isTrimmed === true;
         const titleOf = (entry: T): string | null => {
-          const film = films.entry(source.idOf(entry))?.film;
-          if (film === undefined) return null;
-          // A custom films service may omit the title.
-          const title = String(film.title ?? '').slice(0, TITLE_KEY_LENGTH);
-          return isTrimmed ? trimmedTitle(title) : title;
+          const title = wholeTitleOf(source.idOf(entry))?.slice(0, TITLE_KEY_LENGTH) ?? null;
+          return isTrimmed && title !== null ? trimmedTitle(title) : title;
         };
         return this.#scan(source, wanted, titleOf, context).pipe(
           map((found) => (isTrimmed && found.next !== null ? { ...found, next: { ...found.next, isTrimmed } } : found)),
@@ -165,7 +155,7 @@ export class ListPages {
           selection.add(items.map(keyed), translated);
           if (part === 0) return;
           scope.isHeavy = true;
-          this.fairUse.chargeUser(principal, REQUESTS_PER_PART);
+          this.fairUse?.chargeUser(principal, REQUESTS_PER_PART);
         }),
         last(),
         map(() => selection.result()),
@@ -173,11 +163,6 @@ export class ListPages {
     });
   }
 }
-
-const noTitles = (): TriptychError =>
-  new TriptychError('SERVICE_UNREACHABLE', 'cannot sort by title, because this gateway cannot read the catalog', {
-    service: 'films',
-  });
 
 const placeOf = ({ position, item }: SortKey): PageEnd => ({ position, item });
 

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { LOOKUP_MAX } from '@app/services';
 import { idList, NextCursor, Page } from '../http/schemas.js';
+import type { ListOrder } from './list-order.js';
 
 /** The schemas have no defaults, because generated clients would send them together with `ids`. */
 export const ItemListQuery = Page.extend({
@@ -17,15 +18,7 @@ export const ItemListQuery = Page.extend({
   ),
 });
 
-export const FilmSort = z
-  .enum(['position', 'added', 'title'])
-  .optional()
-  .describe(
-    '`position` (the default) is the order of the list, and `added` is the date of the entry. `title` ignores case and accents, ' +
-      'compares numbers by value, and puts films that are not in the catalog after all others.',
-  );
-
-export type ListQuery = Omit<z.output<typeof ItemListQuery>, 'sort'> & { readonly sort?: z.output<typeof FilmSort> };
+export type ListQuery = Omit<z.output<typeof ItemListQuery>, 'sort'> & { readonly sort?: ListOrder['sort'] };
 
 const Total = z
   .int()

@@ -3,13 +3,13 @@ import type { Logger } from 'pino';
 import { Subscription } from 'rxjs';
 import { type ProcessKeys, reloaded } from '@app/admin-api';
 import { acceptedSecrets, CLUSTER_AGENT, type ClusterAgent, currentSecrets, keySourcesOf } from '@app/cluster-agent';
-import type { GatewayConfiguration } from '@app/environment';
 import type { SealSecret } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import { type Clock, pollTimers, repeat } from '@app/time';
-import { CONFIGURATION, LOGGER, SECRETS } from '../configuration/gateway-options.js';
+import { LOGGER, SECRETS } from '../configuration/gateway-options.js';
 import type { ClusterConnection } from '../store/cluster-connection.js';
 import { StoreConnection } from '../store/store-connection.js';
+import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
 import { CLOCK } from '../tokens.js';
 
 const RELOAD_EVERY_MS = 5_000;
@@ -21,7 +21,7 @@ export class LiveConfiguration implements OnModuleInit, OnModuleDestroy {
   readonly #readSecrets: () => readonly SealSecret[];
 
   constructor(
-    @Inject(CONFIGURATION) { secretFile }: Pick<GatewayConfiguration, 'secretFile'>,
+    @Inject(TRIPTYCH_OPTIONS) { secretFile }: Pick<TriptychModuleOptions, 'secretFile'>,
     @Inject(CLUSTER_AGENT.gateway) private readonly agent: ClusterAgent | null,
     @Inject(SECRETS) private readonly secrets: SealSecret[],
     @Inject(StoreConnection) private readonly connection: ClusterConnection,
@@ -29,7 +29,7 @@ export class LiveConfiguration implements OnModuleInit, OnModuleDestroy {
     @Inject(LOGGER) private readonly log: Logger,
     private readonly settings: LiveSettings,
   ) {
-    this.#readSecrets = reloaded(() => currentSecrets(agent, secretFile), log);
+    this.#readSecrets = secretFile === undefined ? () => secrets : reloaded(() => currentSecrets(agent, secretFile), log);
   }
 
   onModuleInit(): void {

@@ -1,4 +1,6 @@
+import type { IncomingMessage } from 'node:http';
 import { createParamDecorator, type ExecutionContext } from '@nestjs/common';
+import { exchangeOf } from './exchange.js';
 import type { RequestContext } from './request-context.js';
 import { contextIn } from './request-contexts.js';
 
@@ -17,6 +19,12 @@ const recordMethod: ParameterDecorator = ({ constructor }, method) =>
  * REQUEST_INVALID for a malformed `Deadline-Ms`.
  */
 export const Context: () => ParameterDecorator = createParamDecorator(
-  (_: unknown, execution: ExecutionContext): RequestContext => contextIn(execution),
+  (_: unknown, execution: ExecutionContext): RequestContext | Promise<RequestContext> => {
+    const context = contextIn(execution);
+    if (execution.getType() !== 'http') return context;
+    // Parameters are resolved after all interceptors, one of which may have read the body.
+    const exchange = exchangeOf(execution.getArgByIndex<IncomingMessage>(0));
+    return (exchange.isWrite && exchange.host.admitWrite?.(exchange, context)) || context;
+  },
   [recordMethod],
 );

@@ -1,6 +1,8 @@
 /** The `Deadline-Ms` header shortens a page's deadline. It is a duration, because the client's clock may be wrong. */
 import type { ParameterObject } from '@nestjs/swagger';
-import { TriptychError } from '@app/contracts';
+import { TriptychError, writeTimeoutMs } from '@app/contracts';
+import type { Settings } from '@app/settings';
+import type { Exchange } from './exchange.js';
 
 export const DEADLINE_HEADER: ParameterObject = {
   name: 'Deadline-Ms',
@@ -16,4 +18,12 @@ export function timeLeftMs(header: string | readonly string[] | undefined, longe
   if (!header) return longestMs;
   if (/^0*[1-9]\d*$/.test(String(header))) return Math.min(longestMs, Number(header));
   throw new TriptychError('REQUEST_INVALID', 'Deadline-Ms must be a whole number of milliseconds, at least 1');
+}
+
+export type TimeSettings = Pick<Settings, 'requestTimeoutMs' | 'pageTime'>;
+
+/** Returns the timeout of a request, unless its client shortens it. */
+export function timeLimitOf({ terms, isWrite }: Exchange, { requestTimeoutMs, pageTime }: TimeSettings): number {
+  if (terms?.deadlineMs !== undefined) return pageTime * terms.deadlineMs;
+  return isWrite ? writeTimeoutMs(requestTimeoutMs) : requestTimeoutMs;
 }

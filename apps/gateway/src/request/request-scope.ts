@@ -1,11 +1,23 @@
 /** Tracks the session and the writes of one request. request-contexts.ts reports them to the client. */
+import type { Observable } from 'rxjs';
 import type { CacheStatus } from '@app/cache';
 import { type RowKey, TriptychError } from '@app/contracts';
-import { type Achieved, isUncertainBatch, type PendingWrite, type SessionToken, type WriteFailure } from '@app/list-store';
+import {
+  type Achieved,
+  type BatchItems,
+  isUncertainBatch,
+  type PendingBatch,
+  type PendingWrite,
+  type SessionToken,
+  type WriteFailure,
+} from '@app/list-store';
 import type { CallScope, ConsistencyOptions, ReplyMetadata } from '@app/services';
 import type { Settings } from '@app/settings';
 import type { RequestedLevels } from '../http/consistency-header.js';
+import type { HeldResponse } from './held-response.js';
+import { RetriedBatches } from './retried-batches.js';
 import { RetriedWrites } from './retried-writes.js';
+import type { RetryTokens } from './retry-tokens.js';
 
 /** The parts of a request that apply to all of its calls. */
 export interface RequestTerms {
@@ -22,6 +34,12 @@ export interface RequestTerms {
    * @throws RETRY_TOKEN_INVALID
    */
   readonly retries?: () => readonly PendingWrite[];
+  /** @internal */
+  readonly retryTokens?: RetryTokens;
+  /** @internal See `CallScope.isPage`. */
+  readonly isPage?: boolean;
+  /** @internal */
+  readonly response?: HeldResponse | undefined;
   /** Lists the callers for which the request's tokens and cursors may have been sealed (owners.ts). */
   readonly owners?: () => Iterable<string>;
   /** Whether the client hung up before the response was sent. */
@@ -46,6 +64,8 @@ export class RequestScope implements CallScope {
   isRetryInvalid = false;
   /** Undefined unless the client sent a retry token for a write, or the outcome of a write is unknown. */
   retried: RetriedWrites | undefined;
+  /** @internal Undefined unless the request has made a batch or a clear. */
+  batches: RetriedBatches | undefined;
   /** How the cache served this request, by application. Undefined if the cache was not used. */
   cacheStatuses: Map<string, CacheStatus> | undefined;
   /** The merged `seen` of each row. The last reply to arrive may be older than the others. */
@@ -55,6 +75,21 @@ export class RequestScope implements CallScope {
   constructor(readonly terms: RequestTerms) {
     this.isDirect = terms.isDirect ?? false;
     this.session = terms.session;
+  }
+
+  /** @internal */
+  get isPage(): boolean {
+    return this.terms.isPage ?? true;
+  }
+
+  /** @internal */
+  beforeResponse<T>(check$: Observable<T>): Observable<T> {
+    return this.terms.response?.during(check$) ?? check$;
+  }
+
+  /** @internal */
+  resumeBatch<T>(batch: RowKey & BatchItems, write: (pending: PendingBatch | undefined) => Observable<T>): Observable<T> {
+    return (this.batches ??= new RetriedBatches(this.terms.retryTokens, this.isDirect)).resume(batch, write);
   }
 
   /** The request's level overrides the settings, and the settings override the table's default. */
@@ -74,9 +109,9 @@ export class RequestScope implements CallScope {
   pendingOf(row: RowKey, item: string): PendingWrite | undefined {
     const sent = this.retried?.sent ?? this.terms.retries?.() ?? [];
     if (sent.length > 0) this.retried ??= new RetriedWrites(sent);
-    const pending = this.retried?.pendingOf(row, item);
+    const pending = this.retried?.pendingOf(row, item, this.batches?.hasCleared(row));
     if (pending === undefined && sent.length > 0 && this.isDirect)
-      throw new TriptychError('RETRY_TOKEN_INVALID', 'the retry token belongs to another user or film');
+      throw new TriptychError('RETRY_TOKEN_INVALID', 'the retry token belongs to another user or item');
     return pending;
   }
 
@@ -93,7 +128,6 @@ export class RequestScope implements CallScope {
   recordFailure(row: RowKey, error: unknown): void {
     const { code, seen, pending } = (error ?? {}) as Partial<WriteFailure>;
     this.isRetryInvalid ||= code === 'RETRY_TOKEN_INVALID';
-    // The retry token of a batch travels in the body (list-batches.ts).
     if (pending !== undefined && !isUncertainBatch(error)) (this.retried ??= new RetriedWrites([])).recordUncertain(pending);
     if (seen === undefined) return;
     this.isSessionNeeded = true;

@@ -1,6 +1,6 @@
 /**
  * Tracks the writes of one request that must be resumed instead of repeated: those for which the client sent a retry token, and
- * those whose outcome is unknown. Repeating such a write as a new operation could restore a film that was removed in the
+ * those whose outcome is unknown. Repeating such a write as a new operation could restore an item that was removed in the
  * meantime.
  */
 import type { RowKey } from '@app/contracts';
@@ -22,9 +22,9 @@ export class RetriedWrites {
   }
 
   /** Returns the write that the next write of this item must resume or supersede, if any. */
-  pendingOf(row: RowKey, item: string): PendingWrite | undefined {
+  pendingOf(row: RowKey, item: string, isCleared = false): PendingWrite | undefined {
     const entry = this.#entries.get(keyOf(row, item));
-    return entry?.state === 'settled' ? undefined : entry?.write;
+    return entry?.state === 'settled' || (isCleared && entry?.state === 'sent') ? undefined : entry?.write;
   }
 
   recordSuccess(row: RowKey, item: string): void {

@@ -1,20 +1,26 @@
-import { type ArgumentMetadata, Injectable, type PipeTransform } from '@nestjs/common';
+import type { ParsedUrlQuery } from 'node:querystring';
+import type { ArgumentMetadata, PipeTransform } from '@nestjs/common';
 import { z } from 'zod';
 import { requestInvalid } from '@app/http';
+import { withoutUnset } from '../http/query.js';
 
 type Schema = NonNullable<ArgumentMetadata['schema']>;
 type Result = Awaited<ReturnType<Schema['~standard']['validate']>>;
 
 /** Validates every `@Param`, `@Query` and `@Body` that has a `schema`. Errors: REQUEST_INVALID. */
-@Injectable()
 export class SchemaPipe implements PipeTransform {
   readonly #compiled = new WeakMap<Schema, Schema>();
 
-  transform(value: unknown, { schema, data: name }: ArgumentMetadata): unknown {
+  /** @param schema for the pipe of one parameter, which then needs no `schema` option */
+  constructor(readonly schema?: Schema) {}
+
+  transform(value: unknown, { schema = this.schema, data: name, type }: ArgumentMetadata): unknown {
     if (schema === undefined) return value;
     let compiled = this.#compiled.get(schema);
     if (compiled === undefined) this.#compiled.set(schema, (compiled = isOurZod(schema) ? z.compile(schema) : schema));
-    const result = compiled['~standard'].validate(value);
+    const result = compiled['~standard'].validate(
+      this.schema && type === 'query' ? withoutUnset(value as ParsedUrlQuery) : value,
+    );
     return result instanceof Promise ? result.then((settled) => valueOf(settled, name)) : valueOf(result, name);
   }
 }

@@ -2,7 +2,7 @@ import type { ZonedCache } from '@app/cache';
 import type { TriptychError } from '@app/contracts';
 import type { ListStore, SessionMemory } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
-import type { Services, Transport, TransportEnvironment } from '@app/services';
+import type { ListDeclaration, Services, Transport, TransportEnvironment } from '@app/services';
 
 /** The connection to the cluster, whichever engine stores the lists. */
 export abstract class StoreConnection {
@@ -17,6 +17,8 @@ export abstract class StoreConnection {
   abstract readonly wire: TransportEnvironment['wire'];
   /** Replacements for built-in services: those that `TRIPTYCH_SERVICES` names, or fakes in a test. */
   abstract readonly replacements: { readonly [Name in keyof Services]?: Services[Name] | Transport };
+  /** @internal Lets a test wrap the implementation of a declared list. */
+  declare readonly hostList?: (declaration: ListDeclaration, implementation: object) => object;
   /** True if the lists are in this process's memory, as in a test. No partition can then separate the gateway from them. */
   declare readonly isInMemory?: boolean;
   /** Returns the reason why lists cannot be served, such as an unknown ring or no reachable quorum, or null if they can. */

@@ -71,6 +71,7 @@ export class TriptychModule extends ConfigurableModuleClass {}
 export const triptychOfGateway = (options: Omit<FactoryProvider<TriptychModuleOptions>, 'provide'>): DynamicModule => ({
   module: TriptychModule,
   providers: [{ provide: TRIPTYCH_OPTIONS, ...options }],
+  exports: [TRIPTYCH_OPTIONS],
 });
 
 function nestLog(): Log {

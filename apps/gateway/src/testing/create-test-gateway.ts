@@ -67,11 +67,19 @@ export function createTestGateway(
     builder.overrideProvider(AccessControl).useValue({ authenticator: unsignedTokens, obstacle: () => null });
     builder.overrideProvider(ACCESS_POLICY).useValue(ownLists);
   }
-  const connection = memoryConnection({
+  return start(inMemory(builder, connectionTo(fakes), environment), configure);
+}
+
+/** @internal Returns a connection whose services and lists obey the rules of the fakes. */
+export function connectionTo(fakes: FakeServices<Clock> | undefined): StoreConnection {
+  return memoryConnection({
     store: guardedStore({ store: fakes?.store ?? new MemoryListStore(systemClock) }, systemClock),
     replacements: fakes?.services ?? {},
+    hostList(declaration, list) {
+      if (fakes?.declarations.every(({ name }) => name !== declaration.name)) fakes.host(declaration, list);
+      return fakes?.implementation(declaration) ?? list;
+    },
   });
-  return start(inMemory(builder, connection, environment), configure);
 }
 
 const unsignedTokens: Authenticator = {

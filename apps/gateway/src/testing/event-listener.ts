@@ -105,7 +105,8 @@ export class EventListener {
       else if (field === 'id') id = value;
     }
     if (id !== null) this.lastId = id === '' ? undefined : id;
-    if (data === '') return;
+    // Nest's `@Sse` reports a failure as plain text.
+    if (data === '' || event === 'error') return;
     const heard: ReceivedEvent = { event, data: JSON.parse(data), id, atMs: performance.now() };
     this.events.push(heard);
     if (event === 'unavailable') return;

@@ -75,7 +75,12 @@ export function withHttpStatus(error: unknown): unknown {
   const { status, title } = PROBLEMS[code];
   if (status === 500) return error;
   // The message of a server error can name internal services and addresses.
-  const body = { statusCode: status, code, message: status < 500 ? message : title };
+  const body = {
+    statusCode: status,
+    code,
+    message: status < 500 ? message : title,
+    ...(details['retryToken'] && { retryToken: details['retryToken'] }),
+  };
   const fields = { name, message, code, details, applied, breaker, about };
   return Object.assign(new HttpException(body, status, { cause: error }), fields);
 }

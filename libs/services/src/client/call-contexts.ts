@@ -27,6 +27,8 @@ export function indirect(context: ScopedContext): ScopedContext {
   if (scope?.isDirect !== true) return context;
   const aside: CallScope = {
     isDirect: false,
+    isPage: scope.isPage,
+    resumeBatch: scope.resumeBatch?.bind(scope),
     consistencyOf: (action, row) => scope.consistencyOf(action, row),
     checkWrite: () => scope.checkWrite?.(),
     pendingOf: (row, item) => scope.pendingOf(row, item),

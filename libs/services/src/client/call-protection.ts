@@ -10,6 +10,8 @@ export interface CallFacts {
   readonly isCached: boolean;
   /** Whether the call reads at a consistency level that waits for every zone. */
   readonly needsEveryZone: boolean;
+  /** Whether the call reads a list, and no timeout applies to it. Default: false. */
+  readonly followsDeadline?: boolean;
 }
 
 export interface CallProtection {
@@ -32,7 +34,7 @@ export interface CallProtection {
 
 export function protectionOf(
   { kind, row, access, fallback }: Pick<MethodDeclaration, 'kind' | 'row' | 'access' | 'fallback'>,
-  { caller, isLocal, isCached, needsEveryZone }: CallFacts,
+  { caller, isLocal, isCached, needsEveryZone, followsDeadline }: CallFacts,
 ): CallProtection {
   const isStored = row !== undefined || access !== undefined;
   // Without a fallback or a cache, protection could only turn a slow success into an error.
@@ -50,6 +52,6 @@ export function protectionOf(
   // The timeouts of stored services are meant for pages, not for jobs.
   if (caller === 'job') return { guard: 'deadline', mayHedge: false, deadline: 'caller' };
   // A read from every zone is as slow as the slowest zone, even if the service is healthy.
-  if (needsEveryZone) return { guard: 'bulkhead', mayHedge: false, deadline: 'caller' };
+  if (needsEveryZone || followsDeadline) return { guard: 'bulkhead', mayHedge: false, deadline: 'caller' };
   return { guard: 'circuit-per-attempt', mayHedge: true, deadline: 'caller' };
 }

@@ -1,7 +1,8 @@
 /** The part of a service call that depends on the HTTP request being served: its consistency level, session and retry tokens. */
+import type { Observable } from 'rxjs';
 import type { CacheStatus } from '@app/cache';
 import type { CallContext, RowKey } from '@app/contracts';
-import type { PendingWrite } from '@app/list-store';
+import type { BatchItems, PendingBatch, PendingWrite } from '@app/list-store';
 import type { ConsistencyOptions, ReplyMetadata } from '../service.js';
 
 export interface CallScope {
@@ -10,6 +11,15 @@ export interface CallScope {
    * fallback they could only turn a slow success into an error.
    */
   readonly isDirect: boolean;
+  /** @internal Whether the route sets its own deadline. Default: true. */
+  readonly isPage?: boolean;
+  /** @internal Holds the response until the access check of a stream has ended, so that a denial can still set the status. */
+  beforeResponse?<T>(check$: Observable<T>): Observable<T>;
+  /**
+   * @internal Calls `write` with the earlier attempt of a batch or clear that the client is retrying, if any. If the outcome remains
+   * unknown, the error has a `retryToken` detail.
+   */
+  resumeBatch?<T>(batch: RowKey & BatchItems, write: (pending: PendingBatch | undefined) => Observable<T>): Observable<T>;
   /** Returns the consistency options of a call on this row. */
   consistencyOf(action: 'read' | 'write', row: RowKey): ConsistencyOptions;
   /**

@@ -58,7 +58,7 @@ export function parsed(
  * request's own options take precedence.
  */
 export function inSession(
-  { kind, item }: MethodDeclaration,
+  { kind, item, itemsOf }: MethodDeclaration,
   row: () => RowKey,
   scope: CallScope,
   request: ConsistencyOptions,
@@ -77,7 +77,10 @@ export function inSession(
       }
       sent['seen'] ??= seen;
       if (item !== undefined) sent['pending'] ??= scope.pendingOf(key, item(request));
-      return send(sent);
+      if (itemsOf === undefined || scope.resumeBatch === undefined) return send(sent);
+      return scope.resumeBatch({ ...key, ...itemsOf(request) }, (pending) =>
+        send({ ...sent, pending: sent['pending'] ?? pending }),
+      );
     },
     (reply) => {
       scope.recordReply(action, key!, reply, item?.(request));

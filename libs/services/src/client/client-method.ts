@@ -97,10 +97,11 @@ export class ClientMethod {
   /** The check comes first, so that a write that is abandoned during a slow check is not sent. */
   #callChecked(check: AccessCheck, request: unknown, context: ScopedContext): Observable<unknown> {
     const allowed = (asker: ScopedContext): Observable<unknown> => defer(() => check(this.#action, this.#rowOf!(request), asker));
-    const replies$ = allowed(context).pipe(concatMap(() => this.#call(request, context)));
-    if (this.method.kind !== 'stream') return replies$;
-    // The caller can lose access at any time. Without the scope, the check cannot reuse the request's earlier verdict.
-    const alone = unscoped(context, context.priority);
+    const call = (): Observable<unknown> => this.#call(request, context);
+    if (this.method.kind !== 'stream') return allowed(context).pipe(concatMap(call));
+    const replies$ = (context.scope?.beforeResponse?.(allowed(context)) ?? allowed(context)).pipe(concatMap(call));
+    // The caller can lose access at any time. These checks must have neither the request's earlier verdict nor its deadline.
+    const alone = { ...unscoped(context, context.priority), deadlineMs: Infinity };
     return replies$.pipe(concatMap((event) => allowed(alone).pipe(map(() => event))));
   }
 
@@ -147,15 +148,21 @@ export class ClientMethod {
     });
   }
 
-  #protectionOf(caller: CallFacts['caller'], needsEveryZone: boolean): CallProtection {
-    const isLocal = this.service.transport === 'local';
-    return protectionOf(this.method, { caller, isLocal, isCached: this.cached?.isActive === true, needsEveryZone });
+  #protectionOf(caller: CallFacts['caller'], needsEveryZone: boolean, isPage = true): CallProtection {
+    const { method, service } = this;
+    const isLocal = service.transport === 'local';
+    const followsDeadline = method.followsDeadline && isLocal && !service.protection.hasListTimeout(isPage);
+    return protectionOf(method, { caller, isLocal, isCached: this.cached?.isActive === true, needsEveryZone, followsDeadline });
   }
 
   #protect(request: any, context: ScopedContext): Observable<unknown> {
     const { protection } = this.service;
     const { deadlineMs, scope } = context;
-    const { guard, mayHedge, deadline } = this.#protectionOf(scope ? 'request' : 'job', this.#needsEveryZone(request, scope));
+    const { guard, mayHedge, deadline } = this.#protectionOf(
+      scope ? 'request' : 'job',
+      this.#needsEveryZone(request, scope),
+      scope?.isPage,
+    );
     const terms = { deadlineMs, idempotent: this.method.idempotent };
     const attempt$ = defer(() => this.#attempt(request, context, this.#deadlineOf(deadline, deadlineMs), guard));
     switch (guard) {

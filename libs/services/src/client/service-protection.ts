@@ -70,6 +70,14 @@ export class ServiceProtection {
     return this.#cached.policy;
   }
 
+  /** Whether a list's reads have a timeout. The declared timeouts of the built-in lists are meant for pages. */
+  hasListTimeout(isPage: boolean): boolean {
+    return (
+      (this.environment.settings.current.services[this.name]?.timeoutMs ?? (isPage ? this.declared.timeoutMs : undefined)) !==
+      undefined
+    );
+  }
+
   /** Protects a call. The first timeout ends the call, so that the caller has time to use a fallback. */
   protect<T>(call$: Observable<T>, terms: CallTerms, mayHedge: boolean): Observable<T> {
     const { clock } = this.environment;

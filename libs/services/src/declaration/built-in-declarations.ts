@@ -12,41 +12,37 @@ import { ALL_FILMS, type Film, genreRow, TOP_RATED } from '@app/films';
 import type { BookmarksService, FilmMarks, RatingsService } from '../film-marks.js';
 import type { FavoritesService } from '../favorites-service.js';
 import type { FilmsLookup, FilmsService } from '../films-service.js';
+import { listMethods } from '../lists/list-methods.js';
 import type { FilmRow, RowsService } from '../rows-service.js';
 import { LOOKUP_MAX, type LookupReply } from '../service.js';
 import type { Services } from '../services.js';
 import { clearSingly, writeAllSingly } from '../single-writes.js';
-import { favoritesRow } from '../stored/stored-favorites.js';
-import { BOOKMARKS, marksRow, RATINGS } from '../stored/stored-marks.js';
-import { read, stream, write } from './method-declaration.js';
+import { FAVORITE_NAMES, favoritesRow } from '../stored/stored-favorites.js';
+import { BOOKMARKS, MARK_NAMES, marksRow, RATINGS } from '../stored/stored-marks.js';
+import { read } from './method-declaration.js';
 import { defineService, type ServiceDeclaration } from './service-declaration.js';
 import type { ServicePolicy } from './service-policy.js';
 
-export const LOOKUPS: ServicePolicy = { timeoutMs: 120, slowMs: 100, hedge: false };
+const LOOKUPS: ServicePolicy = { timeoutMs: 120, slowMs: 100, hedge: false };
 /** The policy for the first two stages, which read the rows and then their films. Each stage has a quarter of the page's time. */
 const ROW_CALLS: ServicePolicy = { timeoutMs: 70, slowMs: 60, hedge: false };
 
 const batch = { keys: 'films', values: 'found', keysMax: LOOKUP_MAX } as const;
-const item = ({ film }: { readonly film: string }): string => film;
+const { set: _, ...favorites } = listMethods(FAVORITE_NAMES, favoritesRow);
 const favoritesOf = ({ user }: { readonly user: string }): RowKey => favoritesRow(user);
 
 /** Declares the built-in `favorites` service, which reads, changes and watches a user's list, so that you can call or host it. */
 export const favoritesDeclaration = defineService<FavoritesService>(
   'favorites',
   {
-    page: read({ row: favoritesOf }),
-    lookup: read({ row: favoritesOf, batch }),
-    add: write({ row: favoritesOf, item }),
-    remove: write({ row: favoritesOf, item }),
-    move: write({ row: favoritesOf, item }),
-    writeAll: write({ row: favoritesOf, substitute: writeAllSingly }),
-    clear: write({ row: favoritesOf, substitute: clearSingly }),
+    ...favorites,
+    writeAll: { ...favorites.writeAll, substitute: writeAllSingly },
+    clear: { ...favorites.clear, substitute: clearSingly },
     count: read({
       access: () => ALL_FILMS,
       public: true,
       cache: { ttlMs: 5_000, staleMs: 10_000, when: ({ coverage }) => coverage === 1 },
     }),
-    watch: stream({ access: favoritesOf }),
   },
   LOOKUPS,
 );
@@ -69,12 +65,8 @@ export const filmsDeclaration = defineService<FilmsService>(
 );
 
 function marksDeclaration<Mark>(table: string): ServiceDeclaration<FilmMarks<Mark, number>> {
-  const row = ({ user }: { readonly user: string }): RowKey => marksRow({ table }, user);
-  return defineService<FilmMarks<Mark, number>>(
-    table,
-    { set: write({ row, item }), remove: write({ row, item }), lookup: read({ row, batch }), page: read({ row }) },
-    LOOKUPS,
-  );
+  const { set, remove, lookup, page } = listMethods(MARK_NAMES, (user) => marksRow({ table }, user));
+  return defineService<FilmMarks<Mark, number>>(table, { set, remove, lookup, page }, LOOKUPS);
 }
 
 /** Declares the built-in `bookmarks` service, so that you can call or host it. Its default timeout is 120 ms. */

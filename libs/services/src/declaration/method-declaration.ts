@@ -2,6 +2,7 @@
 import type { Observable } from 'rxjs';
 import type { z } from 'zod';
 import type { CallContext, RowKey } from '@app/contracts';
+import type { BatchItems } from '@app/list-store';
 import type { HttpMapping } from '../transports/http-mapping.js';
 
 /** Reads and writes have one reply, and reads may be retried. A stream runs until unsubscribed. */
@@ -96,6 +97,10 @@ export interface WriteOptions<Request, Reply, RequestInput = Request, ReplyInput
 export interface MethodDeclaration<Request = any, Reply = any, RequestInput = Request, ReplyInput = Reply>
   extends ReadOptions<Request, Reply, RequestInput, ReplyInput>, WriteOptions<Request, Reply, RequestInput, ReplyInput> {
   readonly kind: MethodKind;
+  /** @internal Marks a read of a list, which has no timeout of its own by default. See `ClientMethod`. */
+  readonly followsDeadline?: true;
+  /** @internal Marks a batch or a clear of `row`, and returns the items that identify its retry token. */
+  readonly itemsOf?: (request: any) => BatchItems;
 }
 
 /** Marks a method whose client emits `Served` replies. */

@@ -9,11 +9,9 @@ import {
   type RowKey,
   sharedRowName,
 } from '@app/contracts';
-import { LOOKUPS, serviceDeclarations } from '../declaration/built-in-declarations.js';
-import { read, stream, write } from '../declaration/method-declaration.js';
 import { defineService, type ServiceDeclaration } from '../declaration/service-declaration.js';
-import { LOOKUP_MAX } from '../service.js';
-import type { ListWrite, MapService, SetService } from './list-service.js';
+import { LIST_NAMES, listMethods } from './list-methods.js';
+import type { MapService, SetService } from './list-service.js';
 
 export interface ListOptions {
   /** Whether the list belongs to a group instead of a user. It then needs a policy in `ListsModule.forFeature`. Default: false. */
@@ -27,7 +25,7 @@ export interface ListDeclaration<S = unknown> extends ServiceDeclaration<S> {
 }
 
 /** The built-in services, and the other built-in routes under `/v1/users/:userId`. */
-const TAKEN = [...Object.keys(serviceDeclarations), 'continue-watching', 'home'];
+const TAKEN = ['films', 'favorites', 'bookmarks', 'ratings', 'rows', 'continue-watching', 'home'];
 
 /** The ids are checked before lookups are merged. Otherwise, one caller's invalid id would fail the lookups of other callers. */
 const Lookup = z.looseObject({
@@ -63,19 +61,10 @@ export function defineList(name: string, list: ListOptions): ListDeclaration {
     `the list ${name} must be a set, or a map with a value schema`,
   );
   if (value !== undefined) requireJsonOutput(name, value);
-  const row = ({ user }: { readonly user: string }): RowKey => listRow({ name, list }, user);
-  const writeItem = write<ListWrite, unknown>({ row, item: ({ item }) => item });
-  const writeRow = write<{ readonly user: string }, unknown>({ row });
-  const methods = {
-    page: read<{ readonly user: string }, unknown>({ row }),
-    lookup: read<any, any>({ row, request: Lookup, batch: { keys: 'items', values: 'found', keysMax: LOOKUP_MAX } }),
-    ...(kind === 'set' ? { add: writeItem, move: writeItem } : { set: writeItem }),
-    remove: writeItem,
-    writeAll: writeRow,
-    clear: writeRow,
-    watch: stream<{ readonly user: string }, unknown>({ access: row }),
-  };
-  return { ...defineService<unknown>(name, methods, LOOKUPS), list };
+  const { add, move, set, lookup, ...others } = listMethods(LIST_NAMES, (user) => listRow({ name, list }, user));
+  const methods = { ...others, lookup: { ...lookup, request: Lookup }, ...(kind === 'set' ? { add, move } : { set }) };
+  // The store client hedges, because it can choose another replica.
+  return { ...defineService<unknown>(name, methods, { hedge: false }), list };
 }
 
 function requireJsonOutput(name: string, value: z.ZodType): void {

@@ -1,7 +1,6 @@
 /** The methods of a declared list. `Value` is the output type of the list's schema, and `Input` is its input type. */
 import type { ErrorCode, Placement } from '@app/contracts';
-import type { PendingWrite } from '@app/list-store';
-import type { ClearedFavorites, FavoritesClear, FavoritesWatch } from '../favorites-service.js';
+import type { PendingBatch, PendingWrite } from '@app/list-store';
 import type { ConsistencyOptions, LookupReply, PageReply, PageRequest, ReplyMetadata, ServiceCall } from '../service.js';
 
 /** An item of a declared list as its service returns it, with its value and the time of the write. */
@@ -35,6 +34,23 @@ export interface ListWrite extends ConsistencyOptions {
   readonly pending?: PendingWrite;
 }
 
+export interface ListClear extends ConsistencyOptions {
+  readonly user: string;
+  /**
+   * The `pending` from the error of an earlier attempt of this request. The request takes effect only once, however often it is
+   * retried.
+   */
+  readonly pending?: PendingBatch;
+}
+
+export interface ListWatch {
+  readonly user: string;
+  /** The `seen` of the last event received, from any gateway. If omitted, the stream starts with the whole list. */
+  readonly seen?: Uint8Array;
+  /** The session's `seen` for the list. The first event is at least as recent, provided that a quorum has that state. */
+  readonly atLeast?: Uint8Array;
+}
+
 export type EntryReply<Value> = ReplyMetadata & { readonly entry: ListEntry<Value> };
 
 /** `value` may be omitted only if the schema allows that. */
@@ -65,16 +81,13 @@ export interface ListService<Value, Input = Value> {
    * in a set, and gets the new value in a map. See `ListStore.writeAll`.
    */
   readonly writeAll: ServiceCall<
-    FavoritesClear & {
-      readonly add?: readonly ({ readonly item: string } & WithValue<Input>)[];
-      readonly remove?: readonly string[];
-    },
+    ListClear & { readonly add?: readonly ({ readonly item: string } & WithValue<Input>)[]; readonly remove?: readonly string[] },
     ReplyMetadata & { readonly results: readonly ListResult<Value>[] }
   >;
   /** Removes every item. See `ListStore.clear`. */
-  readonly clear: ServiceCall<FavoritesClear, ClearedFavorites>;
+  readonly clear: ServiceCall<ListClear, ReplyMetadata & { readonly removed: number }>;
   /** Streams the changes to the list, made through any gateway, until unsubscribed. See `ListStore.watch`. */
-  readonly watch: ServiceCall<FavoritesWatch, ListEvent<Value>>;
+  readonly watch: ServiceCall<ListWatch, ListEvent<Value>>;
 }
 
 /** An ordered set, like favorites. If an add and a removal are concurrent, the add wins. */

@@ -8,11 +8,12 @@
  * Setting a bookmark also moves it to the end of the row and adds `"last": 1`, so that the latest bookmarks can be found without
  * a full read. Bookmarks from older releases lack this field, and are ordered by when each film was first bookmarked.
  */
-import { defer, map, type Observable } from 'rxjs';
-import { assert, type CallContext, type Item, type Operation, type RowKey, TriptychError } from '@app/contracts';
-import type { ListStore, WriteReply } from '@app/list-store';
-import type { Bookmark, BookmarksService, FilmMarks, MarkWrite, Rating, RatingsService } from '../film-marks.js';
-import { consistencyOf, metadataOf, storedLookup, storedPage } from './stored-page.js';
+import { map } from 'rxjs';
+import { type RowKey, TriptychError } from '@app/contracts';
+import type { ListReply, ListStore } from '@app/list-store';
+import type { Bookmark, BookmarksService, FilmMarks, Rating, RatingsService } from '../film-marks.js';
+import { listCalls, type ListFormat, type RowStore } from '../lists/list-calls.js';
+import type { ListNames } from '../lists/list-methods.js';
 import { isoOf } from './written-at.js';
 
 export interface MarkKind<Mark> {
@@ -44,6 +45,8 @@ export const RATINGS: MarkKind<Rating> = {
   markOf: (film, stars, at) => ({ film, stars, at }),
 };
 
+export const MARK_NAMES: ListNames = { item: 'film', items: 'films', entry: 'mark', entries: 'marks' };
+
 type MarkStore = Pick<ListStore, 'write' | 'list' | 'get'>;
 
 export const storedBookmarks = (listStore: MarkStore): BookmarksService => storedMarks(listStore, BOOKMARKS);
@@ -51,52 +54,32 @@ export const storedRatings = (listStore: MarkStore): RatingsService => storedMar
 
 /** Adds REQUEST_INVALID to the store's errors, if a value is not an integer in the kind's range. */
 export function storedMarks<Mark>(listStore: MarkStore, kind: MarkKind<Mark>): FilmMarks<Mark, number> {
-  const rowOf = (user: string): RowKey => marksRow(kind, user);
-  const shown = ({ item, value, writtenAtMs }: Item): Mark | null => {
-    const read = decodeMark(kind, value);
-    return read === null ? null : kind.markOf(item, read, isoOf(writtenAtMs));
+  const format: ListFormat = {
+    names: MARK_NAMES,
+    rowOf: (user) => marksRow(kind, user),
+    encode: ({ value }) => encodeMark(kind, inRange(kind, value)),
+    entryOf({ item, value, writtenAtMs }) {
+      const read = decodeMark(kind, value);
+      return read === null ? null : (kind.markOf(item, read, isoOf(writtenAtMs)) as object);
+    },
   };
-  const markSet = ({ item }: WriteReply): Mark => {
-    const mark = item && shown(item);
-    assert(mark !== null, 'the store replies to an add with the item');
-    return mark;
-  };
-  const write = (request: MarkWrite, operation: Operation, context: CallContext): Observable<WriteReply> => {
-    const { user, film, pending } = request;
-    return listStore.write(
-      { ...rowOf(user), ...consistencyOf(request), item: film, operation, ...(pending && { pending }) },
-      context,
-    );
-  };
-  /** Truncates a `fromEnd` page at the first mark from an older release, because newer marks may precede it in the row. */
-  const listInOrder: MarkStore['list'] = (request, context) =>
-    listStore.list(request, context).pipe(
-      map((reply) => {
-        const end = reply.fromEnd && reply.more ? reply.items.findIndex(({ value }) => !isPlacedLast(value)) : -1;
-        return end === -1 ? reply : { ...reply, items: reply.items.slice(0, end) };
-      }),
-    );
+  const { add, set, remove, lookup, page } = listCalls(format, listStore as RowStore);
+  if (!kind.latestLast) return { set, remove, lookup, page };
+  const latest = listCalls(format, {
+    list: (request, context) => listStore.list(request, context).pipe(map(inOrder)),
+  } as RowStore);
   return {
-    set: (request, context) =>
-      defer(() => {
-        checkRange(kind, request.value);
-        return write(
-          request,
-          { kind: 'add', value: encodeMark(kind, request.value), ...(kind.latestLast && { placement: 'last' }) },
-          context,
-        );
-      }).pipe(map((reply) => ({ ...metadataOf(reply), mark: markSet(reply) }))),
-    remove: (request, context) => defer(() => write(request, { kind: 'remove' }, context)).pipe(map(metadataOf)),
-    lookup: (request, context) => storedLookup(listStore, rowOf(request.user), request, shown, context),
-    page: (request, context) =>
-      storedPage(
-        kind.latestLast && request.fromEnd ? { list: listInOrder } : listStore,
-        rowOf(request.user),
-        request,
-        shown,
-        context,
-      ),
+    set: (request, context) => add({ ...request, position: 'last' }, context),
+    remove,
+    lookup,
+    page: (request, context) => (request.fromEnd ? latest.page : page)(request, context),
   };
+}
+
+/** Truncates a `fromEnd` page at the first mark from an older release, because newer marks may precede it in the row. */
+function inOrder(reply: ListReply): ListReply {
+  const end = reply.fromEnd && reply.more ? reply.items.findIndex(({ value }) => !isPlacedLast(value)) : -1;
+  return end === -1 ? reply : { ...reply, items: reply.items.slice(0, end) };
 }
 
 export const marksRow = ({ table }: Pick<MarkKind<unknown>, 'table'>, user: string): RowKey => ({ table, row: user });
@@ -122,7 +105,7 @@ export function decodeMark({ name }: MarkKind<unknown>, bytes: Uint8Array): numb
 
 const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
-function checkRange({ name, min, max }: MarkKind<unknown>, value: number): void {
-  if (Number.isInteger(value) && value >= min && value <= max) return;
+function inRange({ name, min, max }: MarkKind<unknown>, value: number): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
   throw new TriptychError('REQUEST_INVALID', `${name}: expected an integer from ${min} to ${max}`, { min, max });
 }

@@ -2,7 +2,7 @@
 import { deferMap } from '@app/circuit';
 import type { CallContext, Item, ListRequest, RowKey } from '@app/contracts';
 import type { ListReply, ListStore, ListStoreRequest, RowReply } from '@app/list-store';
-import { defer, map, type Observable } from 'rxjs';
+import type { Observable } from 'rxjs';
 import type { ConsistencyOptions, LookupReply, PageEnd, PageReply, PageRequest, ReplyMetadata } from '../service.js';
 
 export const consistencyOf = ({ level, fallback, seen }: ConsistencyOptions): ConsistencyOptions => ({ level, fallback, seen });
@@ -84,17 +84,19 @@ function allShown<T>(items: readonly Item[], shown: (item: Item) => T | null): T
 }
 
 /**
- * Looks up items by film id. Errors of `ListStore.get` are forwarded.
+ * Looks up items by id. Errors of `ListStore.get` are forwarded.
  * @param shown converts an item, or returns null if it is unreadable
  */
 export function storedLookup<T>(
   listStore: Pick<ListStore, 'get'>,
   row: RowKey,
-  request: ConsistencyOptions & { readonly films: readonly string[] },
+  { level, fallback, seen }: ConsistencyOptions,
+  items: readonly string[],
   shown: (item: Item) => T | null,
   context: CallContext,
 ): Observable<LookupReply<T>> {
-  return defer(() => listStore.get({ ...row, ...consistencyOf(request), items: request.films }, context)).pipe(
-    map((reply) => ({ ...metadataOf(reply), found: reply.items.map((item) => (item === null ? null : shown(item))) })),
+  return deferMap(
+    () => listStore.get({ ...row, level, fallback, seen, items }, context),
+    (reply) => ({ ...metadataOf(reply), found: reply.items.map((item) => item && shown(item)) }),
   );
 }

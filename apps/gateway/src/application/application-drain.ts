@@ -1,0 +1,34 @@
+/**
+ * Prepares an existing application for its shutdown, like the first step of a gateway's drain (drain.ts), and ends the streams of
+ * its lists. Nest then closes the server, because the application may have long requests that a gateway's timeout would cut.
+ */
+import type { Server } from 'node:http';
+import { type BeforeApplicationShutdown, Inject, Injectable, type OnModuleInit } from '@nestjs/common';
+import { HttpAdapterHost } from '@nestjs/core';
+import { Drain } from '../http/drain.js';
+import { type Placement, PLACEMENT } from './placement.js';
+
+@Injectable()
+export class ApplicationDrain implements OnModuleInit, BeforeApplicationShutdown {
+  constructor(
+    @Inject(PLACEMENT) private readonly placement: Placement,
+    private readonly drain: Drain,
+    private readonly adapterHost: HttpAdapterHost,
+  ) {}
+
+  /** Nest awaits the adapter's `beforeClose` before its first shutdown hook, so the last requests can still use every provider. */
+  onModuleInit(): void {
+    const adapter = this.adapterHost.httpAdapter as { beforeClose?(): unknown; getHttpServer(): Server | undefined } | null;
+    const noticeMs = this.placement.host?.drainNoticeMs;
+    const beforeClose = adapter?.beforeClose?.bind(adapter);
+    if (!adapter || !noticeMs) return;
+    adapter.beforeClose = async () => {
+      if (adapter.getHttpServer()?.listening) await new Promise<void>((over) => this.drain.announce(noticeMs, over));
+      return beforeClose?.();
+    };
+  }
+
+  beforeApplicationShutdown(): void {
+    this.drain.endStreams();
+  }
+}

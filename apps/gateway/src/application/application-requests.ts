@@ -1,0 +1,111 @@
+/** Binds the request layer to an existing application, on Express or Fastify. Routes without `@Context()` only gain headers. */
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
+import { Inject, Injectable, type Type } from '@nestjs/common';
+import { ApplicationConfig, HttpAdapterHost, ModulesContainer } from '@nestjs/core';
+import type { FastifyInstance } from 'fastify';
+import { TriptychError } from '@app/contracts';
+import { type TraceIdOf, traceIds } from '@app/http';
+import type { SealSecret } from '@app/list-store';
+import type { Clock, Random } from '@app/time';
+import { ANYONE, NOBODY } from '../access/caller.js';
+import { RequestCounters, type RouteCounter } from '../admin/request-counters.js';
+import { SECRETS } from '../configuration/gateway-options.js';
+import { Readiness } from '../health/readiness.js';
+import { AbandonedWrites } from '../http/abandoned-writes.js';
+import { controllersIn } from '../http/controller-routes.js';
+import { Preconditions } from '../http/preconditions.js';
+import { SERVES_LIST } from '../lists/list-routes.js';
+import { methodsWithContext } from '../request/context.decorator.js';
+import { type Exchange, NO_CONTEXTS, type PlatformRequest, type RequestHost } from '../request/exchange.js';
+import { LongTokenFilter } from '../request/long-token.filter.js';
+import type { RequestContext } from '../request/request-context.js';
+import { RequestContexts } from '../request/request-contexts.js';
+import { RequestLayer } from '../request/request-layer.js';
+import { TRIPTYCH_OPTIONS, type TriptychModuleOptions } from '../store/triptych-options.js';
+import { CLOCK, RANDOM } from '../tokens.js';
+import { OperationInterceptor } from './operation.interceptor.js';
+
+const NO_CALLERS =
+  'list routes must know their caller: give TriptychModule the option principalOf, or register the list with routes: false.';
+
+@Injectable()
+export class ApplicationRequests implements RequestHost {
+  readonly #traceIdOf: TraceIdOf;
+  /** Counts all requests that have a context. */
+  readonly #counter: RouteCounter;
+
+  constructor(
+    @Inject(TRIPTYCH_OPTIONS) private readonly options: TriptychModuleOptions,
+    @Inject(SECRETS) private readonly secrets: readonly SealSecret[],
+    @Inject(CLOCK) private readonly clock: Clock,
+    @Inject(RANDOM) random: Random,
+    private readonly layer: RequestLayer,
+    private readonly contexts: RequestContexts,
+    private readonly writes: AbandonedWrites,
+    private readonly readiness: Readiness,
+    private readonly counters: RequestCounters,
+    private readonly application: ApplicationConfig,
+    private readonly adapterHost: HttpAdapterHost,
+    private readonly modules: ModulesContainer,
+  ) {
+    this.#traceIdOf = traceIds(random);
+    this.#counter = counters.routeOf('*', '*');
+  }
+
+  /**
+   * Call it before the routes are registered. Without secrets, it leaves the application's responses as they are.
+   * @throws Error if a controller needs an option that the application lacks
+   */
+  install(): void {
+    const controllers = controllersIn(this.modules);
+    const forbid = (isUser: (controller: Type) => boolean, remedy: string): void => {
+      const user = controllers.find(isUser);
+      if (user !== undefined) throw new Error(`${user.name}: ${remedy}`);
+    };
+    if (this.options.principalOf === undefined) forbid((controller) => Reflect.hasMetadata(SERVES_LIST, controller), NO_CALLERS);
+    if (this.secrets.length === 0) return forbid((controller) => methodsWithContext(controller).length > 0, NO_CONTEXTS);
+    this.application.addGlobalInterceptor(new OperationInterceptor(controllers, new Preconditions(this.#attach())));
+    this.application.addGlobalFilter(new LongTokenFilter());
+  }
+
+  /** @throws WRITE_EXPIRED, GATEWAY_STARTING, and the errors that `Context` lists */
+  createContext(exchange: Exchange, request: PlatformRequest): RequestContext {
+    exchange.traceId ??= this.#traceIdOf(exchange.raw.headers);
+    const error = this.readiness.pendingRestore() ?? (exchange.isWrite ? this.writes.readExpiry(exchange) : undefined);
+    if (error !== undefined) throw error;
+    const { principalOf } = this.options;
+    if (principalOf !== undefined) exchange.caller = { ...ANYONE, principal: principalOf(request) ?? NOBODY };
+    const context = this.contexts.create(exchange, request);
+    this.counters.follow(exchange.response).route = this.#counter;
+    return context;
+  }
+
+  async admitWrite(exchange: Exchange, context: RequestContext): Promise<RequestContext> {
+    for (const check of ['atBody', 'beforeHandler'] as const)
+      await new Promise<void>((resolve, reject) =>
+        this.writes[check](exchange, (error) => (error ? reject(error) : resolve()), resolve),
+      );
+    context.scope.checkWrite();
+    if (this.clock.monotonicMs() >= context.deadlineMs)
+      throw new TriptychError('WRITE_EXPIRED', 'the deadline of the request has passed');
+    return context;
+  }
+
+  /** Returns the platform's router. */
+  #attach(): RequestListener {
+    const { httpAdapter } = this.adapterHost;
+    const server = httpAdapter.getHttpServer() as Server | undefined;
+    if (server !== undefined) this.layer.attach(server, this);
+    const begin = (raw: IncomingMessage, response: ServerResponse, next: () => void): void => {
+      this.layer.begin(raw, response, this);
+      next();
+    };
+    if (httpAdapter.getType() !== 'fastify') {
+      httpAdapter.use(begin);
+      return httpAdapter.getInstance<RequestListener>();
+    }
+    const fastify = httpAdapter.getInstance<FastifyInstance>();
+    fastify.addHook('onRequest', ({ raw }, reply, done) => begin(raw, reply.raw, done));
+    return (raw, response) => fastify.routing(raw, response);
+  }
+}

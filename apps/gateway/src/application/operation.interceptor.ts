@@ -1,0 +1,88 @@
+/** Applies `@Operation` in an existing application. It is an interceptor, because only the application's guards know the caller. */
+import type { IncomingMessage } from 'node:http';
+import {
+  type CallHandler,
+  type ExecutionContext,
+  HttpException,
+  type NestInterceptor,
+  RequestMethod,
+  StreamableFile,
+  type Type,
+} from '@nestjs/common';
+import { catchError, concatMap, defer, from, map, type Observable, throwError } from 'rxjs';
+import { asHttpException } from '@app/circuit/nest';
+import type { TriptychError } from '@app/contracts';
+import { problemOf } from '@app/http';
+import { type CachePolicy, validate } from '../http/caching.js';
+import { routesOf } from '../http/controller-routes.js';
+import { accidentOf } from '../http/destructive-routes.js';
+import { preconditionFailed } from '../http/entity-tags.js';
+import type { Preconditions } from '../http/preconditions.js';
+import type { Refusal } from '../http/refusal.js';
+import { SERVES_LIST } from '../lists/list-routes.js';
+import { type Exchange, exchangeOf, type PlatformRequest } from '../request/exchange.js';
+import { termsOf } from '../request/operation.js';
+import type { ReplyHeaders } from '../request/response-head.js';
+
+/** What the responses of Express and Fastify have in common. */
+type PlatformReply = ReplyHeaders & { readonly statusCode: number; status(code: number): unknown };
+
+/** Fastify and Express report the pattern of the matched route in these fields. */
+type RoutedRequest = IncomingMessage &
+  PlatformRequest & { readonly routeOptions?: { url: string }; readonly route?: { path: string } };
+
+export class OperationInterceptor implements NestInterceptor {
+  readonly #patterns = new Map<object, Map<object, string>>();
+
+  constructor(
+    controllers: readonly Type[],
+    private readonly preconditions: Preconditions,
+  ) {
+    for (const controller of controllers) {
+      const routes = routesOf(controller);
+      this.#patterns.set(controller, new Map(routes.map(({ handler, path }) => [handler, path])));
+      for (const { method, path, handler } of routes)
+        if (method === RequestMethod.GET) preconditions.addRead(path, termsOf(handler));
+    }
+  }
+
+  intercept(execution: ExecutionContext, next: CallHandler): Observable<unknown> {
+    if (execution.getType() !== 'http') return next.handle();
+    const [request, reply] = execution.getArgs<[RoutedRequest, PlatformReply]>();
+    const [controller, handler] = [execution.getClass(), execution.getHandler()];
+    const exchange = exchangeOf(request);
+    const { cache, destructive } = (exchange.terms = termsOf(handler)) ?? {};
+    const result$ = defer(() => {
+      const accident = destructive && accidentOf(request.routeOptions?.url ?? request.route!.path, exchange.raw, reply);
+      if (accident) throw accident;
+      if (!exchange.isWrite)
+        return cache ? next.handle().pipe(map((body) => tagged(cache, exchange, body, reply))) : next.handle();
+      if (!this.preconditions.applyTo(exchange, this.#patterns.get(controller)?.get(handler) ?? '', request))
+        return next.handle();
+      return from(this.preconditions.evaluate(exchange)).pipe(
+        concatMap((failure) => (failure === null ? next.handle() : throwError(() => exceptionOf(failure)))),
+      );
+    });
+    if (!Reflect.hasMetadata(SERVES_LIST, controller)) return result$;
+    return result$.pipe(catchError((error: unknown) => throwError(() => withProblem(error, execution, exchange))));
+  }
+}
+
+function tagged(policy: CachePolicy, exchange: Exchange, body: unknown, reply: PlatformReply): unknown {
+  if (reply.statusCode !== 200 || typeof body !== 'object' || body instanceof StreamableFile) return body;
+  const status = validate(policy, exchange, body, JSON.stringify(body), reply);
+  if (status === 412) throw preconditionFailed('If-Match');
+  reply.status(status);
+  return status === 304 ? undefined : body;
+}
+
+const exceptionOf = ({ status, headers, bodyFor }: Refusal): HttpException =>
+  new HttpException(String(headers['content-type']).includes('json') ? JSON.parse(bodyFor('')) : bodyFor(''), status);
+
+/** Adds the fields of a gateway's error to Nest's, so that a device can use a list's routes on either. */
+function withProblem(error: unknown, execution: ExecutionContext, { traceId = '' }: Exchange): unknown {
+  const exception = asHttpException(error, execution) as HttpException;
+  if (exception !== error)
+    Object.assign(exception.getResponse(), problemOf(error as TriptychError, exception.getStatus(), traceId));
+  return exception;
+}

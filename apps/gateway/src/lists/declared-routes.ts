@@ -1,0 +1,111 @@
+/** The routes of a declared list, derived from its value schema. */
+import type { Type } from '@nestjs/common';
+import { z } from 'zod';
+import { BATCH_ITEMS_MAX } from '@app/contracts';
+import { LIST_NAMES, LIST_VALUE_MAX_BYTES, type ListDeclaration, type ListEntry } from '@app/services';
+import { LastEventId } from '../events/row-events.js';
+import { Id, positionOf } from '../http/schemas.js';
+import { ItemListQuery, PAGE_FIELDS } from '../paging/list-query.js';
+import { batchArray, batchBody, batchResponse, resultFields } from './batch-schemas.js';
+import { BATCH_BODY_MAX_BYTES } from './list-batches.js';
+import type { ListOperation, ListRoutes } from './list-routes.js';
+
+const Position = positionOf('item');
+
+const MoveBody = z.strictObject({ position: Position }).meta({ id: 'MoveItem' });
+
+interface NewEntry {
+  readonly itemId: string;
+  readonly value?: unknown;
+}
+
+export function declaredRoutes(service: Type & { readonly declaration: ListDeclaration }): ListRoutes {
+  const { name, list } = service.declaration;
+  const { value } = list;
+  const isSet = list.kind === 'set';
+  const title = name.replace(/(?:^|-)([a-z])/g, (_, letter: string) => letter.toUpperCase()).replaceAll('-', '_');
+  const fields = z.strictObject({
+    itemId: Id,
+    ...(value && { value: z.nullable(value).describe('Null if the stored value no longer fits the schema.') }),
+    writtenAt: z.iso.datetime({ precision: 3 }),
+  });
+  const entry = fields.meta({ id: `${title}Entry` });
+  const body = z.strictObject({ ...(value && { value }), ...(isSet && { position: Position.nullish() }) });
+  return {
+    service,
+    title: `${title}List`,
+    names: LIST_NAMES,
+    notFound: 'this item is not in the list',
+    viewOf: ({ item: itemId, value, writtenAt }: ListEntry<unknown>) =>
+      list.value ? { itemId, value, writtenAt } : { itemId, writtenAt },
+    dateOf: ({ writtenAt }) => writtenAt,
+    writeOf: ({ value, position }) => ({ value, position: position ?? undefined }),
+    batchOf: ({ add }) => ({ add: add.map(({ itemId: item, value }: NewEntry) => ({ item, value })) }),
+    operations: {
+      page: {
+        operationId: `list${title}Entries`,
+        summary: 'Returns a page of the list',
+        query: ItemListQuery,
+        output: z.strictObject({ items: z.array(entry), ...PAGE_FIELDS }).meta({ id: `${title}EntryPage` }),
+      },
+      get: { operationId: `get${title}Entry`, summary: 'Returns the entry of an item', output: entry },
+      put: {
+        operationId: `${isSet ? 'add' : 'set'}${title}Entry`,
+        summary: isSet
+          ? 'Adds an item; an item already in the list keeps its value, and its position unless a position is given'
+          : 'Sets or replaces the value of an item; the last write wins',
+        body: (value === undefined ? body.default({}) : body).meta({ id: `${title}EntryBody` }),
+        output: entry,
+      },
+      remove: { operationId: `remove${title}Entry`, summary: 'Removes an item; succeeds if it is not in the list' },
+      ...(isSet && {
+        patch: { operationId: `move${title}Entry`, summary: 'Moves an item within the list', body: MoveBody, output: entry },
+      }),
+      change: batchOperation(title, list, entry),
+      watch: watchOperation(title, fields),
+    },
+  };
+}
+
+function batchOperation(title: string, { kind, value }: ListDeclaration['list'], entry: z.ZodType): ListOperation {
+  const NewEntries = batchArray(z.strictObject({ itemId: Id, ...(value && { value }) }).meta({ id: `${title}NewEntry` }), 'item');
+  const arrays = {
+    add: (value === undefined ? NewEntries : NewEntries.superRefine(rejectRepeats)).describe(
+      `Items to append, in this order. An item that is already in the list stays in place, and ${kind === 'set' ? 'keeps its' : 'gets the new'} value.`,
+    ),
+    remove: batchArray(Id, 'item').describe('Items to remove. They are removed before the others are added.'),
+  };
+  const result = z.strictObject({ itemId: Id, ...resultFields('item', 'entry', entry) }).meta({ id: `${title}EntryResult` });
+  return {
+    operationId: `change${title}Entries`,
+    summary: 'Adds and removes up to 500 items, or clears the list',
+    body: batchBody(`Change${title}Entries`, 'item', arrays, ({ itemId }: NewEntry) => itemId),
+    bodyMaxBytes: BATCH_BODY_MAX_BYTES + (value === undefined ? 0 : BATCH_ITEMS_MAX * LIST_VALUE_MAX_BYTES),
+    output: batchResponse(`${title}EntriesChanged`, 'item', result),
+  };
+}
+
+function watchOperation(title: string, entry: z.ZodObject): ListOperation {
+  const placed = entry
+    .extend({ position: z.string().describe('Sort the list by `position`, then `itemId`, both as plain ASCII.') })
+    .meta({ id: `${title}PlacedEntry` });
+  const list = z.strictObject({ items: z.array(placed) }).meta({ id: `${title}Entries` });
+  return {
+    operationId: `watch${title}Entries`,
+    summary: 'Streams changes to the list as server-sent events',
+    description:
+      'The first event is `list`, with all entries. It is followed by `added`, `moved` and `removed`. `added` replaces an ' +
+      'entry that is already known. Reconnects and errors work as in the event stream of favorites.',
+    query: z.strictObject({ lastEventId: LastEventId }),
+    events: { list, added: placed, moved: placed, removed: RemovedItem },
+  };
+}
+
+/** A batch writes each item only once, so a second value for the same item would be lost. */
+function rejectRepeats(entries: readonly NewEntry[] | null | undefined, context: z.RefinementCtx): void {
+  const ids = new Set<string>();
+  const repeated = entries?.find(({ itemId }) => ids.size === ids.add(itemId).size);
+  if (repeated !== undefined) context.addIssue(`has ${repeated.itemId} twice`);
+}
+
+const RemovedItem = z.strictObject({ itemId: Id }).meta({ id: 'RemovedItem' });

@@ -1,0 +1,129 @@
+/** Implements every list in the replicated store: one row per owner, and one item per entry. Lists differ only in their format. */
+import { defer, map, type Observable } from 'rxjs';
+import { deferMap } from '@app/circuit';
+import {
+  assert,
+  type CallContext,
+  type Item,
+  type ListRequest,
+  type Operation,
+  type Placement,
+  type RowKey,
+  TriptychError,
+} from '@app/contracts';
+import type { ClearRequest, ItemResult, ListStore, RowEvent, WriteReply } from '@app/list-store';
+import type { ReplyMetadata } from '../service.js';
+import { metadataOf, storedLookup, storedPage } from '../stored/stored-page.js';
+import type { ListCalls, ListNames, Named } from './list-methods.js';
+
+export interface ListFormat {
+  readonly names: ListNames;
+  /** @throws REQUEST_INVALID if the id is malformed */
+  readonly rowOf: (user: string) => RowKey;
+  /** @throws REQUEST_INVALID if the id is malformed */
+  readonly checkItem?: (item: string) => void;
+  /**
+   * Returns the value to store for a write, or for an element of a batch's `add`.
+   * @throws REQUEST_INVALID, STORE_VALUE_TOO_LARGE
+   */
+  readonly encode: (write: Named) => Uint8Array;
+  /** Returns null to leave an unreadable item out of pages and lookups. */
+  readonly entryOf: (item: Item) => object | null;
+  /** Returns the filter of a page request, if it has one. */
+  readonly whereOf?: (request: Named) => ListRequest['where'];
+  /** Chooses the operation to send with a pending write, if the encoding of one request can differ between gateways. */
+  readonly operationToSend?: (asked: Operation, pending: Operation) => Operation;
+}
+
+export type RowStore = Pick<ListStore, 'write' | 'writeAll' | 'clear' | 'list' | 'get' | 'watch'>;
+
+/** list-service.ts describes the methods and their errors. */
+export function listCalls(format: ListFormat, store: RowStore): ListCalls {
+  const { names, rowOf, checkItem, encode, entryOf, whereOf, operationToSend } = format;
+
+  const write = (request: Named, asked: Operation, context: CallContext): Observable<WriteReply> => {
+    const { user, [names.item]: item, level, fallback, seen, pending } = request;
+    const { table, row } = rowOf(user);
+    checkItem?.(item);
+    if ('placement' in asked) rejectOwnNeighbour(item, asked.placement);
+    const first = { table, row, level, fallback, seen, item, operation: asked };
+    if (!pending) return store.write(first, context);
+    return store.write({ ...first, operation: operationToSend?.(asked, pending.operation) ?? asked, pending }, context);
+  };
+  const entryReply = ({ achieved, seen, item }: WriteReply): Named<ReplyMetadata> => {
+    assert(item !== null, 'the store replies to an add or a move with the item');
+    return { achieved, seen, [names.entry]: entryOf(item) };
+  };
+  const add = (request: Named, placement: Placement | undefined, context: CallContext): Observable<unknown> =>
+    deferMap(() => {
+      const value = encode(request);
+      return write(request, placement ? { kind: 'add', value, placement } : { kind: 'add', value }, context);
+    }, entryReply);
+  const termsOf = ({ user, level, fallback, seen, pending }: Named): ClearRequest => ({
+    ...rowOf(user),
+    level,
+    fallback,
+    seen,
+    pending,
+  });
+
+  return {
+    page: (request, context) => storedPage(store, rowOf(request.user), request, entryOf, context, () => whereOf?.(request)),
+    lookup(request, context) {
+      const items: readonly string[] = request[names.items];
+      if (checkItem) items.forEach(checkItem);
+      return storedLookup(store, rowOf(request.user), request, items, entryOf, context);
+    },
+    add: (request, context) => add(request, request.position, context),
+    set: (request, context) => add(request, undefined, context),
+    move: (request, context) =>
+      deferMap(() => write(request, { kind: 'move', placement: request.position }, context), entryReply),
+    remove: (request, context) => deferMap(() => write(request, { kind: 'remove' }, context), metadataOf),
+    writeAll: (request: Named<{ readonly add?: readonly Named[] }>, context) =>
+      defer(() => {
+        const { remove = [] } = request;
+        const added = (request.add ?? []).map((one) => ({ item: one[names.item], value: encode(one) }));
+        const items: string[] = [...added.map(({ item }) => item), ...remove];
+        if (checkItem) items.forEach(checkItem);
+        return store
+          .writeAll({ ...termsOf(request), add: added, remove }, context)
+          .pipe(
+            map((reply) => ({
+              ...metadataOf(reply),
+              results: reply.results.map((one, at) => resultOf(format, items[at]!, one)),
+            })),
+          );
+      }),
+    clear: (request, context) =>
+      deferMap(
+        () => store.clear(termsOf(request), context),
+        (reply) => ({ ...metadataOf(reply), removed: reply.removed }),
+      ),
+    watch: ({ user, seen, atLeast }, context) =>
+      defer(() => store.watch({ ...rowOf(user), seen, atLeast }, context)).pipe(map((event) => eventOf(format, event))),
+  };
+}
+
+function resultOf({ names, entryOf }: ListFormat, item: string, one: ItemResult): object {
+  const result = { [names.item]: item, result: one.result };
+  if (one.result === 'absent') return result;
+  if (one.result === 'rejected') return { ...result, error: { code: one.error.code, detail: one.error.message } };
+  return { ...result, [names.entry]: entryOf(one.item) };
+}
+
+function eventOf({ names, entryOf }: ListFormat, event: RowEvent): object {
+  const { seen } = event;
+  const placed = (item: Item): object => ({ ...entryOf(item), position: item.position });
+  if (event.kind === 'full') return { kind: 'list', [names.entries]: event.items.map(placed), seen };
+  const changes = event.changes.map((change) =>
+    change.kind === 'removed'
+      ? { kind: change.kind, [names.item]: change.item }
+      : { kind: change.kind, [names.entry]: placed(change.now) },
+  );
+  return { kind: 'changes', changes, seen };
+}
+
+function rejectOwnNeighbour(item: string, placement: Placement | undefined): void {
+  if (typeof placement !== 'object' || item !== ('before' in placement ? placement.before : placement.after)) return;
+  throw new TriptychError('REQUEST_INVALID', 'position: an item cannot be placed next to itself', { neighbour: item });
+}
