@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import type { ProcessRecord } from '@app/cluster-admin';
+import { plainOutput } from '@app/terminal';
 import { NodeHttp } from '../load/node-http.js';
 import { fakeGateway } from '../testing/fake-gateway.js';
 import { entranceAt, entranceOf } from './entrance.js';
 import { catalogOf, descriptionOf, requireAccess } from './rest-api.js';
+import { servingProcesses } from './serving-processes.js';
 import { isZoneBack } from './zone-recovery.js';
 
 const gatewayIn = (zone: string, host = `${zone}.example`) =>
@@ -60,6 +62,39 @@ it('considers a zone recovered only once the load balancer uses it again', async
 it('does not wait for a load balancer to use a zone that it never used', async () => {
   const entrance = await entranceAt([await servedBy(['a'])], {}, [gatewayIn('a'), gatewayIn('b')]);
   expect(await isZoneBack({ ...entrance, access: {}, cluster: null, processes: [] }, 'b')).toBe(true);
+});
+
+it('loads the gateways and existing applications that serve the list', async () => {
+  const start = async (name: string, lists: RegExp, isEmbedded?: true): Promise<ProcessRecord> => {
+    const { port } = new URL(await fakeGateway(({ url }) => ({ status: lists.test(url!) ? 200 : 404 })));
+    return { ...gatewayIn('a', '127.0.0.1'), name, port: Number(port), ...(isEmbedded && { isEmbedded }) };
+  };
+  const processes = await Promise.all([
+    start('shop', /cart|wishes/, true),
+    start('gateway', /wishes/),
+    start('mail', /^$/, true),
+  ]);
+  const lines: string[] = [];
+  const output = plainOutput((line) => void lines.push(line));
+  const loaded = async (list?: string) => (await servingProcesses(processes, list, {}, output)).map(({ name }) => name).join();
+  expect([await loaded('wishes'), lines]).toEqual([
+    'gateway,shop',
+    ['the load omits mail, which does not serve the list wishes'],
+  ]);
+  expect([await loaded('cart'), await loaded('misspelt'), await loaded()]).toEqual(['shop', 'gateway', 'gateway']);
+});
+
+it.each([
+  [404, true],
+  [401, true],
+  [503, false],
+])('a zone whose health route responds with %i has recovered: %s', async (status, isBack) => {
+  const entrance = await entranceAt(
+    [await fakeGateway(() => ({ status, headers: { 'served-by': 'zone=a; gateway=g' } }))],
+    {},
+    [],
+  );
+  expect(await isZoneBack({ ...entrance, access: {}, cluster: null, processes: [] }, 'a')).toBe(isBack);
 });
 
 it('says why a URL cannot be used', async () => {

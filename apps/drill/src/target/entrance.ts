@@ -22,7 +22,10 @@ const UNTRUSTED = /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/;
 /** @throws CommandError if the cluster reports no gateway */
 export function entranceOf(processes: readonly ProcessRecord[]): Entrance {
   const gateways = processes.filter(({ role }) => role === 'gateway');
-  if (gateways.length === 0) throw new CommandError('the cluster reports no running gateway: pass the URLs with --target');
+  if (gateways.length === 0)
+    throw new CommandError(
+      'the cluster reports no running gateway for this list: name a list with --list, or pass the URLs with --target',
+    );
   return byZone(gateways.map((gateway) => ({ url: urlOf(gateway), zone: gateway.zone ?? gateway.name })));
 }
 

@@ -42,8 +42,9 @@ export async function readyProcesses(
 ): Promise<ProcessRecord[]> {
   const check = async () => {
     const survey = await surveyCluster(cluster);
-    // An existing application does not serve the routes that a drill calls.
-    const processes = survey.record.processes.filter(({ name }) => survey.gateways.get(name)?.isEmbedded !== true);
+    const processes = survey.record.processes.map((process): ProcessRecord =>
+      survey.gateways.get(process.name)?.isEmbedded ? { ...process, isEmbedded: true } : process,
+    );
     return { processes, verdict: survivalVerdict(survey) };
   };
   const { processes, verdict } = await waitForVerdict(check, mustSurvive ? withinMs : 0, output);

@@ -11,6 +11,7 @@ import { isNode } from './cluster-processes.js';
 import { type Entrance, entranceAt, entranceOf } from './entrance.js';
 import { readyProcesses, requireHealthy } from './healthy-cluster.js';
 import { connectRegions, type DrilledRegion } from './regions.js';
+import { servingProcesses } from './serving-processes.js';
 import { startTemporaryCluster } from './temporary-cluster.js';
 import { isZoneBack } from './zone-recovery.js';
 
@@ -85,7 +86,8 @@ async function production(
   access: Access,
   { output }: DrillPorts,
 ): Promise<Found> {
-  const processes = cluster === null ? [] : await readyProcesses(cluster, isJudged(options), output);
+  const ready = cluster === null ? [] : await readyProcesses(cluster, isJudged(options), output);
+  const processes = options.target ? ready : await servingProcesses(ready, options.list, access, output);
   const entrance = options.target ? await entranceAt(options.target, access, processes) : entranceOf(processes);
   const urls = [...new Set(entrance.gateways.flat())];
   const stores = processes.filter(isNode).length;

@@ -23,7 +23,9 @@ export async function isZoneBack(
   const isReady = (url: string): Promise<boolean> =>
     requestOnce(url, access, READY, PROBE_TIMEOUT_MS).then(
       ({ status, headers }) =>
-        status === 200 && (!isBalanced || unusedZones?.includes(zone) === true || zoneIn(headers['served-by']) === zone),
+        // An existing application has no health route, and its guards may reject the probe.
+        (status === 200 || (status < 500 && zoneIn(headers['served-by']) !== null)) &&
+        (!isBalanced || unusedZones?.includes(zone) === true || zoneIn(headers['served-by']) === zone),
       () => false,
     );
   const ready = await Promise.all((isBalanced ? gateways.flat() : urls).map(isReady));
