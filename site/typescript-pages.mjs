@@ -83,7 +83,9 @@ function simplified(text) {
 
 /** Turns the names in docs/reference/typescript.md into links to `pages`, which are in the folder `typescript` beside it. */
 export function linkExports(overview, pages) {
+  // The pages replace the overview's own list of members.
   return overview
+    .replace(/, followed by the \[signatures.*\)|^## Signatures and members[^]*/gm, '')
     .split(/^(?=## )/m)
     .map((section) => {
       const page = pages.find(({ entryPoint }) => section.startsWith(`## \`${entryPoint}\``));

@@ -91,7 +91,7 @@ function rangeOf({ minimum, maximum }: Schema): string | undefined {
 export function fieldRows(schema: Schema, prefix = ''): string[] {
   if (schema.items) return fieldRows(schema.items, `${prefix}[]`);
   const values = valuesOf(schema);
-  if (values) return fieldRows(values, `${prefix}.*`);
+  if (values && !schema.properties) return fieldRows(values, `${prefix}.*`);
   return Object.entries(schema.properties ?? {}).flatMap(([name, field]) => {
     const path = prefix === '' ? name : `${prefix}.${name}`;
     const mark = schema.required?.includes(name) || schema.minProperties === Object.keys(schema.properties!).length ? '' : '?';

@@ -1,7 +1,4 @@
-/**
- * Renders docs/reference/typescript.md: each export of the package with the first sentence of its doc comment. The signatures and
- * members are only in the site (site/typescript-pages.mjs), because the package already has them as type declarations.
- */
+/** Renders docs/reference/typescript.md: each export of the package with the first sentence of its doc comment, and its members. */
 import path from 'node:path';
 import ts from 'typescript';
 import manifest from '../../package.json' with { type: 'json' };
@@ -9,6 +6,7 @@ import { LIBRARY_SOURCES } from '../../scripts/library-sources.mjs';
 import { anchorOf } from '../repository/doc-links.js';
 import { readSource, ROOT } from '../repository/source-tree.js';
 import { row } from './openapi-schemas.js';
+import { detailsOf } from './typescript-members.js';
 
 type EntryPoint = keyof typeof LIBRARY_SOURCES;
 
@@ -30,34 +28,40 @@ const INTRODUCTION = `# TypeScript exports
 
 <!-- Generated from the doc comments by \`npm run docs\`. Do not edit. -->
 
-This page lists what each entry point of \`${manifest.name}\` exports. Your editor shows the signatures, the options and the
-complete comments. So does the [documentation site](../internals/contributing.md#documentation), where each name below is a link.
+This page lists what each entry point of \`${manifest.name}\` exports, followed by the [signatures and members](#signatures-and-members).
+Your editor and the [documentation site](../internals/contributing.md#documentation) also show the complete comments.
 `;
 
 export function typescriptPage(): string {
   const entryPoints = Object.keys(PURPOSES) as EntryPoint[];
   const program = programOf(Object.values(LIBRARY_SOURCES));
   const checker = program.getTypeChecker();
+  const details = new Map<ts.Symbol, string>();
   const sections = entryPoints.map((name) => {
     const module = checker.getSymbolAtLocation(program.getSourceFile(path.join(ROOT, LIBRARY_SOURCES[name]))!)!;
     const exported = checker.getExportsOfModule(module).map((symbol) => exportOf(symbol, checker));
     const rows = exported
       .toSorted((a, b) => Number(a.kind === 'type') - Number(b.kind === 'type') || a.name.localeCompare(b.name, 'en'))
       .map((one) => row(`\`${one.name}\``, one.kind, one.summary));
+    for (const { name: title, symbol, summary } of exported) {
+      const text = details.has(symbol) || summary.startsWith('Deprecated') ? '' : detailsOf(title, symbol, checker);
+      if (text) details.set(symbol, `### \`${title}\` (${name})\n\n${text}\n`);
+    }
     const introduction = `${PURPOSES[name]} Import from \`${manifest.name}/${name}\`.`;
     return [`## \`${name}\``, '', introduction, '', '| Export | Kind | Description |', '|---|---|---|', ...rows, ''].join('\n');
   });
   const overview = entryPoints.map((name) => row(`[\`${name}\`](#${anchorOf(name)})`, PURPOSES[name]));
+  sections.push('## Signatures and members\n', ...[...details.values()].toSorted((a, b) => a.localeCompare(b, 'en')));
   return [INTRODUCTION, '| Entry point | Purpose |', '|---|---|', ...overview, '', ...sections].join('\n');
 }
 
-/** Reads only the repository's own files. Names and comments need no types, and loading the packages' types takes seconds. */
+/** Reads only the repository's own files and utility types such as `Pick`, because loading the packages' types takes seconds. */
 function programOf(sources: readonly string[]): ts.Program {
   const { compilerOptions } = JSON.parse(readSource('tsconfig.json').text);
   const options = {
     ...ts.convertCompilerOptionsFromJson(compilerOptions, ROOT).options,
     pathsBasePath: ROOT,
-    noLib: true,
+    lib: ['lib.es5.d.ts'],
     types: [],
   };
   const host = ts.createCompilerHost(options);
@@ -69,14 +73,17 @@ function programOf(sources: readonly string[]): ts.Program {
   );
 }
 
-function exportOf(exported: ts.Symbol, checker: ts.TypeChecker): { name: string; kind: string; summary: string } {
+function exportOf(
+  exported: ts.Symbol,
+  checker: ts.TypeChecker,
+): { name: string; kind: string; summary: string; symbol: ts.Symbol } {
   const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
   const deprecated = [exported, symbol].flatMap((one) => one.getJsDocTags(checker)).find(({ name }) => name === 'deprecated');
   const comment = ts.displayPartsToString(deprecated?.text ?? symbol.getDocumentationComment(checker));
   // A comment that begins with a list has no first sentence.
   const text = comment.startsWith('- ') ? '' : comment || commentOfFile(symbol);
   const sentence = text.replace(/\s+/g, ' ').split(/(?<=\.) (?=[A-Z`-])/)[0]!;
-  return { name: exported.name, kind: kindOf(symbol), summary: deprecated ? `Deprecated: ${sentence}` : sentence };
+  return { symbol, name: exported.name, kind: kindOf(symbol), summary: deprecated ? `Deprecated: ${sentence}` : sentence };
 }
 
 /** The comment at the top of a file describes the export that the file is named after. */
